@@ -88,6 +88,18 @@ async fn operator_reruns_approves_reschedules_and_drains() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn newcomer_builds_a_workflow_with_forms_alone() {
+    run_on_fleet("authoring", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn jobs_are_found_counted_and_shown_truthfully() {
+    run_on_fleet("finding", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: adds thousands of jobs; needs chromium, node and playwright-core"]
 async fn batch_is_previewed_corrected_added_and_watched() {
     run_on_fleet("batch", 1, json!({})).await;

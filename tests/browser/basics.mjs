@@ -26,14 +26,14 @@ await scenario('keys', {}, async person => {
   await page.keyboard.type('gj');
   await page.waitForURL('**/jobs');
   await page.keyboard.press('/');
-  await hasFocus(person.find('searchbox', 'Search errors'));
+  await hasFocus(person.find('searchbox', 'Search reference, workflow, error or id'));
   // In a field, these letters are text.
   await page.keyboard.type('gj?');
-  assert.equal(await person.find('searchbox', 'Search errors').inputValue(), 'gj?');
+  assert.equal(await person.find('searchbox', 'Search reference, workflow, error or id').inputValue(), 'gj?');
   await page.keyboard.press('ControlOrMeta+A');
   await page.keyboard.type('stock\n');
   await person.find('row', /shop\/greet/).waitFor({ state: 'hidden' });
-  assert.equal(new URL(page.url()).searchParams.get('error'), 'stock', 'the filter is part of the address');
+  assert.equal(new URL(page.url()).searchParams.get('search'), 'stock', 'the filter is part of the address');
 
   await page.keyboard.press('Tab');
   await person.find('button', 'Filter').press('j');
@@ -74,8 +74,7 @@ await scenario('pages and forms without scripts', { view: narrowView, javaScript
   await api.untilState(asking, 'cancelled');
 
   await person.goTo('Jobs');
-  await person.find('combobox', 'State').selectOption('Failed');
-  await person.click('button', 'Filter');
+  await person.click('link', /^Failed/, person.find('navigation', 'States'));
   await person.find('row', /shop\/reserve/).waitFor();
   assert.equal(await person.page.getByRole('row', { name: /shop\/greet/ }).count(), 0);
   await person.goTo('Nodes');

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { designer } from './designing.mjs';
 import { Api, finish, inEachView, narrowView, scenario, until } from './harness.mjs';
 
 const api = new Api();
@@ -16,36 +17,6 @@ await once(server, 'listening');
 const head = name => `# Looks up prices.\ndocument:\n  dsl: 1.0.3\n  namespace: shop\n  name: ${name}\n  version: 1.0.0\n`;
 const TASKS = 'do:\n  # The ids to look up.\n  - start:\n      set:\n        ids: [1, 2] # two are enough\n';
 
-/** The parts of the page. Each step waits until the node has responded. */
-function designer(person) {
-  const { page } = person;
-  const source = person.find('textbox', 'Source');
-  const settled = () => page.locator('#designer[aria-busy=false]').waitFor();
-  const click = (role, name) => person.click(role, name).then(settled);
-  const task = name => page.locator(`.graph [data-name="${name}"]`);
-  return {
-    source, settled, click, task,
-    open: path => person.open(path).then(settled),
-    reload: () => page.reload().then(settled),
-    select: name => task(name).getByRole('link').first().click().then(settled),
-    async fill(name, text) {
-      await person.find('textbox', name).fill(text);
-      await person.find('textbox', name).blur();
-      await settled();
-    },
-    async add(word, place) {
-      await click('tab', 'Add');
-      await person.find('combobox', 'Place').selectOption({ label: place });
-      await click('button', new RegExp(`^${word} `));
-    },
-    async check(name) {
-      await person.checkOverflow();
-      await person.checkAccessibility();
-      await person.screenshot(`designer-${name}`);
-    },
-  };
-}
-
 await inEachView('create, run and deploy a workflow with a loop and a call', async person => {
   const [{ source, click, fill, ...editor }, name] = [designer(person), `prices-${person.view.name}`];
   requests.length = 0;
@@ -53,13 +24,11 @@ await inEachView('create, run and deploy a workflow with a loop and a call', asy
   await fill('Source', head(name) + TASKS);
   await editor.select('start');
   await editor.add('for', 'After start');
-  await fill('for.in (required)', '.ids');
-  await editor.add('http', 'Inside loop (do)');
+  await fill('List', '.ids');
+  await editor.add('http', 'Inside loop');
   await fill('Name', 'price');
-  await fill('with.endpoint (required)', `http://127.0.0.1:${server.address().port}/prices/\${ $item }`);
-  await editor.select('step');
-  await click('button', 'Delete');
-  await editor.select('price');
+  await fill('URL', `http://127.0.0.1:${server.address().port}/prices/\${ $item }`);
+  assert.equal(await editor.task('step').count(), 0, 'the first task of a block replaces its placeholder');
   await editor.check('form');
 
   const text = await source.inputValue();
@@ -80,13 +49,13 @@ await inEachView('create, run and deploy a workflow with a loop and a call', asy
   assert.deepEqual(requests, ['/prices/1', '/prices/2']);
   await editor.select('price');
   await fill('Try an expression', '$output.price + $item');
-  await person.sees('21', person.find('group', 'Result'));
+  await person.sees('22', person.find('group', 'Result'));
 
   await click('button', 'Deploy');
   await person.sees(`shop/${name}:1.0.0 is deployed.`);
   assert.equal((await api.get(`/workflows/shop/${name}`)).file, text);
 
-  await fill('with.method (required)', 'post');
+  await editor.choose('Method', 'post');
   await click('button', 'Deploy');
   await click('button', 'Show the changes');
   await person.sees('method: post', person.find('group', 'Differences'));
@@ -106,9 +75,10 @@ await scenario('invalid text keeps the graph and can be undone', {}, async perso
   const original = await source.inputValue();
   await fill('Source', text.replace('start', 'begin'));
   await editor.select('begin');
-  await fill('set (required)', 'ids: [1');
-  assert.equal(await person.find('textbox', 'set (required)').inputValue(), 'ids: [1', 'a refused text stays in its field');
-  assert.equal(await person.find('textbox', 'set (required)').getAttribute('aria-invalid'), 'true');
+  await person.page.locator('#field-set-box summary').click();
+  await fill('Values as text', 'ids: [1');
+  assert.equal(await person.find('textbox', 'Values as text').inputValue(), 'ids: [1', 'a refused text stays in its field');
+  assert.equal(await person.find('textbox', 'Values as text').getAttribute('aria-invalid'), 'true');
   await fill('Name', 'first');
   await person.sees('Not applied. Line');
   await click('button', 'Undo');
@@ -170,7 +140,7 @@ await scenario('a failed job opens at its task, and any text stays text', {}, as
 
   const text = `</textarea><img src=x>"'\u202e${'x'.repeat(10_000)}`;
   await person.switchTo(narrowView);
-  for (const name of ['raise.error.title', 'Name', 'Try an expression']) await fill(name, text);
+  for (const name of ['Title', 'Name', 'Try an expression']) await fill(name, text);
   await click('button', 'Dry run');
   for (const name of ['Input', 'Sample responses']) await fill(name, text);
   await editor.check('user-text');

@@ -14,7 +14,7 @@ for (const [number, view] of views.entries()) {
     await person.find('heading', 'examples/tour').waitFor();
     await person.page.evaluate('window.isSameDocument = true');
     await person.seesState('completed');
-    await person.sees('59.5', person.find('group', 'Output of the job'));
+    await person.sees('59.5', person.find('group', 'Output'));
     assert(await person.page.evaluate('window.isSameDocument'), 'the page was not loaded again');
     assert.equal(person.clicks, 1);
   });

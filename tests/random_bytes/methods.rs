@@ -70,7 +70,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
     match method {
         Method::FleetSubmit => submit().encode_to_vec(),
         Method::MonitorGetHealth => v1::GetHealthRequest { all: true }.encode_to_vec(),
-        Method::MonitorGetReport => v1::GetReportRequest { kind: text("capacity") }.encode_to_vec(),
+        Method::MonitorGetReport => v1::GetReportRequest { kind: text("capacity"), jobs_only: false }.encode_to_vec(),
         Method::MonitorGetSecurityReport => Vec::new(),
         Method::MonitorGetPerformance => {
             let (workflow, within_ms, slower_than_ms) = (text("shop/order"), Some(7), Some(7));
@@ -84,7 +84,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::FleetWatchJob => v1::WatchJobRequest { job, tasks: true }.encode_to_vec(),
         Method::FleetGetJournal => {
-            v1::GetJournalRequest { job, from: 3, offset: Some(1), outline: true }.encode_to_vec()
+            v1::GetJournalRequest { job, from: 3, offset: Some(1), outline: true, runs: None }.encode_to_vec()
         }
         Method::FleetGetLogs => v1::GetLogsRequest { job, from: 0 }.encode_to_vec(),
         Method::FleetGetLiveLogs => {

@@ -233,7 +233,7 @@ impl Jobs {
             workflow: request.workflow.clone(),
             ..request.filter.clone().unwrap_or_default()
         };
-        let page = self.search(reader, &filter, &request.page, limit)?;
+        let page = self.search_text(reader, &filter, &request.search, &request.page, limit)?;
         let names = self.names()?;
         let (mut jobs, mut room, mut next) = (Vec::with_capacity(page.jobs.len()), Room::beside(0), page.next);
         let mut last = None;
@@ -250,7 +250,7 @@ impl Jobs {
             last = Some(number);
             jobs.push(view);
         }
-        Ok(v1::ListJobsResponse { jobs, next: page_name(next) })
+        Ok(v1::ListJobsResponse { jobs, next: page_name(next), searched: !request.search.is_empty() })
     }
 
     /// The journal records of a local job from position `from`.
@@ -261,20 +261,29 @@ impl Jobs {
         request: &v1::GetJournalRequest,
     ) -> Result<v1::GetJournalResponse, Error> {
         let v1::GetJournalRequest { from, offset, outline, .. } = *request;
-        let job = self.rows(reader, id)?.job;
-        let names = self.names()?;
+        let rows = self.rows(reader, id)?;
+        if let Some(chosen) = request.runs.clone() {
+            let replay = self.replay(reader, &rows).await?;
+            let runs = Box::pin(replay.runs(&self.contents, reader, &rows.job, chosen)).await?;
+            return Ok(v1::GetJournalResponse {
+                records: Vec::new(),
+                total: rows.job.journal_length,
+                runs: Some(runs),
+            });
+        }
+        let (job, names) = (rows.job, self.names()?);
         let (mut records, mut room) = (Vec::new(), Room::beside(0));
         let mut journal = Records::from(reader, id, from);
         loop {
             let more = journal.more()?;
             if more.is_empty() {
-                return Ok(v1::GetJournalResponse { records, total: job.journal_length });
+                return Ok(v1::GetJournalResponse { records, total: job.journal_length, runs: None });
             }
             for (position, record) in more {
                 let node = names.of_some(record.node);
                 let length = usize::try_from(record.event.length()).unwrap_or(usize::MAX);
                 if !room.takes(length.saturating_add(node.len() + RECORD_FRAME_BYTES)) {
-                    return Ok(v1::GetJournalResponse { records, total: job.journal_length });
+                    return Ok(v1::GetJournalResponse { records, total: job.journal_length, runs: None });
                 }
                 // A client without `offset` cannot receive a large record, and has no use for the state in a checkpoint.
                 let outline = outline || offset.is_none() && record.mark == JournalMark::Checkpoint;

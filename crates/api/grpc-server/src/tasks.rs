@@ -2,6 +2,8 @@
 //!
 //! The interpreter does not know operators, leases or lost robots. For it, a task of a cancelled job still runs.
 
+mod runs;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::LazyLock;
@@ -158,6 +160,11 @@ fn task(report: TaskReport, nodes: &BTreeMap<u64, NodeId>, row: &Job, names: &Na
         input: json(report.input),
         output: json(report.output),
         error: report.error.and_then(|error| serde_json::to_vec(&error).ok()).unwrap_or_default(),
+        skipped: report.skipped.unwrap_or_default(),
+        outdated: report.is_outdated,
+        kept: report.is_kept,
+        iteration: report.iteration.unwrap_or_default().0,
+        iterations: report.iteration.unwrap_or_default().1,
     }
 }
 
@@ -183,6 +190,10 @@ mod tests {
             output: None,
             error: None,
             last_event: Some(0),
+            skipped: None,
+            is_outdated: false,
+            is_kept: false,
+            iteration: None,
         }
     }
 

@@ -45,8 +45,8 @@ impl PlainRoutes {
 /// All `routes` of a port as one service, which counts requests and responds 404 to unknown paths.
 pub fn service(routes: impl IntoIterator<Item = Router>) -> Router {
     let all: Router = routes.into_iter().fold(Router::new(), |all, one| all.merge(one));
-    // Without `with_state`, each request would build the layers of its handler again.
     let serve = |request: Request, next: Next| async { unbuffered(count(request, next).await) };
+    // Without `with_state`, each request would build the layers of its handler again.
     all.fallback(unknown_path).layer(middleware::from_fn(serve)).with_state(())
 }
 

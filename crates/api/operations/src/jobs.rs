@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob, job_id};
+use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob, TaskRuns, job_id};
 use fleet_core::limits::JOB_WAIT_MAX;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::methods::Method;
@@ -40,6 +40,8 @@ operations! {
     WAIT: Wait => Job = "job wait", FleetWatchJob, Get "/jobs/{job}/wait", wait;
     /// Show the journal of a job, and the input and output of its tasks
     JOURNAL: Journal => JobJournal = "job journal", FleetGetJournal, Get "/jobs/{job}/journal", journal;
+    /// List each run of the tasks of a job, with the input, request and result of one
+    RUNS: RunChoice => TaskRuns = "job runs", FleetGetJournal, Get "/jobs/{job}/runs", runs;
     /// Show the workflow as a job runs it
     DEFINITION: Which => JobDefinition = "job definition", FleetGetJob, Get "/jobs/{job}/definition", definition;
     /// Show the output of a job's processes (last 64 KiB per process), also while it runs
@@ -140,6 +142,9 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
 pub struct Page {
     #[serde(flatten)]
     pub conditions: Conditions,
+    /// Only jobs that have this text in their reference, workflow or error, or whose id begins with it; case does not matter.
+    #[serde(default)]
+    pub search: Text,
     /// Maximum number of jobs, 1 to 1000. The default is 50.
     pub limit: Option<u32>,
     /// `next` of the previous page. The default is the first page.
@@ -169,6 +174,7 @@ async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
         page: page.page.0,
         filter: Some(filter).filter(|filter| *filter != v1::JobFilter::default()),
         contents: page.contents,
+        search: page.search.0,
     };
     let list = |request| calls.fleet(FleetClient::list_jobs, request);
     let jobs = if page.partial {
@@ -253,11 +259,39 @@ pub struct Journal {
 async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
     let read = |request| calls.fleet(FleetClient::get_journal, request);
-    let first =
-        v1::GetJournalRequest { job: which.job.clone(), from: which.from, offset: None, outline: which.outline };
+    let first = v1::GetJournalRequest {
+        job: which.job.clone(),
+        from: which.from,
+        outline: which.outline,
+        ..Default::default()
+    };
     let records = pages::records(read, first).await?;
     let tasks = if which.records_only { Vec::new() } else { whole(&calls, which.job).await?.tasks };
     Ok(JobJournal::new(&records, &tasks))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct RunChoice {
+    /// Id of the job, or a unique prefix.
+    pub job: String,
+    /// JSON pointer of the task whose data is returned, such as `/do/0/fetch`.
+    #[serde(default)]
+    pub task: String,
+    /// The number of that run, from 1. The default is the latest.
+    #[serde(default)]
+    pub run: u32,
+}
+
+async fn runs(calls: Calls, RunChoice { job, task, run }: RunChoice) -> Result<TaskRuns, Error> {
+    let _permit = WHOLE_JOBS.acquire().await;
+    // An older node then returns no records.
+    let (from, runs) = (u32::MAX, Some(v1::TaskRunChoice { task, number: run }));
+    let response =
+        calls.fleet(FleetClient::get_journal, v1::GetJournalRequest { job, from, runs, ..Default::default() });
+    response.await?.runs.as_ref().map(TaskRuns::from).ok_or_else(|| {
+        Error::new(ErrorKind::Unsupported, "list the runs of tasks: the site's leader is too old for this")
+            .with_next_step("Upgrade fleetd on all nodes.")
+    })
 }
 
 async fn logs(calls: Calls, which: Which) -> Result<JobLogs, Error> {

@@ -47,10 +47,13 @@ pub struct Kind {
     /// `daily`, `weekly`, `monthly` or `capacity`. The default is `daily`.
     #[serde(default)]
     pub kind: String,
+    /// Only the figures of jobs. No other node is asked.
+    #[serde(skip)]
+    pub jobs_only: bool,
 }
 
-async fn report(calls: Calls, Kind { kind }: Kind) -> Result<Report, Error> {
-    Ok(Report::from(&calls.fleet(MonitorClient::get_report, v1::GetReportRequest { kind }).await?))
+async fn report(calls: Calls, Kind { kind, jobs_only }: Kind) -> Result<Report, Error> {
+    Ok(Report::from(&calls.fleet(MonitorClient::get_report, v1::GetReportRequest { kind, jobs_only }).await?))
 }
 
 async fn security(calls: Calls, _: Nothing) -> Result<SecurityReport, Error> {

@@ -28,6 +28,7 @@ pub mod policy;
 pub mod queue;
 pub mod report;
 pub mod retry;
+pub mod run;
 pub mod schedule;
 pub mod secret;
 pub mod service;
@@ -64,8 +65,9 @@ pub use node_log::{LogArchive, LogArchives, NodeLogLine, NodeLogSource, NodeLogs
 pub use outbox::{AbandonedSite, MovedJob, Outbox, OutboxJob};
 pub use policy::{Policies, Policy};
 pub use queue::{AddedJobs, ChangedJobs, DeletedQueue, Queue, Queues};
-pub use report::{Report, SecurityReport, growth};
+pub use report::{Report, SecurityReport, WorkflowFigures, growth};
 pub use retry::{RetryPlan, RetryPlans};
+pub use run::{TaskRun, TaskRunData, TaskRuns};
 pub use schedule::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
 pub use secret::{Secret, Secrets};
 pub use service::{

@@ -7,12 +7,12 @@ const FOLLOW_MS = 1000;
 
 const byId = id => document.getElementById(id);
 const [root, source, form] = ['designer', 'source', 'task-form'].map(byId);
-const state = { selected: root.dataset.pointer, tab: 'task', data: root.dataset.job, address: location.href };
+const state = { selected: root.dataset.pointer, tab: 'task', data: root.dataset.job, address: location.href, trials: [], zone: Intl.DateTimeFormat().resolvedOptions().timeZone };
 const marks = { lines: null, errorLines: [] };
 const steps = { undo: [], redo: [], text: source.value, typedAt: 0 };
 // The deployed text, and the last text with a graph.
 let [original, drawn] = [source.value, source.value];
-// Controls of the form whose text is not in the source, each with the reason if the node has refused it.
+// Controls or rows of the form whose text is not in the source, each with the reason if the node has refused it.
 const unsent = new Map();
 // Counts the changes of the selection, so that a late edit cannot reach another task.
 let selections = 0;
@@ -22,6 +22,30 @@ function on(type, selector, handle) {
     const element = event.target.closest(selector);
     if (element) handle(element, event);
   });
+}
+
+const CONTROLS = '#task-form :is(input, textarea, select):not(.presets *)';
+const unitOf = control => control.closest('[data-cells]') ?? control;
+const cellsOf = unit => ('cells' in unit.dataset ? [...unit.querySelectorAll('input, select')] : [unit]);
+const valuesOf = unit => cellsOf(unit).map(cell => cell.value);
+
+// While a field shows what the source does not have, the workflow is not "valid", and must not run.
+function showUnapplied() {
+  for (const unit of unsent.keys()) if (!unit.isConnected) unsent.delete(unit);
+  const refused = [...unsent.values()].filter(Boolean).length;
+  const textContent = refused === 1 ? '1 field is not applied' : `${refused} fields are not applied`;
+  Object.assign(byId('unapplied'), { hidden: !refused, textContent });
+  byId('validity').hidden = refused > 0;
+  for (const button of document.querySelectorAll('[data-do=run], [data-do=runTask], [data-do=dryRun], [data-do=deploy]')) button.disabled = refused > 0;
+}
+
+function requireApplied() {
+  const [unit] = unsent.keys();
+  if (!unit) return;
+  openTab('task');
+  for (let box = unit.closest('details'); box; box = box.parentNode.closest('details')) box.open = true;
+  cellsOf(unit)[0].focus();
+  throw new Error('A field is not applied. Correct it, or discard its text.');
 }
 
 function fail(message) {
@@ -87,6 +111,7 @@ function drawGutter() {
   }
   byId('gutter').replaceChildren(...runs.map(run => Object.assign(document.createElement('span'), run)));
   byId('gutter').scrollTop = source.scrollTop;
+  source.dispatchEvent(new Event('fleet:redraw'));
 }
 
 function scrollToLines(first, last) {
@@ -124,7 +149,7 @@ let redrawTimer = 0;
 
 // Some input methods send one event for each line of a text, so the slow steps run once after all of them.
 function textChanged() {
-  unsent.clear();
+  dropUnsent();
   clearTimeout(redrawTimer);
   redrawTimer = setTimeout(() => (drawGutter(), save()));
   refreshSoon(true);
@@ -162,7 +187,7 @@ async function post(body) {
 
 // Sends the state of the page with an optional command, and shows the response. Returns whether the command had its effect.
 async function exchange({ command, control, text = source.value } = {}) {
-  const [before, typed] = [source.value, control?.value];
+  const [before, typed] = [source.value, control && JSON.stringify(valuesOf(control))];
   const [input, samples, expression] = ['input', 'samples', 'expression'].map(id => byId(id).value);
   const line = followsCursor && !command ? lineAt(source.selectionStart) : null;
   followsCursor = false;
@@ -179,41 +204,54 @@ async function exchange({ command, control, text = source.value } = {}) {
   if (view.input !== input) byId('input').value = view.input;
   if (view.samples !== samples) byId('samples').value = view.samples;
   if (control && view.refusal) unsent.set(control, view.refusal);
-  else if (control?.value === typed) unsent.delete(control);
+  else if (control && JSON.stringify(valuesOf(control)) === typed) unsent.delete(control);
   if (view.selected !== state.selected && !control) leaveTask();
   show(view);
   if (command && view.lines) scrollToLines(...view.lines);
   return !view.refusal;
 }
 
-function leaveTask() {
+function dropUnsent() {
+  if ([...unsent.values()].some(Boolean)) window.fleet.toast('The text of a field was not applied, and is discarded.');
   unsent.clear();
+}
+
+function leaveTask() {
+  dropUnsent();
   selections++;
+  document.dispatchEvent(new Event('fleet:other-task'));
 }
 
 let followTimer = 0;
 
 function show(view) {
   const hasMoved = view.selected !== state.selected;
-  Object.assign(state, { selected: view.selected, data: view.data });
+  Object.assign(state, { selected: view.selected, data: view.data, trials: view.trials });
   Object.assign(marks, { lines: view.lines, errorLines: view.errorLines });
+  const place = byId('place').value;
   for (const [id, html] of Object.entries(view.parts)) {
     const fresh = byId(id).cloneNode(false);
     fresh.innerHTML = html;
     window.fleet.morph(byId(id), fresh);
   }
-  for (const control of [...form.querySelectorAll('input, textarea, select'), byId('data')]) {
+  for (const control of [...document.querySelectorAll(CONTROLS), byId('data')]) {
     const value = control.options ? (control.querySelector('[selected]')?.value ?? '') : control.defaultValue;
-    if (!unsent.has(control) && control.value !== value) control.value = value;
+    if (!unsent.has(unitOf(control)) && control.value !== value) control.value = value;
   }
   for (const [control, reason] of unsent) {
     if (!reason) continue;
-    control.ariaInvalid = true;
-    control.after(Object.assign(document.createElement('p'), { className: 'refusal', role: 'alert', textContent: `Not applied. ${reason}` }));
+    cellsOf(control).forEach(cell => (cell.ariaInvalid = true));
+    const refusal = Object.assign(document.createElement('p'), { className: 'refusal', role: 'alert', textContent: `Not applied. ${reason} ` });
+    const discard = Object.assign(document.createElement('button'), { className: 'small', textContent: 'Discard this text' });
+    discard.addEventListener('click', () => enqueue(() => (unsent.delete(control), exchange())));
+    refusal.append(discard);
+    control.after(refusal);
   }
   byId('stale').hidden = view.isDrawn;
   form.inert = !view.isDrawn;
-  if (hasMoved) byId('place').selectedIndex = 0;
+  byId('place').value = place;
+  if (hasMoved || byId('place').selectedIndex < 0) byId('place').selectedIndex = 0;
+  showUnapplied();
   drawGutter();
   save();
   document.dispatchEvent(new Event('fleet:updated'));
@@ -230,13 +268,18 @@ function openTab(name) {
   }
 }
 
-function select(pointer) {
+// With a `place`, the palette opens to add a task there.
+function select(pointer, place) {
   return enqueue(async () => {
-    if (pointer !== state.selected) leaveTask();
+    if (pointer !== state.selected) {
+      requireApplied();
+      leaveTask();
+    }
     [state.selected, followsCursor] = [pointer, false];
-    if (state.tab !== 'add') openTab('task');
+    if (place || state.tab !== 'add' || !pointer) openTab(place ? 'add' : 'task');
     await exchange();
-    byId('place').selectedIndex = 0;
+    byId('place').selectedIndex = place === 'before' ? 1 : 0;
+    if (place) byId('palette-search').focus();
     if (marks.lines) scrollToLines(...marks.lines);
   });
 }
@@ -248,7 +291,7 @@ source.addEventListener('scroll', () => (byId('gutter').scrollTop = source.scrol
 on('click', '#source', () => refreshSoon(true));
 on('keyup', '#source', (_, event) => /^(Arrow(Up|Down)|Page|Home|End)/.test(event.key) && refreshSoon(true));
 on('keydown', '#source', (_, event) => {
-  if (event.key !== 'Enter' || event.isComposing) return;
+  if (event.key !== 'Enter' || event.isComposing || event.defaultPrevented) return;
   event.preventDefault();
   const line = source.value.slice(0, source.selectionStart).split('\n').at(-1);
   document.execCommand('insertText', false, `\n${line.match(/^ *(- )?/)[0].replace('-', ' ')}${line.endsWith(':') ? '  ' : ''}`);
@@ -282,6 +325,7 @@ window.fleet.stay = link => {
   return task ? select(task) : enqueue(exchange);
 };
 on('click', '[data-select]', button => select(button.dataset.select));
+on('click', '.graph .place', ({ dataset }) => select(dataset.before ?? dataset.after, dataset.before ? 'before' : 'after'));
 
 on('click', '[data-open]', button => {
   openTab(button.dataset.open);
@@ -292,26 +336,40 @@ on('keydown', '[role=tab]', (tab, event) => {
   ({ ArrowLeft: tab.previousElementSibling, ArrowRight: tab.nextElementSibling })[event.key]?.click();
 });
 
-on('input', '#task-form :is(input, textarea, select)', control => unsent.set(control, ''));
-on('change', '#task-form :is(input, textarea, select)', control => {
-  const command = { do: control.dataset.field ? 'field' : 'rename', field: control.dataset.field, value: control.value };
-  const selection = selections;
+function send(unit) {
+  const [selection, values] = [selections, valuesOf(unit)];
   enqueue(() => {
     if (selection !== selections) throw new Error('The selection changed during the edit. Repeat the edit.');
-    return exchange({ command, control });
+    // An earlier edit may have given the row its name.
+    const { command: name, field, key } = unit.dataset;
+    const command = 'cells' in unit.dataset ? { do: 'row', field, key, cells: values } : { do: name ?? 'field', field, value: values[0] };
+    if (!['move', 'template'].includes(name)) return exchange({ command, control: unit });
+    unsent.delete(unit);
+    requireApplied();
+    return exchange({ command });
   });
+}
+
+// A comparison is sent when it has both values, or when the focus leaves its rows.
+const isHalfFilled = unit => [...unit.querySelectorAll('.cells')].some(row => [...row.querySelectorAll('input')].filter(cell => cell.value).length === 1);
+on('input', CONTROLS, control => unsent.set(unitOf(control), ''));
+on('change', CONTROLS, control => ('whole' in unitOf(control).dataset && isHalfFilled(unitOf(control))) || send(unitOf(control)));
+on('focusout', '[data-whole]', (unit, event) => !unit.contains(event.relatedTarget) && unsent.get(unit) === '' && isHalfFilled(unit) && send(unit));
+on('click', '[data-clear]', button => {
+  for (const cell of button.parentNode.querySelectorAll('input')) cell.value = '';
+  send(unitOf(button));
 });
 on('input', '#input, #samples, #expression', () => (save(), refreshSoon()));
 on('change', '#data', ({ value }) => {
   enqueue(() => (value === 'dry-run' ? exchange({ command: { do: 'dryRun' } }) : ((state.data = value), exchange())));
 });
-on('input', '#palette-search', ({ value }) => {
-  for (const entry of root.querySelectorAll('[data-insert]')) entry.hidden = !entry.textContent.toLowerCase().includes(value.toLowerCase());
-});
 on('click', '[data-insert]', ({ dataset }) => {
   enqueue(async () => {
+    requireApplied();
     if (!(await exchange({ command: { do: 'insert', word: dataset.insert, target: JSON.parse(byId('place').value) } }))) return;
     openTab('task');
+    byId('palette-search').value = '';
+    byId('palette-search').dispatchEvent(new Event('input'));
     byId('task-name')?.select();
     byId('task-name')?.focus();
   });
@@ -330,15 +388,16 @@ on('click', '[data-do]', (button, event) => {
   const name = button.dataset.do;
   if (event.detail > 1 && !['up', 'down'].includes(name)) return;
   press(button, async () => {
+    if (name !== 'delete') requireApplied();
     if (['dryRun', 'run'].includes(name)) openTab('test');
-    await exchange({ command: { do: name } });
+    await exchange({ command: { do: name, value: button.dataset.value } });
     if (name === 'dryRun') byId('result').scrollIntoView({ block: 'nearest' });
     if (name === 'delete') byId('tab-task').focus();
   });
 });
 on('click', '[data-deploy-as]', button => {
   const commands = [{ do: 'version', value: button.dataset.deployAs }, { do: 'deploy' }];
-  press(button, async () => (await exchange({ command: commands[0] })) && exchange({ command: commands[1] }));
+  press(button, async () => (requireApplied(), await exchange({ command: commands[0] })) && exchange({ command: commands[1] }));
 });
 document.addEventListener('visibilitychange', () => document.hidden || enqueue(exchange));
 

@@ -116,6 +116,8 @@ function follow(hasFailed = false) {
 function localize(page) {
   for (const time of $$('time', page)) {
     const text = new Date(time.dateTime).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+    const tick = time.matches('.clock') ? { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } : time.matches('.day') && { month: 'short', day: 'numeric' };
+    if (tick) time.textContent = new Date(time.dateTime).toLocaleString(undefined, tick);
     if (time.matches('.exact')) [time.title, time.textContent] = [time.textContent, text];
     else time.title = text;
   }

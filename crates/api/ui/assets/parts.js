@@ -22,6 +22,7 @@ async function ask(address) {
   dialog.addEventListener('close', () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();
+  document.dispatchEvent(new Event('fleet:asked'));
 }
 
 on('click', 'a[data-dialog]', (link, event) => {

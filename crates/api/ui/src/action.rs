@@ -4,6 +4,7 @@
 //! operation's schema, and `POST` runs it. The script shows that form as a dialog.
 
 mod asking;
+mod choices;
 mod input;
 mod running;
 

@@ -1,4 +1,4 @@
-//! The designer: the source of a workflow beside its graph and task forms.
+//! The designer: the graph of a workflow, the form of a task beside its data, and the source.
 //!
 //! The browser holds the text, and the node keeps nothing. Each request has the whole text and at most one command. The response
 //! has the new text and the parts of the page.
@@ -6,11 +6,16 @@
 mod adding;
 mod data;
 mod draft;
+mod field;
 mod frame;
+mod preview;
 mod publish;
 mod request;
 mod task;
+mod templates;
 mod view;
+
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::http::header;
@@ -19,30 +24,28 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::{jobs, workflows};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use self::data::Data;
 use self::draft::Draft;
+use self::preview::Results;
 use self::request::{Command, Request, Tab};
 use self::view::{Facts, View};
 use crate::fields::Fields;
 use crate::heavy;
 use crate::page::{Page, Routes, show};
+use crate::pages::workflow::TEST_SUFFIX;
 use crate::visit::Visit;
 
 /// The earlier runs to choose from.
 const JOBS_MAX: u32 = 20;
 
-const NEW_WORKFLOW: &str = "# Add tasks from the palette, or type here.
-document:
+const NEW_WORKFLOW: &str = "document:
   dsl: 1.0.3
   namespace: default
   name: new-workflow
   version: 1.0.0
-do:
-  - start:
-      set:
-        items: ${ .items // [1, 2, 3] }
+do: []
 ";
 
 pub(crate) fn routes() -> Routes {
@@ -58,7 +61,9 @@ async fn page(visit: Visit) -> Result<Page, Error> {
     let view = respond(&visit, request).await?;
     let deployed = visit.glance(workflows::LIST, workflows::List::default()).await;
     let deployed = deployed.map(|found| found.workflows).unwrap_or_default();
-    Ok(Page::new("Designer", frame::render(&visit, &source, &view, &deployed)).with_script("designer.js"))
+    Ok(Page::new("Designer", frame::render(&visit, &source, &view, &deployed))
+        .with_script("designer.js")
+        .with_script("editing.js"))
 }
 
 /// The file that the address names. A job whose workflow is not deployed provides its own definition.
@@ -73,7 +78,11 @@ async fn opened_file(visit: &Visit) -> Result<String, Error> {
     match visit.read(workflows::GET, workflows::Which { namespace, name, version }).await {
         Err(error) if error.kind == ErrorKind::NotFound && !visit.query("job").is_empty() => {
             let job = visit.read(jobs::DEFINITION, jobs::Which { job: visit.query("job").to_owned() }).await?;
-            if job.definition.is_null() { Err(error) } else { Ok(format!("{:#}\n", job.definition)) }
+            let mut definition = job.definition;
+            if let Some(Value::String(version)) = definition.pointer_mut("/document/version") {
+                version.truncate(version.trim_end_matches(TEST_SUFFIX).len());
+            }
+            if definition.is_null() { Err(error) } else { Ok(format!("{definition:#}\n")) }
         }
         workflow => Ok(workflow?.file.unwrap_or_default()),
     }
@@ -96,8 +105,8 @@ async fn update(visit: Visit, body: Body) -> Response {
 }
 
 async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
-    let draft = heavy::run(move || Draft::new(request)).await?;
-    let outcome = match draft.request.command {
+    let draft = Arc::new(heavy::run(move || Draft::new(request)).await?);
+    let mut outcome = match draft.request.command {
         Some(Command::Run) => publish::run(visit, &draft).await,
         Some(Command::Deploy) => publish::deploy(visit, &draft).await,
         _ => publish::Outcome::default(),
@@ -107,6 +116,15 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
         "" | request::DRY_RUN => Ok(Data::default()),
         job => visit.read(jobs::GET, jobs::Which { job: job.to_owned() }).await.map(Data::of_job),
     };
+    let mut trials = if outcome.job.is_some() { Vec::new() } else { draft.request.trials.clone() };
+    let read = |trials| Box::pin(Results::read(visit, &draft, job.as_ref().ok().map(|data| &data.run), trials));
+    let mut results = read(trials.clone()).await;
+    if matches!(draft.request.command, Some(Command::RunTask)) {
+        outcome = Box::pin(publish::run_task(visit, &draft, results)).await;
+        trials.extend(outcome.job.take());
+        trials.drain(..trials.len().saturating_sub(preview::TRIALS_MAX));
+        results = read(trials.clone()).await;
+    }
     let (mut jobs, mut deployed) = (Vec::new(), Ok(None));
     if let Some(name) = &draft.name {
         match draft.request.tab {
@@ -119,6 +137,6 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
             Tab::Task | Tab::Add => {}
         }
     }
-    let (visit, facts) = (visit.clone(), Facts { outcome, data, job, jobs, deployed });
+    let (visit, facts) = (visit.clone(), Facts { outcome, data, job, jobs, deployed, trials, results });
     heavy::run(move || View::new(&visit, &draft, facts)).await
 }

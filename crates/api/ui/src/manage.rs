@@ -100,7 +100,7 @@ fn restore_defaults(input: &mut Map<String, Value>, defaults: &Value) {
 
 /// The schema of a field for the name of a workflow.
 fn workflow_field(purpose: &str) -> Value {
-    json!({ "type": "string", "description": format!("{purpose}: `namespace/name` or `namespace/name:version`.") })
+    json!({ "type": "string", "x-choices": "workflows", "description": format!("{purpose}.") })
 }
 
 /// A link to the page of `workflow`, which may have a version; nothing if it is empty.

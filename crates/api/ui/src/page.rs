@@ -1,6 +1,6 @@
 //! A page and its response: the frame around the content, and the headers.
 
-mod navigation;
+pub(crate) mod navigation;
 
 use axum::Router;
 use axum::http::{StatusCode, header};
@@ -30,13 +30,20 @@ pub(crate) struct Page {
     /// The stream whose events make the page read itself again.
     stream: Option<String>,
     refresh_ms: Option<u32>,
-    script: Option<&'static str>,
+    scripts: Vec<&'static str>,
 }
 
 impl Page {
     /// `title` is for the browser's tab. `content` begins with [`heading`](crate::parts::heading).
     pub(crate) fn new(title: impl Into<String>, content: Markup) -> Self {
-        Self { title: title.into(), content, status: StatusCode::OK, stream: None, refresh_ms: None, script: None }
+        Self {
+            title: title.into(),
+            content,
+            status: StatusCode::OK,
+            stream: None,
+            refresh_ms: None,
+            scripts: Vec::new(),
+        }
     }
 
     /// Updates the page every few seconds, and at once after changes of these `kinds`: `job`, `node`, `approval`.
@@ -52,8 +59,9 @@ impl Page {
     }
 
     /// Loads a further script of [`assets`].
-    pub(crate) fn with_script(self, name: &'static str) -> Self {
-        Self { script: Some(name), ..self }
+    pub(crate) fn with_script(mut self, name: &'static str) -> Self {
+        self.scripts.push(name);
+        self
     }
 
     /// Responds with the status of `error`.
@@ -92,7 +100,7 @@ impl Page {
                     link rel="icon" href=(assets::address("icon.svg"));
                     link rel="stylesheet" href=(assets::address("fleet.css"));
                     script src=(assets::address("theme.js")) {}
-                    @for name in ["fleet.js"].into_iter().chain(self.script) {
+                    @for name in ["fleet.js", "forms.js"].iter().chain(&self.scripts) {
                         script type="module" src=(assets::address(name)) {}
                     }
                 }
@@ -106,7 +114,7 @@ impl Page {
                     }
                     p.notice.waiting #offline role="alert" hidden {}
                     div #toasts role="status" { (action::toast(visit)) }
-                    (navigation::help())
+                    (navigation::dialogs(visit))
                 }
             }
         }

@@ -1,13 +1,16 @@
 //! The pages about work: overview, jobs, workflows and approvals.
 
-mod activity;
-mod approvals;
+pub(crate) mod activity;
+pub(crate) mod approvals;
+pub(crate) mod causes;
 mod first_run;
 mod gallery;
+mod help;
 pub(crate) mod job;
 pub(crate) mod jobs;
 pub(crate) mod overview;
 mod playbooks;
+mod search;
 pub(crate) mod sites;
 pub(crate) mod workflow;
 mod workflows;
@@ -30,6 +33,9 @@ pub(crate) fn routes() -> Routes {
         .route("/approvals", show(approvals::list))
         .route("/approvals/{approval}", show(approvals::one))
         .route("/approvals/{approval}/{decision}", post(approvals::decide))
+        .route("/ui/help", show(help::page))
+        .route("/ui/search", show(search::page))
+        .route("/ui/times", show(crate::parts::schedule::page))
         .route("/ui/parts", show(gallery::page))
         .route("/ui/{*other}", show(missing))
 }

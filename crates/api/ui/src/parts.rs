@@ -7,6 +7,7 @@ pub(crate) mod form;
 pub(crate) mod graph;
 pub(crate) mod json;
 pub(crate) mod notice;
+pub(crate) mod schedule;
 pub(crate) mod state;
 pub(crate) mod table;
 pub(crate) mod text;

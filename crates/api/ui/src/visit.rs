@@ -12,11 +12,13 @@ use fleet_http_server::session::CSRF;
 use fleet_operations::AnyOperation;
 use fleet_operations::Caller;
 use fleet_operations::status::STATUS;
-use fleet_operations::views::{Site, Status};
+use fleet_operations::users::WHOAMI;
+use fleet_operations::views::{self, Site, Status};
 use fleet_operations::{Calls, Declaration, Nothing, Operation};
 use maud::{Markup, html};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 
 use crate::address::Address;
@@ -45,6 +47,7 @@ struct Inner {
     now_ms: u64,
     began: Instant,
     download: OnceLock<Download>,
+    person: OnceCell<Option<views::Caller>>,
 }
 
 /// A file that the visitor receives instead of the page.
@@ -83,6 +86,7 @@ impl FromRequestParts<Caller> for Visit {
             now_ms: SystemClock.now().0,
             began: Instant::now(),
             download: OnceLock::new(),
+            person: OnceCell::new(),
         })))
     }
 }
@@ -139,6 +143,12 @@ impl Visit {
     /// The same with the reason.
     pub(crate) fn check(&self, operation: &Declaration) -> Result<(), Error> {
         operation.check(&self.0.calls)
+    }
+
+    /// The name and the role of the visitor.
+    pub(crate) async fn caller(&self) -> Option<&views::Caller> {
+        let read = || Box::pin(async { self.in_time(WHOAMI.call(self.0.calls.clone(), Nothing {})).await.ok() });
+        self.0.person.get_or_init(read).await.as_ref()
     }
 
     /// The status at this node, if the visitor may read it.

@@ -51,6 +51,7 @@ where
         }
         request.page = found.next;
         let page = list(request.clone()).await?;
+        check_filtered(&request, &page)?;
         found.jobs.extend(page.jobs);
         found.next = page.next;
     }
@@ -62,7 +63,8 @@ where
 /// `Unsupported`.
 pub fn check_filtered(request: &v1::ListJobsRequest, found: &v1::ListJobsResponse) -> Result<(), Error> {
     let is_basic = request.filter.is_none() && !request.contents;
-    if is_basic || found.jobs.iter().all(|job| !job.queue.is_empty()) {
+    let is_searched = request.search.is_empty() || found.searched;
+    if is_searched && (is_basic || found.jobs.iter().all(|job| !job.queue.is_empty())) {
         return Ok(());
     }
     let message = "list jobs: the site's leader is too old for this command, and filters only by state and workflow";
@@ -99,7 +101,7 @@ where
         }
         if is_empty || request.offset == Some(0) && (request.from >= page.total || bytes > JOURNAL_PAGE_BYTES_MAX) {
             records.pop_if(|last| last.next_offset.is_some());
-            return Ok(v1::GetJournalResponse { records, total: page.total });
+            return Ok(v1::GetJournalResponse { records, total: page.total, runs: None });
         }
     }
 }
@@ -181,7 +183,7 @@ mod tests {
         let list = |request: v1::ListJobsRequest| {
             let (_, count, next) = parts.iter().find(|(page, ..)| *page == request.page).expect("a known page");
             let jobs = vec![v1::Job::default(); (*count).min(request.limit as usize)];
-            std::future::ready(Ok(v1::ListJobsResponse { jobs, next: (*next).to_owned() }))
+            std::future::ready(Ok(v1::ListJobsResponse { jobs, next: (*next).to_owned(), searched: false }))
         };
         for (limit, expected) in [(1, (1, "b")), (2, (2, "b")), (4, (4, "d")), (5, (5, "d")), (50, (6, ""))] {
             let found = jobs(v1::ListJobsRequest { limit, ..v1::ListJobsRequest::default() }, list).await.unwrap();
@@ -193,7 +195,7 @@ mod tests {
     fn ignored_filter_is_an_error() {
         let found = |queue: &str| {
             let job = v1::Job { queue: queue.to_owned(), ..v1::Job::default() };
-            v1::ListJobsResponse { jobs: vec![job], next: String::new() }
+            v1::ListJobsResponse { jobs: vec![job], next: String::new(), searched: false }
         };
         let plain = v1::ListJobsRequest::default();
         let filtered = v1::ListJobsRequest { filter: Some(v1::JobFilter::default()), ..plain.clone() };

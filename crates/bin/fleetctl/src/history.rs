@@ -45,7 +45,7 @@ pub(crate) fn tasks(tasks: &[Task]) -> String {
     let rows = tasks.iter().map(|task| {
         vec![
             task.task.clone(),
-            words::state(&task.state),
+            words::state(task.current_state()),
             task.runs.to_string(),
             task.attempt.to_string(),
             task.node.clone().unwrap_or_default(),
@@ -55,7 +55,8 @@ pub(crate) fn tasks(tasks: &[Task]) -> String {
             output(task),
         ]
     });
-    render::columns(&TASKS, rows)
+    let skips = tasks.iter().filter_map(|task| Some(format!("{} was skipped: {}", task.name, task.skipped.as_ref()?)));
+    render::columns(&TASKS, rows) + &skips.map(|line| format!("\n{}", render::plain(&line))).collect::<String>()
 }
 
 /// A changed task in one line.

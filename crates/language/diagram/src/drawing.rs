@@ -37,6 +37,8 @@ pub(crate) enum Shape<'a> {
     Label(String),
     /// The start or an end of the flow. The origin is the center.
     Dot,
+    /// The place for a new task `before` or `after` this one. The origin is the center.
+    Place(&'static str, &'a Task),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -17,7 +17,8 @@ pub(crate) fn around<'a>(
     columns: Vec<Drawing<'a>>,
     is_narrow: bool,
 ) -> Drawing<'a> {
-    let is_stacked = columns.len() > if is_narrow { 1 } else { SIDE_BY_SIDE_MAX };
+    let most = if nesting == Nesting::Fork { SIDE_BY_SIDE_MAX - 1 } else { 1 };
+    let is_stacked = columns.len() > if is_narrow { most } else { SIDE_BY_SIDE_MAX };
     let mut drawing = if is_stacked { stacked(nesting, columns) } else { side_by_side(nesting, columns) };
     let (axis, join) = (drawing.axis, drawing.height);
     drawing.height = card.height.max(join + PADDING / 2 + 2);

@@ -62,6 +62,10 @@ fn column<'a>(tasks: &'a [Task], rows: &[Range<usize>], mut lanes: Lanes, option
         drawing.width = drawing.width.max(left + part.width);
         drawing.height += part.height;
         drawing.place((left, top), part);
+        drawing.shapes.push(((axis, top - GAP / 2 - 2), Shape::Place("before", &tasks[range.start])));
+        if number + 1 == rows.len() {
+            drawing.shapes.push(((axis, drawing.height + GAP / 2 - 2), Shape::Place("after", &tasks[range.end - 1])));
+        }
         let onward = tasks[range.end - 1].ways.iter().find(|way| way.target == Target::Index(range.end));
         drawing.continues = onward.is_some();
         if let Some(way) = onward {

@@ -47,6 +47,8 @@ pub struct View<'a> {
     pub toggled: Vec<String>,
     /// Returns the link that adds a key to `toggled`, or removes it. Without it, all groups start open.
     pub toggle_link: Option<&'a dyn Fn(&str) -> String>,
+    /// Whether each place for a new task has a `+`, with the attribute `data-before` or `data-after`.
+    pub offers_places: bool,
 }
 
 /// The state of a task in a job.
@@ -56,6 +58,8 @@ pub struct Mark {
     pub state: String,
     /// The number of times that the task has started.
     pub runs: u32,
+    /// For a loop: the iterations that have begun, and the number of its items.
+    pub iteration: Option<(u64, u64)>,
 }
 
 impl Graph {
@@ -83,7 +87,7 @@ impl Graph {
         Ok(Graph { name: name.unwrap_or_default().to_owned(), tasks, is_narrow: false })
     }
 
-    /// The same graph for a narrow panel: branches and error handlers are below each other.
+    /// The same graph for a narrow panel: error handlers, and more than three branches, are below each other.
     #[must_use]
     pub fn narrow(self) -> Self {
         Self { is_narrow: true, ..self }

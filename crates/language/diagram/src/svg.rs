@@ -6,7 +6,8 @@ mod state;
 
 use crate::drawing::{Drawing, Point, Shape, Stroke, short_label};
 use crate::layout::DOT_RADIUS;
-use crate::text::{NAME_SIZE, NOTE_SIZE, isolated};
+use crate::task::Task;
+use crate::text::{NAME_SIZE, NOTE_SIZE, escape, isolated};
 use crate::{Graph, View};
 
 const INK: &str = "#14191e";
@@ -35,10 +36,29 @@ pub(crate) fn write(graph: &Graph, drawing: &Drawing<'_>, view: &View<'_>) -> St
             Shape::Line { points, stroke } => line(points, *origin, *stroke),
             Shape::Label(text) => label(text, *origin),
             Shape::Dot => format!(r#"<circle class="dot" cx="{x}" cy="{y}" r="{DOT_RADIUS}" fill="{QUIET}"/>"#),
+            Shape::Place(..) => continue,
         });
         svg.push('\n');
     }
+    // They come last, because they cover the lines.
+    for (origin, shape) in drawing.shapes.iter().filter(|_| view.offers_places) {
+        if let Shape::Place(side, task) = shape {
+            svg += &place(side, task, *origin);
+        }
+    }
     svg + "</svg>"
+}
+
+/// A page offers the same places to keyboards in a list.
+fn place(side: &str, task: &Task, (x, y): Point) -> String {
+    format!(
+        "<g class=\"place\" data-{side}=\"{}\" aria-hidden=\"true\"><title>Add a task {side} {}</title>\
+         <circle cx=\"{x}\" cy=\"{y}\" r=\"9\" fill=\"{SHEET}\" stroke=\"{BORDER}\"/>\
+         <path d=\"M{} {y}h8m-4-4v8\" stroke=\"{ACCENT}\" stroke-width=\"1.5\"/></g>\n",
+        escape(&task.pointer),
+        isolated(&task.name),
+        x - 4
+    )
 }
 
 fn task_count(count: usize) -> String {

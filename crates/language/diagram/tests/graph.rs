@@ -22,7 +22,10 @@ fn linked<'a>() -> View<'a> {
 }
 
 fn marks(states: &[(&str, &str)]) -> BTreeMap<String, Mark> {
-    states.iter().map(|(task, state)| ((*task).to_owned(), Mark { state: (*state).to_owned(), runs: 3 })).collect()
+    states
+        .iter()
+        .map(|(task, state)| ((*task).to_owned(), Mark { state: (*state).to_owned(), runs: 3, iteration: None }))
+        .collect()
 }
 
 fn elements<'a>(svg: &'a str, start: &'a str) -> impl Iterator<Item = &'a str> {

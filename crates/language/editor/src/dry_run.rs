@@ -6,6 +6,7 @@
 
 mod samples;
 
+use std::borrow::BorrowMut;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -16,10 +17,12 @@ use fleet_workflow::dsl::task::TaskKind;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use fleet_workflow::machine::trace::Trace;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine, TaskReport, TaskState};
 use serde_json::{Map, Value, json};
 
 use self::samples::Sample;
+pub(crate) use self::samples::error_type;
 pub use self::samples::{Samples, complete};
 use crate::Error;
 
@@ -40,7 +43,7 @@ pub enum End {
 }
 
 /// The result of a dry run.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct DryRun {
     /// How it ended.
     pub end: End,
@@ -48,20 +51,24 @@ pub struct DryRun {
     pub tasks: Vec<TaskReport>,
     /// The time that a real run would have waited, milliseconds.
     pub waited_ms: u64,
+    /// All runs of the tasks, and the data of the latest ones.
+    pub trace: Trace,
 }
 
 /// Runs a workflow from the time `now_ms`. `must_stop` is asked before each step. Call it on a big stack.
 pub fn run(
     workflow: &Workflow,
     input: &Value,
-    samples: Samples,
+    mut samples: impl BorrowMut<Samples>,
     now_ms: u64,
     must_stop: &dyn Fn() -> bool,
 ) -> Result<DryRun, Error> {
     let context = JobContext { job_id: "dry-run".to_owned(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
     let mut machine = Machine::start(Arc::new(compile(workflow)?), context, input);
+    machine.record_trace(None);
     machine.apply(&Event::started(now_ms));
     let names = workflow.all_tasks().into_iter().map(|task| (task.pointer.as_str(), task.name.as_str())).collect();
+    let samples = samples.borrow_mut();
     let mut world = World { workflow, names, samples, now_ms, position: 0, offered: BTreeMap::new() };
     let mut steps = 0;
     let end = loop {
@@ -74,7 +81,7 @@ pub fn run(
         let Some(event) = world.next_event(&machine)? else { break End::Waiting };
         machine.apply(&event);
     };
-    Ok(DryRun { end, tasks: machine.tasks(), waited_ms: world.now_ms - now_ms })
+    Ok(DryRun { end, tasks: machine.tasks(), waited_ms: world.now_ms - now_ms, trace: machine.take_trace() })
 }
 
 /// Compiles the workflow with a plain request in place of each call that needs a document.
@@ -106,7 +113,7 @@ struct World<'a> {
     workflow: &'a Workflow,
     /// Task names by pointer.
     names: BTreeMap<&'a str, &'a str>,
-    samples: Samples,
+    samples: &'a mut Samples,
     now_ms: u64,
     /// The position of the latest event.
     position: u64,
@@ -164,7 +171,7 @@ impl World<'_> {
         tasks.sort_by_key(|task| task.number);
         for (listener, task) in listeners.into_iter().zip(tasks) {
             let offered = self.offered.entry(listener.path.clone()).or_default();
-            if *offered == self.samples.count(&task.name) {
+            if !self.samples.has_event(&task.name, *offered) {
                 continue;
             }
             let types: Vec<String> = listener.types.into_iter().flatten().collect();

@@ -61,6 +61,13 @@ pub enum Edit {
         /// Its value, as YAML.
         yaml: String,
     },
+    /// Gives a field another key, at the same place.
+    RenameKey {
+        /// The field.
+        field: String,
+        /// Its new key.
+        key: String,
+    },
     /// Removes a field.
     Remove(String),
 }
@@ -85,6 +92,7 @@ pub fn apply(text: &str, edit: &Edit) -> Result<Edited, Error> {
         Edit::Rename { task, name } => Some(draft.rename(task, name)?),
         Edit::Delete(task) => draft.delete(task).map(|()| None)?,
         Edit::Set { field, yaml } => draft.set(field, yaml).map(|()| None)?,
+        Edit::RenameKey { field, key } => draft.rename_key(field, key).map(|()| None)?,
         Edit::Remove(field) => draft.remove(field).map(|()| None)?,
     };
     let Draft { expected, splices, .. } = draft;
@@ -217,6 +225,18 @@ impl<'a> Draft<'a> {
         };
         self.splices.push(splice.ok_or_else(unusual)?);
         self.expected_at(pointer)?.as_object_mut().ok_or_else(unusual)?.insert(key, value);
+        Ok(())
+    }
+
+    fn rename_key(&mut self, field: &str, new: &str) -> Result<(), Error> {
+        let (pointer, old) = field.rsplit_once('/').ok_or_else(|| Error::missing(field))?;
+        let (parent, old) = (self.layout.node(pointer).ok_or_else(|| Error::missing(field))?, unescape(old));
+        let member = members(parent).iter().find(|member| member.key == old).ok_or_else(|| Error::missing(field))?;
+        let key = self.layout.key(member);
+        self.splices.push((key.clone(), self.layout.key_like(parent, key.start, new)));
+        let object = self.expected_at(pointer)?.as_object_mut().ok_or_else(unusual)?;
+        let value = object.shift_remove(&old).unwrap_or_default();
+        object.insert(new.to_owned(), value);
         Ok(())
     }
 

@@ -1,10 +1,20 @@
 //! The form of a task. Its fields come from the validator ([`describe`]) or the schema of a tool, and its values from the text.
 
+pub mod rows;
+pub mod start;
+mod words;
+
 use fleet_workflow::dsl::describe::{self, Presence, Shape};
 use fleet_workflow::source::{Content, Node};
 
-use crate::layout::{self, Layout, descend, members};
+use self::rows::Rows;
+use crate::layout::{self, Layout, escape, items, members};
 use crate::{Edit, Edited, Error, apply, fragment, tools};
+
+const METHODS: [&str; 6] = ["get", "post", "put", "patch", "delete", "head"];
+/// Objects with any names, which are entered as rows.
+const PAIRS: [&str; 6] =
+    ["/set", "/with/headers", "/with/query", "/with/body", "/run/workflow/input", "/emit/event/with/data"];
 
 /// How a value is entered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +27,12 @@ pub enum Control {
     Choice(Vec<&'static str>),
     /// Any value, as YAML. If it is an object, these are its known keys.
     Yaml(Vec<&'static str>),
+    /// The task that comes next: one of these names.
+    Next(Vec<String>),
+    /// A cron expression.
+    Cron,
+    /// A time zone.
+    Zone,
 }
 
 /// One field of a form.
@@ -34,22 +50,54 @@ pub struct Field {
     pub value: String,
     /// What it means; may be empty.
     pub hint: &'static str,
+    /// Its name for people.
+    pub label: String,
+    /// Whether it is shown although it is optional and empty.
+    pub is_usual: bool,
+    /// Its value as rows, which people prefer to its text.
+    pub rows: Rows,
 }
 
-/// The fields of a task, without its inner tasks.
+impl Field {
+    fn new(pointer: &str, label: String, control: Control, value: String) -> Self {
+        let (pointer, rows) = (pointer.to_owned(), Rows::None);
+        Self { pointer, is_required: false, is_common: false, control, value, hint: "", label, is_usual: true, rows }
+    }
+
+    /// A field of the task `node`, with its label and help.
+    fn of_task(node: &Node, pointer: &str, control: Control, value: String) -> Self {
+        let call = node.get("call").map(Node::to_value).unwrap_or_default();
+        let (label, hint, is_usual) = words::of(call.as_str().unwrap_or_default(), pointer);
+        let is_method = call == "http" && pointer == "/with/method" && METHODS.contains(&value.as_str());
+        let is_pairs = PAIRS.contains(&pointer) && (call.is_null() || call == "http");
+        let rows = match pointer {
+            "/if" | "/while" => rows::comparisons(&value),
+            _ if is_pairs => rows::pairs(node.at(pointer)),
+            _ => Rows::None,
+        };
+        let reads_only =
+            pointer == "/with/body" && node.at("/with/method").is_some_and(|method| method.to_value() == "get");
+        let control = if is_method { Control::Choice(METHODS.into()) } else { control };
+        Self { hint, is_usual: is_usual && !reads_only, rows, ..Self::new(pointer, label, control, value) }
+    }
+}
+
+/// The fields of a task, without its inner tasks. An empty `task` means the workflow itself.
 pub fn fields(text: &str, task: &str) -> Result<Vec<Field>, Error> {
     let layout = Layout::new(text)?;
+    if task.is_empty() {
+        return Ok(start::fields(&layout));
+    }
     let node = layout.node(task).ok_or_else(|| Error::missing(task))?;
     let described = layout::described(node);
     let common = describe::task(&Node { position: node.position, content: Content::Object(Vec::new()) });
     let mut opened = vec![""];
     let mut fields = Vec::new();
     for field in &described {
-        let (parent, value) = (parent_of(&field.pointer), descend(node, &field.pointer));
+        let (parent, value) = (parent_of(&field.pointer), node.at(&field.pointer));
         let inside = |pointer| described.iter().filter(move |inner| parent_of(&inner.pointer) == pointer);
-        let is_chosen = |other: &describe::Field| {
-            other.presence == Presence::Alternative && descend(node, &other.pointer).is_some()
-        };
+        let is_chosen =
+            |other: &describe::Field| other.presence == Presence::Alternative && node.at(&other.pointer).is_some();
         let is_excluded = field.presence == Presence::Alternative && value.is_none() && inside(parent).any(is_chosen);
         if !opened.contains(&parent) || is_excluded || field.shape == Some(Shape::Tasks) {
             continue;
@@ -60,21 +108,59 @@ pub fn fields(text: &str, task: &str) -> Result<Vec<Field>, Error> {
             continue;
         }
         let control = control(field.shape.as_ref(), value, inside(&field.pointer).map(|inner| inner.key).collect());
-        let value = shown(&layout, descend(node, parent), field.key, &control);
+        let value = shown(&layout, node.at(parent), field.key, &control);
+        let control = if field.pointer == "/then" { next_tasks(&layout, task, &value) } else { control };
         fields.push(Field {
-            pointer: field.pointer.clone(),
-            is_required: field.presence == Presence::Required && descend(node, parent).is_some(),
+            is_required: field.presence == Presence::Required && node.at(parent).is_some(),
             is_common: common.iter().any(|common| field.pointer.split('/').nth(1) == Some(common.key)),
-            control,
-            value,
-            hint: "",
+            ..Field::of_task(node, &field.pointer, control, value)
         });
+    }
+    if let Some(cases) = case_fields(&layout, task, node) {
+        fields.retain(|field| field.pointer != "/switch");
+        fields.extend(cases);
     }
     if let Some(arguments) = tool_fields(&layout, node) {
         fields.retain(|field| field.pointer.split('/').nth(1) != Some("with"));
         fields.extend(arguments);
     }
     Ok(fields)
+}
+
+/// The places at which a job can continue after `task`, and the `current` one.
+fn next_tasks(layout: &Layout<'_>, task: &str, current: &str) -> Control {
+    let list = layout.node(parent_of(parent_of(task))).map(items).unwrap_or_default();
+    let names = list.iter().flat_map(members).map(|member| member.key.as_str());
+    let mut names: Vec<String> = ["continue", "exit", "end"].into_iter().chain(names).map(str::to_owned).collect();
+    if !current.is_empty() && !names.iter().any(|name| name == current) {
+        names.push(current.to_owned());
+    }
+    Control::Next(names)
+}
+
+/// A condition and a destination for each case, if `node` is a switch.
+fn case_fields(layout: &Layout<'_>, task: &str, node: &Node) -> Option<Vec<Field>> {
+    let mut fields = Vec::new();
+    for (index, item) in items(node.get("switch")?).iter().enumerate() {
+        let [case] = members(item) else { return None };
+        let pointer = |key: &str| format!("/switch/{index}/{}/{key}", escape(&case.key));
+        let [when, then] = ["when", "then"].map(|key| shown(layout, Some(&case.value), key, &Control::Text));
+        let (rows, hint) = (
+            rows::comparisons(&when),
+            if when.is_empty() { "Without a condition, it applies if no other does." } else { "" },
+        );
+        fields.push(Field {
+            rows,
+            hint,
+            ..Field::new(&pointer("when"), format!("Case {}", case.key), Control::Expression, when)
+        });
+        let control = next_tasks(layout, task, &then);
+        fields.push(Field {
+            is_required: true,
+            ..Field::new(&pointer("then"), format!("After case {}", case.key), control, then)
+        });
+    }
+    (!fields.is_empty()).then_some(fields)
 }
 
 /// The value of `key` in `parent` as `control` shows it.
@@ -108,35 +194,56 @@ fn tool_fields(layout: &Layout<'_>, task: &Node) -> Option<Vec<Field>> {
             (Control::Yaml(keys), _) => Control::Yaml(keys.clone()),
             _ => Control::Yaml(Vec::new()),
         };
-        Field {
-            pointer: format!("/with/{}", argument.name),
-            is_required: argument.is_required,
-            is_common: false,
-            value: shown(layout, with, argument.name, &control),
-            control,
-            hint: &argument.hint,
-        }
+        let value = shown(layout, with, argument.name, &control);
+        let field = Field::of_task(task, &format!("/with/{}", argument.name), control, value);
+        Field { is_required: argument.is_required, hint: &argument.hint, ..field }
     };
     with.is_none_or(fits).then(|| tool.arguments.iter().map(field).collect())
 }
 
 /// Sets a field to the text of its control. An empty text removes the field, and the optional objects that become empty.
 pub fn change(text: &str, task: &str, pointer: &str, entered: &str) -> Result<Edited, Error> {
-    let field = fields(text, task)?.into_iter().find(|field| field.pointer == pointer);
-    let field = field.ok_or_else(|| Error::missing(&format!("{task}{pointer}")))?;
+    let field = field_at(text, task, pointer)?;
     if field.value == entered || (field.value.is_empty() && entered.trim().is_empty()) {
         return Ok(Edited { text: text.to_owned(), task: None });
+    }
+    if entered.trim().is_empty() && task.is_empty() {
+        return start::remove(text, pointer);
     }
     if entered.trim().is_empty() {
         return apply(text, &Edit::Remove(format!("{task}{}", emptied(text, task, pointer)?)));
     }
     let yaml = match field.control {
-        Control::Text | Control::Expression => fragment::string(entered),
+        Control::Text | Control::Expression | Control::Next(_) | Control::Cron | Control::Zone => {
+            fragment::string(entered)
+        }
         // An expression may contain characters that have a meaning in YAML.
         Control::Yaml(_) if entered.starts_with("${") => fragment::string(entered.trim_end()),
         Control::Yaml(_) | Control::Choice(_) => entered.trim_end().to_owned(),
     };
     apply(text, &Edit::Set { field: format!("{task}{pointer}"), yaml })
+}
+
+fn field_at(text: &str, task: &str, pointer: &str) -> Result<Field, Error> {
+    let field = fields(text, task)?.into_iter().find(|field| field.pointer == pointer);
+    field.ok_or_else(|| Error::missing(&format!("{task}{pointer}")))
+}
+
+/// Sets the row of a field that had the name `old`, or a new one. Empty cells remove it. A condition has the cells of all its rows.
+pub fn change_row(text: &str, task: &str, pointer: &str, old: Option<&str>, cells: &[String]) -> Result<Edited, Error> {
+    let (object, is_empty) = (format!("{task}{pointer}"), cells.iter().all(|cell| cell.trim().is_empty()));
+    match (field_at(text, task, pointer)?.rows, cells, old) {
+        (Rows::Comparisons(_), ..) => change(text, task, pointer, &rows::condition(cells)?),
+        (Rows::Inputs(_), [name, ..], None) if name.trim().is_empty() => {
+            Ok(Edited { text: text.to_owned(), task: None })
+        }
+        (Rows::Inputs(_), [name, kind, need], _) => start::set_input(text, old, [name.trim(), kind, need]),
+        (Rows::Pairs(_), _, None) if is_empty => Ok(Edited { text: text.to_owned(), task: None }),
+        (Rows::Pairs(rows), ..) if is_empty && rows.len() == 1 && pointer != "/set" => change(text, task, pointer, ""),
+        (Rows::Pairs(_), _, Some(old)) if is_empty => apply(text, &Edit::Remove(format!("{object}/{}", escape(old)))),
+        (Rows::Pairs(_), [key, value], _) => rows::set_pair(text, &object, old, [key.trim(), value]),
+        _ => Err(Error::missing(&object)),
+    }
 }
 
 /// The outermost optional object that contains nothing but this field, or the field.
@@ -146,7 +253,7 @@ fn emptied<'a>(text: &str, task: &str, mut pointer: &'a str) -> Result<&'a str, 
     let described = layout::described(node);
     let goes_too = |parent: &str| {
         described.iter().any(|field| field.pointer == parent && field.presence == Presence::Optional)
-            && descend(node, parent).is_some_and(|parent| members(parent).len() == 1)
+            && node.at(parent).is_some_and(|parent| members(parent).len() == 1)
     };
     while goes_too(parent_of(pointer)) {
         pointer = parent_of(pointer);

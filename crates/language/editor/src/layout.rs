@@ -33,7 +33,7 @@ impl<'a> Layout<'a> {
 
     /// The node at a JSON pointer.
     pub(crate) fn node(&self, pointer: &str) -> Option<&Node> {
-        descend(&self.root, pointer)
+        self.root.at(pointer)
     }
 
     pub(crate) fn newline(&self) -> &'static str {
@@ -154,14 +154,6 @@ impl<'a> Layout<'a> {
         }
         end
     }
-}
-
-/// The node at a JSON pointer below `node`.
-pub(crate) fn descend<'a>(node: &'a Node, pointer: &str) -> Option<&'a Node> {
-    pointer.split('/').skip(1).try_fold(node, |node, segment| match &node.content {
-        Content::Array(items) => items.get(segment.parse::<usize>().ok()?),
-        _ => node.get(&unescape(segment)),
-    })
 }
 
 /// The fields of a task. Items of arrays have no controls of their own, and describing thousands of them would be slow.

@@ -3,6 +3,7 @@
 //!
 //! The text is the only model. An edit replaces a few bytes of it, so comments and formatting remain.
 
+pub mod blocks;
 mod diff;
 pub mod dry_run;
 mod edit;
@@ -14,7 +15,9 @@ mod layout;
 mod outline;
 pub mod palette;
 mod splice;
+pub mod testing;
 mod tools;
+pub mod trial;
 
 pub use diff::{Change, Line, diff};
 pub use edit::{Edit, Edited, Target, apply};

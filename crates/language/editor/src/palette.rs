@@ -52,7 +52,7 @@ const EXAMPLES: [(&str, &str, &str, &str); 23] = [
     ("workflow", "child", "Run another workflow",
         "run:\n  workflow:\n    namespace: default\n    name: other\n    version: latest"),
     ("for", "loop", "Repeat for each item",
-        "for:\n  each: item\n  in: .items // []\ndo:\n  - step:\n      set:\n        item: ${ $item }"),
+        "for:\n  each: item\n  in: .items\ndo:\n  - step:\n      set:\n        item: ${ $item }"),
     ("do", "group", "Group tasks", "do:\n  - step:\n      set:\n        done: true"),
     ("emit", "publish", "Publish an event",
         "emit:\n  event:\n    with:\n      source: https://example.com/\n      type: com.example.done"),
@@ -63,13 +63,51 @@ const EXAMPLES: [(&str, &str, &str, &str); 23] = [
     ("raise", "fail", "Raise an error",
         "raise:\n  error:\n    type: https://example.com/errors/refused\n    status: 400\n    title: Refused"),
     ("set", "assign", "Set data", "set:\n  done: true"),
-    ("switch", "decide", "Choose the next task",
+    ("switch", "decide", "Choose the next task by a condition",
         "switch:\n  - finished:\n      when: .done == true\n      then: end\n  - otherwise:\n      then: continue"),
     ("try", "attempt", "Catch errors and retry",
         "try:\n  - step:\n      set:\n        done: true\ncatch:\n  retry:\n    delay: PT5S\n    limit:\n      \
          attempt:\n        count: 3"),
     ("wait", "pause", "Wait for some time", "wait: PT10S"),
 ];
+
+/// A task's word or a tool's server, and other words that people search for it.
+#[rustfmt::skip]
+const SYNONYMS: [(&str, &str); 25] = [
+    ("http", "fetch download api rest url web get post webhook"),
+    ("approval", "ask human review confirm manager sign"),
+    ("log", "print debug message"),
+    ("script", "code python javascript function"),
+    ("shell", "bash terminal program"),
+    ("container", "docker image"),
+    ("workflow", "child subworkflow call"),
+    ("for", "loop foreach iterate list rows batch while"),
+    ("do", "block sequence"),
+    ("emit", "send signal"),
+    ("fork", "concurrent split"),
+    ("listen", "signal message"),
+    ("raise", "fail throw stop exception"),
+    ("set", "variable assign map transform value filter"),
+    ("switch", "if else condition branch decision case"),
+    ("try", "error exception failure"),
+    ("wait", "delay sleep pause timer"),
+    ("asyncapi", "kafka mqtt amqp nats broker"),
+    ("browser", "website page chrome scrape"),
+    ("desktop", "window application mouse keyboard"),
+    ("email", "mail outlook smtp imap"),
+    ("files", "folder directory"),
+    ("pdf", "document"),
+    ("sheet", "excel xlsx spreadsheet workbook"),
+    ("sql", "database postgres mysql sqlite table"),
+];
+
+impl Entry {
+    /// Further words that find it, separated by spaces.
+    pub fn synonyms(&self) -> &'static str {
+        let key = self.word.split('.').next().unwrap_or_default();
+        SYNONYMS.iter().find(|(word, _)| *word == key).map_or("", |(_, words)| words)
+    }
+}
 
 /// Every type of task, every built-in function and every target of `run`, as pairs of type and word.
 pub fn words() -> Vec<(&'static str, &'static str)> {

@@ -7,6 +7,7 @@ use std::path::Path;
 use fleet_editor::dry_run::{self, DryRun, End, Samples};
 use fleet_editor::form::{self, Control};
 use fleet_editor::{Change, Edit, OutlinedTask, Target, apply, diff, evaluate, outline, palette};
+use fleet_editor::{blocks, trial};
 use fleet_workflow::machine::on_big_stack;
 use serde_json::{Map, Value, json};
 
@@ -226,7 +227,7 @@ fn every_kind_has_an_example_that_runs() {
     for entry in palette::entries() {
         let (text, task) = edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), entry.body));
         assert!(entry.kind == "do" || form::fields(&text, &task).unwrap().iter().any(|field| !field.is_common));
-        let end = dry(&text, &json!({}), "").end;
+        let end = dry(&text, &json!({ "items": [1] }), "").end;
         assert_eq!(matches!(end, End::Completed(_)), entry.word != "raise", "{}: {end:?}", entry.word);
     }
 }
@@ -309,4 +310,79 @@ fn diff_contains_both_texts() {
     }
     let changes: Vec<Change> = diff("a\nb\nc\nd", "x\nb\nc").iter().map(|line| line.change).collect();
     assert_eq!(changes, [Change::Removed, Change::Added, Change::Same, Change::Same, Change::Removed]);
+}
+
+const JUMPING: &str = "do:
+  - first: { set: { a: 1 }, then: pay }
+  - never: { raise: { error: { type: 'https://example.com/e', status: 400 } } }
+  # Pays.
+  - pay:
+      call: http
+      with: { method: post, endpoint: 'https://example.com/' } # the bank
+      then: end
+  - each:
+      for: { in: '[1]' }
+      do:
+        - inner: { raise: { error: { type: 'https://example.com/e', status: 400 } } }
+";
+
+#[test]
+fn retries_keep_the_flow_and_the_last_error() {
+    let text = format!("{HEAD}{JUMPING}");
+    let wrapped = blocks::set_retries(&text, "/do/2/pay", 3).unwrap();
+    let task = wrapped.task.unwrap();
+    assert_eq!((task.as_str(), blocks::retries(&wrapped.text, &task)), ("/do/2/payWithRetries/try/0/pay", Some(3)));
+    let end = |failures: usize| {
+        let samples = format!("pay: [{}{{output: 7}}]", "{error: {status: 503}}, ".repeat(failures));
+        dry(&wrapped.text, &json!({}), &samples).end
+    };
+    assert_eq!(end(3), End::Completed(json!(7)));
+    assert!(matches!(end(4), End::Failed(error) if error.status == 503));
+    assert_eq!(blocks::set_retries(&wrapped.text, &task, 0).unwrap().text, text);
+}
+
+#[test]
+fn task_moves_into_a_block_and_out_with_its_comments() {
+    let text = format!("{HEAD}{JUMPING}");
+    let inside = blocks::move_task(&text, "/do/2/pay", &Target::Inside("/do/3/each/do".to_owned())).unwrap();
+    assert_eq!(inside.task.as_deref(), Some("/do/2/each/do/1/pay"));
+    let back =
+        blocks::move_task(&inside.text, "/do/2/each/do/1/pay", &Target::Before("/do/2/each".to_owned())).unwrap();
+    assert_eq!(data(&back.text), data(&text));
+    assert!(back.text.contains("# Pays.") && back.text.contains("# the bank"));
+    assert!(blocks::move_task(&text, "/do/3/each", &Target::Inside("/do/3/each/do".to_owned())).is_err());
+}
+
+#[test]
+fn rows_change_one_member_each() {
+    let row = |text: &str, task, field, old, cells: &[&str]| {
+        let cells: Vec<String> = cells.iter().map(|cell| (*cell).to_owned()).collect();
+        form::change_row(text, task, field, old, &cells).map(|edited| edited.text)
+    };
+    let (start, pay) = (format!("{HEAD}{JUMPING}"), "/do/2/pay");
+    let text = row(&start, pay, "/with/body", None, &["id", "${ $item.id }"]).unwrap();
+    let text = row(&text, pay, "/with/body", None, &["sum", "5"]).unwrap();
+    assert!(row(&text, pay, "/with/body", Some("sum"), &["id", "5"]).is_err(), "no row replaces another");
+    let text = row(&text, pay, "/with/body", Some("id"), &["order", "${ .id }"]).unwrap();
+    assert_eq!(data(&text)["do"][2]["pay"]["with"]["body"].to_string(), r#"{"order":"${ .id }","sum":5}"#);
+    let text = row(&start, "", "/input/schema/document", None, &["amount", "number", "required"]).unwrap();
+    let text = row(&text, "", "/input/schema/document", Some("amount"), &["sum", "number", "required"]).unwrap();
+    let schema = json!({ "type": "object", "properties": { "sum": { "type": "number" } }, "required": ["sum"] });
+    assert_eq!(data(&text)["input"]["schema"]["document"], schema);
+    let text = form::change(&start, "", form::start::CRON, "0 8 * * MON-FRI").unwrap().text;
+    let text = form::change(&text, "", form::start::ZONE, "Europe/Berlin").unwrap().text;
+    assert_eq!(data(&form::change(&text, "", form::start::CRON, "").unwrap().text), data(&start));
+}
+
+#[test]
+fn single_task_runs_with_the_data_of_the_whole() {
+    let all = "${ [., $item, $index, $context, $workflow.input] }";
+    let file = data(&format!("{HEAD}do:\n  - each: {{for: {{in: .}}, do: [{{a: {{set: '{all}', then: end}}}}]}}"));
+    let tricky = json!({ "text": "${ .no } \\(1) $secrets.x }" });
+    let variables = json!({ "item": tricky, "index": 4, "context": [null] }).as_object().cloned().unwrap();
+    let alone = trial::workflow(&file, "/do/0/each/do/0/a", &json!(2.5), &variables).unwrap();
+    assert_eq!(
+        dry(&alone.to_string(), &json!({ "w": 1 }), "").end,
+        End::Completed(json!([2.5, tricky, 4, [null], { "w": 1 }]))
+    );
 }

@@ -29,6 +29,7 @@ pub mod snapshot;
 pub mod stack;
 mod state;
 mod tasks;
+pub mod trace;
 pub mod variables;
 mod waits;
 
@@ -107,6 +108,10 @@ pub struct Machine {
     schemas: BTreeMap<usize, Arc<schema::Schema>>,
     /// The tasks that were entered, with their paths. `None` unless the job is replayed to continue it.
     entered_paths: Option<Vec<(plan::TaskId, String)>>,
+    /// All runs of tasks. `None` unless somebody asks for them.
+    trace: Option<Box<trace::Trace>>,
+    /// Whether the current event is a result of the job that this one continues.
+    is_reusing: bool,
 }
 
 impl Machine {
@@ -126,6 +131,8 @@ impl Machine {
             notes: None,
             schemas: BTreeMap::new(),
             entered_paths: None,
+            trace: None,
+            is_reusing: false,
         }
     }
 
@@ -154,7 +161,9 @@ impl Machine {
         }
         self.set_clock(event);
         self.take_in(event);
+        self.is_reusing = true;
         self.reuse(&mut |machine, _, kept| machine.take_in(kept));
+        self.is_reusing = false;
         self.stop_for_choice();
         self.state.events += 1;
         std::mem::take(&mut self.commands)
@@ -245,9 +254,14 @@ impl Machine {
 
     /// One report for each task of the definition, in the order of the file.
     pub fn tasks(&self) -> Vec<TaskReport> {
+        // The tasks around the current one, each with the number of the first run in its current round.
+        let mut around: Vec<(&str, u64)> = Vec::new();
         let report = |id: &usize| {
-            let task = &self.workflow.tasks[*id];
-            self.state.reports[*id].public(&task.pointer, &task.name)
+            let (task, report) = (&self.workflow.tasks[*id], &self.state.reports[*id]);
+            around.retain(|(outer, _)| task.pointer.strip_prefix(outer).is_some_and(|rest| rest.starts_with('/')));
+            let first = around.last().map_or(0, |(_, first)| *first);
+            around.push((&task.pointer, first.max(report.first_inner())));
+            report.public(&task.pointer, &task.name, first)
         };
         self.workflow.order.iter().map(report).collect()
     }

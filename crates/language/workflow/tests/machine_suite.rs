@@ -29,4 +29,5 @@ mod secrets;
 mod semantics;
 mod tokens;
 mod tools;
+mod trace;
 mod versions;

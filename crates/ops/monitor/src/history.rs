@@ -4,6 +4,7 @@
 
 pub mod report;
 mod tally;
+mod workflows;
 
 use std::collections::BTreeMap;
 

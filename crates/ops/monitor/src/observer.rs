@@ -134,8 +134,7 @@ impl Observer {
     fn count_end(&mut self, state: &StateReader, id: JobId, leads: bool) -> Result<(), fleet_store::Error> {
         let Some(job) = jobs::job(state, id)?.filter(|job| job.state.is_ended()) else { return Ok(()) };
         if !self.recovered.remove(&id) {
-            // Only failures are counted by workflow.
-            let spec = if job.state == JobState::Completed { None } else { jobs::spec(state, id)? };
+            let spec = jobs::spec(state, id)?;
             self.tally(&job, &spec.as_ref().map(workflow_of).unwrap_or_default());
         }
         if leads {
@@ -153,7 +152,12 @@ impl Observer {
     fn tally(&self, job: &Job, workflow: &str) {
         let now = SystemClock.now();
         let at = job.ended_at.map_or(now, |end| end.min(now));
-        self.monitor.minutes().at(at).count_job(job.state, workflow, duration_ms(job));
+        let mut minutes = self.monitor.minutes();
+        let tally = minutes.at(at);
+        tally.count_job(job.state, workflow, duration_ms(job));
+        if job.state != JobState::Cancelled && !workflow.is_empty() {
+            tally.workflows.count(workflow, job.state != JobState::Completed, duration_ms(job).unwrap_or(0), at.0);
+        }
     }
 }
 

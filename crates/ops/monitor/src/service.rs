@@ -130,7 +130,8 @@ impl Monitor {
     }
 
     async fn report(&self, request: v1::GetReportRequest) -> Result<v1::SiteReport, Error> {
-        let (kind, nodes) = (Kind::named(&request.kind)?, self.health_of_all().await?);
+        let kind = Kind::named(&request.kind)?;
+        let nodes = if request.jobs_only { Vec::new() } else { self.health_of_all().await? };
         self.read(move |monitor| {
             let now = SystemClock.now();
             Ok(report::of(kind, monitor.site.name(), &monitor.hours(kind.start_ms(now))?, &nodes, now))

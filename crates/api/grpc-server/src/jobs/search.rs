@@ -22,8 +22,21 @@ impl Jobs {
         page: &str,
         limit: usize,
     ) -> Result<Page, Error> {
+        self.search_text(reader, given, "", page, limit)
+    }
+
+    /// The same for jobs that also have `text`; see [`Filter::text`].
+    pub(super) fn search_text(
+        &self,
+        reader: &StateReader,
+        given: &v1::JobFilter,
+        text: &str,
+        page: &str,
+        limit: usize,
+    ) -> Result<Page, Error> {
         let below = page_start(page).map_err(refused)?;
-        list(reader, &self.checked_filter(reader, given)?, below, limit).map_err(read_failed)
+        let text = Some(text.trim().to_lowercase()).filter(|text| !text.is_empty());
+        list(reader, &Filter { text, ..self.checked_filter(reader, given)? }, below, limit).map_err(read_failed)
     }
 
     /// Whether the job `id` exists and matches the conditions.
@@ -75,6 +88,7 @@ fn filter(given: &v1::JobFilter) -> Result<Filter, Error> {
         since,
         until,
         parent: None,
+        text: None,
         error: text(&given.error.to_lowercase()),
         schedule: text(&given.schedule),
         is_unresolved: given.unresolved,

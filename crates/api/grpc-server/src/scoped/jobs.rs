@@ -140,9 +140,9 @@ impl Call {
             },
             page: std::mem::take(&mut request.page),
             filter: Some(filter),
-            contents: false,
+            ..v1::ListJobsRequest::default()
         };
-        let v1::ListJobsResponse { jobs, next } = self.read(Method::FleetListJobs, search).await?;
+        let v1::ListJobsResponse { jobs, next, .. } = self.read(Method::FleetListJobs, search).await?;
         request.jobs = jobs.iter().filter(|job| self.has_job(job)).filter_map(|job| job_id(&job.job_id)).collect();
         if is_count || request.jobs.is_empty() {
             let counted = v1::ChangeJobsResponse { matched: request.jobs.len() as u64, next, ..Default::default() };

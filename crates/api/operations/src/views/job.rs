@@ -173,9 +173,34 @@ pub struct Task {
     pub input: Value,
     pub output: Value,
     pub error: Value,
+    /// If the task was skipped when it was last reached: its condition, and the values in it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub skipped: Option<String>,
+    /// Whether the last run belongs to an earlier iteration or run of a task around it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outdated: bool,
+    /// Whether the result of the last run is from the job that this one continues.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kept: bool,
+    /// For a loop: the iterations that have begun.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub iteration: Option<u64>,
+    /// For a loop: the number of its items.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub iterations: Option<u64>,
 }
 
 impl Task {
+    /// The state for people. It is that of the current iteration, and can also be `skipped` or `kept`.
+    pub fn current_state(&self) -> &str {
+        match self.state.as_str() {
+            _ if self.outdated => "pending",
+            _ if self.skipped.is_some() => "skipped",
+            "completed" if self.kept => "kept",
+            state => state,
+        }
+    }
+
     /// How long its latest run took, or has taken until `now_ms`. `None` if it has not started.
     pub fn took_ms(&self, now_ms: u64) -> Option<u64> {
         took_ms(&self.started_at, &self.ended_at, now_ms)
@@ -196,6 +221,11 @@ impl From<&v1::Task> for Task {
             input: document(&task.input),
             output: document(&task.output),
             error: document(&task.error),
+            skipped: text(&task.skipped),
+            outdated: task.outdated,
+            kept: task.kept,
+            iteration: (task.iterations > 0).then_some(task.iteration),
+            iterations: (task.iterations > 0).then_some(task.iterations),
         }
     }
 }

@@ -21,6 +21,40 @@ pub struct Report {
     pub failures: Vec<WorkflowFailures>,
     pub disks: Vec<DiskForecast>,
     pub findings: Vec<Check>,
+    /// The completed and failed jobs of each workflow. An hour records at most 200 workflows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub workflows: Vec<WorkflowFigures>,
+}
+
+/// The completed and failed jobs of a workflow in the time of a report.
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WorkflowFigures {
+    /// `namespace/name`.
+    pub workflow: String,
+    /// Completed jobs.
+    pub completed: u64,
+    /// Failed jobs.
+    pub failed: u64,
+    /// Average duration of the completed ones, milliseconds.
+    pub average_ms: Option<u64>,
+    /// When the last one ended.
+    pub last_at: Option<String>,
+    /// Whether the last one has failed.
+    pub last_failed: bool,
+}
+
+impl From<&v1::WorkflowFigures> for WorkflowFigures {
+    fn from(figures: &v1::WorkflowFigures) -> Self {
+        Self {
+            workflow: figures.workflow.clone(),
+            completed: figures.completed,
+            failed: figures.failed,
+            average_ms: (figures.completed > 0).then_some(figures.average_ms),
+            last_at: time(figures.last_ms),
+            last_failed: figures.last_failed,
+        }
+    }
 }
 
 impl From<&v1::SiteReport> for Report {
@@ -36,6 +70,7 @@ impl From<&v1::SiteReport> for Report {
             periods: all(&report.periods),
             failures: all(&report.failures),
             disks: all(&report.disks),
+            workflows: all(&report.workflows),
             findings: all(&report.findings),
         }
     }

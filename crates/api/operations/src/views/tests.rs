@@ -21,10 +21,11 @@ fn lines(command: &str, filled: impl Serialize, empty: impl Serialize) -> String
 }
 
 fn jobs() -> String {
-    let jobs = v1::ListJobsResponse { jobs: vec![samples::job(), v1::Job::default()], next: text("n") };
+    let jobs =
+        v1::ListJobsResponse { jobs: vec![samples::job(), v1::Job::default()], next: text("n"), searched: false };
     let recalled = v1::RecallResponse { job_id: id(1), state: text("transferring") };
     let records = [samples::record(), v1::JournalRecord::default()];
-    let journal = v1::GetJournalResponse { records: records.to_vec(), total: 2 };
+    let journal = v1::GetJournalResponse { records: records.to_vec(), total: 2, runs: None };
     let chunks = [samples::chunk(), v1::LogChunk::default()];
     let (job, no_job) = (samples::job(), v1::Job::default());
     [

@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use super::running::Outcome;
-use super::{Action, BACK, Reversal, find, fixed, input};
+use super::{Action, BACK, Reversal, choices, find, fixed, input};
 use crate::address::Address;
 use crate::fields::plain;
 use crate::page::{Page, respond};
@@ -31,6 +31,8 @@ struct Asked<'a> {
     fixed: Map<String, Value>,
     /// The schemas of `fields` and `more_fields`.
     schemas: [Value; 2],
+    /// Whether the input of a workflow has a field for each of its members.
+    has_inputs: bool,
 }
 
 impl<'a> Asked<'a> {
@@ -46,7 +48,22 @@ impl<'a> Asked<'a> {
             let open: Vec<&str> = names.iter().copied().filter(|name| !fixed.contains_key(*name)).collect();
             input::form_schema(&operation.input, &open, &keywords)
         });
-        Ok(Self { visit, action, operation, fixed, schemas })
+        Ok(Self { visit, action, operation, fixed, schemas, has_inputs: false })
+    }
+
+    /// Adds the fleet's choices, for a form with these texts. An existing input may have members that its schema lacks, so
+    /// it stays one text.
+    async fn with_choices(mut self, filled: &Filled) -> Self {
+        let entered = filled.get("/workflow").map_or("", String::as_str);
+        let workflow = self.fixed.get("workflow").and_then(Value::as_str).unwrap_or(entered).to_owned();
+        let is_typed = filled.get("/input").is_some_and(|text| !text.trim().is_empty());
+        for schema in &mut self.schemas {
+            Box::pin(choices::offer(self.visit, schema)).await;
+            if self.action.current.is_none() && !is_typed {
+                self.has_inputs |= Box::pin(choices::ask_for_inputs(self.visit, schema, &workflow)).await;
+            }
+        }
+        self
     }
 
     fn forms(&self) -> [Form<'_>; 2] {
@@ -72,7 +89,12 @@ impl<'a> Asked<'a> {
         };
         let mut input = self.fixed.clone();
         for (form, names) in self.forms().iter().zip([self.action.fields, self.action.more_fields]) {
-            input.extend(input::changes(&form.read(&before).unwrap_or_default(), &form.read(filled)?, names));
+            let entered = form.read(filled)?;
+            input.extend(input::changes(&form.read(&before).unwrap_or_default(), &entered, names));
+            // The defaults of a workflow's schema are not those of the operation.
+            if self.has_inputs && entered["input"].is_object() {
+                input.insert("input".to_owned(), entered["input"].clone());
+            }
         }
         (self.action.prepare)(&mut input);
         if let Some((name, _)) = input.iter().find(|(_, value)| value.is_null()) {
@@ -126,20 +148,28 @@ impl<'a> Asked<'a> {
             true => Some(jobs::preview(visit, self.input(filled).await).await),
             false => None,
         };
-        let here = visit.here();
+        let (here, mut filled) = (visit.here(), filled.clone());
+        if self.has_inputs && filled.contains_key(PREVIEW) {
+            filled = fields.filled(&Value::Null).into_iter().chain(filled).collect();
+        }
+        let is_at_field = error.is_some_and(|error| fields.blame(error, &mut filled));
+        let is_at_more = !is_at_field && error.is_some_and(|error| more.blame(error, &mut filled));
+        let general = error.filter(|_| !is_at_field && !is_at_more);
+        let is_open = is_at_more || general.is_some() || (preview.is_some() && filled.contains_key(PREVIEW));
+        let follows_workflow = action.current.is_none() && action.fields.contains(&"input");
         let consequence = if let Reversal::Final(consequence) = action.reversal { Some(consequence) } else { None };
         let content = html! {
-            form.ask method="post" action=(here) {
+            form.ask method="post" action=(here) data-new[action.current.is_none()] data-follows-workflow[follows_workflow] {
                 (visit.token_field())
                 @if let Some(shown) = filled.get(SHOWN) { input type="hidden" name=(SHOWN) value=(shown); }
                 h1 { (action.title) }
-                @if let Some(error) = error { (notice::error(error, html! {})) }
+                @if let Some(error) = general { (notice::error(error, html! {})) }
                 (self.objects())
                 (count)
                 @if let Some(consequence) = consequence { p { (text::message(consequence)) " " strong { "This is final." } } }
-                (fields.render("ask", filled))
+                (fields.render("ask", &filled))
                 @if !action.more_fields.is_empty() {
-                    details open[error.is_some() || filled.contains_key(PREVIEW)] { summary { "More settings" } (more.render("ask-more", filled)) }
+                    details open[is_open] { summary { "More settings" } (more.render("ask-more", &filled)) }
                 }
                 @if let Some(preview) = &preview { (preview) }
                 div.buttons {
@@ -162,7 +192,7 @@ pub(crate) fn back(visit: &Visit) -> Address {
 
 pub(super) async fn ask(visit: Visit) -> Response {
     let page = async {
-        let asked = Asked::of(&visit)?;
+        let asked = Asked::of(&visit)?.with_choices(&Filled::new()).await;
         Ok(asked.form(&asked.filled().await?, None).await)
     };
     respond(&visit, page.await).await
@@ -174,6 +204,7 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
             Ok(read) => read,
             Err(error) => return respond(&visit, Err(error)).await,
         };
+    let asked = asked.with_choices(&filled).await;
     if filled.contains_key(PREVIEW) {
         return respond(&visit, Ok(asked.form(&filled, None).await)).await;
     }

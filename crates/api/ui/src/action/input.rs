@@ -18,7 +18,7 @@ pub(super) fn form_schema(input: &Value, names: &[&str], keywords: &Value) -> Va
                 .chars()
                 .flat_map(|letter| letter.is_uppercase().then_some(' ').into_iter().chain([letter]))
                 .collect();
-            let title = crate::parts::text::capital(&words.to_lowercase());
+            let title = crate::parts::text::label(&words.to_lowercase());
             let duration = [("format", "duration-ms".to_owned()), ("title", title), ("description", description)];
             schema.extend(duration.map(|(key, text)| (key.to_owned(), text.into())));
         }

@@ -21,11 +21,37 @@ pub(super) fn places(selected: Option<&OutlinedTask>) -> Markup {
             option value=(json!({ "before": task.pointer })) { "Before " (name) }
             @for list in &task.lists {
                 option value=(json!({ "inside": format!("{}{list}", task.pointer) })) {
-                    "Inside " (name) " (" (list.trim_start_matches('/').replace('/', ".")) ")"
+                    "Inside " (name) (part(list))
                 }
             }
         }
         option value=(json!({ "inside": "/do" })) { "At the end" }
+    }
+}
+
+/// The words for a list of a task that has several.
+fn part(list: &str) -> &'static str {
+    match list {
+        "/catch/do" => ", after an error",
+        "/fork/branches" => ", as a branch",
+        _ => "",
+    }
+}
+
+/// The options for moving `task` out of its block, or into one of the others among `all`.
+pub(super) fn destinations(task: &OutlinedTask, all: &[OutlinedTask]) -> Markup {
+    let is_inside =
+        |inner: &OutlinedTask, outer: &OutlinedTask| inner.pointer.starts_with(&format!("{}/", outer.pointer));
+    let own_list = task.pointer.rsplitn(3, '/').last().unwrap_or_default();
+    html! {
+        @if let Some(block) = all.iter().rfind(|block| is_inside(task, block)) {
+            option value=(json!({ "after": block.pointer })) { "Out of " (text::short(&block.name, 40)) }
+        }
+        @for block in all.iter().filter(|block| block.pointer != task.pointer && !is_inside(block, task)) {
+            @for list in block.lists.iter().filter(|list| format!("{}{list}", block.pointer) != own_list) {
+                option value=(json!({ "inside": format!("{}{list}", block.pointer) })) { "Into " (text::short(&block.name, 40)) (part(list)) }
+            }
+        }
     }
 }
 
@@ -39,14 +65,19 @@ pub(super) fn palette(deployed: &[Workflow]) -> Markup {
     };
     let names: BTreeSet<_> = deployed.iter().map(|one| format!("{}/{}", one.namespace, one.name)).collect();
     html! {
-        @for title in ["Flow and data", "Calls", "Programs", "Tools"] {
+        @for title in ["Calls", "Flow and data", "Programs", "Tools"] {
             section {
                 h3 { (title) }
                 @for entry in entries.iter().filter(|entry| group(entry) == title) {
-                    button type="button" data-insert=(entry.word) { b { (entry.word) } " " span.quiet { (entry.summary) } }
+                    button type="button" data-insert=(entry.word) data-words=(entry.synonyms()) { (entry.summary) " " code { (entry.word) } }
                 }
             }
         }
+        section {
+            h3 { "Start" }
+            button type="button" data-select="" data-words="cron trigger timer daily morning" { "Set the name, the inputs or a schedule" }
+        }
+        p #no-entry.quiet hidden { "No task matches. Try another word, or use an HTTP request or a script." }
         @if !names.is_empty() {
             section {
                 h3 { "Deployed workflows" }

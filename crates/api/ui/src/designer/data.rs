@@ -4,19 +4,18 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use fleet_diagram::Mark;
-use fleet_editor::dry_run::{self, End, Samples};
-use fleet_editor::{OutlinedTask, evaluate};
+use fleet_editor::OutlinedTask;
+use fleet_editor::dry_run::{self, DryRun, End, Samples};
 use fleet_operations::views::{Job, Task, time_ms};
 use fleet_protocol::pb::v1;
-use fleet_workflow::dsl::task::TaskKind;
 use fleet_workflow::machine::TaskReport;
 use maud::{Markup, html};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::draft::Draft;
 use super::request::DRY_RUN;
 use crate::fields::{Fields, plain};
-use crate::parts::{notice, state, text, time};
+use crate::parts::{graph, notice, state, text, time};
 use crate::visit::Visit;
 
 /// A dry run stops at its first step after this time.
@@ -43,11 +42,7 @@ impl Data {
     }
 
     pub(super) fn of_dry_run(draft: &Draft, input: &Value, samples: &str, now_ms: u64) -> Result<Self, String> {
-        let workflow = draft.workflow.as_ref().ok_or("the dry run continues when the source has no errors")?;
-        let began = Instant::now();
-        let is_late = || began.elapsed() > DRY_RUN_TIME_MAX;
-        let run = Samples::parse(samples).and_then(|samples| dry_run::run(workflow, input, samples, now_ms, &is_late));
-        let run = run.map_err(|error| error.to_string())?;
+        let run = dry_run(draft, input, samples, now_ms)?;
         let mut job = Job { input: input.clone(), ..Self::default().run };
         let (state, reason) = match run.end {
             End::Completed(output) => {
@@ -69,6 +64,10 @@ impl Data {
             input: json!(task.input),
             output: json!(task.output),
             error: json!(task.error),
+            skipped: task.skipped.clone(),
+            outdated: task.is_outdated,
+            iteration: task.iteration.map(|(begun, _)| begun),
+            iterations: task.iteration.map(|(_, items)| items),
             ..Task::from(&v1::Task::default())
         };
         let (state, reason, tasks) =
@@ -87,7 +86,7 @@ impl Data {
     pub(super) fn marks(&self, tasks: &[OutlinedTask]) -> BTreeMap<String, Mark> {
         let mark = |task: &OutlinedTask| {
             let report = self.task(&task.pointer, &task.name)?;
-            Some((task.pointer.clone(), Mark { state: report.state.clone(), runs: report.runs }))
+            Some((task.pointer.clone(), graph::mark(report)))
         };
         tasks.iter().filter_map(mark).collect()
     }
@@ -115,7 +114,7 @@ impl Data {
         html! {
             (self.summary(visit))
             @if let Some(reason) = &self.run.reason { p { (text::message(reason)) } }
-            (error(&self.run.error))
+            (error(&self.run.error, true))
             @if self.run.state == "completed" { (value("Output of the workflow", &self.run.output)) }
         }
     }
@@ -137,51 +136,15 @@ impl Data {
             }
         }
     }
+}
 
-    /// Evaluates the expression of the request on the input of the selected task, or of the workflow.
-    pub(super) fn evaluation(&self, draft: &Draft, now_ms: u64) -> Markup {
-        let input =
-            if self.run.state.is_empty() { draft.input.clone().unwrap_or_default() } else { self.run.input.clone() };
-        let mut variables = Map::from_iter([("workflow".to_owned(), json!({ "id": self.run.job_id, "input": input }))]);
-        let report = draft.selected().and_then(|task| self.task(&task.pointer, &task.name));
-        let report = report.filter(|report| report.state != "pending");
-        let mut is_in_loop = false;
-        if let Some(report) = report {
-            variables
-                .extend([("input".to_owned(), report.input.clone()), ("output".to_owned(), report.output.clone())]);
-            let before = variables.len();
-            self.add_loop_variables(draft, &mut variables, now_ms);
-            is_in_loop = variables.len() > before;
-        }
-        let names: Vec<String> = variables.keys().map(|name| format!("`${name}`")).collect();
-        let subject = if report.is_some() { "the selected task" } else { "the workflow" };
-        let expression = draft.request.expression.trim();
-        html! {
-            p.hint {
-                (text::message(&format!("`.` is the input of {subject}. Variables: {}.", names.join(", "))))
-                @if is_in_loop { " Loop variables have the first item." }
-            }
-            @if !expression.is_empty() {
-                @match evaluate(expression, report.map_or(&input, |report| &report.input), &variables, now_ms) {
-                    Ok(result) => (value("Result", &result)),
-                    Err(error) => p.refusal { (text::message(&text::capital(&error.to_string()))) },
-                }
-            }
-        }
-    }
-
-    /// A run does not record the variables of loops. They get the first item of the loop's latest run.
-    fn add_loop_variables(&self, draft: &Draft, variables: &mut Map<String, Value>, now_ms: u64) {
-        let Some(workflow) = &draft.workflow else { return };
-        let tasks = workflow.all_tasks().into_iter();
-        for task in tasks.filter(|task| draft.request.selected.starts_with(&format!("{}/", task.pointer))) {
-            let TaskKind::For(each) = &task.kind else { continue };
-            let Some(report) = self.task(&task.pointer, &task.name) else { continue };
-            if let Ok(items) = evaluate(&each.collection, &report.input, variables, now_ms) {
-                variables.extend([(each.each.clone(), items[0].clone()), (each.at.clone(), json!(0))]);
-            }
-        }
-    }
+/// Runs the text with these `samples`. Call it on a big stack.
+pub(super) fn dry_run(draft: &Draft, input: &Value, samples: &str, now_ms: u64) -> Result<DryRun, String> {
+    let workflow = draft.workflow.as_ref().ok_or("the dry run continues when the source has no errors")?;
+    let began = Instant::now();
+    let is_late = || began.elapsed() > DRY_RUN_TIME_MAX;
+    let run = Samples::parse(samples).and_then(|samples| dry_run::run(workflow, input, samples, now_ms, &is_late));
+    run.map_err(|error| error.to_string())
 }
 
 pub(super) fn value(title: &str, value: &Value) -> Markup {
@@ -189,9 +152,9 @@ pub(super) fn value(title: &str, value: &Value) -> Markup {
 }
 
 /// The error of a task or a job; nothing for `null`.
-pub(super) fn error(error: &Value) -> Markup {
+pub(super) fn error(error: &Value, leads_to_task: bool) -> Markup {
     let title = html! { (text::name(error.text("title"))) " (" (error.number("status")) ")" };
     let task = error.text("instance");
-    let button = html! { @if task.len() > 1 { button.small type="button" data-select=(task) { "Show the task" } } };
+    let button = html! { @if leads_to_task && task.len() > 1 { button.small type="button" data-select=(task) { "Show the task" } } };
     html! { @if !error.is_null() { (notice::fault(title, text::message(error.text("detail")), button)) } }
 }

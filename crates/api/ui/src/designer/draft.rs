@@ -2,12 +2,14 @@
 
 use std::fmt;
 
-use fleet_editor::{Edit, Edited, OutlinedTask, apply, form, outline, palette};
+use fleet_editor::form::start::{CRON, ZONE};
+use fleet_editor::{Edit, Edited, OutlinedTask, apply, blocks, form, outline, palette};
 use fleet_workflow::source::{self, Content};
 use fleet_workflow::{Problem, Workflow};
 use serde_json::Value;
 
 use super::request::{Command, Request};
+use super::templates;
 use crate::fields::Fields;
 
 pub(super) struct Draft {
@@ -90,8 +92,8 @@ impl Draft {
 
 /// The result of the command, if it is an edit.
 fn edit(request: &Request) -> Option<Result<Edited, String>> {
-    let task = request.selected.clone();
-    let edit = match request.command.as_ref()? {
+    let (text, task) = (request.source.as_str(), request.selected.as_str());
+    let edited = match request.command.as_ref()? {
         Command::Insert { word, target } => {
             let entry = palette::entries().into_iter().chain(palette::tools()).find(|entry| entry.word == word);
             let (name, body) = match (entry, word.split_once('/')) {
@@ -99,19 +101,34 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
                 (None, Some((namespace, name))) => (name, palette::deployed(namespace, name)),
                 (None, None) => return Some(Err("the palette has no such task; reload the page".to_owned())),
             };
-            Edit::Insert { target: target.clone(), name: name.to_owned(), body }
+            blocks::insert(text, target.clone(), name, &body)
         }
-        Command::Up => Edit::MoveUp(task),
-        Command::Down => Edit::MoveDown(task),
-        Command::Delete => Edit::Delete(task),
-        Command::Rename { value } => Edit::Rename { task, name: value.clone() },
-        Command::Version { value } => Edit::Set { field: "/document/version".to_owned(), yaml: value.clone() },
-        Command::Field { field, value } => {
-            return Some(form::change(&request.source, &task, field, value).map_err(|error| error.to_string()));
+        Command::Up => apply(text, &Edit::MoveUp(task.to_owned())),
+        Command::Down => apply(text, &Edit::MoveDown(task.to_owned())),
+        Command::Delete => apply(text, &Edit::Delete(task.to_owned())),
+        Command::Move { value } => blocks::move_task(text, task, &serde_json::from_str(value).ok()?),
+        Command::Retries { value } => blocks::set_retries(text, task, value.parse().ok()?),
+        Command::AddCase => blocks::add_case(text, task),
+        Command::DeleteCase { value } => apply(text, &Edit::Delete(format!("{task}{value}"))),
+        Command::Rename { value } => apply(text, &Edit::Rename { task: task.to_owned(), name: value.clone() }),
+        Command::Version { value } => {
+            apply(text, &Edit::Set { field: "/document/version".to_owned(), yaml: value.clone() })
         }
-        Command::DryRun | Command::Run | Command::Deploy => return None,
+        Command::Template { value } => Ok(Edited { text: templates::file(value)?, task: Some(String::new()) }),
+        Command::Field { field, value } if task.is_empty() && field == CRON => schedule(text, value, &request.zone),
+        Command::Field { field, value } => form::change(text, task, field, value),
+        Command::Row { field, key, cells } => form::change_row(text, task, field, key.as_deref(), cells),
+        Command::DryRun | Command::Run | Command::RunTask | Command::Deploy => return None,
     };
-    Some(apply(&request.source, &edit).map_err(|error| error.to_string()))
+    Some(edited.map_err(|error| error.to_string()))
+}
+
+/// Sets the cron expression. A new schedule gets the time `zone` of its author.
+fn schedule(text: &str, cron: &str, zone: &str) -> Result<Edited, fleet_editor::Error> {
+    let is_new = form::fields(text, "")?.iter().all(|field| field.pointer != ZONE);
+    let edited = form::change(text, "", CRON, cron)?;
+    let has_zone = is_new && !cron.trim().is_empty() && fleet_schedule::time_zone(zone).is_ok();
+    if has_zone { form::change(&edited.text, "", ZONE, zone) } else { Ok(edited) }
 }
 
 #[cfg(test)]
@@ -125,10 +142,10 @@ mod tests {
         let command = Some(Command::Insert { word: "for".to_owned(), target });
         let draft = Draft::new(Request { source: NEW_WORKFLOW.to_owned(), command, ..Request::default() });
         assert!(draft.workflow.is_some());
-        assert_eq!(draft.request.selected, "/do/1/loop");
+        assert_eq!(draft.request.selected, "/do/0/loop");
         let line = Some(draft.request.source.lines().count());
         let draft = Draft::new(Request { line, command: None, ..draft.request });
-        assert_eq!(draft.request.selected, "/do/1/loop/do/0/step");
+        assert_eq!(draft.request.selected, "/do/0/loop/do/0/step");
     }
 
     #[test]

@@ -16,8 +16,12 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workf
     html! {
         header {
             div #title { (view.part("title")) }
+            span #unapplied.state.faulted role="status" hidden {}
             span #saved.quiet.small {}
             div.buttons.end.scripted {
+                button #undo.small type="button" disabled { "Undo" }
+                button #redo.small type="button" disabled { "Redo" }
+                button #discard.small type="button" disabled { "Discard changes" }
                 button #dry-run type="button" data-do="dryRun" { "Dry run" }
                 @if visit.may(&SUBMIT) { button #run type="button" data-do="run" { "Run" } }
                 @if visit.may(&workflows::DEPLOY) { button #deploy.main type="button" data-do="deploy" { "Deploy" } }
@@ -28,35 +32,40 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workf
         div #outcome role="status" {}
         // A browser changes the line endings of a text area, so the script restores them.
         div #designer data-crlf[source.contains("\r\n")] data-job=(view.data) data-pointer=(view.selected) {
-            section.sheet aria-labelledby="source-title" {
-                div.tools {
-                    h2 #source-title { "Source" }
-                    button #undo.small.scripted type="button" disabled { "Undo" }
-                    button #redo.small.scripted type="button" disabled { "Redo" }
-                    button #discard.small.scripted type="button" disabled { "Discard changes" }
-                }
-                div.editor {
-                    pre #gutter aria-hidden="true" {}
-                    textarea #source aria-labelledby="source-title" wrap="off" spellcheck="false" autocapitalize="off"
-                        autocomplete="off" dir="ltr" { "\n" (source) }
-                }
-                div #problems { (view.part("problems")) }
-            }
             section.sheet aria-labelledby="graph-title" {
                 div.tools { h2 #graph-title { "Graph" } div #shown { (view.part("shown")) } }
                 p #stale.hint hidden { "This is the last graph that could be drawn." }
+                div #start.scripted { (view.part("start")) }
                 div #picture { (view.part("picture")) }
-                div #inspector.scripted {
-                    div.field {
-                        label for="expression" { "Try an expression" }
-                        input #expression.code placeholder=".items | length" spellcheck="false"
-                            autocapitalize="off" autocomplete="off";
-                    }
-                    div #evaluation aria-live="polite" { (view.part("evaluation")) }
-                    div #task-data { (view.part("task-data")) }
-                }
             }
             section #side.sheet.scripted aria-label="Tools" { (side(view, deployed)) }
+            section #inspector.sheet.scripted aria-labelledby="data-title" {
+                div.tools { h2 #data-title { "Data" } }
+                div #task-data { (view.part("task-data")) }
+                div.field {
+                    label for="expression" { "Try an expression" }
+                    input #expression.code placeholder=".items | length" data-takes="expression" spellcheck="false"
+                        autocapitalize="off" autocomplete="off";
+                }
+                div #evaluation aria-live="polite" { (view.part("evaluation")) }
+            }
+            section #text.sheet aria-labelledby="source-title" {
+                div.tools {
+                    h2 #source-title { "Source" }
+                    span #source-keys.quiet.small.wide.scripted { "Tab indents or completes. Escape, then Tab, leaves the source." }
+                }
+                div.editor {
+                    pre #gutter aria-hidden="true" {}
+                    div.layers {
+                        pre #colors aria-hidden="true" {}
+                        textarea #source aria-labelledby="source-title" aria-describedby="source-keys" wrap="off" spellcheck="false"
+                            autocapitalize="off" autocomplete="off" dir="ltr" data-takes="text" { "\n" (source) }
+                        div #offers role="listbox" aria-label="Completions" hidden {}
+                    }
+                }
+                div #problems { (view.part("problems")) }
+                div #words hidden { (view.part("words")) }
+            }
         }
     }
 }

@@ -1,14 +1,20 @@
 //! Runs and deploys the text of the designer.
 
+use std::sync::Arc;
+
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs::SUBMIT;
 use fleet_operations::views::Workflow;
 use fleet_operations::workflows::next_version;
 use fleet_operations::workflows::{self, Deployment, List, Which};
 use maud::{Markup, html};
-use serde_json::{Map, json};
+use serde_json::{Map, Value, json};
 
 use super::draft::{Draft, Name};
+use super::preview::{Preview, Results};
+use super::request::DRY_RUN;
+use crate::heavy;
+use crate::pages::workflow::TEST_SUFFIX;
 use crate::parts::{notice, text};
 use crate::visit::Visit;
 
@@ -29,7 +35,7 @@ impl Outcome {
 
     fn invalid(verb: &str) -> Self {
         let error = Error::new(ErrorKind::InvalidInput, format!("cannot {verb} a workflow with errors"));
-        Self::failed(&error.with_next_step("Correct the errors that are listed below the source."))
+        Self::failed(&error.with_next_step("Correct the errors that are marked in the form and in the source."))
     }
 }
 
@@ -43,7 +49,46 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
         (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
         (_, Ok(input)) => input,
     };
-    let members = [("file".to_owned(), json!(draft.request.source)), ("input".to_owned(), input.clone())];
+    submit(visit, draft.workflow.as_ref().map(|workflow| workflow.source.clone()).unwrap_or_default(), input.clone())
+        .await
+}
+
+/// Runs the selected task with the data that the page shows for it.
+pub(super) async fn run_task(visit: &Visit, draft: &Arc<Draft>, results: Results) -> Outcome {
+    if draft.workflow.is_none() {
+        return Outcome::invalid("run");
+    }
+    let (draft, now_ms) = (Arc::clone(draft), visit.now_ms());
+    let build = move || {
+        let samples = (draft.request.data == DRY_RUN).then_some(draft.request.samples.as_str());
+        let preview = Preview::new(&draft, &results, samples, now_ms);
+        let input = match (preview.unknown(), &preview.input) {
+            (Some(name), _) => {
+                return Err(format!("cannot run the task alone: run `{name}` first, whose result it needs"));
+            }
+            (None, None) => return Err("cannot run the task alone: no data reaches it".to_owned()),
+            (None, Some(input)) => input,
+        };
+        let file = draft.workflow.as_ref().map_or(&Value::Null, |workflow| &workflow.source);
+        let workflow = fleet_editor::trial::workflow(file, &draft.request.selected, input, &preview.variables);
+        Ok((workflow.map_err(|error| error.to_string())?, preview.workflow_input.clone()))
+    };
+    match heavy::run(build).await.and_then(|built| built.map_err(|why| Error::new(ErrorKind::FailedPrecondition, why)))
+    {
+        Ok((workflow, input)) => match submit(visit, workflow, input).await {
+            Outcome { job: Some(job), .. } => Outcome { job: Some(job), ..Outcome::default() },
+            failed => failed,
+        },
+        Err(error) => Outcome::failed(&error),
+    }
+}
+
+/// Submits `workflow` with a version that marks its job as a test run.
+async fn submit(visit: &Visit, mut workflow: Value, input: Value) -> Outcome {
+    if let Some(Value::String(version)) = workflow.pointer_mut("/document/version") {
+        version.push_str(TEST_SUFFIX);
+    }
+    let members = [("file".to_owned(), json!(workflow.to_string())), ("input".to_owned(), input)];
     match visit.submit(SUBMIT, Map::from_iter(members)).await {
         Ok(job) => {
             let id = &job.job_id;
@@ -69,7 +114,7 @@ pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
     };
     let details = html! {
         @if let Some(change) = &result.schedule { "Schedule: " (change) ". " }
-        a href=(visit.to("/workflows").below(&name.namespace).below(&name.name)) { "Open the workflow" }
+        a href=(visit.to("/workflows").below(&name.namespace).below(&name.name)) { "Open the workflow" } " to run it, or to be notified when it fails."
     };
     let notice = html! {
         (success(title, details))

@@ -21,6 +21,10 @@ pub(super) struct Request {
     pub(super) input: String,
     pub(super) samples: String,
     pub(super) expression: String,
+    /// The ids of the jobs that have run single tasks since the last run of the whole.
+    pub(super) trials: Vec<String>,
+    /// The time zone of the browser, for a new schedule.
+    pub(super) zone: String,
     pub(super) command: Option<Command>,
 }
 
@@ -53,11 +57,35 @@ pub(super) enum Command {
         field: String,
         value: String,
     },
+    /// Sets the row of a field that had the name `key`, or a new one.
+    Row {
+        field: String,
+        key: Option<String>,
+        cells: Vec<String>,
+    },
+    /// The value is a [`Target`] as JSON.
+    Move {
+        value: String,
+    },
+    Retries {
+        value: String,
+    },
+    AddCase,
+    /// The value is the pointer of the case, relative to its task.
+    DeleteCase {
+        value: String,
+    },
+    /// Replaces the text by the template with this name.
+    Template {
+        value: String,
+    },
     Version {
         value: String,
     },
     /// Adds the missing samples and selects a dry run.
     DryRun,
     Run,
+    /// Runs the selected task alone.
+    RunTask,
     Deploy,
 }

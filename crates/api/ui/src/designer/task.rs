@@ -1,88 +1,96 @@
-//! The form and the data of the selected task. Pure.
+//! The form of the selected task, or of the workflow itself. Pure.
 
-use fleet_editor::form::{self, Control, Field};
+use fleet_editor::form::start::CRON;
+use fleet_editor::form::{self, Field};
+use fleet_editor::{OutlinedTask, blocks};
 use maud::{Markup, html};
 
-use super::data::{self, Data};
 use super::draft::Draft;
-use crate::parts::{notice, state, text};
+use super::field::Context;
+use super::{adding, templates};
+use crate::manage::schedules::words;
+use crate::parts::text;
 
-pub(super) fn form(draft: &Draft) -> Markup {
-    let Some(task) = draft.selected() else {
-        let add = html! { button type="button" data-open="add" { "Add a task" } };
-        return notice::empty("No task is selected", "Select one in the graph or in the source.", add);
-    };
-    let fields = form::fields(&draft.request.source, &task.pointer).unwrap_or_default();
-    let (common, own): (Vec<&Field>, Vec<&Field>) = fields.iter().partition(|field| field.is_common);
-    let in_use = common.iter().filter(|field| !field.value.is_empty()).count();
+const RETRIES: [u64; 5] = [0, 1, 3, 5, 10];
+
+/// The form for `fields`. `may_run` tells whether the visitor may submit jobs.
+pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Markup {
+    let draft = context.draft;
+    let Some(task) = draft.selected() else { return start(context, fields) };
+    let is_shown =
+        |field: &&Field| field.is_usual || (field.pointer != "/call" && (field.is_required || !field.value.is_empty()));
+    let (shown, more): (Vec<&Field>, Vec<&Field>) = fields.iter().partition(is_shown);
+    let is_switch = fields.iter().any(|field| field.pointer.starts_with("/switch"));
+    let destinations = adding::destinations(task, draft.tasks.as_deref().unwrap_or_default());
     html! {
         div.buttons {
-            button.small type="button" data-do="up" { "Move up" }
-            button.small type="button" data-do="down" { "Move down" }
+            @if may_run && !is_switch { button.small type="button" data-do="runTask" title="Its calls are real" { "Run this task only" } }
+            button.small type="button" data-do="up" aria-label="Move up" title="Move up" { "↑" }
+            button.small type="button" data-do="down" aria-label="Move down" title="Move down" { "↓" }
+            @if !destinations.0.is_empty() {
+                select #move.small data-command="move" aria-label="Move to" { option value="" selected { "Move…" } (destinations) }
+            }
             button.small type="button" data-do="delete" { "Delete" }
         }
         div.field {
             label for="task-name" { "Name" }
-            input #task-name value=(task.name) spellcheck="false" autocomplete="off";
+            input #task-name data-command="rename" value=(task.name) spellcheck="false" autocomplete="off";
         }
-        @for field in own { (render(draft, field)) }
-        details #common-fields {
-            summary { "Condition, data and flow" @if in_use > 0 { span.quiet { " (" (in_use) " set)" } } }
-            div.fields { @for field in common { (render(draft, field)) } }
+        @for field in shown.iter().filter(|field| !field.is_common) {
+            (context.render(field))
+            @if let Some(case) = field.pointer.strip_suffix("/then").filter(|_| is_switch) {
+                div.buttons { button.small type="button" data-do="deleteCase" data-value=(case) { "Delete this case" } }
+            }
+        }
+        @if is_switch { div.buttons { button.small type="button" data-do="addCase" { "Add a case" } } }
+        hr;
+        @for field in shown.iter().filter(|field| field.is_common) { (context.render(field)) }
+        (retries(draft, task))
+        details #more-fields {
+            summary { "More settings" }
+            div.fields { @for field in more { (context.render(field)) } }
         }
     }
 }
 
-fn render(draft: &Draft, field: &Field) -> Markup {
-    let id = format!("field{}", field.pointer.replace('/', "-"));
-    let (notes, pointer) = (format!("{id}-notes"), format!("{}{}", draft.request.selected, field.pointer));
-    let is_inside =
-        |other: &str| other.strip_prefix(&pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    let problem = draft.problems.iter().find(|problem| is_inside(&problem.pointer)).map(|problem| &problem.message);
-    let (placeholder, keys) = match &field.control {
-        Control::Expression => (Some("jq expression"), &[][..]),
-        Control::Yaml(keys) => (Some("YAML"), &keys[..]),
-        Control::Text | Control::Choice(_) => (None, &[][..]),
+fn retries(draft: &Draft, task: &OutlinedTask) -> Markup {
+    let Some(current) = blocks::retries(&draft.request.source, &task.pointer) else { return html! {} };
+    html! {
+        div.field #retries-box {
+            label for="retries" { "Retry on failure" }
+            select #retries data-command="retries" aria-describedby="retries-hint" {
+                @for count in RETRIES.into_iter().chain(Some(current).filter(|count| !RETRIES.contains(count))) {
+                    option value=(count) selected[count == current] { @if count == 0 { "Never" } @else { "Up to " (text::count(count, "time")) } }
+                }
+            }
+            p #retries-hint.hint { "The block around the task has the delays. If the last try fails too, the error stands." }
+        }
+    }
+}
+
+fn start(context: &Context<'_>, fields: &[Field]) -> Markup {
+    html! {
+        @if context.draft.tasks.as_ref().is_some_and(Vec::is_empty) {
+            div.buttons {
+                button.main type="button" data-open="add" { "Add the first task" }
+                select #template data-command="template" aria-label="Template" {
+                    option value="" selected { "Or use a template…" }
+                    @for (name, title, _) in templates::ALL { option value=(name) { (title) } }
+                }
+            }
+        }
+        @for field in fields { (context.render(field)) }
+    }
+}
+
+/// The node above the graph, which opens the form of the workflow.
+pub(super) fn start_node(draft: &Draft) -> Markup {
+    let fields = form::fields(&draft.request.source, "").unwrap_or_default();
+    let when = match fields.iter().find(|field| field.pointer.starts_with("/schedule") && !field.value.is_empty()) {
+        Some(field) => {
+            words::cron(&field.value).filter(|_| field.pointer == CRON).unwrap_or_else(|| "on a schedule".to_owned())
+        }
+        None => "name, inputs and schedule".to_owned(),
     };
-    let invalid = problem.map(|_| "true");
-    html! {
-        div.field id={ (id) "-box" } {
-            label for=(id) {
-                (field.pointer.trim_start_matches('/').replace('/', "."))
-                @if field.is_required { span.quiet { " (required)" } }
-            }
-            @if let Control::Choice(words) = &field.control {
-                select #(id) data-field=(field.pointer) aria-describedby=(notes) aria-invalid=[invalid] {
-                    option value="" selected[field.value.is_empty()] { "Not set" }
-                    @for word in words { option selected[*word == field.value] { (word) } }
-                }
-            } @else {
-                textarea.code #(id) data-field=(field.pointer) rows=(field.value.lines().count().clamp(1, 12))
-                    placeholder=[placeholder] spellcheck="false" autocapitalize="off"
-                    aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
-            }
-            div #(notes) {
-                @if let Some(problem) = problem { p.refusal { (text::message(&text::capital(problem))) } }
-                @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
-                @if !keys.is_empty() { p.hint { "Keys: " (keys.join(", ")) } }
-            }
-        }
-    }
-}
-
-/// The input, output and error of the task in the selected run.
-pub(super) fn data(draft: &Draft, data: &Data) -> Markup {
-    let report = draft.selected().and_then(|task| data.task(&task.pointer, &task.name));
-    html! {
-        @if let Some(report) = report {
-            details open {
-                summary { "Latest run of " (text::name(&report.name)) " " (state::badge(&report.state)) }
-                (data::error(&report.error))
-                div.values {
-                    @if report.state != "pending" { div { (data::value("Input", &report.input)) } }
-                    @if report.state == "completed" { div { (data::value("Output", &report.output)) } }
-                }
-            }
-        }
-    }
+    html! { button type="button" data-select="" aria-current=[draft.selected().is_none().then_some("true")] { "Start " span.quiet { (when) } } }
 }

@@ -1,17 +1,22 @@
 //! The response to the script: the new state, and the parts of the page that replace the old ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::Error;
-use fleet_editor::dry_run;
+use fleet_editor::form::{self, Field};
+use fleet_editor::{dry_run, palette};
 use fleet_http_server::Base;
+use fleet_operations::jobs::SUBMIT;
 use fleet_operations::views::{Job, Workflow};
 use fleet_workflow::{Problem, Severity};
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
+use serde_json::json;
 
-use super::data::Data;
+use super::data::{self, Data};
 use super::draft::Draft;
+use super::field::Context;
+use super::preview::{Preview, Results};
 use super::publish::Outcome;
 use super::request::{Command, DRY_RUN, Tab};
 use super::{adding, task};
@@ -29,6 +34,9 @@ pub(super) struct Facts {
     pub(super) job: Result<Data, Error>,
     pub(super) jobs: Vec<Job>,
     pub(super) deployed: Result<Option<Workflow>, Error>,
+    /// The new value of [`Request::trials`](super::request::Request::trials).
+    pub(super) trials: Vec<String>,
+    pub(super) results: Results,
 }
 
 #[derive(Default, Serialize)]
@@ -46,6 +54,7 @@ pub(super) struct View {
     /// Whether the selected job may still change.
     is_following: bool,
     pub(super) data: String,
+    trials: Vec<String>,
     input: String,
     samples: String,
     deployed: Option<String>,
@@ -71,6 +80,7 @@ impl View {
             refusal: draft.refusal.as_deref().map(text::capital),
             is_drawn: draft.tasks.is_some(),
             data: facts.data,
+            trials: facts.trials,
             input: request.input.clone(),
             samples: request.samples.clone(),
             deployed: facts.outcome.deployed,
@@ -80,16 +90,18 @@ impl View {
             Ok(data) => (data, html! {}),
             Err(reason) => (Data::default(), html! { p.refusal { (text::message(&text::capital(&reason))) } }),
         };
-        view.is_following = data.is_unfinished_job();
+        view.is_following = data.is_unfinished_job() || facts.results.is_running;
+        let samples = (view.data == DRY_RUN).then_some(view.samples.as_str());
+        let preview = Preview::new(draft, &facts.results, samples, visit.now_ms());
         let mut set = |id, markup: Markup| drop(view.parts.insert(id, markup.0));
         set("title", title(draft));
         set("problems", problems(&draft.problems));
         set("shown", html! { (data.summary(visit)) (trouble) });
         set("result", html! { (data.result(visit)) (trouble) });
-        set("evaluation", data.evaluation(draft, visit.now_ms()));
+        set("evaluation", evaluation(request.expression.trim(), &preview, visit.now_ms()));
         match (&request.command, &draft.refusal) {
             // The script shows these refusals at their field.
-            (None | Some(Command::Field { .. } | Command::Rename { .. }), _) => {}
+            (None | Some(Command::Field { .. } | Command::Row { .. } | Command::Rename { .. }), _) => {}
             (_, Some(reason)) => {
                 set("outcome", notice::warning(text::message(&text::capital(reason)), html! {}, html! {}))
             }
@@ -97,9 +109,13 @@ impl View {
         }
         if let Some(tasks) = &draft.tasks {
             let selected = draft.selected().map(|task| task.pointer.as_str());
-            set("picture", parts::graph::graph(visit, request.source.as_bytes(), data.marks(tasks), selected, true));
-            set("task-form", task::form(draft));
-            set("task-data", task::data(draft, &data));
+            let fields = form::fields(&request.source, &request.selected).unwrap_or_default();
+            let context = Context { draft, preview: &preview, now_ms: visit.now_ms() };
+            set("start", task::start_node(draft));
+            set("picture", parts::graph::editable(visit, request.source.as_bytes(), data.marks(tasks), selected));
+            set("task-form", task::form(&context, &fields, visit.may(&SUBMIT)));
+            set("task-data", html! { (skip(draft, &data)) (preview.render(visit, draft, &facts.results)) });
+            set("words", completions(&fields, &preview));
             set("place", adding::places(draft.selected()));
         }
         if request.tab == Tab::Changes {
@@ -136,12 +152,43 @@ impl View {
     }
 }
 
+/// Why the selected run has skipped the selected task.
+fn skip(draft: &Draft, data: &Data) -> Markup {
+    let reason = draft.selected().and_then(|task| data.task(&task.pointer, &task.name)?.skipped.as_ref());
+    html! { @if let Some(reason) = reason { p { "Skipped: " (text::message(reason)) } } }
+}
+
+fn evaluation(expression: &str, preview: &Preview, now_ms: u64) -> Markup {
+    html! {
+        @match Some(expression).filter(|text| !text.is_empty()).map(|text| preview.value_of(text, now_ms)) {
+            None => {},
+            Some(None) => p.hint { "The data for this expression is not known here." },
+            Some(Some((Ok(result), warnings))) => { (data::value("Result", &result)) (warnings) },
+            Some(Some((Err(error), _))) => p.refusal { (text::message(&text::capital(&error))) },
+        }
+    }
+}
+
+/// The words that the source offers, as JSON: keys of the selected task, values of `call`, and paths.
+fn completions(fields: &[Field], preview: &Preview) -> Markup {
+    let entries = [palette::entries(), palette::tools()].concat();
+    let own =
+        fields.iter().flat_map(|field| field.pointer.split('/')).filter(|key| key.starts_with(char::is_alphabetic));
+    let keys: BTreeSet<&str> = own.chain(entries.iter().map(|entry| entry.kind)).collect();
+    let calls: Vec<&str> = entries.iter().filter(|entry| entry.kind == "call").map(|entry| entry.word).collect();
+    html! { (json!({ "keys": keys, "calls": calls, "paths": preview.paths() })) }
+}
+
 fn title(draft: &Draft) -> Markup {
     let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error).count();
     html! {
         h1 { @if let Some(name) = &draft.name { (text::name(&format!("{name}:{}", name.version))) } @else { "Designer" } }
-        span role="status" class={ "state " (if errors == 0 { "completed" } else { "faulted" }) } {
-            @if errors == 0 { "valid" } @else { (text::count(errors, "error")) }
+        @let warnings = draft.problems.iter().filter(|problem| problem.severity == Severity::Warning).count();
+        @let is_empty = draft.tasks.as_ref().is_some_and(Vec::is_empty);
+        @let tone = if is_empty { "pending" } else if errors > 0 { "faulted" } else if warnings > 0 { "waiting" } else { "completed" };
+        span #validity role="status" class={ "state " (tone) } {
+            @if is_empty { "no tasks yet" } @else if errors > 0 { (text::count(errors, "error")) }
+            @else if warnings > 0 { (text::count(warnings, "warning")) } @else { "valid" }
         }
     }
 }
@@ -154,7 +201,7 @@ fn problems(problems: &[Problem]) -> Markup {
                 Severity::Warning => ("waiting", "Warning"),
                 Severity::Note => ("pending", "Note"),
             };
-            button type="button" data-line=(problem.line) data-column=(problem.column) {
+            button type="button" data-line=(problem.line) data-column=(problem.column) data-tone=(tone) data-message=(text::short(&problem.message, 200)) {
                 span class={ "state " (tone) } { (word) " in line " (problem.line) } " " (text::message(&problem.message))
             }
         }

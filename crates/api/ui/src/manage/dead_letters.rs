@@ -7,15 +7,18 @@ use maud::html;
 use serde_json::{Map, Value, json};
 
 use crate::page::Page;
+use crate::pages::causes;
 use crate::pages::jobs::{self, DISCARD, RESOLVE, RETRY};
 use crate::parts::filter::{self, Filter};
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
-const FILTERS: [&str; 2] = ["queue", "error"];
+const FILTERS: [&str; 3] = ["queue", "workflow", "error"];
+/// Causes that are listed above the jobs.
+const CAUSES_MAX: usize = 8;
 
-/// The heading for `count` jobs on a page, which may be one of several.
+/// The heading for `count` jobs, which may not be all.
 fn answer(count: usize, is_partial: bool) -> String {
     match (count, is_partial) {
         (0, false) => "No dead letters".to_owned(),
@@ -31,6 +34,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let is_filtered = !conditions.is_empty();
     conditions.extend([("state".to_owned(), json!(["dead_lettered"])), ("unresolved".to_owned(), true.into())]);
     let (Jobs { jobs: rows, next }, refusal) = jobs::find(&visit, &conditions).await?;
+    let all = match fleet_operations::parse(Value::Object(conditions.clone())) {
+        Ok(conditions) if refusal.is_none() => jobs::latest(&visit, conditions, causes::READ_MAX).await,
+        _ => None,
+    };
     let listed = visit.glance(queues::LIST, Nothing {}).await;
     let names: Vec<&str> = listed.iter().flat_map(|listed| &listed.queues).map(|queue| queue.name.as_str()).collect();
     let empty = match (&refusal, next.is_some(), is_filtered) {
@@ -52,11 +59,17 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     ];
     let table = Table::new(&visit, "jobs", columns).link(|job| jobs::address(&visit, job));
     let table = jobs::selectable(&visit, table.without_search().next(next.as_deref()).empty(empty));
-    let is_partial = refusal.is_some() || next.is_some() || !visit.query("page").is_empty();
+    let (count, is_partial) = all.as_ref().map_or((rows.len(), true), |all| (all.jobs.len(), all.next.is_some()));
+    let groups = all.as_ref().map(|all| causes::groups(&all.jobs)).unwrap_or_default();
+    let mut filters = vec![Filter::Text("error", "Search errors"), Filter::Suggesting("queue", "Queue", &names)];
+    filters.extend((!visit.query("workflow").is_empty()).then_some(Filter::Text("workflow", "Workflow")));
     let content = html! {
-        (parts::heading(&answer(rows.len(), is_partial), html! { @if is_filtered { span.quiet { "for these filters" } } }, html! {}))
+        (parts::heading(&answer(count, is_partial), html! { @if is_filtered { span.quiet { "for these filters" } } }, html! {}))
+        @if groups.len() < count && visit.query("error").is_empty() {
+            (parts::sheet("By cause", causes::table(&visit, "Workflow", &groups[..groups.len().min(CAUSES_MAX)], &visit.here().without("page"))))
+        }
         section.sheet {
-            (filter::bar(&visit, &[Filter::Text("error", "Search errors"), Filter::Suggesting("queue", "Queue", &names)]))
+            (filter::bar(&visit, &filters))
             @if !rows.is_empty() { (jobs::controls(&visit, &[RETRY, RESOLVE, DISCARD], &conditions)) }
             (table.render(&rows))
         }

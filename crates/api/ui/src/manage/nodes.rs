@@ -3,7 +3,7 @@
 use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::views::Node;
-use fleet_operations::{Nothing, jobs, nodes};
+use fleet_operations::{Nothing, jobs, monitor, nodes};
 use maud::{Markup, html};
 use serde_json::json;
 
@@ -114,7 +114,12 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let node = visit.read(nodes::GET, nodes::Which { node: visit.segment("name").to_owned() }).await?;
     let (name, site) = (node.name.as_str(), node.site.as_str());
-    let running = Box::pin(running_jobs(&visit, name)).await;
+    let (running, health) = tokio::join!(
+        Box::pin(running_jobs(&visit, name)),
+        Box::pin(visit.glance(monitor::HEALTH, monitor::Nodes { all: true })),
+    );
+    let health = health.as_ref().and_then(|health| health.nodes.iter().find(|one| one.node == name));
+    let used = |percent: Option<f64>| html! { @if let Some(percent) = percent { (format!("{percent:.0} % used")) } };
     let buttons = html! {
         (switch(&visit, &node, Look::Main))
         @if !matches!(node.state.as_str(), "down" | "left") {
@@ -128,6 +133,10 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let facts = parts::facts([
         ("Site", html! { a href=(Address::new("/sites").below(site)) { (text::name(site)) } }),
         ("Role", html! { (role(&node)) }),
+        ("Health", health.map(|health| state::badge(&health.status)).unwrap_or_default()),
+        ("Processor", used(health.and_then(|health| health.cpu_percent))),
+        ("Memory", used(health.and_then(|health| health.memory_percent))),
+        ("Disk", used(health.and_then(|health| health.disk_percent))),
         ("Busy slots", html! { (node.slots_busy) " of " (node.slots) }),
         ("Tags", text::name(&node.tags.join(", "))),
         ("Version", text::name(&node.version)),

@@ -11,7 +11,7 @@ use fleet_operations::Nothing;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues::{self, Rules, Which};
-use fleet_operations::views::{Job, Queue, time_ms};
+use fleet_operations::views::{Job, Jobs, Queue, time_ms};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::fields::plain;
 use crate::page::Page;
-use crate::pages::jobs;
+use crate::pages::{causes, jobs};
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
@@ -41,6 +41,16 @@ fn count(queue: &Queue, state: &str) -> u64 {
     queue.jobs.get(state).copied().unwrap_or_default()
 }
 
+/// The open dead letters of `queue` among those that were `found`. Its own counter includes the decided ones.
+fn dead_letters(queue: &Queue, found: Option<&Jobs>) -> String {
+    let own = |found: &Jobs| found.jobs.iter().filter(|job| job.queue.as_ref() == Some(&queue.name)).count();
+    match found {
+        _ if count(queue, "dead_lettered") == 0 => "0".to_owned(),
+        Some(found) => causes::at_least(own(found), found),
+        None => "unknown".to_owned(),
+    }
+}
+
 /// Concurrency and rate limit in words.
 fn limits(rules: &Rules) -> String {
     let concurrency = rules.concurrency.map(|most| format!("{} at a time", text::number(most.into())));
@@ -57,12 +67,16 @@ fn switch(visit: &Visit, queue: &Queue, look: Look) -> Markup {
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let rows = visit.read(queues::LIST, Nothing {}).await?.queues;
+    let dead = causes::open(&visit, &["dead_lettered"]).await;
     let columns = vec![
         Column::new("Queue", "name", |queue: &Queue| json!(queue.name)),
         Column::state("State", "state", |queue| json!(state_of(queue))),
         Column::new("Limits", "limits", |queue: &Queue| json!(limits(&queue.rules))).wide(),
         Column::number("Queued", "queued", |queue| json!(count(queue, "queued"))),
         Column::number("Running", "running", |queue| json!(count(queue, "running") + count(queue, "assigned"))).wide(),
+        Column::number("Dead letters", "deadLetters", |queue| json!(dead_letters(queue, dead.as_ref())))
+            .cell(|queue| html! { (dead_letters(queue, dead.as_ref())) })
+            .wide(),
         Column::time("Oldest queued", "oldestAt", &visit, |queue: &Queue| json!(queue.oldest_at)).wide(),
         Column::buttons(|queue| switch(&visit, queue, Look::Small)),
     ];
@@ -83,6 +97,9 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let queue = visit.read(queues::GET, Which { queue: name.to_owned() }).await?;
     let (latest, waiting) =
         tokio::join!(Box::pin(latest_jobs(&visit, "queue", name)), Box::pin(waiting(&visit, &queue)));
+    let open = Conditions { queue: Text(name.to_owned()), unresolved: true, ..jobs::in_states(&["dead_lettered"]) };
+    let dead = jobs::latest(&visit, open, causes::READ_MAX).await;
+    let notifications = Box::pin(super::notifications::sheet(&visit, "queue", name)).await;
     let fixed = [("queue", name)];
     let buttons = html! {
         (adding::button(&visit, name))
@@ -96,24 +113,28 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
             (notice::warning(html! { "The queue starts no jobs until it is resumed" }, html! { "Running jobs continue." }, html! {}))
         }
         (adding::outcome(&visit, &queue))
-        (numbers(&visit, &queue))
+        (numbers(&visit, &queue, &dead_letters(&queue, dead.as_ref())))
         div.columns {
             div.stack { (waiting) (latest) }
-            (parts::sheet("Rules", rules(&visit, &queue.rules)))
+            div.stack { (parts::sheet("Rules", rules(&visit, &queue.rules))) (notifications) }
         }
     };
     Ok(Page::new(format!("Queue {name}"), content).live(&["job"]))
 }
 
-fn numbers(visit: &Visit, queue: &Queue) -> Markup {
+fn numbers(visit: &Visit, queue: &Queue, dead_letters: &str) -> Markup {
     let counted = queue.jobs.iter().filter(|(_, count)| **count != 0);
     let others = counted.map(|(state, _)| state.as_str()).filter(|state| !MAIN_STATES.contains(state));
     html! {
         nav.numbers aria-label="Jobs by state" {
-            @for state in MAIN_STATES.into_iter().chain(others) {
+            @for state in MAIN_STATES.into_iter().chain(others).filter(|state| *state != "dead_lettered") {
                 a href=(visit.to("/jobs").with("queue", queue.name.as_str()).with("state", state)) {
                     strong { (text::number(count(queue, state))) } " " (state::badge(state))
                 }
+            }
+            a href=(visit.to("/dead-letters").with("queue", queue.name.as_str())) {
+                strong { (dead_letters) } " "
+                span class={ "state " (if dead_letters == "0" { "pending" } else { "faulted" }) } { "open dead letters" }
             }
         }
     }
@@ -145,7 +166,7 @@ async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
     let content = html! {
         ul.list {
             @for (reason, count) in reasons(&latest).into_iter().take(REASONS_MAX) {
-                li { span { (text::message(&text::capital(reason))) } span.quiet { (text::count(count, "job")) } }
+                li { span { (text::message(&text::capital(&reason.replace("`fleetctl queue set`", "“Change”")))) } span.quiet { (text::count(count, "job")) } }
             }
         }
         p.quiet {

@@ -1,7 +1,7 @@
 //! The list of schedules, and the page of one.
 
 mod actions;
-mod words;
+pub(crate) mod words;
 
 use fleet_core::Error;
 use fleet_operations::schedules::{self, Preview, Which};
@@ -55,7 +55,9 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     found.schedules.retain(|schedule| !schedule.of_trigger);
     let (rows, state_of) = (&found.schedules, |schedule: &Schedule| words::state(schedule, visit.now_ms()));
     let columns = vec![
-        Column::new("Schedule", "name", |row: &Schedule| json!(row.name)),
+        Column::new("Schedule", "name", |row: &Schedule| json!(row.name)).cell(
+            |row| html! { (text::name(&row.name)) div.phone.quiet.small { (text::name(&words::when(&row.plan))) } },
+        ),
         Column::new("Workflow", "workflow", |row: &Schedule| json!(row.workflow)).hidden(),
         Column::new("Version", "newerVersion", |row: &Schedule| json!(row.newer_version)).cell(version).wide(),
         Column::new("When", "when", |row: &Schedule| json!(words::when(&row.plan))).wide(),
@@ -120,6 +122,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
             div.stack {
                 @if let Some(next) = next.filter(|_| state != "finished") { (next_times(&visit, &next, state == "paused")) }
                 (parts::sheet("Settings", settings(&visit, &schedule)))
+                (Box::pin(super::notifications::sheet(&visit, "schedule", name)).await)
             }
         }
     };
@@ -200,7 +203,7 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
             ("Workflow", workflow_link(visit, workflow)),
             ("Version", version(schedule)),
             ("Last job", last_result(schedule)),
-            ("Principal", member(&json!(schedule.principal))),
+            ("Runs as", member(&json!(schedule.principal))),
             ("Cron", code(&json!(plan.cron))),
             ("Events", code(&plan.on)),
             ("Input", code(&plan.input)),

@@ -1,114 +1,166 @@
-//! The links to all sections, and the help about keys.
+//! The navigation: a few areas with their pages, the visitor's name, the search, and the help about keys.
 
 use fleet_operations::{
     Declaration, alerts, approvals, audit, backups, contracts, diagnostics, graphs, incidents, jobs, maintenance,
     monitor, nodes, queues, schedules, secrets, services, sites, status, triggers, users, workflows,
 };
 use maud::{Markup, html};
-use serde_json::Map;
 
+use crate::action::{self, Look};
 use crate::address::Address;
+use crate::pages::approvals::for_visitor;
+use crate::parts::text;
 use crate::visit::{SITE, Visit};
 
-/// Open approvals that are counted.
-const APPROVALS_COUNTED_MAX: u64 = 20;
-
 /// A link: path, label, the operation that its page needs, and the key after `g`.
-type Section = (&'static str, &'static str, &'static Declaration, &'static str);
+pub(crate) type Section = (&'static str, &'static str, &'static Declaration, &'static str);
 
-/// The sections that phones show at once.
-const MAIN: [Section; 4] = [
-    ("/", "Overview", &status::STATUS.declaration, "o"),
-    ("/jobs", "Jobs", &jobs::LIST.declaration, "j"),
-    ("/workflows", "Workflows", &workflows::LIST.declaration, "w"),
-    ("/approvals", "Approvals", &approvals::LIST.declaration, "a"),
-];
-/// The other sections, in groups with a title.
-const MORE: [(&str, &[Section]); 4] = [
-    (
-        "Automation",
-        &[
+/// An entry of the navigation. It leads to the first of its pages that the visitor may open.
+struct Area {
+    label: &'static str,
+    /// The outline of its icon, in a square of 16.
+    icon: &'static str,
+    sections: &'static [Section],
+}
+
+/// The areas that phones show at once.
+const MAIN_AREAS: usize = 4;
+/// The areas of a person who only decides approvals.
+const APPROVER_AREAS: usize = 3;
+
+const AREAS: [Area; 8] = [
+    Area {
+        label: "Overview",
+        icon: "M2 8l6-5.5l6 5.5M3.5 7v6.5h9v-6.5",
+        sections: &[("/", "Overview", &status::STATUS.declaration, "o")],
+    },
+    Area {
+        label: "Inbox",
+        icon: "M2 9l2-6h8l2 6v4h-12zM2 9h3.5l1 2h3l1-2h3.5",
+        sections: &[("/approvals", "Inbox", &approvals::LIST.declaration, "a")],
+    },
+    Area {
+        label: "Jobs",
+        icon: "M6 4h8M6 8h8M6 12h8M2 4h1M2 8h1M2 12h1",
+        sections: &[
+            ("/jobs", "Jobs", &jobs::LIST.declaration, "j"),
+            ("/queues", "Queues", &queues::LIST.declaration, "q"),
+            ("/dead-letters", "Dead letters", &jobs::LIST.declaration, "l"),
+        ],
+    },
+    Area {
+        label: "Workflows",
+        icon: "M2 2h6v4h-6zM8 10h6v4h-6zM5 6v6h3",
+        sections: &[
+            ("/workflows", "Workflows", &workflows::LIST.declaration, "w"),
             ("/designer", "Designer", &workflows::GET.declaration, "d"),
             ("/schedules", "Schedules", &schedules::LIST.declaration, "s"),
             ("/triggers", "Triggers", &triggers::LIST.declaration, "t"),
-            ("/queues", "Queues", &queues::LIST.declaration, "q"),
-            ("/dead-letters", "Dead letters", &jobs::LIST.declaration, "l"),
-            ("/graph", "Graphs", &graphs::LIST.declaration, "f"),
-            ("/contracts", "Contracts", &contracts::LIST.declaration, "z"),
         ],
-    ),
-    (
-        "Health",
-        &[
+    },
+    Area {
+        label: "Health",
+        icon: "M1 8h3l2-5l4 10l2-5h3",
+        sections: &[
+            ("/monitoring", "Monitoring", &monitor::HEALTH.declaration, "h"),
             ("/alerts", "Alerts", &alerts::LIST.declaration, "e"),
             ("/incidents", "Incidents", &incidents::LIST.declaration, "r"),
             ("/logs", "Logs", &jobs::LOGS.declaration, "p"),
-            ("/monitoring", "Monitoring", &monitor::HEALTH.declaration, "h"),
             ("/diagnostics", "Diagnostics", &diagnostics::CHECKLIST.declaration, "y"),
         ],
-    ),
-    (
-        "Machines",
-        &[
-            ("/services", "Services", &services::LIST.declaration, "v"),
+    },
+    Area {
+        label: "Nodes",
+        icon: "M2 2h12v5h-12zM2 9h12v5h-12zM4.5 4.5h1M4.5 11.5h1",
+        sections: &[
             ("/nodes", "Nodes", &nodes::LIST.declaration, "n"),
             ("/sites", "Sites", &sites::LIST.declaration, "i"),
+            ("/services", "Services", &services::LIST.declaration, "v"),
             ("/maintenance", "Maintenance", &maintenance::STATUS.declaration, "m"),
             ("/backups", "Backups", &backups::LIST.declaration, "b"),
             ("/configuration", "Configuration", &diagnostics::SHOW.declaration, "c"),
         ],
-    ),
-    (
-        "Access",
-        &[
+    },
+    Area {
+        label: "Data",
+        icon: "M3 4a5 2 0 1 0 10 0a5 2 0 1 0-10 0v8a5 2 0 0 0 10 0v-8M3 8a5 2 0 0 0 10 0",
+        sections: &[
+            ("/graph", "Graphs", &graphs::LIST.declaration, "f"),
+            ("/contracts", "Contracts", &contracts::LIST.declaration, "z"),
+        ],
+    },
+    Area {
+        label: "Settings",
+        icon: "M2 5h12M2 11h12M6 3v4M10 9v4",
+        sections: &[
+            ("/settings", "Settings", &users::WHOAMI.declaration, ","),
             ("/secrets", "Secrets", &secrets::LIST.declaration, "x"),
             ("/audit", "Audit log", &audit::LIST.declaration, "u"),
-            ("/settings", "Settings", &users::WHOAMI.declaration, ","),
         ],
-    ),
+    },
 ];
 
-/// The number of open approvals, and whether there are more; `None` if they are unknown.
-async fn open_approvals(visit: &Visit) -> Option<(usize, bool)> {
-    if visit.trouble().is_some() || !visit.may(&approvals::LIST) {
-        return None;
-    }
-    let page = Map::from_iter([("limit".to_owned(), APPROVALS_COUNTED_MAX.into())]);
-    let found = visit.in_time(visit.submit(approvals::LIST, page)).await.ok()?;
-    Some((found.approvals.len(), found.next.is_some()))
+/// The pages that the visitor may open.
+pub(crate) fn sections(visit: &Visit) -> impl Iterator<Item = &'static Section> {
+    AREAS.iter().flat_map(|area| area.sections).filter(|(_, _, operation, _)| visit.may(operation))
 }
 
-pub(super) async fn rail(visit: &Visit) -> Markup {
-    let (open, has_more) = Box::pin(open_approvals(visit)).await.unwrap_or_default();
+fn icon(outline: &str) -> Markup {
+    html! { svg.icon viewBox="0 0 16 16" aria-hidden="true" { path d=(outline) {} } }
+}
+
+/// The entry of `area`, and its further pages. `badge` follows its label.
+fn area(visit: &Visit, area: &Area, badge: &Markup) -> (Markup, Markup) {
     let here = visit.here();
     let first = here.path().split('/').nth(1).unwrap_or_default();
     let current = if matches!(first, "keys" | "users") { "settings" } else { first };
-    let link = |(path, label, operation, key): Section| {
-        html! {
-            @if visit.may(operation) {
-                a href=(visit.to(path)) data-key=(key) aria-current=[(path[1..] == *current).then_some("page")] {
-                    (label)
-                    @if path == "/approvals" && open > 0 {
-                        " " i { (open) @if has_more { "+" } span.unseen { " open" } }
-                    }
-                }
-            }
+    let mut sections: Vec<&Section> =
+        area.sections.iter().filter(|(_, _, operation, _)| visit.may(operation)).collect();
+    let Some(main) = sections.first().copied() else { return (html! {}, html! {}) };
+    let is_open = sections.iter().any(|(path, ..)| path[1..] == *current);
+    let link = |(path, _, _, key): &Section, is_current: bool, label: Markup| {
+        html! { a href=(visit.to(path)) data-key=(key) aria-current=[is_current.then_some("page")] { (label) } }
+    };
+    sections.retain(|(_, label, ..)| *label != area.label);
+    let is_current = main.1 == area.label && main.0[1..] == *current;
+    let pages = html! {
+        @if !sections.is_empty() {
+            div.pages.open[is_open] { @for section in sections { (link(section, section.0[1..] == *current, html! { (section.1) })) } }
         }
     };
+    (link(main, is_current, html! { (icon(area.icon)) (area.label) (badge) }), pages)
+}
+
+pub(super) async fn rail(visit: &Visit) -> Markup {
+    let (open, caller) = tokio::join!(Box::pin(for_visitor(visit)), Box::pin(visit.caller()));
+    let (open, has_more) = open.unwrap_or_default();
+    let badge = html! { @if !open.is_empty() { " " i { (open.len()) @if has_more { "+" } span.unseen { " open" } } } };
+    let is_approver = visit.may(&approvals::GRANT) && !visit.may(&jobs::SUBMIT) && !visit.may(&nodes::DRAIN);
+    let (shown, none) = (AREAS.iter().take(if is_approver { APPROVER_AREAS } else { AREAS.len() }), html! {});
+    let entries: Vec<_> =
+        shown.map(|one| area(visit, one, if one.label == "Inbox" { &badge } else { &none })).collect();
     html! {
         nav #rail aria-label="Sections" {
             b { "Fleet" }
-            @for section in MAIN { (link(section)) }
-            button.more type="button" popovertarget="more" { "More" }
+            a.find.wide href=(visit.to("/ui/search")) data-search { (icon("M11 7a4 4 0 1 0-8 0a4 4 0 1 0 8 0M10 10l4 4")) "Search" kbd { "Ctrl K" } }
+            @for (entry, pages) in entries.iter().take(MAIN_AREAS) { (entry) div.wide { (pages) } }
+            button.more type="button" popovertarget="more" { (icon("M2 4h12M2 8h12M2 12h12")) "More" }
             div #more popover {
-                @for (title, sections) in MORE {
-                    @if sections.iter().any(|(_, _, operation, _)| visit.may(operation)) { small { (title) } }
-                    @for section in sections { (link(*section)) }
+                div.phone {
+                    a href=(visit.to("/ui/search")) { "Search" }
+                    @for (_, pages) in entries.iter().take(MAIN_AREAS) { (pages) }
                 }
+                @for (entry, pages) in entries.iter().skip(MAIN_AREAS) { (entry) (pages) }
                 div.end {
                     (site_choice(visit))
+                    a href=(visit.to("/ui/help")) { "Help" }
                     button.plain.scripted type="button" data-theme-switch { "Light or dark" }
-                    button.plain.scripted.wide type="button" data-help { "Shortcuts " kbd { "?" } }
+                    @if let Some(caller) = caller {
+                        div.person {
+                            a href="/settings" { (text::name(&caller.name)) }
+                            @if caller.kind == "user" || !visit.token().is_empty() { (action::button_of("logout", visit, &[], Look::Small)) }
+                        }
+                    }
                 }
             }
         }
@@ -135,15 +187,28 @@ fn site_choice(visit: &Visit) -> Markup {
     }
 }
 
-pub(super) fn help() -> Markup {
-    let keys = [("/", "Search on this page"), ("j", "Next row"), ("k", "Previous row"), ("?", "This help")];
-    let sections = MAIN.iter().chain(MORE.iter().flat_map(|(_, sections)| *sections));
+/// The dialogs of every page: the search, and the help about keys.
+pub(super) fn dialogs(visit: &Visit) -> Markup {
+    let keys = [
+        ("Ctrl K", "Search everything"),
+        ("/", "Search on this page"),
+        ("j", "Next row"),
+        ("k", "Previous row"),
+        ("?", "This help"),
+    ];
     html! {
+        dialog #finder aria-label="Search" {
+            form action="/ui/search" {
+                @if let Some(site) = visit.selected_site() { input type="hidden" name=(SITE) value=(site); }
+                input type="search" name="q" placeholder="Reference, workflow, error, id or page" aria-label="Search everything" autocomplete="off";
+            }
+            div #found {}
+        }
         dialog #help aria-labelledby="help-title" {
             h2 #help-title { "Keyboard shortcuts" }
             dl.keys {
                 @for (key, label) in keys { dt { kbd { (key) } } dd { (label) } }
-                @for (_, label, _, key) in sections { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
+                @for (_, label, _, key) in sections(visit) { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
             }
             label.choice { input #keys-on type="checkbox" checked; " Use these shortcuts" }
             form.buttons method="dialog" { button { "Close" } }

@@ -1,54 +1,56 @@
 //! Charts of jobs: their number over time, and their durations.
 
 use fleet_core::Timestamp;
+use fleet_operations::monitor::{Kind, REPORT};
 use fleet_operations::views::job::Job;
-use fleet_operations::views::time_ms;
+use fleet_operations::views::report::ReportPeriod;
+use fleet_operations::views::{Report, time_ms};
 use maud::{Markup, html};
 
 use super::jobs::address;
-use crate::parts::chart::{self, Bar};
+use crate::parts::chart::{self, Axes, Bar};
 use crate::parts::{state, text, time};
 use crate::visit::Visit;
 
-const BARS: u64 = 24;
 /// Jobs in the chart of durations.
 const DURATIONS_MAX: usize = 60;
+const HOUR_MS: u64 = 3_600_000;
+const RESULTS: [(&str, &str); 3] = [("completed", "completed"), ("faulted", "failed"), ("pending", "cancelled")];
 
-fn number_in(jobs: &[&Job], tone: &str) -> u64 {
-    jobs.iter().filter(|job| state::tone(&job.state) == tone).count() as u64
+/// The stored counts of jobs for a `daily` or `weekly` report, if the visitor may read them.
+pub(super) async fn counts(visit: &Visit, kind: &str) -> Option<Report> {
+    Box::pin(visit.glance(REPORT, Kind { kind: kind.to_owned(), jobs_only: true })).await
 }
 
 /// `12 completed, 1 failed`.
-fn summary(jobs: &[&Job]) -> String {
-    let (completed, failed) = (number_in(jobs, "completed"), number_in(jobs, "faulted"));
-    let others = jobs.len() as u64 - completed - failed;
-    let parts = [(completed, "completed"), (failed, "failed"), (others, "unfinished or cancelled")];
-    let parts: Vec<_> = parts
-        .iter()
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, word)| format!("{} {word}", text::number(*count)))
-        .collect();
-    if parts.is_empty() { "No jobs".to_owned() } else { parts.join(", ") }
+fn summary(period: &ReportPeriod) -> String {
+    let counts = [period.completed, period.failed, period.cancelled].into_iter().zip(RESULTS);
+    let parts =
+        counts.filter(|(count, _)| *count > 0).map(|(count, (_, word))| format!("{} {word}", text::number(count)));
+    Some(parts.collect::<Vec<_>>().join(", "))
+        .filter(|text| !text.is_empty())
+        .unwrap_or_else(|| "No job has ended".to_owned())
 }
 
-/// The `jobs` by the time of their submission, from `from_ms` until now.
-pub(super) fn over_time(visit: &Visit, jobs: &[Job], from_ms: u64) -> Markup {
-    let step = visit.now_ms().saturating_sub(from_ms).div_ceil(BARS).max(1);
-    let bar = |position: u64| {
-        let (since, until) = (from_ms + position * step, from_ms + (position + 1) * step);
-        let place =
-            |job: &Job| (time_ms(&job.created_at).unwrap_or_default().saturating_sub(from_ms) / step).min(BARS - 1);
-        let jobs: Vec<&Job> = jobs.iter().filter(|job| place(job) == position).collect();
+/// Five labels from the beginning of `report` to the end of its last period.
+pub(crate) fn times(report: &Report) -> Vec<Markup> {
+    let (from_ms, length_ms) =
+        (time_ms(&report.total.from).unwrap_or_default(), report.step_ms * report.periods.len() as u64);
+    (0..=4).map(|quarter| time::tick(from_ms + length_ms * quarter / 4, report.step_ms > HOUR_MS)).collect()
+}
+
+/// The jobs of `report` by the time of their end.
+pub(super) fn over_time(visit: &Visit, report: &Report) -> Markup {
+    let bar = |period: &ReportPeriod| {
+        let since = time_ms(&period.from).unwrap_or_default();
         Bar {
-            parts: ["faulted", "completed", "running", "waiting", "pending"]
-                .map(|tone| (tone, number_in(&jobs, tone)))
-                .to_vec(),
-            title: format!("From {}: {}", time::utc(since), summary(&jobs)),
-            link: visit.to("/jobs").with("since", Timestamp(since)).with("until", Timestamp(until)),
+            parts: vec![("faulted", period.failed), ("completed", period.completed), ("pending", period.cancelled)],
+            title: format!("From {}: {}", time::utc(since), summary(period)),
+            link: visit.to("/jobs").with("since", Timestamp(since)).with("until", Timestamp(since + report.step_ms)),
         }
     };
-    let ends = [time::relative(Some(from_ms), visit.now_ms()), html! { "now" }];
-    chart::bars(&(0..BARS).map(bar).collect::<Vec<_>>(), &summary(&jobs.iter().collect::<Vec<_>>()), ends)
+    let axes = Axes { times: times(report), value: &text::number, legend: &RESULTS };
+    chart::bars(&report.periods.iter().map(bar).collect::<Vec<_>>(), &summary(&report.total), &axes)
 }
 
 /// One bar for each of the latest ended `jobs`, with their success rate; nothing if fewer than two have ended.
@@ -66,11 +68,12 @@ pub(super) fn durations(visit: &Visit, jobs: &[Job]) -> Markup {
     times.sort_unstable();
     let summary = format!(
         "{} % of the latest {} completed. Median duration {}, longest {}.",
-        number_in(&ended, "completed") * 100 / ended.len() as u64,
+        ended.iter().filter(|job| job.state == "completed").count() * 100 / ended.len(),
         text::count(ended.len(), "ended job"),
         time::took(times[times.len() / 2]),
         time::took(times[times.len() - 1]),
     );
-    let ends = [oldest, newest].map(|job| time::relative(time_ms(&job.created_at), visit.now_ms()));
-    chart::bars(&ended.iter().rev().map(bar).collect::<Vec<_>>(), &summary, ends)
+    let times = [oldest, newest].map(|job| time::relative(time_ms(&job.created_at), visit.now_ms())).into();
+    let axes = Axes { times, value: &time::on_scale, legend: &RESULTS[..2] };
+    chart::bars(&ended.iter().rev().map(bar).collect::<Vec<_>>(), &summary, &axes)
 }

@@ -6,11 +6,12 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::approvals::{self, Decision, Grant, Which};
 use fleet_operations::views::{Approval, Caller, time_ms};
 use fleet_operations::workflows::without_version;
-use fleet_operations::{Nothing, users};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
+use super::workflow::test_mark;
 use crate::action::{Action, BACK, back};
+use crate::address::Address;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
 use crate::parts::table::{Column, Table};
@@ -25,29 +26,54 @@ pub(super) const ACTIONS: [Action; 2] = [GRANT, DENY];
 
 /// Approvals that one page reads.
 const READ_MAX: u32 = 500;
+/// Approvals among which those of the visitor are searched for other pages.
+const SEARCHED_MAX: u32 = 100;
 
 /// Whether `approval` names `caller` or its role. Holders of certificates may decide all approvals.
 fn is_for(approval: &Approval, caller: &Caller) -> bool {
-    let is_named = approval.approvers.contains(&caller.name) || approval.approvers.contains(&caller.role);
+    let is_named = approval.approvers.iter().any(|one| one.eq_ignore_ascii_case(&caller.name) || *one == caller.role);
     approval.approvers.is_empty() || is_named || !matches!(caller.kind.as_str(), "key" | "user")
+}
+
+/// The oldest open approvals that the visitor may decide, and whether there may be more.
+pub(crate) async fn for_visitor(visit: &Visit) -> Option<(Vec<Approval>, bool)> {
+    if visit.trouble().is_some() || !visit.may(&approvals::GRANT) {
+        return None;
+    }
+    let page = approvals::Page { job: String::new(), limit: SEARCHED_MAX, page: String::new() };
+    let mut found = Box::pin(visit.glance(approvals::LIST, page)).await?;
+    if !found.approvals.is_empty() {
+        let caller = visit.caller().await?;
+        found.approvals.retain(|approval| is_for(approval, caller));
+    }
+    Some((found.approvals, found.next.is_some()))
+}
+
+pub(super) fn address(visit: &Visit, approval: &Approval) -> Address {
+    visit.to("/approvals").below(approval.approval_id.as_deref().unwrap_or_default())
+}
+
+/// The question, and whether a test run asks it.
+pub(super) fn question(approval: &Approval) -> Markup {
+    html! { (text::name(&approval.title)) " " (test_mark(&approval.workflow)) }
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let page = approvals::Page { job: String::new(), limit: READ_MAX, page: visit.query("page").to_owned() };
     let found = visit.read(approvals::LIST, page).await?;
-    let caller = visit.glance(users::WHOAMI, Nothing {}).await;
+    let caller = visit.caller().await;
     let shows_all = !visit.query("all").is_empty() || !visit.may(&approvals::GRANT);
     let mut approvals = found.approvals.clone();
-    approvals.retain(|approval| shows_all || caller.as_ref().is_none_or(|caller| is_for(approval, caller)));
+    approvals.retain(|approval| shows_all || caller.is_none_or(|caller| is_for(approval, caller)));
     let columns = vec![
-        Column::new("Question", "title", |row: &Approval| json!(row.title)),
+        Column::new("Question", "title", |row: &Approval| json!(row.title)).cell(question),
         Column::new("Workflow", "workflow", |row: &Approval| json!(row.workflow)).wide(),
         Column::new("Approvers", "approvers", |row: &Approval| json!(row.approvers)).wide(),
         Column::time("Asked", "openedAt", &visit, |row: &Approval| json!(row.opened_at)).wide(),
         Column::time("Due", "dueAt", &visit, |row: &Approval| json!(row.due_at)),
     ];
     let empty = notice::empty("Nothing to decide", "A workflow asks a person with `call: approval`.", html! {});
-    let link = |approval: &Approval| visit.to("/approvals").below(approval.approval_id.as_deref().unwrap_or_default());
+    let link = |approval: &Approval| address(&visit, approval);
     let others = found.approvals.len() - approvals.len();
     let title = match approvals.len() {
         count if others > 0 => format!("{} for you, {others} for others", text::count(count, "open approval")),
@@ -66,22 +92,29 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
             (Table::new(&visit, "approvals", columns).link(link).next(found.next.as_deref()).empty(empty).render(&approvals))
         }
     };
-    Ok(Page::new("Approvals", content).live(&["approval"]))
+    Ok(Page::new("Inbox", content).live(&["approval"]))
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let approval = visit.read(approvals::GET, Which { approval: visit.segment("approval").to_owned() }).await?;
-    Ok(page(&visit, &approval, None).live(&["approval"]))
+    Ok(page(&visit, &approval, None).await.live(&["approval"]))
 }
 
-fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Page {
+async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Page {
     let job = html! { a.button href=(visit.to("/jobs").below(approval.job_id.as_deref().unwrap_or_default())) { "Open the job" } };
+    let others = for_visitor(visit).await.unwrap_or_default().0;
+    let next = others.iter().find(|other| other.approval_id != approval.approval_id);
+    let buttons = html! {
+        @if let Some(next) = next { a.button.main[approval.state != "open"] href=(address(visit, next)) { "Next approval" } }
+        (job)
+    };
     let content = html! {
-        (parts::heading(without_version(&approval.workflow), state::badge(&approval.state), job))
-        @if approval.state == "open" { (card(visit, approval, refused)) }
+        (parts::heading(without_version(&approval.workflow), state::badge(&approval.state), buttons))
+        @if approval.state == "open" { (card(visit, approval, refused).await) }
         @else {
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
             section.sheet { (decision(visit, approval)) }
+            @if next.is_none() { p.quiet { "No other approval waits for you." } }
         }
     };
     Page::new(&approval.title, content)
@@ -99,15 +132,16 @@ pub(super) fn decision(visit: &Visit, approval: &Approval) -> Markup {
 }
 
 /// An open approval with its form. `refused` has the fields and the error of the visitor's last attempt.
-pub(super) fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Markup {
+pub(super) async fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Markup {
     let (id, form) = (approval.approval_id.as_deref().unwrap_or_default(), Form::new(&approval.form, "data", "Data"));
     let filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
     let return_to = if refused.is_some() { back(visit) } else { visit.here() };
     let target = |decision: &str| visit.to("/approvals").below(id).below(decision).with(BACK, &return_to);
-    let may_override = refused.is_some_and(|(_, error)| error.kind == ErrorKind::PermissionDenied);
+    let other = visit.caller().await.filter(|caller| !is_for(approval, caller));
+    let may_override = other.is_some_and(|caller| matches!(caller.role.as_str(), "operator" | "admin"));
     html! {
         section.notice.waiting.approval #{ "approval-" (id) } {
-            h2 { (text::message(&approval.title)) }
+            h2 { (text::message(&approval.title)) " " (test_mark(&approval.workflow)) }
             @if let Some(description) = &approval.description { p.lines { (text::short(description, 10_000)) } }
             p.quiet {
                 "Asked " (time::relative(time_ms(&approval.opened_at), visit.now_ms()))
@@ -115,12 +149,13 @@ pub(super) fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled,
                 @if !approval.approvers.is_empty() { " · for " (text::name(&approval.approvers.join(", "))) }
             }
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
-            @if visit.may(&approvals::GRANT) {
+            @if other.is_some() && !may_override { p { "Only its approvers can decide it." } }
+            @else if visit.may(&approvals::GRANT) {
                 form.fields method="post" action=(target("grant")) data-deliberate {
                     (visit.token_field())
                     @if !approval.form.is_null() { (form.render(&format!("form-{id}"), &filled)) }
                     label.field { "Note" input name="note" maxlength="4096" value=[filled.get("note")]; }
-                    @if may_override { label.choice { input type="checkbox" name="override"; " Decide in place of the approvers (emergency)" } }
+                    @if may_override { label.choice { input type="checkbox" name="override" required; " Decide in place of the approvers (emergency)" } }
                     div.buttons {
                         button.main { (GRANT.label) }
                         button formaction=(target("deny")) formnovalidate { (DENY.label) }
@@ -166,7 +201,7 @@ pub(super) async fn decide(visit: Visit, body: Body) -> Response {
     };
     match decided.await {
         Ok(_) => Redirect::to(&back(&visit).with(DONE, action.id).to_string()).into_response(),
-        Err(error) => respond(&visit, Ok(page(&visit, &approval, Some((&filled, &error))).failing(&error))).await,
+        Err(error) => respond(&visit, Ok(page(&visit, &approval, Some((&filled, &error))).await.failing(&error))).await,
     }
 }
 

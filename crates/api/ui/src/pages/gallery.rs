@@ -25,7 +25,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let marks =
         [("/do/0/findOrders", "completed"), ("/do/1/eachOrder", "running"), ("/do/1/eachOrder/do/0/check", "waiting")];
     let marks: BTreeMap<_, _> =
-        marks.map(|(task, state)| (task.to_owned(), Mark { state: state.to_owned(), runs: 1 })).into();
+        marks.map(|(task, state)| (task.to_owned(), Mark { state: state.to_owned(), runs: 1, iteration: None })).into();
     let sample = json!({ "order": 7, "paid": true, "items": [{ "name": "Cable", "price": 12.5 }], "note": null });
     let content = html! {
         (parts::heading("Components", html! { span.quiet { "with sample data" } }, buttons))
@@ -86,7 +86,13 @@ fn bars(visit: &Visit) -> Markup {
         title: format!("Hour {hour}"),
         link: visit.here(),
     };
-    chart::bars(&(0..24).map(bar).collect::<Vec<_>>(), "Jobs per hour", [html! { "24 h ago" }, html! { "now" }])
+    let times = ["24 h ago", "12 h ago", "now"].map(|time| html! { (time) }).into();
+    let axes = chart::Axes {
+        times,
+        value: &parts::text::number,
+        legend: &[("completed", "completed"), ("faulted", "failed")],
+    };
+    chart::bars(&(0..24).map(bar).collect::<Vec<_>>(), "Jobs per hour", &axes)
 }
 
 fn form() -> Markup {

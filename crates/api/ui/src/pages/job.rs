@@ -2,7 +2,7 @@
 
 mod events;
 mod files;
-mod history;
+pub(crate) mod history;
 pub(crate) mod logs;
 mod outcome;
 pub(super) mod retry;
@@ -12,7 +12,7 @@ mod tasks;
 use fleet_core::Error;
 use fleet_operations::views::JobJournal;
 use fleet_operations::views::time_ms;
-use fleet_operations::views::{Approval, Job, JobFile, Task};
+use fleet_operations::views::{Approval, Job, JobFile, Task, TaskRun, TaskRuns};
 use fleet_operations::{jobs, workflows};
 use maud::{Markup, html};
 use serde_json::Value;
@@ -41,6 +41,8 @@ struct Shown<'a> {
     visit: &'a Visit,
     job: &'a Job,
     history: History<'a>,
+    /// All runs of the tasks and the data of the selected one, if the view needs them and the site has them.
+    runs: TaskRuns,
     /// The job's files, if the view needs them.
     files: &'a [JobFile],
     /// The task whose details are shown.
@@ -55,6 +57,25 @@ impl Shown<'_> {
     fn has_ended(&self) -> bool {
         self.job.ended_at.is_some()
     }
+
+    fn runs_of<'a>(&'a self, task: &'a Task) -> impl Iterator<Item = &'a TaskRun> {
+        self.runs.runs.iter().filter(|run| run.task == task.task)
+    }
+}
+
+/// Reading the runs replays the job a second time, so it is done only if a task is `selected` or may have run twice.
+async fn runs(visit: &Visit, job: &Job, selected: Option<&Task>) -> TaskRuns {
+    let is_repeated = |task: &Task| task.runs > 1 || task.iteration > Some(1) || task.attempt > 1;
+    let is_needed = selected.is_some() || job.tasks.iter().any(is_repeated);
+    let is_here = visit.site().is_none_or(|site| site.name == job.site);
+    if !is_needed || !is_here || !matches!(visit.query("tab"), "" | "tasks") {
+        return TaskRuns::default();
+    }
+    let (task, run) =
+        (selected.map(|task| task.task.clone()).unwrap_or_default(), visit.query("run").parse().unwrap_or(0));
+    Box::pin(visit.glance(jobs::RUNS, jobs::RunChoice { job: job.id().to_owned(), task, run }))
+        .await
+        .unwrap_or_default()
 }
 
 /// The journal and the approvals of `job`, as far as this site has them and the visitor may read them.
@@ -98,6 +119,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         visit: &visit,
         job: &job,
         history: History::of(&job.tasks, &records),
+        runs: runs(&visit, &job, selected).await,
         files: listed.as_deref().unwrap_or_default(),
         selected,
         is_deployed: deployed.is_some(),
@@ -118,7 +140,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             ))
         }
         @for approval in approvals.iter().filter(|approval| approval.state == "open") {
-            (approvals::card(&visit, approval, None))
+            (approvals::card(&visit, approval, None).await)
         }
         div.columns {
             section.sheet {
@@ -144,7 +166,9 @@ fn heading(shown: &Shown<'_>) -> Markup {
     let (job, now_ms) = (shown.job, shown.visit.now_ms());
     let details = html! {
         span #job-state role="status" { (state::badge(&job.state)) }
+        (workflow::test_mark(&job.workflow))
         span.quiet {
+            @if let Some(reference) = &job.reference { (text::name(reference)) " · " }
             (time::relative(time_ms(&job.created_at), now_ms))
             @if let Some(ms) = job.took_ms(now_ms).filter(|_| shown.has_ended()) { " · took " (time::took(ms)) }
             @if job.state == "waiting" { " · " (outcome::awaited(shown)) }
@@ -162,9 +186,9 @@ fn data(shown: &Shown<'_>) -> Markup {
     let (visit, job) = (shown.visit, shown.job);
     html! {
         div.pair {
-            (json::viewer(visit, "Input of the job", "input", &job.input))
-            @if !job.error.is_null() { (json::viewer(visit, "Error of the job", "error", &job.error)) }
-            @else if job.state == "completed" { (json::viewer(visit, "Output of the job", "output", &job.output)) }
+            (json::viewer(visit, "Input", "input", &job.input))
+            @if !job.error.is_null() { (json::viewer(visit, "Error", "error", &job.error)) }
+            @else if job.state == "completed" { (json::viewer(visit, "Output", "output", &job.output)) }
         }
     }
 }
@@ -205,14 +229,14 @@ fn details(shown: &Shown<'_>, approvals: &[Approval]) -> Markup {
     parts::facts([
         ("Id", parts::copyable(shown.job.id())),
         ("Workflow", workflow),
-        ("Robot", link("/nodes", job.node.as_ref())),
+        ("Node", link("/nodes", job.node.as_ref())),
         ("Site", link("/sites", Some(&job.site))),
         ("Queue", link("/queues", job.queue.as_ref())),
         ("Schedule", link("/schedules", job.schedule.as_ref())),
         ("Reference", text::name(job.reference.as_deref().unwrap_or_default())),
         ("Parent", link("/jobs", job.parent.as_ref())),
-        ("Repeats", link("/jobs", job.retry_of.as_ref())),
-        ("Principal", text::name(job.principal.as_deref().unwrap_or_default())),
+        ("Earlier job", link("/jobs", job.retry_of.as_ref())),
+        ("Runs as", text::name(job.principal.as_deref().unwrap_or_default())),
         ("Scheduled for", time::exact(time_ms(&job.scheduled_at))),
         ("Submitted", time::exact(time_ms(&job.created_at))),
         ("Not before", time::exact(time_ms(&job.not_before))),

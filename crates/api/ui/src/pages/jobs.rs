@@ -6,9 +6,7 @@ use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::changes::CHANGE;
 use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::{self, LIST};
-use fleet_operations::views::{Job, Jobs, Workflow};
-use fleet_operations::workflows;
-use fleet_operations::workflows::without_version;
+use fleet_operations::views::{Job, Jobs};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -17,7 +15,7 @@ use crate::address::Address;
 use crate::page::Page;
 use crate::parts::filter::{self, Filter};
 use crate::parts::table::{Column, PAGE_ROWS, Table};
-use crate::parts::{self, notice, text, time};
+use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
 /// The states of jobs that ended with an error.
@@ -25,10 +23,10 @@ pub(crate) const FAILED: [&str; 3] = ["failed", "timed_out", "dead_lettered"];
 /// Jobs that are sorted or exported. The API lists them only by time.
 const SORTED_MAX: usize = 1_000;
 /// Conditions that are passed on as they are.
-const TEXTS: [&str; 6] = ["workflow", "error", "reference", "queue", "schedule", "parent"];
+const TEXTS: [&str; 7] = ["search", "workflow", "error", "reference", "queue", "schedule", "parent"];
 
 const STATES: [(&str, &str); 10] = [
-    ("", "Any state"),
+    ("", "All"),
     ("failed,timed_out,dead_lettered", "Failed"),
     ("assigned,running", "Running"),
     ("queued", "Queued"),
@@ -49,7 +47,7 @@ pub(crate) fn address(visit: &Visit, job: &Job) -> Address {
 /// The workflow, and the reference or the beginning of the id.
 pub(crate) fn name(job: &Job) -> Markup {
     let own = job.reference.as_deref().unwrap_or_else(|| text::short_id(job.id()));
-    html! { (text::name(job.workflow_name())) " " span.quiet.small.wide { (text::name(own)) } }
+    html! { (text::name(job.workflow_name())) " " span.quiet.small { (text::name(own)) } " " (super::workflow::test_mark(&job.workflow)) }
 }
 
 /// The reason for the state, after the decision of an operator about it.
@@ -111,6 +109,11 @@ fn conditions(address: &Address, now_ms: u64) -> Map<String, Value> {
         conditions.insert(name.to_owned(), ago.as_deref().unwrap_or(given).into());
     }
     conditions.retain(|_, value| value != "");
+    // A part of a workflow's name is something to search for.
+    if !address.get("workflow").contains('/') && !conditions.contains_key("search") {
+        let part = conditions.remove("workflow");
+        conditions.extend(part.map(|part| ("search".to_owned(), part)));
+    }
     let states: Vec<&str> =
         address.all("state").flat_map(|states| states.split(',')).filter(|state| !state.is_empty()).collect();
     conditions.extend((!states.is_empty()).then(|| ("state".to_owned(), json!(states))));
@@ -131,15 +134,25 @@ pub(crate) async fn find(visit: &Visit, conditions: &Map<String, Value>) -> Resu
     }
 }
 
+/// A search reads only 10,000 jobs at a time. If they have no match, an older job may have exactly this reference.
+async fn find_or_recall(visit: &Visit, conditions: &Map<String, Value>) -> Result<(Jobs, Option<Error>), Error> {
+    let (found, mut exact) = (find(visit, conditions).await?, conditions.clone());
+    let may_be_older = found.0.jobs.is_empty() && found.0.next.is_some() && visit.query("page").is_empty();
+    let Some(text) = exact.remove("search").filter(|_| may_be_older && !exact.contains_key("reference")) else {
+        return Ok(found);
+    };
+    exact.insert("reference".to_owned(), text);
+    Ok(Some(find(visit, &exact).await?).filter(|(older, _)| !older.jobs.is_empty()).unwrap_or(found))
+}
+
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let conditions = conditions(&visit.here(), visit.now_ms());
-    let (Jobs { jobs, next }, refusal) = find(&visit, &conditions).await?;
-    let deployed = visit.glance(workflows::LIST, workflows::List::default()).await;
-    let id = visit.query("reference").trim();
+    let (Jobs { jobs, next }, refusal) = Box::pin(find_or_recall(&visit, &conditions)).await?;
+    let id = ["search", "reference"].map(|name| visit.query(name).trim()).into_iter().max().unwrap_or_default();
     let empty = match (next.is_some(), conditions.is_empty()) {
         _ if id.len() >= 8 && id.chars().all(|digit| digit.is_ascii_hexdigit() || digit == '-') => {
             let open = html! { a.button.main href=(visit.to("/jobs").below(id)) { "Open the job" } };
-            notice::empty("No job has this reference", "It looks like the id of a job.", open)
+            notice::empty("No job in this list matches", "It looks like the id of a job.", open)
         }
         (true, _) => notice::empty("No match among 10,000 jobs", "“Next” searches older jobs.", html! {}),
         (false, false) => notice::empty("No job matches", "Change or clear the filters.", html! {}),
@@ -148,15 +161,21 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             notice::empty("No jobs yet", "A job is one run of a workflow.", run)
         }
     };
+    // A search is too loose to change all jobs that it finds. The visitor selects among them.
+    let mut exact = conditions.clone();
+    if exact.contains_key("search") {
+        exact.clear();
+    }
     let table = selectable(&visit, table(&visit).next(next.as_deref()).empty(empty));
     let content = html! {
         (parts::heading("Jobs", html! {}, html! {}))
         section.sheet {
-            (filters(&visit, &deployed.map(|deployed| deployed.workflows).unwrap_or_default()))
+            (states(&visit, conditions.keys().all(|name| name == "state")))
+            (filters(&visit))
             @match &refusal {
                 Some(error) => (notice::error(error, html! {})),
                 None => {
-                    @if !jobs.is_empty() { (controls(&visit, &bulk::fitting(&conditions), &conditions)) }
+                    @if !jobs.is_empty() { (controls(&visit, &bulk::fitting(&exact), &exact)) }
                     (table.render(&jobs))
                 }
             }
@@ -167,19 +186,46 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(refusal.iter().fold(page, Page::failing))
 }
 
-fn filters(visit: &Visit, workflows: &[Workflow]) -> Markup {
-    let mut names: Vec<&str> = workflows.iter().map(|one| without_version(&one.workflow)).collect();
-    names.dedup();
+/// A link for each state. The site counts all its jobs by state, so the numbers are shown only if `are_all`.
+fn states(visit: &Visit, are_all: bool) -> Markup {
+    let counts =
+        visit.status().map(|status| &status.jobs).filter(|jobs| are_all && !visit.is_elsewhere() && !jobs.is_empty());
+    let count = |states: &str| {
+        let is_counted = |state: &str| states.is_empty() || states.split(',').any(|one| one == state);
+        let counts = counts.filter(|_| states != "awaiting_approval")?;
+        Some(counts.iter().filter(|(state, _)| is_counted(state)).map(|(_, count)| count).sum::<u64>())
+    };
+    let (chosen, others) = (visit.query("state"), visit.here().without("page").without("jobs-page"));
+    let is_rare = |states: &str| matches!(states, "suspended" | "transferring") && count(states) == Some(0);
+    html! {
+        nav.chips aria-label="States" {
+            @for (states, label) in STATES.into_iter().filter(|(states, _)| *states == chosen || !is_rare(states)) {
+                a href=(others.clone().with("state", states)) data-stay aria-current=[(states == chosen).then_some("true")] {
+                    (label) @if let Some(count) = count(states) { " " b { (text::number(count)) } }
+                }
+            }
+            @if STATES.iter().all(|(states, _)| *states != chosen) {
+                a href=(others) aria-current="true" { (text::capital(&state::word(chosen))) }
+            }
+        }
+    }
+}
+
+fn filters(visit: &Visit) -> Markup {
     let mut filters = vec![
-        Filter::Text("error", "Search errors"),
-        Filter::Suggesting("workflow", "Workflow", &names),
-        Filter::Text("reference", "Reference or id"),
-        Filter::Choice("state", "State", &STATES),
+        Filter::Text("search", "Search reference, workflow, error or id"),
         Filter::Choice("since", "Submitted", &RANGES),
     ];
     // Links from other pages set these.
-    let others =
-        [("queue", "Queue"), ("schedule", "Schedule"), ("parent", "Parent job"), ("until", "Submitted before")];
+    let others = [
+        ("workflow", "Workflow"),
+        ("error", "Error"),
+        ("reference", "Reference"),
+        ("queue", "Queue"),
+        ("schedule", "Schedule"),
+        ("parent", "Parent job"),
+        ("until", "Submitted before"),
+    ];
     filters.extend(
         others
             .into_iter()
@@ -197,6 +243,7 @@ mod tests {
     fn address_gives_the_conditions() {
         let of = |query: &str| Value::Object(conditions(&Address::new(&format!("/jobs?{query}")), 7_200_000));
         assert_eq!(of("state=&error=+&since=&page=3"), json!({}));
+        assert_eq!(of("workflow=invoice"), json!({ "search": "invoice" }));
         assert_eq!(
             of("state=failed,queued&since=1h&until=2026-01-01T00:00:00Z&workflow=+a/b"),
             json!({ "workflow": "a/b", "since": "1970-01-01T01:00:00.000Z", "until": "2026-01-01T00:00:00Z", "state": ["failed", "queued"] })

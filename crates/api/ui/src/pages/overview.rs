@@ -1,46 +1,40 @@
 //! The overview: whether all is well, what failed, and what needs a person.
 
-use std::cmp::Reverse;
 use std::time::Duration;
 
 use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::SUBMIT;
-use fleet_operations::views::time_ms;
-use fleet_operations::views::{Approvals, Job, Jobs, Schedule, Site};
-use fleet_operations::{approvals, nodes, schedules};
+use fleet_operations::views::{Approval, Jobs, Schedule, Site, time_ms};
+use fleet_operations::{changes, nodes, schedules};
 use futures_util::future::join_all;
 use maud::{Markup, html};
 use serde_json::{Map, json};
 
-use super::{activity, first_run, jobs, sites};
+use super::{activity, approvals, causes, first_run, jobs, sites};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::{SITE, Visit};
 
 const DAY_MS: u64 = 24 * 3_600_000;
-/// Jobs in the chart. With more jobs per day, it shows a shorter time.
-const CHARTED_MAX: u32 = 200;
-/// The latest failed jobs, among which those of the last day are searched.
-const FAILURES_READ: u32 = 30;
 /// Entries of each list.
 const LISTED_MAX: usize = 6;
 /// Sites whose nodes are read. The cards of further ones have only their state.
 const SITES_READ_MAX: usize = 12;
 /// A slow link must not delay the page.
 const OTHER_SITE_TIME: Duration = Duration::from_millis(300);
+/// Checks of a node, each with the built-in alert about the same measure.
+const ALERTS_OF_CHECKS: [(&str, &str); 3] =
+    [("cpu", "HighCPUUsage"), ("memory", "HighMemoryUsage"), ("disk", "DiskSpace")];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let unresolved = |states: &[&str]| Conditions { unresolved: true, ..jobs::in_states(states) };
-    let open = approvals::Page { job: String::new(), limit: LISTED_MAX as u32, page: String::new() };
-    let (cards, latest, failed, open, dead, scheduled) = tokio::join!(
+    let (cards, latest, counts, failed, open, scheduled) = tokio::join!(
         Box::pin(cards(&visit)),
-        Box::pin(jobs::latest(&visit, Conditions::default(), CHARTED_MAX)),
+        Box::pin(jobs::latest(&visit, Conditions::default(), 1)),
+        Box::pin(activity::counts(&visit, "daily")),
         // `since` would select by the time of the submission, but a job can fail days later.
-        Box::pin(jobs::latest(&visit, unresolved(&jobs::FAILED), FAILURES_READ)),
-        Box::pin(visit.glance(approvals::LIST, open)),
-        Box::pin(jobs::latest(&visit, unresolved(&["dead_lettered"]), 1)),
+        Box::pin(causes::open(&visit, &jobs::FAILED)),
+        Box::pin(approvals::for_visitor(&visit)),
         Box::pin(visit.glance(schedules::LIST, schedules::Page { limit: 0, page: String::new() })),
     );
     let alerts = Box::pin(crate::manage::alerts::firing(&visit)).await;
@@ -50,19 +44,25 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     };
     let content = html! {
         (parts::heading(&answer(&sites::all(&visit)), unfinished(&visit), buttons))
-        (problems(&visit))
+        (problems(&visit, &alerts.0))
         (alerts)
-        section.sites aria-label="Sites" { (cards) }
         @if latest.as_ref().is_some_and(|latest| latest.jobs.is_empty()) { (first_run::welcome(&visit)) }
         @else if visit.trouble().is_none() {
-            div.columns {
-                @if let Some(latest) = &latest { section.sheet { (last_day(&visit, latest)) (failures_today(&visit, failed)) } }
+            div.columns.aside-first {
                 div.stack {
-                    (parts::sheet("Needs you", needs(&visit, open.as_ref(), dead.is_some_and(|dead| !dead.jobs.is_empty()))))
+                    (parts::sheet("Needs you", needs(&visit, &open.unwrap_or_default(), failed.as_ref())))
                     @if let Some(scheduled) = &scheduled { (parts::sheet("Next", next(&visit, &scheduled.schedules))) }
+                }
+                @if latest.is_some() {
+                    section.sheet {
+                        h2 { "Jobs in the last 24 hours" }
+                        @if let Some(counts) = &counts { (activity::over_time(&visit, counts)) }
+                        @if let Some(failed) = &failed { (failures_today(&visit, failed)) }
+                    }
                 }
             }
         }
+        section.sites aria-label="Sites" { (cards) }
     };
     Ok(Page::new("Overview", content).live(&["job", "node", "approval", "alert"]))
 }
@@ -100,18 +100,19 @@ fn unfinished(visit: &Visit) -> Markup {
     }
 }
 
-/// The failed checks of this node.
-fn problems(visit: &Visit) -> Markup {
+/// The failed checks of this node, unless the banners of the `alerts` have the same news.
+fn problems(visit: &Visit, alerts: &str) -> Markup {
+    let has_alert = |check: &str| ALERTS_OF_CHECKS.iter().any(|(name, alert)| *name == check && alerts.contains(alert));
     let checks = visit
         .status()
         .into_iter()
         .flat_map(|status| &status.checks)
-        .filter(|check| state::tone(&check.result) != "completed");
+        .filter(|check| state::tone(&check.result) != "completed" && !has_alert(&check.name));
     html! {
         @if let Some(trouble) = visit.trouble() { (notice::error(&trouble, html! {})) }
         @else {
             @for check in checks.take(3) {
-                @let title = html! { (text::capital(&check.name)) ": " (text::message(&check.detail)) };
+                @let title = html! { (text::label(&check.name)) ": " (text::message(&check.detail)) };
                 (notice::warning(title, text::message(check.next_step.as_deref().unwrap_or_default()), html! {}))
             }
         }
@@ -132,53 +133,42 @@ pub(crate) async fn cards(visit: &Visit) -> Markup {
     html! { @for (site, nodes) in sites.iter().zip(&nodes) { (sites::card(visit, site, nodes)) } }
 }
 
-fn last_day(visit: &Visit, latest: &Jobs) -> Markup {
-    let (jobs, day) = (&latest.jobs, visit.now_ms().saturating_sub(DAY_MS));
-    let recent = &jobs[..jobs.iter().take_while(|job| time_ms(&job.created_at).is_some_and(|at| at >= day)).count()];
-    let oldest = recent
-        .last()
-        .and_then(|job| time_ms(&job.created_at))
-        .filter(|_| recent.len() == jobs.len() && latest.next.is_some());
-    html! {
-        h2 { @if oldest.is_some() { "The latest " (recent.len()) " jobs" } @else { "Jobs in the last 24 hours" } }
-        (activity::over_time(visit, recent, oldest.unwrap_or(day)))
-    }
-}
-
-fn failures_today(visit: &Visit, failed: Option<Jobs>) -> Markup {
-    let columns = vec![
-        jobs::name_column("Failed in the last 24 hours"),
-        jobs::cause_column("Why"),
-        Column::time("When", "endedAt", visit, |job: &Job| json!(job.ended_at)).wide(),
-    ];
-    let is_complete = failed.as_ref().is_some_and(|failed| failed.next.is_none() || !failed.jobs.is_empty());
-    let mut recent = failed.unwrap_or_default().jobs;
+fn failures_today(visit: &Visit, failed: &Jobs) -> Markup {
+    let mut recent = failed.jobs.clone();
     recent.retain(|job| time_ms(&job.ended_at) >= Some(visit.now_ms().saturating_sub(DAY_MS)));
-    recent.sort_by_key(|job| Reverse(time_ms(&job.ended_at)));
-    recent.truncate(LISTED_MAX);
-    let none = html! { @if is_complete { p.quiet { "No failure of the last 24 hours is open." } } };
-    let table = Table::new(visit, "failures", columns).link(|job| jobs::address(visit, job)).brief().empty(none);
+    let (groups, all) = (causes::groups(&recent), visit.to("/jobs").with("state", jobs::FAILED.join(",")));
     html! {
-        (table.render(&recent))
+        (causes::table(visit, "Open failures", &groups[..groups.len().min(LISTED_MAX)], &all))
+        @if failed.next.is_some() { p.hint { "Only the latest " (text::count(failed.jobs.len(), "open failure")) " are counted." } }
+        @else if groups.is_empty() { p.quiet { "No failure of the last 24 hours is open." } }
         div.foot {
-            a href=(visit.to("/jobs").with("state", jobs::FAILED.join(","))) { "All failures" }
+            @if groups.len() > LISTED_MAX { span.quiet { (text::count(groups.len() - LISTED_MAX, "further cause")) } }
+            a href=(all) { "All failures" }
             a href=(visit.to("/jobs")) { "All jobs" }
         }
     }
 }
 
-fn needs(visit: &Visit, open: Option<&Approvals>, has_dead_letters: bool) -> Markup {
+/// The `open` approvals and the dead letters among the `failed` jobs, if the visitor may decide about them.
+fn needs(visit: &Visit, (open, has_more): &(Vec<Approval>, bool), failed: Option<&Jobs>) -> Markup {
+    let dead = failed
+        .filter(|_| visit.may(&changes::CHANGE))
+        .map(|failed| (failed.jobs.iter().filter(|job| job.state == "dead_lettered").count(), failed));
     html! {
         ul.list {
-            @for approval in open.iter().flat_map(|open| &open.approvals) {
+            @for approval in open.iter().take(LISTED_MAX) {
                 li {
-                    a href=(visit.to("/approvals").below(approval.approval_id.as_deref().unwrap_or_default())) { (text::name(&approval.title)) }
+                    a href=(approvals::address(visit, approval)) { (approvals::question(approval)) }
                     span.quiet { @if let Some(due) = time_ms(&approval.due_at) { "due " (time::relative(Some(due), visit.now_ms())) } }
                 }
             }
-            @if open.is_some_and(|open| open.next.is_some()) { li { a href=(visit.to("/approvals")) { "More approvals" } } }
-            @if has_dead_letters { li { a href=(visit.to("/dead-letters")) { "Jobs that failed after all retries" } } }
-            @else if open.is_some_and(|open| open.approvals.is_empty()) { li.quiet { "Nothing waits for a person." } }
+            @if *has_more || open.len() > LISTED_MAX { li { a href=(visit.to("/approvals")) { "More approvals" } } }
+            @if let Some((count, failed)) = dead.filter(|(count, _)| *count > 0) {
+                li {
+                    a href=(visit.to("/dead-letters")) { "Jobs that failed after all retries" }
+                    span.quiet { (causes::at_least(count, failed)) }
+                }
+            } @else if open.is_empty() && !*has_more { li.quiet { "Nothing waits for you." } }
         }
     }
 }

@@ -43,6 +43,14 @@ const JOBS_READ: u32 = 60;
 /// Jobs in the table.
 const JOBS_LISTED: usize = 10;
 
+/// The end of the version with which the designer runs a file.
+pub(crate) const TEST_SUFFIX: &str = "-test";
+
+/// Marks a job or an approval of `workflow` if it is from a test run of the designer.
+pub(crate) fn test_mark(workflow: &str) -> Markup {
+    html! { @if workflow.contains(':') && workflow.ends_with(TEST_SUFFIX) { span.tag { "test run" } } }
+}
+
 /// The page of the workflow `namespace/name`.
 pub(crate) fn address(visit: &Visit, workflow: &str) -> Address {
     let (namespace, name) = workflow.split_once('/').unwrap_or_default();
@@ -64,7 +72,7 @@ async fn get(visit: &Visit, version: &str) -> Result<Workflow, Error> {
 }
 
 /// The file of `workflow` as JSON.
-async fn document(workflow: &Workflow) -> Result<Value, Error> {
+pub(crate) async fn document(workflow: &Workflow) -> Result<Value, Error> {
     let file = file_of(workflow).to_owned();
     let parse = |file: String| fleet_workflow::source::parse(file.as_bytes()).map(|tree| tree.root.to_value());
     heavy::if_large(file.len(), move || parse(file).unwrap_or_default()).await
@@ -76,7 +84,7 @@ async fn drawing(visit: &Visit, workflow: &Workflow) -> Result<Markup, Error> {
 }
 
 /// The schema for the run form; `null` if the file has none.
-fn input_schema(document: &Value) -> &Value {
+pub(crate) fn input_schema(document: &Value) -> &Value {
     document.field("/input/schema/document")
 }
 
@@ -109,6 +117,7 @@ async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page
             }
             div.stack {
                 (schedules(visit, name).await)
+                (Box::pin(crate::manage::notifications::sheet(visit, "workflow", name)).await)
                 (parts::sheet("Graph", drawn))
             }
         }
@@ -118,7 +127,8 @@ async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page
 
 fn run_form(visit: &Visit, document: &Value, refused: Option<(&Filled, &Error)>) -> Markup {
     let form = Form::new(input_schema(document), "input", "Input");
-    let filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
+    let mut filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
+    let refused = refused.filter(|(_, error)| !form.blame(error, &mut filled));
     html! {
         @if let Some(summary) = document.field("/document/summary").as_str() { p.lines { (text::short(summary, 2_000)) } }
         @if visit.may(&SUBMIT) {

@@ -3,25 +3,21 @@
 use std::collections::BTreeMap;
 
 use fleet_core::Error;
-use fleet_operations::filter::Conditions;
-use fleet_operations::jobs::{LIST, SUBMIT};
-use fleet_operations::views::{Job, Workflow};
+use fleet_operations::jobs::SUBMIT;
+use fleet_operations::schedules;
+use fleet_operations::views::{Report, Schedule, Workflow};
 use fleet_operations::workflows::{self, List, without_version};
 use maud::html;
 use serde::Serialize;
 use serde_json::json;
 
-use super::workflow;
-use super::{first_run, playbooks};
+use super::{activity, first_run, playbooks, workflow};
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
-/// The latest jobs, among which the last run of each workflow is searched.
-const JOBS_READ: u32 = 200;
-
-/// A workflow with the version that was deployed last, and its latest job.
+/// A workflow with the version that was deployed last, the figures of its last week, and its next scheduled job.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Row {
@@ -29,43 +25,72 @@ struct Row {
     version: String,
     versions: usize,
     deployed_at: Option<String>,
-    last_state: Option<String>,
+    jobs: u64,
+    success_percent: Option<u64>,
+    average_ms: Option<u64>,
+    last_state: Option<&'static str>,
     last_at: Option<String>,
+    next_at: Option<String>,
 }
 
-fn rows(versions: &[Workflow], jobs: &[Job]) -> Vec<Row> {
+fn rows(versions: &[Workflow], week: Option<&Report>, schedules: &[Schedule]) -> Vec<Row> {
     let mut names: BTreeMap<&str, Vec<&Workflow>> = BTreeMap::new();
     for version in versions {
         names.entry(without_version(&version.workflow)).or_default().push(version);
     }
     let row = |(name, versions): (&str, Vec<&Workflow>)| {
         let latest = versions.iter().max_by_key(|version| (version.trusted, &version.deployed_at))?;
-        let job = jobs.iter().find(|job| without_version(&job.workflow) == name);
+        let figures = week.and_then(|week| week.workflows.iter().find(|figures| figures.workflow == name));
+        let jobs = figures.map_or(0, |figures| figures.completed + figures.failed);
+        let own =
+            schedules.iter().filter(|one| !one.paused && one.workflow.as_deref().map(without_version) == Some(name));
         Some(Row {
             name: name.to_owned(),
             version: latest.version.clone(),
             versions: versions.len(),
             deployed_at: latest.deployed_at.clone(),
-            last_state: job.map(|job| job.state.clone()),
-            last_at: job.and_then(|job| job.created_at.clone()),
+            jobs,
+            success_percent: figures.and_then(|figures| (figures.completed * 100).checked_div(jobs)),
+            average_ms: figures.and_then(|figures| figures.average_ms),
+            last_state: figures.map(|figures| if figures.last_failed { "failed" } else { "completed" }),
+            last_at: figures.and_then(|figures| figures.last_at.clone()),
+            next_at: own.filter_map(|schedule| schedule.next_at.clone()).min(),
         })
     };
     names.into_iter().filter_map(row).collect()
 }
 
+fn columns(visit: &Visit) -> Vec<Column<'_, Row>> {
+    vec![
+        Column::new("Workflow", "name", |row: &Row| json!(row.name))
+            .cell(|row| html! { (text::name(&row.name)) " " span.quiet.small { (text::name(&row.version)) } }),
+        Column::new("Version", "version", |row: &Row| json!(row.version)).hidden(),
+        Column::new("Last result", "lastState", |row: &Row| json!(row.last_state))
+            .cell(|row| html! { @if let Some(last) = row.last_state { (state::badge(last)) } }),
+        Column::time("Ended", "lastAt", visit, |row: &Row| json!(row.last_at)).wide(),
+        Column::number("Jobs in 7 days", "jobs", |row: &Row| json!(row.jobs))
+            .cell(|row| html! { @if row.jobs > 0 { (text::number(row.jobs)) } })
+            .wide(),
+        Column::number("Completed", "successPercent", |row: &Row| json!(row.success_percent))
+            .cell(|row| html! { @if let Some(percent) = row.success_percent { (percent) " %" } })
+            .wide(),
+        Column::duration("Average time", "averageMs", |row: &Row| json!(row.average_ms)).wide(),
+        Column::time("Next run", "nextAt", visit, |row: &Row| json!(row.next_at)),
+    ]
+}
+
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let versions = visit.call(workflows::LIST, List::default()).await?.workflows;
-    let found = visit.glance(LIST, fleet_operations::jobs::Page::latest(Conditions::default(), JOBS_READ)).await;
-    let rows = rows(&versions, &found.map(|found| found.jobs).unwrap_or_default());
-    let columns = vec![
-        Column::new("Workflow", "name", |row: &Row| json!(row.name)),
-        Column::new("Version", "version", |row: &Row| json!(row.version)),
-        Column::number("Versions", "versions", |row: &Row| json!(row.versions)).wide(),
-        Column::time("Deployed", "deployedAt", &visit, |row: &Row| json!(row.deployed_at)).wide(),
-        Column::state("Recent job", "lastState", |row: &Row| json!(row.last_state))
-            .cell(|row| html! { @if let Some(last) = &row.last_state { (state::badge(last)) } }),
-        Column::time("Submitted", "lastAt", &visit, |row: &Row| json!(row.last_at)).wide(),
-    ];
+    let (versions, week, scheduled) = tokio::join!(
+        Box::pin(visit.call(workflows::LIST, List::default())),
+        Box::pin(activity::counts(&visit, "weekly")),
+        Box::pin(visit.glance(schedules::LIST, schedules::Page::default())),
+    );
+    let rows = rows(&versions?.workflows, week.as_ref(), &scheduled.map(|found| found.schedules).unwrap_or_default());
+    let uncounted = week.map_or(0, |week| {
+        let counted: u64 = week.workflows.iter().map(|figures| figures.completed + figures.failed).sum();
+        (week.total.completed + week.total.failed).saturating_sub(counted)
+    });
+    let columns = columns(&visit);
     let new =
         html! { @if visit.may(&workflows::DEPLOY) { a.button.main href=(visit.to("/designer")) { "New workflow" } } };
     let next_step = "Create one in the designer, or run `fleetctl workflow deploy FILE`.";
@@ -73,7 +98,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let table = Table::new(&visit, "workflows", columns).link(|row| workflow::address(&visit, &row.name)).empty(empty);
     let content = html! {
         (parts::heading(&if rows.is_empty() { "Workflows".to_owned() } else { text::count(rows.len(), "workflow") }, html! {}, new))
-        section.sheet { (table.render(&rows)) }
+        section.sheet {
+            (table.render(&rows))
+            @if uncounted > 0 { p.hint { "The figures lack " (text::count(uncounted, "job")) " whose workflow was not recorded." } }
+        }
         @if rows.is_empty() && visit.may(&SUBMIT) { (parts::sheet("Try an example", first_run::examples(&visit))) }
         (playbooks::sheet(&visit, |name| rows.iter().any(|row| row.name == name)))
     };

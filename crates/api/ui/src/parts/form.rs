@@ -16,8 +16,13 @@ use serde_json::Value;
 
 pub(crate) use self::check::validate;
 use self::field::{Field, Kind};
-use super::text;
+use super::{schedule, text};
 use crate::fields::{Fields, plain};
+
+/// The keyword of a text with the texts that its list offers. Others are valid too.
+pub(crate) const OPTIONS: &str = "x-options";
+/// Before the name of a field in [`Filled`]: its error.
+const ERROR: char = '!';
 
 /// The text of each field, by its name.
 pub(crate) type Filled = BTreeMap<String, String>;
@@ -53,6 +58,28 @@ impl<'a> Form<'a> {
         self.root.read(filled).map_err(|message| Error::new(ErrorKind::InvalidInput, message))
     }
 
+    /// Puts `error` at the field that it is about: the only one whose label, text or name it has. Returns whether there is one.
+    pub(crate) fn blame(&self, error: &Error, filled: &mut Filled) -> bool {
+        let (fields, message) = (self.root.leaves(), error.message.as_str());
+        let entered =
+            |field: &Field<'_>| filled.get(&field.name).map(|text| text.trim()).filter(|text| !text.is_empty());
+        let words: Vec<&str> = message.split(|letter: char| !letter.is_alphanumeric()).collect();
+        let signs: [&dyn Fn(&Field<'_>) -> bool; 3] = [
+            &|field| message.starts_with(&format!("{}: ", field.label)),
+            &|field| entered(field).is_some_and(|text| message.contains(&format!("`{text}`"))),
+            &|field| entered(field).is_some() && field.name.rsplit('/').next().is_some_and(|key| words.contains(&key)),
+        ];
+        let only = |sign: &&dyn Fn(&Field<'_>) -> bool| {
+            let mut found = fields.iter().filter(|field| sign(field));
+            found.next().filter(|_| found.next().is_none()).map(|field| field.name.clone())
+        };
+        let is_about_input = matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound | ErrorKind::Conflict);
+        let Some(name) = signs.iter().find_map(only).filter(|_| is_about_input) else { return false };
+        let next_step = error.next_step.as_deref().map(|step| format!(". {step}")).unwrap_or_default();
+        filled.insert(format!("{ERROR}{name}"), text::capital(message) + &next_step);
+        true
+    }
+
     /// The fields with their texts. `id` is unique on the page.
     pub(crate) fn render(&self, id: &str, filled: &Filled) -> Markup {
         let mut number = 0;
@@ -66,8 +93,12 @@ impl<'a> Form<'a> {
 fn render(field: &Field<'_>, form: &str, number: &mut usize, filled: &Filled) -> Markup {
     *number += 1;
     let (id, hint) = (format!("{form}-{number}"), field.hint());
-    let hint_id = (!hint.is_empty()).then(|| format!("{id}-hint"));
-    let hint = html! { @if let Some(id) = &hint_id { p.hint #(id) { (text::message(&hint)) } } };
+    let error = filled.get(&format!("{ERROR}{}", field.name));
+    let hint_id = (!hint.is_empty() || error.is_some()).then(|| format!("{id}-hint"));
+    let hint = html! {
+        @if let Some(error) = error { p.refusal id=[&hint_id] role="alert" { (text::message(error)) } }
+        @else if let Some(id) = &hint_id { p.hint #(id) { (text::message(&hint)) } }
+    };
     let (name, text) = (&field.name, filled.get(&field.name).map_or("", String::as_str));
     match &field.kind {
         Kind::Group(fields) => html! {
@@ -86,21 +117,22 @@ fn render(field: &Field<'_>, form: &str, number: &mut usize, filled: &Filled) ->
         _ => html! {
             div.field {
                 label for=(id) { (text::name(&field.label)) @if field.is_required { span.quiet aria-hidden="true" { " (required)" } } }
-                (control(field, &id, hint_id.as_deref(), text))
+                @let control = control(field, &id, hint_id.as_deref(), text, error.map(|_| "true"));
+                @if field.schema["format"] == "cron" { (schedule::picker(control)) } @else { (control) }
                 (hint)
             }
         },
     }
 }
 
-fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str) -> Markup {
+fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid: Option<&str>) -> Markup {
     let (name, required) = (&field.name, field.is_required);
     let limit = |key: &str| field.schema.get(key).filter(|value| value.is_number()).map(Value::to_string);
     let (kind, step) = match field.kind {
         Kind::Choice(values) => {
             let are_texts = values.iter().all(|value| value.as_str().is_some_and(|text| !text.is_empty()));
             return html! {
-                select #(id) name=(name) required[required] aria-describedby=[hint] {
+                select #(id) name=(name) required[required] aria-describedby=[hint] aria-invalid=[invalid] {
                     option value="" { @if required { "Select…" } @else { "Not set" } }
                     @for value in values {
                         @let json = value.to_string();
@@ -109,15 +141,17 @@ fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str) -> Marku
                 }
             };
         }
+        Kind::Text if field.schema[OPTIONS].is_array() => return list(field, id, hint, text, invalid),
         Kind::Lines(_) | Kind::Document | Kind::LongText => {
             // A secret is not sent back after an error, and no spell checker reads it.
-            let is_secret = field.schema["writeOnly"] == true;
+            let is_hidden = field.schema["format"] == "secret-lines";
+            let is_secret = is_hidden || field.schema["writeOnly"] == true;
             let text = if is_secret { "" } else { text };
             let (rows, is_code) =
                 (text.lines().count().clamp(3, 16), is_secret || !matches!(field.kind, Kind::LongText));
             return html! {
-                textarea.code[is_code] #(id) name=(name) rows=(rows) required[required] spellcheck=(!is_code)
-                    maxlength=[limit("maxLength")] aria-describedby=[hint] { "\n" (text) }
+                textarea.code[is_code].masked[is_hidden] #(id) name=(name) rows=(rows) required[required] spellcheck=(!is_code)
+                    maxlength=[limit("maxLength")] aria-describedby=[hint] aria-invalid=[invalid] { "\n" (text) }
             };
         }
         Kind::Integer => ("number", Some("1")),
@@ -127,14 +161,29 @@ fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str) -> Marku
             "email" => ("email", None),
             "uri" => ("url", None),
             "date" => ("date", None),
+            "password" => ("password", None),
             _ => ("text", None),
         },
     };
     // A pattern of a schema may match a part of the text, one of HTML must match all.
     let pattern = field.schema["pattern"].as_str().map(|pattern| format!(".*(?:{pattern}).*"));
     let (min, max) = if kind == "number" { (limit("minimum"), limit("maximum")) } else { (None, None) };
+    let (text, completion) = if kind == "password" { ("", Some("new-password")) } else { (text, None) };
     html! {
-        input #(id) type=(kind) name=(name) value=(text) required[required] step=[step] min=[min] max=[max] pattern=[pattern]
+        input #(id) type=(kind) name=(name) value=(text) autocomplete=[completion] aria-invalid=[invalid] required[required] step=[step] min=[min] max=[max] pattern=[pattern]
             minlength=[limit("minLength")] maxlength=[limit("maxLength")] aria-describedby=[hint];
+    }
+}
+
+/// The list for a text with [`OPTIONS`]. It also has the current text.
+fn list(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid: Option<&str>) -> Markup {
+    let options: Vec<&str> = field.schema.items(OPTIONS).iter().filter_map(Value::as_str).collect();
+    html! {
+        select #(id) name=(field.name) required[field.is_required] aria-describedby=[hint] aria-invalid=[invalid]
+            data-zone[field.schema["x-choices"] == "zones"] {
+            option value="" { @if field.is_required { "Select…" } @else { "Not set" } }
+            @if !text.is_empty() && !options.contains(&text) { option value=(text) selected { (text) } }
+            @for option in options { option value=(option) selected[option == text] { (option) } }
+        }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_diagram::{Graph, Mark, View};
-use fleet_operations::views::Job;
+use fleet_operations::views::{Job, Task};
 use fleet_workflow::Problem;
 use maud::{Markup, PreEscaped, html};
 
@@ -17,7 +17,11 @@ const GROUPS_MAX: usize = 40;
 
 /// The states of the tasks of `job`.
 pub(crate) fn marks(job: &Job) -> BTreeMap<String, Mark> {
-    job.tasks.iter().map(|task| (task.task.clone(), Mark { state: task.state.clone(), runs: task.runs })).collect()
+    job.tasks.iter().map(|task| (task.task.clone(), mark(task))).collect()
+}
+
+pub(crate) fn mark(task: &Task) -> Mark {
+    Mark { state: task.current_state().to_owned(), runs: task.runs, iteration: task.iteration.zip(task.iterations) }
 }
 
 /// The graph of `file` with the states in `marks`, for a side panel. If `links`, a click on a task sets the parameter `task`.
@@ -39,6 +43,16 @@ pub(crate) fn drawn(
     selected: Option<&str>,
     links: bool,
 ) -> Markup {
+    render(visit, graph, View { marks, selected, ..View::default() }, links)
+}
+
+/// The graph of `file` in the designer, with a `+` at each place for a new task.
+pub(crate) fn editable(visit: &Visit, file: &[u8], marks: BTreeMap<String, Mark>, selected: Option<&str>) -> Markup {
+    let view = View { marks, selected, offers_places: true, ..View::default() };
+    render(visit, Graph::from_file(file).map(Graph::narrow), view, true)
+}
+
+fn render(visit: &Visit, graph: Result<Graph, Vec<Problem>>, view: View<'_>, links: bool) -> Markup {
     let graph = match graph {
         Ok(graph) => graph,
         Err(problems) => {
@@ -50,7 +64,9 @@ pub(crate) fn drawn(
     let link = |task: &str| here.clone().with("task", task).to_string();
     let toggle_link = |key: &str| toggle(&here, key).to_string();
     let toggled = here.all(GROUP).take(GROUPS_MAX).map(str::to_owned).collect();
-    let view = View { marks, selected, link: links.then_some(&link), toggled, toggle_link: Some(&toggle_link) };
+    let View { marks, selected, offers_places, .. } = view;
+    let view =
+        View { marks, selected, link: links.then_some(&link), toggled, toggle_link: Some(&toggle_link), offers_places };
     html! {
         div.graph-part {
             div.graph-tools.scripted {

@@ -15,6 +15,7 @@ pub(crate) fn tone(state: &str) -> &'static str {
         | "reviewed" | "accepted" | "answered" | "exited" | "closed" => "completed",
         "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"
         | "unhealthy" | "fail" | "firing" | "refused" | "lost" | "rolled_back" | "tripped" => "faulted",
+        "kept" => "kept",
         _ => "pending",
     }
 }

@@ -165,7 +165,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
         let pages = rows.len().div_ceil(PAGE_ROWS).max(1);
         let page = self.visit.query(&self.parameter("page")).parse().unwrap_or(1).clamp(1, pages);
         html! {
-            @if self.has_search && !all.is_empty() {
+            @if self.has_search && (all.len() > 1 || !wanted.is_empty()) {
                 (filter::bar(self.visit, &[Filter::Text(&search, &format!("Search {}", self.name.replace('-', " ")))]))
             }
             @if all.is_empty() {
@@ -239,7 +239,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
                 @else if let Some(next) = self.next {
                     a href=(visit.here().without(&number).with("page", next)) rel="next" { "Next" }
                 }
-                @if !rows.is_empty() { span.end.quiet { "Export " a href=(csv) { "CSV" } " " a href=(json) { "JSON" } } }
+                @if rows.len() > 1 { span.end.quiet { "Export " a href=(csv) { "CSV" } " " a href=(json) { "JSON" } } }
             }
         }
     }

@@ -24,6 +24,15 @@ pub(crate) fn capital(text: &str) -> String {
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
 
+/// The name of a check or a setting as a label.
+pub(crate) fn label(name: &str) -> String {
+    match name {
+        "cpu" => "Processor".to_owned(),
+        "ttl" => "Valid for".to_owned(),
+        _ => capital(name),
+    }
+}
+
 /// A message in which backticks enclose code.
 pub(crate) fn message(text: &str) -> Markup {
     let text = short(text, 4_000);

@@ -22,6 +22,13 @@ pub(crate) fn exact(at_ms: Option<u64>) -> Markup {
     html! { @if let Some(at_ms) = at_ms { time.exact datetime=(Timestamp(at_ms)) { (utc(at_ms)) } } }
 }
 
+/// The time of day, or with `has_day` the date, for an axis. The script shows it in the browser's time zone.
+pub(crate) fn tick(at_ms: u64, has_day: bool) -> Markup {
+    let (text, class) = (utc(at_ms), if has_day { "day" } else { "clock" });
+    let short = text.get(if has_day { 5..10 } else { 11..16 }).unwrap_or_default();
+    html! { time class=(class) datetime=(Timestamp(at_ms)) title=(text) { (short) } }
+}
+
 /// `2026-12-24 18:00:00 UTC`.
 pub(crate) fn utc(at_ms: u64) -> String {
     let text = Timestamp(at_ms).to_string();
@@ -44,6 +51,11 @@ pub(crate) fn took(ms: u64) -> String {
         3_600..172_800 => both(seconds / 3_600, "h", seconds % 3_600 / 60, "min"),
         _ => both(seconds / 86_400, "days", seconds % 86_400 / 3_600, "h"),
     }
+}
+
+/// A duration on an axis.
+pub(crate) fn on_scale(ms: u64) -> String {
+    if ms == 0 { "0".to_owned() } else { took(ms) }
 }
 
 /// A duration without rounding, as [`read_duration`] reads it.

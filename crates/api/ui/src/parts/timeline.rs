@@ -4,13 +4,22 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use super::{state, time};
+use super::{chart, state, time};
 use crate::address::Address;
 
 /// Places at which a bar can begin. Bars of one kind at the same place are drawn as one, so a row has a bounded size.
 const PLACES: u64 = 200;
 /// Levels of nesting that are indented.
 const LEVELS_MAX: usize = 4;
+/// The classes of bars, with their meanings.
+const LEGEND: [(&str, &str); 6] = [
+    ("completed", "completed"),
+    ("faulted", "failed"),
+    ("running", "running"),
+    ("waiting", "waits for a person"),
+    ("waiting wait", "waits for a time"),
+    ("pending", "skipped or cancelled"),
+];
 
 /// A time during which a task ran or waited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,8 +43,16 @@ pub(crate) struct Row {
 
 pub(crate) fn timeline(rows: &[Row]) -> Markup {
     let whole = extent(rows.iter().flat_map(|row| &row.spans)).unwrap_or_default();
+    let is_shown = |tone: &str| {
+        rows.iter().flat_map(|row| &row.spans).any(|span| tone == if span.is_wait { "waiting wait" } else { span.tone })
+    };
+    let legend: Vec<_> = LEGEND.into_iter().filter(|(tone, _)| is_shown(tone)).collect();
     html! {
         ol.timeline {
+            li.axis aria-hidden="true" {
+                span {}
+                div.ticks.small.quiet { @for quarter in 0..=4 { span { (time::on_scale((whole.1 - whole.0) * quarter / 4)) } } }
+            }
             @for row in rows {
                 li.selected[row.is_selected] data-row=(row.link) {
                     a class={ "level-" (row.level.min(LEVELS_MAX)) " state " (state::tone(&row.state)) } href=(row.link) data-stay
@@ -49,6 +66,7 @@ pub(crate) fn timeline(rows: &[Row]) -> Markup {
                 }
             }
         }
+        (chart::legend(&legend))
     }
 }
 

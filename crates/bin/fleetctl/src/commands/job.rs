@@ -6,6 +6,7 @@ pub(crate) mod files;
 mod listing;
 pub(crate) mod reference;
 pub(crate) mod retry;
+mod runs;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
@@ -116,6 +117,8 @@ pub(crate) enum Command {
         #[arg(long, default_value_t = 0)]
         from: u32,
     },
+    /// List each run of a job's tasks, and show the input, request and result of one
+    Runs(runs::Flags),
     /// Print the workflow as a job runs it, also if it was not deployed
     Definition(Which),
     /// Cancel a job, or all selected ones
@@ -163,6 +166,7 @@ impl Command {
             Self::Get(which)
             | Self::Definition(which)
             | Self::Journal { which, .. }
+            | Self::Runs(runs::Flags { which, .. })
             | Self::Watch { job: which, .. } => which,
             Self::Logs(flags) => &mut flags.job,
             Self::Files(flags) => &mut flags.job,
@@ -190,6 +194,7 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
         Command::Logs(flags) => logs::run(session, flags).await,
         Command::Files(flags) => files::run(session, flags).await,
         Command::Journal { which, from } => journal(session, which, from).await,
+        Command::Runs(flags) => runs::run(session, flags).await,
         Command::Definition(which) => definition(session, which).await,
         Command::Cancel(targets) => control(session, targets, jobs::CANCEL, Action::Cancel).await,
         Command::Pause(targets) => control(session, targets, jobs::PAUSE, Action::Pause).await,

@@ -74,7 +74,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
             return Ok(render::data(session.format, &report, || findings(&report.findings))?);
         }
     };
-    let report = session.run(monitor::REPORT, site, monitor::Kind { kind: kind.to_owned() }).await?;
+    let report = session.run(monitor::REPORT, site, monitor::Kind { kind: kind.to_owned(), jobs_only: false }).await?;
     Ok(render::data(session.format, &report, || text(&report))?)
 }
 

@@ -8,7 +8,7 @@ use crate::task::Task;
 const RING: &str = "m-5 0a5 5 0 1 0 10 0a5 5 0 1 0-10 0";
 
 /// The name, color and outline of each state. An outline starts at the center of the shape.
-const STATES: [(&str, &str, &str); 7] = [
+const STATES: [(&str, &str, &str); 9] = [
     ("pending", "#56616c", RING),
     ("running", "#1f62d0", "m-4-5l9 5l-9 5z"),
     ("waiting", "#a35a00", "m-4-5h8l-8 10h8z"),
@@ -16,6 +16,8 @@ const STATES: [(&str, &str, &str); 7] = [
     ("completed", "#1b7a3d", "m-5 0l4 4l6-8"),
     ("faulted", "#c02b2b", "m-4-4l8 8m0-8l-8 8"),
     ("cancelled", "#56616c", "m-5 0h10"),
+    ("skipped", "#a35a00", "m-5-4l4 4l-4 4m6-8l4 4l-4 4"),
+    ("kept", "#56616c", "m-5 0l4 4l6-8"),
 ];
 
 /// The state of one card.
@@ -25,6 +27,7 @@ pub(super) struct State {
     pub(super) color: &'static str,
     outline: &'static str,
     runs: u32,
+    iteration: Option<(u64, u64)>,
 }
 
 impl State {
@@ -34,7 +37,8 @@ impl State {
         let is_word = (1..=20).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase());
         let name = if is_word { name } else { "pending" };
         let (_, color, outline) = STATES.into_iter().find(|(known, _, _)| *known == name).unwrap_or(STATES[0]);
-        Self { name: name.to_owned(), color, outline, runs: mark.map_or(0, |mark| mark.runs) }
+        let (runs, iteration) = mark.map(|mark| (mark.runs, mark.iteration)).unwrap_or_default();
+        Self { name: name.to_owned(), color, outline, runs, iteration }
     }
 
     /// The word for people, and the number of runs if there were several.
@@ -44,8 +48,11 @@ impl State {
             "suspended" => "paused",
             other => other,
         };
+        if let Some((begun, items)) = self.iteration.filter(|_| !matches!(word, "pending" | "skipped")) {
+            return format!("{word}, {begun} of {items}");
+        }
         match (self.runs, word) {
-            (0 | 1, _) => word.to_owned(),
+            (0 | 1, _) | (_, "pending" | "skipped") => word.to_owned(),
             (runs, "completed") => format!("{word} {runs}×"),
             // The state is that of the latest run only.
             (runs, _) => format!("{word}, {runs} runs"),
@@ -64,7 +71,8 @@ impl State {
 /// The state of a part of a run: the most important state of its tasks. It is completed only when no task is left.
 fn summary(card: &Card<'_>, view: &View<'_>) -> &'static str {
     let has = |task: &Task, state: &str| view.marks.get(&task.pointer).is_some_and(|mark| mark.state == state);
-    let is_done = card.inner.iter().all(|task| task.is_conditional || has(task, "completed"));
-    let mut states = URGENT.into_iter().chain(["cancelled"]).chain(is_done.then_some("completed"));
+    let is_done = card.inner.iter().all(|task| task.is_conditional || has(task, "completed") || has(task, "kept"));
+    let ends = ["completed", "kept", "skipped"].into_iter().filter(|_| is_done);
+    let mut states = URGENT.into_iter().chain(["cancelled"]).chain(ends);
     states.find(|state| card.inner.iter().any(|task| has(task, state))).unwrap_or("pending")
 }

@@ -130,7 +130,7 @@ impl Template {
     }
 
     /// The expressions of a text.
-    pub(crate) fn programs(&self) -> Vec<&Program> {
+    pub fn programs(&self) -> Vec<&Program> {
         match self {
             Self::Expression(program) => vec![program],
             Self::Text(pieces) => pieces

@@ -14,6 +14,11 @@ impl Machine {
         if self.state.started_ms.is_none() {
             self.state.origin = Some(job.to_owned());
         }
+        // The results before this record are those of the earlier job.
+        self.state.reports.iter_mut().for_each(|report| report.is_kept = report.is_answered);
+        if let Some(trace) = &mut self.trace {
+            trace.keep_all();
+        }
     }
 
     /// Skips the time before `event` if the job did not run then.

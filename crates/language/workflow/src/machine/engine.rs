@@ -10,13 +10,16 @@ use super::TaskMilestone;
 use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, RESPONSES_SINCE};
 use super::plan::{Flow, Shape, TaskId};
-use super::report::{Report, TaskState};
+use super::report::{Report, Skip, TaskState};
 use super::state::{Activation, ActivationId, Extended, Purpose, Running};
+use super::trace::Traced;
 use super::{Machine, OUTPUT_BYTES_MAX, fault};
-use crate::expr::{VALUE_DEPTH_MAX, Val};
+use crate::expr::{Template, VALUE_DEPTH_MAX, Val, paths};
 
 /// Maximum number of tasks that one event may enter. It stops endless loops of tasks without effects.
 pub(super) const TASKS_PER_EVENT_MAX: u32 = 100_000;
+/// Bytes of a condition in the reason for a skip.
+const CONDITION_BYTES_MAX: usize = 200;
 
 /// A step of the interpreter.
 #[derive(Clone, Debug)]
@@ -125,11 +128,13 @@ impl Machine {
     }
 
     /// Updates the report of a running task.
-    pub(super) fn report(&mut self, id: ActivationId, change: impl FnOnce(&mut Report)) {
-        let task = self.state.activations.get(&id).filter(|activation| !activation.is_lane()).map(|found| found.task);
-        if let Some(report) = task.and_then(|task| self.state.reports.get_mut(task)) {
+    pub(super) fn report(&mut self, id: ActivationId, change: impl Fn(&mut Report)) {
+        let Some(activation) = self.state.activations.get(&id).filter(|found| !found.is_lane()) else { return };
+        let task = activation.task;
+        if let Some(report) = self.state.reports.get_mut(task) {
             change(report);
         }
+        self.trace_change(id, task, change);
     }
 
     fn enter(&mut self, parent: Option<ActivationId>, task: TaskId, place: usize, path: String, input: Val) {
@@ -173,6 +178,7 @@ impl Machine {
             around.children.push(id);
         }
         self.note(id, TaskMilestone::Created, None);
+        self.trace_entry(id);
         match self.prepare(id, task) {
             Ok(true) => {
                 if let Err(error) = self.begin_work(id) {
@@ -195,7 +201,11 @@ impl Machine {
         let raw_input = self.activation(id)?.raw_input.clone();
         if let Some(condition) = &task.condition {
             match self.evaluate_on(id, condition, &raw_input) {
-                Ok(value) if !value.is_truthy() => return Ok(false),
+                Ok(value) if !value.is_truthy() => {
+                    let skip = Skip { number: id, reason: self.reason_to_skip(id, condition, &raw_input, &value) };
+                    self.report(id, |report| report.skip(&skip));
+                    return Ok(false);
+                }
                 Ok(_) => {}
                 Err(error) => {
                     self.report_start(id);
@@ -207,6 +217,7 @@ impl Machine {
         self.check_fit("input", &task.input, &raw_input)?;
         let input = self.transform(Some(id), &task.input, &raw_input, None)?;
         self.report(id, |report| report.input(&input));
+        self.trace_value(id, Traced::Input(&input));
         self.activation_mut(id)?.input = input;
         if let Some(delay) = &task.timeout {
             let due_ms = self.due_ms(id, delay)?;
@@ -216,6 +227,17 @@ impl Machine {
             self.set_timer(Some(id), Purpose::Timeout, path, due_ms);
         }
         Ok(true)
+    }
+
+    /// The `condition`, its `result`, and the values that it has read.
+    fn reason_to_skip(&self, id: ActivationId, condition: &Template, input: &Val, result: &Val) -> String {
+        let text = condition.programs().first().map_or("if", |program| program.text().trim());
+        let shown = crate::text::cut(text, CONDITION_BYTES_MAX);
+        let read = self.with_scope(Some(id), None, |scope| paths::read(shown, input, scope.variable));
+        let others = read.iter().filter(|(path, _)| *path != text);
+        let values: Vec<String> = others.map(|(path, value)| format!("`{path}` is {}", paths::words(value))).collect();
+        let values = if values.is_empty() { String::new() } else { format!(" ({})", values.join(", ")) };
+        format!("`{shown}{}` was {result}{values}", if shown.len() < text.len() { "…" } else { "" })
     }
 
     fn report_start(&mut self, id: ActivationId) {
@@ -245,6 +267,7 @@ impl Machine {
             Ok(output) => {
                 let (now_ms, event) = (self.state.now_ms, self.state.events);
                 self.report(id, |report| report.complete(&output, now_ms, event));
+                self.trace_value(id, Traced::Output(&output));
                 self.note(id, TaskMilestone::Completed, None);
                 self.close(id);
                 let flow = flow.unwrap_or(self.workflow.tasks[task].then);

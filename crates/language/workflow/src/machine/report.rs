@@ -74,6 +74,35 @@ pub struct TaskReport {
     pub error: Option<ErrorObject>,
     /// Index in the journal of the latest event for this task. The node that recorded it ran the task.
     pub last_event: Option<u64>,
+    /// Why the task was skipped when it was last reached: its condition, and the values in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skipped: Option<String>,
+    /// Whether the latest run belongs to an earlier iteration or run of a task around it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_outdated: bool,
+    /// Whether the result of the latest run is from the job that this one continues.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_kept: bool,
+    /// For a loop: the iterations that have begun, and the number of its items.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub iteration: Option<(u64, u64)>,
+}
+
+/// A task was reached, and its condition was false.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Skip {
+    /// The number that its run would have had.
+    pub(super) number: u64,
+    pub(super) reason: String,
+}
+
+/// The progress of a loop.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Round {
+    pub(super) begun: u64,
+    pub(super) items: u64,
+    /// The number of the first run in the current iteration. A parallel loop has no single one, and has 0.
+    pub(super) first: u64,
 }
 
 /// The interpreter's internal form of a [`TaskReport`].
@@ -89,8 +118,17 @@ pub(super) struct Report {
     pub(super) input: Option<Val>,
     #[serde(with = "super::state::optional")]
     pub(super) output: Option<Val>,
-    error: Option<ErrorObject>,
+    pub(super) error: Option<ErrorObject>,
     last_event: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) skipped: Option<Skip>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) round: Option<Round>,
+    /// Whether the latest run has received the result of an effect or the end of a wait.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_answered: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_kept: bool,
 }
 
 fn kept(value: &Val) -> Option<Val> {
@@ -139,7 +177,28 @@ impl Report {
         self.ended_ms = Some(now_ms);
     }
 
-    pub(super) fn public(&self, pointer: &str, name: &str) -> TaskReport {
+    fn is_open(&self) -> bool {
+        matches!(self.state, TaskState::Running | TaskState::Waiting)
+    }
+
+    /// Records that the task was skipped. An open run in another iteration of a parallel loop matters more.
+    pub(super) fn skip(&mut self, skip: &Skip) {
+        self.skipped = (!self.is_open()).then(|| skip.clone());
+    }
+
+    /// The number of the latest run or skip.
+    fn latest(&self) -> Option<u64> {
+        self.skipped.as_ref().map(|skip| skip.number).or(self.number)
+    }
+
+    /// Runs of inner tasks with lower numbers than this are outdated.
+    pub(super) fn first_inner(&self) -> u64 {
+        self.latest().max(self.round.map(|round| round.first)).unwrap_or(0)
+    }
+
+    /// `first` is the [`Self::first_inner`] of the tasks around it.
+    pub(super) fn public(&self, pointer: &str, name: &str, first: u64) -> TaskReport {
+        let is_outdated = !self.is_open() && self.latest().is_some_and(|number| number < first);
         TaskReport {
             pointer: pointer.to_owned(),
             name: name.to_owned(),
@@ -153,6 +212,10 @@ impl Report {
             output: self.output.as_ref().map(Val::to_json),
             error: self.error.clone(),
             last_event: self.last_event,
+            skipped: self.skipped.as_ref().filter(|_| !is_outdated).map(|skip| skip.reason.clone()),
+            is_outdated,
+            is_kept: self.is_kept,
+            iteration: self.round.map(|round| (round.begun, round.items)),
         }
     }
 }

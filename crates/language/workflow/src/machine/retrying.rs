@@ -248,7 +248,7 @@ impl Machine {
         let last = self.state.events.checked_sub(1);
         self.workflow.tasks.iter().zip(&self.state.reports).any(|(task, report)| {
             matches!(task.kind, Kind::Raise(_)) && {
-                let report = report.public(&task.pointer, &task.name);
+                let report = report.public(&task.pointer, &task.name, 0);
                 report.last_event == last && report.error.as_ref() == Some(error)
             }
         })

@@ -8,6 +8,7 @@ use super::event::{ErrorObject, Event, Outcome};
 use super::report::TaskState;
 use super::state::{ActivationId, Purpose, Waiting};
 use super::tasks::Kind;
+use super::trace::Traced;
 use super::{Machine, fault};
 use crate::expr::{VALUE_DEPTH_MAX, Val};
 
@@ -77,6 +78,11 @@ impl Machine {
         let waiting = self.state.waiting.remove(path)?;
         if let Some(activation) = waiting.activation.and_then(|id| self.state.activations.get_mut(&id)) {
             activation.waits.retain(|wait| wait != path);
+        }
+        let is_result = matches!(waiting.purpose, Purpose::Effect | Purpose::Child | Purpose::Wait);
+        if let Some(id) = waiting.activation.filter(|_| is_result) {
+            let is_kept = self.is_reusing;
+            self.report(id, |report| (report.is_answered, report.is_kept) = (true, is_kept));
         }
         Some(*waiting)
     }
@@ -187,6 +193,11 @@ impl Machine {
     ) {
         if let Some(activation) = activation.and_then(|id| self.state.activations.get_mut(&id)) {
             activation.waits.push(path.clone());
+        }
+        if let (Some(id), Purpose::Effect | Purpose::Child, Command::Start { effect, .. }) =
+            (activation, purpose, &command)
+        {
+            self.trace_value(id, Traced::Request(effect));
         }
         let number = self.state.next_command;
         self.state.next_command += 1;

@@ -69,6 +69,7 @@ pub fn of(kind: Kind, site: &str, hours: &[Hour], nodes: &[v1::NodeHealth], now:
         failures: all.failures(),
         disks,
         findings,
+        workflows: super::workflows::Workflows::sum(hours.iter().map(|hour| &hour.tally.workflows)),
     }
 }
 

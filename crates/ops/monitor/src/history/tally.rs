@@ -6,6 +6,7 @@ use fleet_protocol::pb::v1;
 use fleet_store::record::JobState;
 use serde::{Deserialize, Serialize};
 
+use super::workflows::Workflows;
 use crate::durations::Durations;
 use crate::machine::{percent, tenths};
 
@@ -48,6 +49,9 @@ pub struct Tally {
     durations: Durations,
     /// Failed jobs of the workflows with the most failures.
     failures: BTreeMap<String, u64>,
+    /// The jobs of each workflow.
+    #[serde(skip_serializing_if = "Workflows::is_empty")]
+    pub(crate) workflows: Workflows,
     /// Minutes with samples.
     minutes: u64,
     samples: u64,
@@ -89,6 +93,7 @@ impl Tally {
         self.cancelled += other.cancelled;
         self.durations.add(&other.durations);
         other.failures.iter().for_each(|(workflow, failed)| self.add_failures(workflow, *failed));
+        self.workflows.add(&other.workflows);
         self.minutes += other.minutes;
         self.samples += other.samples;
         self.load.add(other.load);

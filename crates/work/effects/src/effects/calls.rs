@@ -17,7 +17,7 @@ use crate::{a2a, functions, process};
 impl Effects {
     pub(super) async fn call_grpc(&self, context: EffectContext, request: &GrpcRequest, mask: &Mask) -> EffectReport {
         let (key, deadline) = (context.idempotency_key(), self.call_deadline(&context, None));
-        self.run_call(context, deadline, Box::pin(self.inner.grpc.call(&key, request, mask))).await
+        self.run_call(context, deadline, self.inner.grpc.call(&key, request, mask)).await
     }
 
     pub(super) async fn call_agent(&self, context: EffectContext, request: &A2aRequest, mask: &Mask) -> EffectReport {
@@ -35,7 +35,7 @@ impl Effects {
         match &request.transport {
             McpTransport::Http { endpoint, headers } => {
                 let (key, server) = (context.idempotency_key(), Server { endpoint, headers });
-                self.run_call(context, deadline, Box::pin(server.call(&self.inner.http, &key, request, mask))).await
+                self.run_call(context, deadline, server.call(&self.inner.http, &key, request, mask)).await
             }
             McpTransport::Stdio { command, arguments, environment } => {
                 let (arguments, environment) = (arguments.expose(), environment.expose());

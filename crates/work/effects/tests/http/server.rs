@@ -110,6 +110,8 @@ async fn respond(
         "/second" => json_response(&seen(request).await),
         "/digest" | "/digest/stale" => digest(request).await,
         "/digest/body" => {
+            // A response before the end of the upload would close the connection.
+            seen(request).await;
             let challenge = r#"Digest realm="here", nonce="1", qop="auth-int""#;
             Response::builder()
                 .status(401)

@@ -69,6 +69,7 @@ pub(super) fn task() -> v1::Task {
         input: br#"{"x": 1}"#.to_vec(),
         output: b"[2]".to_vec(),
         error: b"\"e\"".to_vec(),
+        ..v1::Task::default()
     }
 }
 

@@ -18,10 +18,12 @@ const KINDS: [(&str, &str); 3] = [("daily", "24 hours"), ("weekly", "7 days"), (
 
 /// The parts of the bar of a period, and their meaning in words.
 type Figure = fn(&ReportPeriod) -> (Vec<(&'static str, u64)>, String);
+/// Writes a value of a figure for its axis.
+type Unit = fn(u64) -> String;
 
 pub(super) async fn history(visit: &Visit) -> Result<Tab, Error> {
     let (kind, length) = KINDS.into_iter().find(|(kind, _)| *kind == visit.query("kind")).unwrap_or(KINDS[0]);
-    let report = read(visit, REPORT, Kind { kind: kind.to_owned() }).await?;
+    let report = read(visit, REPORT, Kind { kind: kind.to_owned(), jobs_only: false }).await?;
     let kinds = KINDS.map(|(other, label)| (label, address(visit, "report").with("kind", other), other == kind));
     let columns = vec![
         Column::new("Workflow", "workflow", |row: &WorkflowFailures| json!(row.workflow))
@@ -33,7 +35,9 @@ pub(super) async fn history(visit: &Visit) -> Result<Tab, Error> {
         (findings("Findings", &report.findings))
         section.sheet {
             (parts::tabs("Period", kinds))
-            @for figure in [jobs as Figure, durations, queue] { (chart(visit, &report, figure)) }
+            (chart(visit, &report, jobs, text::number))
+            (chart(visit, &report, durations, time::on_scale))
+            (chart(visit, &report, queue, text::number))
         }
         @if !report.failures.is_empty() { (parts::sheet("Failed jobs", failures)) }
         (periods(visit, &report))
@@ -43,7 +47,7 @@ pub(super) async fn history(visit: &Visit) -> Result<Tab, Error> {
 }
 
 pub(super) async fn capacity(visit: &Visit) -> Result<Tab, Error> {
-    let report = read(visit, REPORT, Kind { kind: "capacity".to_owned() }).await?;
+    let report = read(visit, REPORT, Kind { kind: "capacity".to_owned(), jobs_only: false }).await?;
     let columns = vec![
         Column::new("Node", "node", |row: &DiskForecast| json!(row.node)),
         bytes("Used", "usedBytes", |row: &DiskForecast| Some(row.used_bytes)).wide(),
@@ -60,7 +64,7 @@ pub(super) async fn capacity(visit: &Visit) -> Result<Tab, Error> {
     ];
     let content = html! {
         (findings("Findings", &report.findings))
-        section.sheet { @for figure in [slots as Figure, queue] { (chart(visit, &report, figure)) } }
+        section.sheet { (chart(visit, &report, slots, |per_mille| format!("{} %", per_mille as f64 / 10.0))) (chart(visit, &report, queue, text::number)) }
         (parts::sheet("Disks", Table::new(visit, "disks", columns).without_search().render(&report.disks)))
         (periods(visit, &report))
     };
@@ -74,7 +78,7 @@ fn coverage(report: &Report) -> String {
     time_ms(&report.data_from).map_or_else(|| "No data yet".to_owned(), since)
 }
 
-fn chart(visit: &Visit, report: &Report, figure: Figure) -> Markup {
+fn chart(visit: &Visit, report: &Report, figure: Figure, unit: Unit) -> Markup {
     let bar = |period: &ReportPeriod| {
         let (since, (parts, words)) = (time_ms(&period.from).unwrap_or_default(), figure(period));
         let until = since + report.step_ms;
@@ -85,7 +89,11 @@ fn chart(visit: &Visit, report: &Report, figure: Figure) -> Markup {
         }
     };
     let bars: Vec<Bar> = report.periods.iter().map(bar).collect();
-    chart::bars(&bars, &figure(&report.total).1, [time::exact(time_ms(&report.total.from)), html! { "now" }])
+    chart::bars(
+        &bars,
+        &figure(&report.total).1,
+        &chart::Axes { times: crate::pages::activity::times(report), value: &unit, legend: &[] },
+    )
 }
 
 fn jobs(period: &ReportPeriod) -> (Vec<(&'static str, u64)>, String) {

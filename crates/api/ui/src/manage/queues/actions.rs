@@ -68,6 +68,14 @@ fn keywords() -> Value {
         "retryFrom": { "enum": Rules::RETRY_STARTS, "description": "Where a retry starts." },
         "perWorkflow": { "description": "Most jobs of one workflow that run at the same time." },
         "ttlMs": { "title": "Longest wait" },
+        "workflow": { "x-choices": "workflows", "description": "The workflow for rows that are added to the queue." },
+        "retryDelayMs": { "title": "First retry after" },
+        "retryBackoffPercent": { "title": "Each further delay, in percent of the last" },
+        "retryMaxDelayMs": { "title": "Longest delay" },
+        "retryJitterPercent": { "title": "Random part of a delay, in percent" },
+        "perKey": { "title": "Jobs at a time per key" },
+        "agingMs": { "title": "Priority rises after" },
+        "maxRunTimeMs": { "title": "Longest run" },
     })
 }
 

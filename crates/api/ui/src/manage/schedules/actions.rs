@@ -103,16 +103,18 @@ fn keywords() -> Value {
     let time = |title: &str, description: &str| json!({ "title": title, "description": description, "type": "string", "format": "date-time", "x-zone-field": "/zone" });
     json!({
         "required": ["workflow"],
-        "workflow": workflow_field("A deployed workflow"),
+        "workflow": workflow_field("The workflow that runs"),
+        "queue": { "x-choices": "queues" },
         "followLatest": {
             "title": "Follow the latest release",
             "description": "Otherwise the schedule keeps its version of the workflow when a newer one is deployed.",
         },
         "cron": {
             "title": "At these times",
-            "description": "A cron expression: minute, hour, day, month, weekday. `0 9 * * MON-FRI` is 9:00 on working days.",
+            "description": "A cron expression: minute, hour, day, month, weekday.",
+            "format": "cron",
         },
-        "zone": { "title": "Time zone" },
+        "zone": { "title": "Time zone", "description": "", "x-choices": "zones" },
         "everyMs": { "title": "Or at this interval", "description": "" },
         "afterMs": { "title": "Or this long after the previous job", "description": "" },
         "at": time("Or once, at this time", ""),

@@ -49,13 +49,13 @@ pub(super) fn has_calendar(plan: &Plan) -> bool {
 }
 
 /// A time in RFC 3339 as the clocks of its own zone show it.
-pub(super) fn clock_time(time: &str) -> String {
+pub(crate) fn clock_time(time: &str) -> String {
     let Ok(clock) = time.parse::<jiff::civil::DateTime>() else { return time.to_owned() };
     clock.strftime(if clock.second() == 0 { "%a %-d %b %Y, %H:%M" } else { "%a %-d %b %Y, %H:%M:%S" }).to_string()
 }
 
 /// The common cron expressions; `None` for others.
-fn cron(expression: &str) -> Option<String> {
+pub(crate) fn cron(expression: &str) -> Option<String> {
     if let Some(alias) = expression.strip_prefix('@') {
         return Some(alias.replace('_', " "));
     }

@@ -47,8 +47,9 @@ pub(super) fn all(visit: &Visit, service: &Service) -> Markup {
         };
         let now = value(&service.load).map_or_else(|| "unknown".to_owned(), |value| format!("{value}{unit}"));
         let summary = format!("{name}: {now} now, at most {highest}{unit}");
-        let ends = [time::relative(points.first().map(|(at, _)| *at), visit.now_ms()), html! { "now" }];
-        Some(chart::bars(&points.iter().map(bar).collect::<Vec<_>>(), &summary, ends))
+        let times = vec![time::relative(points.first().map(|(at, _)| *at), visit.now_ms()), html! { "now" }];
+        let axes = chart::Axes { times, value: &|tenths| (tenths as f64 / 10.0).to_string(), legend: &[] };
+        Some(chart::bars(&points.iter().map(bar).collect::<Vec<_>>(), &summary, &axes))
     };
     html! { @for chart in MEASURES.into_iter().filter_map(one) { (chart) } }
 }

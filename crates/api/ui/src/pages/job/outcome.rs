@@ -22,7 +22,7 @@ pub(super) const RETRY: Action = Action {
     ..Action::new(
         "job_retry",
         &Open(retries::RETRY, address_of_new),
-        ["Run again", "Run the job again", "This is the new job"],
+        ["Run again", "Run the job again", "The job runs again"],
     )
 };
 const CANCEL: Action = Action {

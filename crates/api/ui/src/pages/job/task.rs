@@ -1,111 +1,135 @@
-//! The selected task of a job: input and result side by side, and all its runs.
+//! The selected task of a job: input, request and result of one run, and all its runs.
 
-use fleet_operations::views::Task;
-use fleet_workflow::machine::event::Outcome;
+use fleet_operations::views::{Task, TaskRun, TaskRunData, time_ms};
 use maud::{Markup, html};
-use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::history::Run;
-use super::outcome::{error_in, words};
+use super::outcome::error_in;
 use super::retry;
 use super::{Shown, files, logs};
 use crate::action::Look;
 use crate::parts::table::{Column, Table};
 use crate::parts::{json, state, text, time};
 
+/// `2 of 5` for a loop that has begun.
+pub(super) fn iteration(task: &Task) -> Option<String> {
+    let (begun, items) = task.iteration.zip(task.iterations).filter(|_| !task.outdated && task.skipped.is_none())?;
+    Some(format!("{} of {}", text::number(begun), text::number(items)))
+}
+
+pub(super) fn why_skipped(task: &Task) -> Markup {
+    text::message(task.skipped.as_deref().unwrap_or_default())
+}
+
+fn took_ms(run: &TaskRun) -> Option<u64> {
+    let has_time = !run.kept && run.state != "skipped";
+    Some(time_ms(&run.ended_at).filter(|_| has_time)?.saturating_sub(time_ms(&run.started_at)?))
+}
+
+/// The only one of the `effects` that ended with `run`.
+fn effect_of<'a>(run: &TaskRun, effects: &[&'a Run<'a>]) -> Option<&'a Run<'a>> {
+    let mut same = effects.iter().filter(|effect| Some(effect.span.to_ms) == time_ms(&run.ended_at));
+    same.next().filter(|_| same.next().is_none() && run.state != "skipped").copied()
+}
+
 pub(super) fn details(shown: &Shown<'_>) -> Markup {
     let Some(task) = shown.selected else { return html! {} };
     let (visit, pointer) = (shown.visit, task.task.as_str());
-    let runs: Vec<&Run<'_>> = shown.history.runs_of(pointer).filter(|run| !run.span.is_wait).collect();
-    let chosen =
-        visit.query("run").parse::<usize>().ok().and_then(|number| Some((number, *runs.get(number.checked_sub(1)?)?)));
+    let effects: Vec<&Run<'_>> = shown.history.runs_of(pointer).filter(|run| !run.span.is_wait).collect();
+    let runs: Vec<&TaskRun> = shown.runs_of(task).collect();
+    let chosen = runs.iter().find(|run| visit.query("run") == run.number.to_string()).copied();
+    let state = chosen.map_or(task.current_state(), TaskRun::current_state);
+    let has_data = state != "pending" && (chosen.is_some() || visit.query("run").is_empty());
+    let effect = chosen
+        .map_or(effects.last().copied().filter(|_| has_data && state != "skipped"), |run| effect_of(run, &effects));
     // The timeline shows the time of the effect alone, so this does too.
-    let effect = runs.last().filter(|_| task.ended_at.is_some() && task.state != "cancelled");
-    let took = effect.map(|run| run.took_ms()).or(task.took_ms(visit.now_ms()));
-    let has_run = task.started_at.is_some();
+    let took = match (state, effect) {
+        ("pending" | "skipped" | "kept", _) => None,
+        ("completed" | "faulted", Some(effect)) => Some(effect.took_ms()),
+        _ => chosen.map_or(task.took_ms(visit.now_ms()), took_ms),
+    };
     html! {
         section.task #task aria-label="Selected task" {
             div.title {
                 h2 { (text::name(&task.name)) }
-                (state::badge(&task.state))
+                (state::badge(state))
                 span.quiet {
+                    @if let Some(run) = chosen { "run " (run.number) " " }
+                    @if let Some(run) = chosen.or(runs.last().copied().filter(|_| has_data && !shown.runs.partial)).filter(|run| !run.iterations.is_empty()) {
+                        "in iteration " (run.iteration()) " "
+                    }
+                    @if let Some(iteration) = iteration(task).filter(|_| chosen.is_none()) { "iteration " (iteration) " " }
                     @if let Some(ms) = took { (time::took(ms)) }
-                    @if let Some(node) = &task.node { " on " (text::name(node)) }
+                    @if let Some(node) = effect.and_then(|run| run.record.node.as_ref()).or(task.node.as_ref().filter(|_| took.is_some() && chosen.is_none())) { " on " (text::name(node)) }
                 }
                 div.buttons.end {
-                    @if let Some(child) = runs.last().and_then(|run| run.child) {
+                    @if let Some(child) = effect.and_then(|run| run.child) {
                         a.button.small href=(visit.to("/jobs").below(child)) { "Open the child job" }
                     }
-                    @if shown.has_ended() && has_run {
+                    @if shown.has_ended() && task.started_at.is_some() {
                         (retry::link(visit, shown.job, "Run again from here", [pointer, ""], Look::Small))
                     }
                 }
             }
-            @if has_run { (values(shown, task, chosen)) } @else { p.quiet { "This task has not run." } }
+            @if state == "skipped" {
+                p { "Skipped: " @if let Some(run) = chosen { (text::message(run.reason.as_deref().unwrap_or_default())) } @else { (why_skipped(task)) } }
+            }
+            @if has_data { (values(shown, task, state)) }
+            @else if !visit.query("run").is_empty() { p.quiet { "This run is not known." } }
+            @else if task.outdated { p.quiet { "This task has not run in the latest iteration." } }
+            @else { p.quiet { "This task has not run." } }
             // The notice at the top has the screenshot of the task that failed the job.
             @if chosen.is_none() && error_in(&shown.job.error).instance.as_deref() != Some(pointer) { (files::of_failure(shown, task)) }
-            @if let Some(run) = chosen.map(|(_, run)| run).or(runs.last().copied()) { (logs::of_record(run.record)) }
-            @if runs.len() > 1 { (all_runs(shown, &runs)) }
+            @if let Some(effect) = effect { (logs::of_record(effect.record)) }
+            @if runs.len() > 1 || (task.outdated && !runs.is_empty()) { (all_runs(shown, &runs)) }
         }
     }
 }
 
-/// The input of the latest run, and the result of the latest or the `chosen` one.
-fn values(shown: &Shown<'_>, task: &Task, chosen: Option<(usize, &Run<'_>)>) -> Markup {
+/// The data of the shown run. Without a trace of it, the task has that of its latest run.
+fn values(shown: &Shown<'_>, task: &Task, state: &str) -> Markup {
     let viewer = |title: &str, name: &str, value: &Value| json::viewer(shown.visit, title, name, value);
+    let latest = || TaskRunData {
+        input: task.input.clone(),
+        output: task.output.clone(),
+        error: task.error.clone(),
+        partial: task.input.is_null() || (state == "completed" && task.output.is_null()),
+        ..TaskRunData::default()
+    };
+    let Some(data) = shown.runs.selected.clone().or_else(|| (state != "skipped").then(latest)) else { return html! {} };
+    let mut variables = data.variables.as_object().cloned().unwrap_or_default();
+    variables.shift_remove("context");
     html! {
         div.pair {
-            (viewer(if chosen.is_some() { "Input of the latest run" } else { "Input" }, "task-input", &task.input))
-            @match chosen.map(|(number, run)| (number, run.record.outcome())) {
-                Some((number, Some(Outcome::Err(error)))) => (viewer(&format!("Error of run {number}"), "task-error", &json!(error))),
-                Some((number, outcome)) => {
-                    @let result = if let Some(Outcome::Ok(result)) = outcome { result } else { &Value::Null };
-                    (viewer(&format!("Result of run {number}"), "task-output", result))
-                }
-                None if !task.error.is_null() => (viewer("Error", "task-error", &task.error)),
-                None if task.state == "completed" => (viewer("Output", "task-output", &task.output)),
-                None => {}
-            }
+            (viewer("Input", "task-input", &data.input))
+            @if !variables.is_empty() { (viewer("Variables", "task-variables", &variables.into())) }
+            @if !data.request.is_null() { (viewer("Request", "task-request", &data.request)) }
+            @if !data.error.is_null() { (viewer("Error", "task-error", &data.error)) }
+            @else if matches!(state, "completed" | "kept") { (viewer("Output", "task-output", &data.output)) }
         }
-        @if task.input.is_null() || (task.state == "completed" && task.output.is_null()) {
-            p.hint { "Values above 64 KiB are shown as null. “Events” has the complete results." }
-        }
+        @if data.partial { p.hint { "Large values are shown as null or left out. “Events” has the complete results." } }
     }
 }
 
-/// A run in the table of all runs.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Row {
-    number: usize,
-    state: &'static str,
-    error: Option<String>,
-    node: Option<String>,
-    took_ms: u64,
-}
-
-fn all_runs(shown: &Shown<'_>, runs: &[&Run<'_>]) -> Markup {
-    let row = |(number, run): (usize, &&Run<'_>)| {
-        let state = if run.span.tone == "faulted" { "failed" } else { run.span.tone };
-        Row {
-            number,
-            state,
-            error: run.record.error().map(words),
-            node: run.record.node.clone(),
-            took_ms: run.took_ms(),
-        }
-    };
-    let mut rows: Vec<Row> = (1..).zip(runs).map(row).collect();
+fn all_runs(shown: &Shown<'_>, runs: &[&TaskRun]) -> Markup {
+    let mut rows: Vec<TaskRun> = runs.iter().map(|run| (*run).clone()).collect();
     // Failures first: they must not hide among thousands of iterations.
-    rows.sort_by_key(|row| row.error.is_none());
+    rows.sort_by_key(|run| run.state != "faulted");
+    let iteration = Column::new("Iteration", "iterations", |run: &TaskRun| json!(run.iteration())).narrow();
     let columns = vec![
-        Column::new("Run", "number", |row: &Row| json!(row.number)).cell(|row| html! { "Run " (row.number) }).narrow(),
-        Column::state("State", "state", |row: &Row| json!(row.state)),
-        Column::new("Error", "error", |row: &Row| json!(row.error)),
-        Column::new("Node", "node", |row: &Row| json!(row.node)).narrow().wide(),
-        Column::duration("Took", "tookMs", |row: &Row| json!(row.took_ms)).wide(),
+        Column::new("Run", "number", |run: &TaskRun| json!(run.number))
+            .cell(|run| html! { "Run " (run.number) })
+            .narrow(),
+        if runs.iter().any(|run| !run.iterations.is_empty()) { iteration.wide() } else { iteration.hidden() },
+        Column::state("State", "state", |run: &TaskRun| json!(run.current_state())),
+        Column::new("Reason", "reason", |run: &TaskRun| json!(run.reason))
+            .cell(|run| text::message(&text::short(run.reason.as_deref().unwrap_or_default(), 300))),
+        Column::duration("Took", "tookMs", |run: &TaskRun| json!(took_ms(run))).wide(),
     ];
-    let link = |row: &Row| shown.visit.here().with("run", row.number);
-    html! { h3 { "All " (text::number(rows.len() as u64)) " runs" } (Table::new(shown.visit, "runs", columns).link(link).without_search().render(&rows)) }
+    let link = |run: &TaskRun| shown.visit.here().with("run", run.number);
+    html! {
+        h3 { @if shown.runs.partial { "The first " } @else { "All " } (text::count(rows.len(), "run")) }
+        (Table::new(shown.visit, "runs", columns).link(link).without_search().render(&rows))
+    }
 }

@@ -1,7 +1,6 @@
 //! The tasks of a job, as a timeline and as a table. The timeline of a long workflow hides routine tasks.
 
-use fleet_operations::views::job::Task;
-use fleet_operations::views::time_ms;
+use fleet_operations::views::{Task, TaskRun, time_ms};
 use maud::{Markup, html};
 use serde_json::json;
 
@@ -19,6 +18,8 @@ const FOLDED_MIN: usize = 3;
 const SLOW_PERCENT: u64 = 10;
 /// Rows of a timeline. The table has all tasks.
 const ROWS_MAX: usize = 400;
+/// Skipped tasks whose reasons are below the timeline.
+const SKIPS_MAX: usize = 5;
 
 fn link(shown: &Shown<'_>, task: &Task) -> Address {
     shown.visit.here().with("task", &task.task).without("run").without("runs-page")
@@ -32,14 +33,26 @@ fn failures(shown: &Shown<'_>, task: &Task) -> usize {
     shown.history.runs_of(&task.task).filter(|run| run.span.tone == "faulted").count()
 }
 
-/// The runs of the journal, and the latest run unless the journal has it.
+/// The runs of the journal, and those that it lacks. Kept steps took their time in an earlier job, so they have none here.
 fn spans(shown: &Shown<'_>, task: &Task) -> Vec<Span> {
     let mut spans: Vec<Span> = shown.history.runs_of(&task.task).map(|run| run.span).collect();
-    let is_recorded = task.ended_at.is_some() && !spans.is_empty() && task.state != "cancelled";
-    let is_wait = task.state == "waiting";
-    if let Some(from_ms) = time_ms(&task.started_at).filter(|_| !is_recorded) {
-        let to_ms = time_ms(&task.ended_at).unwrap_or(shown.visit.now_ms());
-        spans.push(Span { from_ms, to_ms, tone: state::tone(&task.state), is_wait });
+    let (has_records, now_ms) = (!spans.is_empty(), shown.visit.now_ms());
+    let span = |state: &str, started_at: &Option<String>, ended_at: &Option<String>| {
+        let is_recorded = has_records && ended_at.is_some() && !matches!(state, "cancelled" | "skipped");
+        let (from_ms, to_ms) = (time_ms(started_at).filter(|_| !is_recorded)?, time_ms(ended_at).unwrap_or(now_ms));
+        let tone = if state == "skipped" { "pending" } else { state::tone(state) };
+        Some(Span { from_ms, to_ms, tone, is_wait: state == "waiting" })
+    };
+    let traced: Vec<&TaskRun> = shown.runs_of(task).collect();
+    spans.extend(
+        traced.iter().filter(|run| !run.kept).filter_map(|run| span(&run.state, &run.started_at, &run.ended_at)),
+    );
+    if (traced.is_empty() || shown.runs.partial) && !task.kept {
+        spans.extend(span(&task.state, &task.started_at, &task.ended_at));
+    }
+    if let Some(began_ms) = time_ms(&shown.job.started_at).filter(|_| shown.job.retry_of.is_some()) {
+        spans.retain(|span| span.to_ms >= began_ms);
+        spans.iter_mut().for_each(|span| span.from_ms = span.from_ms.max(began_ms));
     }
     spans
 }
@@ -52,8 +65,10 @@ fn row(shown: &Shown<'_>, task: &Task) -> Row {
         @if let Some(node) = effects.find_map(|run| run.earlier_node) { " " span.note { "moved from " (text::name(node)) } }
         @if failures > 0 && (runs > 1 || task.state != "faulted") { " " span.faulted.note { (failures) " failed" } }
         @else if runs > 1 { " " span.note { (text::number(runs)) " ×" } }
+        @if let Some(iteration) = super::task::iteration(task) { " " span.note { (iteration) } }
+        @if let state @ ("skipped" | "kept") = task.current_state() { " " span.note aria-hidden="true" { (state) } }
     };
-    let (state, level) = (task.state.clone(), shown.history.level(&task.task));
+    let (state, level) = (task.current_state().to_owned(), shown.history.level(&task.task));
     Row {
         label,
         link: link(shown, task),
@@ -74,23 +89,29 @@ pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
     let is_routine = |task: &Task| {
         let is_fast = task.took_ms(visit.now_ms()).is_none_or(|ms| ms <= slow_ms);
         folds
-            && matches!(task.state.as_str(), "completed" | "pending")
+            && matches!(task.current_state(), "completed" | "kept" | "pending")
             && is_fast
             && failures(shown, task) == 0
             && !is_selected(shown, task)
     };
     let mut rows = Vec::new();
-    for group in tasks.chunk_by(|one, next| one.state == next.state && is_routine(one) && is_routine(next)) {
+    for group in
+        tasks.chunk_by(|one, next| one.current_state() == next.current_state() && is_routine(one) && is_routine(next))
+    {
         if group.len() < FOLDED_MIN {
             rows.extend(group.iter().map(|task| row(shown, task)));
         } else {
-            let label = html! { span.quiet { (group.len()) " " (state::word(&group[0].state)) " tasks" } };
+            let label = html! { span.quiet { (group.len()) " " (state::word(group[0].current_state())) " tasks" } };
             let spans = group.iter().flat_map(|task| spans(shown, task)).collect();
             rows.push(Row { label, link: visit.here().with("routine", "shown"), spans, ..row(shown, &group[0]) });
         }
     }
     html! {
         (timeline::timeline(&rows[..rows.len().min(ROWS_MAX)]))
+        @for task in tasks.iter().filter(|task| task.skipped.is_some() && !is_selected(shown, task)).take(SKIPS_MAX) {
+            p.hint { a href=(link(shown, task)) data-stay { (text::name(&task.name)) } " was skipped: " (super::task::why_skipped(task)) }
+        }
+        @if tasks.iter().any(|task| task.kept) { p.hint { "A kept task did not run again. Its result is from the earlier job." } }
         @if rows.len() > ROWS_MAX { p.hint { "The first " (ROWS_MAX) " rows are shown. “Tasks” has all." } }
         @if !visit.query("routine").is_empty() { div.foot { a href=(visit.here().without("routine")) data-stay { "Hide routine tasks" } } }
     }
@@ -99,8 +120,9 @@ pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
 pub(super) fn table(shown: &Shown<'_>) -> Markup {
     let columns = vec![
         Column::new("Task", "name", |task: &Task| json!(task.name)),
-        Column::state("State", "state", |task: &Task| json!(task.state)),
-        Column::new("Place", "task", |task: &Task| json!(task.task)).wide(),
+        Column::state("State", "state", |task: &Task| json!(task.current_state())),
+        Column::new("Place", "task", |task: &Task| json!(task.task)).hidden(),
+        Column::new("Note", "skipped", |task: &Task| json!(task.skipped)).cell(super::task::why_skipped).wide(),
         Column::new("Node", "node", |task: &Task| json!(task.node)).narrow().wide(),
         Column::number("Runs", "runs", |task: &Task| json!(task.runs)).wide(),
         Column::duration("Took", "tookMs", |task: &Task| json!(task.took_ms(shown.visit.now_ms()))),

@@ -80,7 +80,12 @@ impl<'a> Builder<'a> {
         };
         match (kind, schema.text("format"), schema["properties"].as_object()) {
             ("string", "date-time", _) => Kind::Time,
-            ("string", format, _) if format == "textarea" || schema.number("maxLength") > 200 => Kind::LongText,
+            ("string", "password", _) => Kind::Text,
+            ("string", format, _)
+                if matches!(format, "textarea" | "secret-lines") || schema.number("maxLength") > 200 =>
+            {
+                Kind::LongText
+            }
             ("string", ..) if schema.text("default").contains('\n') => Kind::LongText,
             ("string", ..) => Kind::Text,
             ("integer", "duration-ms", _) => Kind::Duration,
@@ -154,6 +159,11 @@ impl<'a> Field<'a> {
         let schema = builder.resolve(root);
         let kind = builder.kind(schema, name, true, 0);
         Self { name: name.to_owned(), key: "", label: label.to_owned(), schema, member: root, kind, is_required: false }
+    }
+
+    /// The fields that have a control.
+    pub(super) fn leaves(&self) -> Vec<&Self> {
+        if let Kind::Group(fields) = &self.kind { fields.iter().flat_map(Self::leaves).collect() } else { vec![self] }
     }
 
     fn keyword(&self, name: &str) -> &'a Value {

@@ -14,6 +14,8 @@ use crate::{Error, StateRead};
 /// Largest difference between the clocks of two leaders. A leader sets the time of a submission, so a job can have an
 /// earlier time than the job before it.
 const CLOCK_DIFFERENCE_MAX: Duration = Duration::from_secs(10 * 60);
+/// A shorter text is not compared with ids. They begin with the time, so it would match all jobs of many days.
+const ID_DIGITS_MIN: usize = 8;
 
 /// A filter for jobs. A job must match all conditions. The default matches every job.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,6 +40,8 @@ pub struct Filter {
     pub parent: Option<JobId>,
     /// Only jobs whose error or reason contains this text, in lower case. Errors in blobs are not searched.
     pub error: Option<String>,
+    /// Only jobs that have this text, in lower case, in their reference, workflow or error, or whose id begins with it.
+    pub text: Option<String>,
     /// Only jobs of this schedule.
     pub schedule: Option<String>,
     /// Only jobs about which no operator has decided.
@@ -90,7 +94,8 @@ impl Filter {
             return Err(Error::corrupt("jobs_by_state", format!("job {id} has no row")));
         };
         let matches = self.wants_spec(&spec)
-            && self.wants_error(state, id, job)?
+            && self.error.as_ref().map_or(Ok(true), |wanted| has_error(state, id, job, wanted))?
+            && self.wants_text(state, id, job, &spec)?
             && (decision.is_none() || queues::has_reference(state, id, &spec.workflow.namespace)?);
         Ok(matches.then_some(spec))
     }
@@ -133,21 +138,31 @@ impl Filter {
             && version.is_none_or(|version| version == workflow.version)
     }
 
-    fn wants_error(&self, state: &impl StateRead, id: JobId, job: &Listed) -> Result<bool, Error> {
-        let Some(wanted) = &self.error else {
+    fn wants_text(&self, state: &impl StateRead, id: JobId, job: &Listed, spec: &JobSpec) -> Result<bool, Error> {
+        let Some(wanted) = &self.text else {
             return Ok(true);
         };
-        let reason = match job {
-            Listed::Here(job) => job.reason.as_ref().map(ToString::to_string).unwrap_or_default(),
-            Listed::Elsewhere(_, mirror) => mirror.standing.reason.clone(),
-        };
-        if reason.to_lowercase().contains(wanted) {
-            return Ok(true);
-        }
-        match jobs::ending(state, id)? {
-            Some(Ending::Error(Content::Inline(error))) => Ok(words(error.as_slice()).to_lowercase().contains(wanted)),
-            _ => Ok(false),
-        }
+        let has = |text: &str| text.to_lowercase().contains(wanted);
+        let is_id = || super::bounds(wanted).is_some_and(|(first, last)| (first..=last).contains(&id));
+        Ok(has(&format!("{}/{}", spec.workflow.namespace, spec.workflow.name))
+            || (wanted.len() >= ID_DIGITS_MIN && is_id())
+            || queues::terms(state, id)?.and_then(|terms| terms.reference).is_some_and(|reference| has(&reference))
+            || (job.state() != JobState::Completed && has_error(state, id, job, wanted)?))
+    }
+}
+
+/// Whether the reason or the error of a job has `wanted`.
+fn has_error(state: &impl StateRead, id: JobId, job: &Listed, wanted: &str) -> Result<bool, Error> {
+    let reason = match job {
+        Listed::Here(job) => job.reason.as_ref().map(ToString::to_string).unwrap_or_default(),
+        Listed::Elsewhere(_, mirror) => mirror.standing.reason.clone(),
+    };
+    if reason.to_lowercase().contains(wanted) {
+        return Ok(true);
+    }
+    match jobs::ending(state, id)? {
+        Some(Ending::Error(Content::Inline(error))) => Ok(words(error.as_slice()).to_lowercase().contains(wanted)),
+        _ => Ok(false),
     }
 }
 

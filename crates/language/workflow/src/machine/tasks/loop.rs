@@ -6,6 +6,7 @@ use super::super::Machine;
 use super::super::event::ErrorObject;
 use super::super::fault;
 use super::super::plan::{BlockId, Builder, optional};
+use super::super::report::Round;
 use super::super::state::{ActivationId, Loop, Running, Sequence};
 use super::super::variables::Stage;
 use crate::dsl::r#for::For as Definition;
@@ -55,7 +56,8 @@ impl Machine {
     /// Starts the current iteration, or ends the loop.
     fn begin_round(&mut self, id: ActivationId, plan: &For, input: Val) -> Result<(), ErrorObject> {
         let Running::For(each) = &self.activation(id)?.running else { return Ok(()) };
-        if each.index >= each.items.as_items().map_or(0, <[Val]>::len) {
+        let (index, items) = (each.index as u64, each.items.as_items().map_or(0, <[Val]>::len) as u64);
+        if index >= items {
             self.finish(id, input);
             return Ok(());
         }
@@ -65,6 +67,8 @@ impl Machine {
             self.finish(id, input);
             return Ok(());
         }
+        let round = Round { begun: index + 1, items, first: self.state.next_activation };
+        self.report(id, |report| report.round = Some(round));
         let activation = self.activation_mut(id)?;
         let path = activation.path.clone();
         if let Running::For(each) = &mut activation.running {

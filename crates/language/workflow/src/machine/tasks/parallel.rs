@@ -11,6 +11,7 @@ use std::sync::Arc;
 use super::super::engine::Step;
 use super::super::event::ErrorObject;
 use super::super::path::LANE;
+use super::super::report::Round;
 use super::super::state::{Activation, ActivationId, Extended, Iterations, Loop, Running, Sequence};
 use super::super::{Machine, fault};
 use super::Kind;
@@ -62,6 +63,8 @@ impl Machine {
         let Some(all) = self.iterations(id) else { return };
         all.is_stopped = !starts;
         all.outputs.extend(starts.then_some(Val::Null));
+        let (begun, items) = (all.outputs.len() as u64, all.items.as_items().map_or(0, <[Val]>::len) as u64);
+        self.report(id, |report| report.round = Some(Round { begun, items, first: 0 }));
         // Steps are processed last to first, so this iteration begins before the next one.
         self.steps.push(Step::FillLanes { id });
         if starts { self.enter_place(Some(lane), 0, input) } else { self.close(lane) }

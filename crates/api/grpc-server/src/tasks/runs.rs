@@ -1,0 +1,84 @@
+//! All runs of a job's tasks. A checkpoint has only the latest ones, so the journal is replayed from its first record.
+
+use fleet_core::Error;
+use fleet_node::execution::stored_journal::StoredJournal;
+use fleet_protocol::pb::v1;
+use fleet_site_access::read_failed;
+use fleet_store::StateReader;
+use fleet_store::record::Job;
+use fleet_store::state::jobs as state;
+use fleet_workflow::machine::trace::{Run, RunData};
+use prost::Message;
+use serde_json::{Value, json};
+
+use super::{Replay, phase, with_big_stack};
+use crate::contents::Contents;
+use crate::page::Room;
+
+/// The replay ends after this many records, or after this many bytes of them.
+const RECORDS_MAX: usize = 20_000;
+const BYTES_MAX: usize = 64 << 20;
+
+impl Replay {
+    /// The runs of the job with the row `row`, and the data of the `chosen` one.
+    pub(crate) async fn runs(
+        mut self,
+        contents: &Contents,
+        reader: &StateReader,
+        row: &Job,
+        chosen: v1::TaskRunChoice,
+    ) -> Result<v1::TaskRuns, Error> {
+        let is_between = state::is_retried(reader, self.job, row).map_err(read_failed)?;
+        let (job, length) = (self.job, row.journal_length - u32::from(is_between));
+        let journal = StoredJournal { reader, read_blob: &|blob| contents.payload(blob), job, length };
+        if let Some(machine) = &mut self.machine {
+            machine.record_trace((chosen.number > 0).then(|| (chosen.task.clone(), chosen.number)));
+        }
+        let (attempt, mut bytes, mut applied) = (journal.attempt().await?, 0, 0);
+        while self.read < length && applied < RECORDS_MAX && bytes < BYTES_MAX {
+            let mut page = journal.page(&mut self.read).await?;
+            page.retain(|record| attempt.counts(record.position));
+            bytes += page.iter().map(|record| record.json.as_slice().len()).sum::<usize>();
+            applied += page.len();
+            self.apply(page).await?;
+        }
+        let is_cut = self.read < length;
+        let trace = self.machine.map(|mut machine| machine.take_trace()).unwrap_or_default();
+        // Without the end of the journal, the latest run is unknown.
+        let task = if is_cut && chosen.number == 0 { String::new() } else { chosen.task };
+        let (selected, trace) = with_big_stack(job, move || (trace.data(&task).map(data), trace)).await?;
+        let mut room = Room::beside(selected.as_ref().map_or(0, Message::encoded_len));
+        let known = trace.runs().filter(|run| !is_cut || run.ended_ms.is_some() || run.skipped.is_some());
+        let runs: Vec<_> = known.map(|one| run(one, row)).take_while(|run| room.takes(run.encoded_len())).collect();
+        let partial = is_cut || !trace.is_complete() || runs.len() < trace.runs().count();
+        Ok(v1::TaskRuns { runs, partial, selected })
+    }
+}
+
+fn run(run: &Run, row: &Job) -> v1::TaskRun {
+    let state = phase(run.state, row);
+    let cut_off = row.ended_at.filter(|_| state != run.state).map(|at| at.0);
+    v1::TaskRun {
+        task: run.task.clone(),
+        number: run.number,
+        state: if run.skipped.is_some() { "skipped" } else { state.as_str() }.to_owned(),
+        reason: run.skipped.clone().or_else(|| run.reason.clone()).unwrap_or_default(),
+        kept: run.is_kept,
+        iterations: run.iterations.clone(),
+        started_ms: run.started_ms,
+        ended_ms: run.ended_ms.or(cut_off).or(run.skipped.as_ref().map(|_| run.started_ms)).unwrap_or(0),
+    }
+}
+
+fn data(data: RunData) -> v1::TaskRunData {
+    let bytes = |value: Option<Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
+    v1::TaskRunData {
+        number: data.number,
+        input: bytes(data.input),
+        variables: bytes(Some(data.variables.into())),
+        request: bytes(data.request),
+        output: bytes(data.output),
+        error: bytes(data.error.map(|error| json!(error))),
+        partial: data.is_incomplete,
+    }
+}

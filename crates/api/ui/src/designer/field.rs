@@ -1,0 +1,182 @@
+//! One field of the designer's form: its control or rows, its problem, and the value that it would have. Pure.
+
+use fleet_editor::form::rows::{COMPARISONS, Rows};
+use fleet_editor::form::start::TYPES;
+use fleet_editor::form::{Control, Field};
+use fleet_workflow::Severity;
+use maud::{Markup, html};
+use serde_json::Value;
+
+use super::draft::Draft;
+use super::preview::Preview;
+use crate::parts::{schedule, text};
+
+/// Fields whose expressions read other data than the task's input.
+const NOT_PREVIEWED: [&str; 5] = ["/input", "/output", "/export", "/catch", "/while"];
+/// Expressions of one field whose values are shown.
+const VALUES_MAX: usize = 5;
+
+/// What all fields of a form need.
+pub(super) struct Context<'a> {
+    pub(super) draft: &'a Draft,
+    pub(super) preview: &'a Preview,
+    pub(super) now_ms: u64,
+}
+
+fn choice<'a>(options: impl IntoIterator<Item = (&'a str, &'a str)>, chosen: &str) -> Markup {
+    html! { @for (value, label) in options { option value=(value) selected[value == chosen] { (text::short(label, 60)) } } }
+}
+
+fn next_word(name: &str) -> &str {
+    match name {
+        "continue" => "The next task",
+        "exit" => "Leave this block",
+        "end" => "End the workflow",
+        other => other,
+    }
+}
+
+impl Context<'_> {
+    pub(super) fn render(&self, field: &Field) -> Markup {
+        let id = format!("field{}", field.pointer.replace(|letter: char| !letter.is_alphanumeric(), "-"));
+        let pointer = format!("{}{}", self.draft.request.selected, field.pointer);
+        let is_inside =
+            |other: &str| other.strip_prefix(&pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+        let problem = self.draft.problems.iter().find(|problem| is_inside(&problem.pointer));
+        let is_error = problem.is_some_and(|problem| problem.severity == Severity::Error);
+        let notes = html! {
+            div #{ (id) "-notes" } {
+                @if let Some(problem) = problem { p.refusal[is_error].warning[!is_error] { (text::message(&text::capital(&problem.message))) } }
+                @if field.rows == Rows::None || matches!(field.rows, Rows::Comparisons(_)) { (self.values(field)) }
+                @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
+                @else if let Control::Yaml(keys) = &field.control { @if !keys.is_empty() { p.hint { "Keys: " (keys.join(", ")) } } }
+            }
+        };
+        html! {
+            @if field.rows == Rows::None {
+                div.field id={ (id) "-box" } {
+                    label for=(id) { (text::name(&field.label)) @if field.is_required { span.quiet aria-hidden="true" { " (required)" } } }
+                    (control(field, &id, is_error, None))
+                    (notes)
+                }
+            } @else {
+                div.field id={ (id) "-box" } role="group" aria-labelledby={ (id) "-label" } {
+                    span #{ (id) "-label" } { (text::name(&field.label)) }
+                    (self.rows(field, &id))
+                    (notes)
+                    details.as-text { summary { "As text" } (control(field, &id, is_error, Some(format!("{} as text", field.label)))) }
+                }
+            }
+        }
+    }
+
+    fn rows(&self, field: &Field, id: &str) -> Markup {
+        let cell = |row: usize, name: &str, value: &str, kind: &str| {
+            html! {
+                input.code id={ (id) "-" (row) "-" (name) } value=(value) placeholder=(name) aria-label={ (name) " " (row + 1) }
+                    data-takes=[Some(kind).filter(|kind| !kind.is_empty())] spellcheck="false" autocapitalize="off" autocomplete="off";
+            }
+        };
+        let remove = |row: usize, is_new: bool| {
+            html! { button.small type="button" data-clear disabled[is_new] aria-label={ "Remove row " (row + 1) } { "×" } }
+        };
+        let blank = |cells: [&str; 3]| cells.map(str::to_owned);
+        html! {
+            @match &field.rows {
+                Rows::Pairs(rows) => @for (at, [key, value]) in rows.iter().chain([&Default::default()]).enumerate() {
+                    div.unit #{ (id) "-" (at) } data-field=(field.pointer) data-cells data-key=[(at < rows.len()).then_some(key)] {
+                        div.cells.pair-cells { (cell(at, "Name", key, "")) (cell(at, "Value", value, "text")) (remove(at, at == rows.len())) }
+                        @if value.contains("${") { (self.value(value)) }
+                    }
+                },
+                Rows::Comparisons(rows) => div.unit #{ (id) "-rows" } data-field=(field.pointer) data-cells data-whole {
+                    @for (at, [left, sign, right]) in rows.iter().chain([&blank(["", "==", ""])]).enumerate() {
+                        div.cells {
+                            (cell(at, "Data", left, "expression"))
+                            select aria-label={ "Comparison " (at + 1) } { (choice(COMPARISONS, sign)) }
+                            (cell(at, "Value", right, "expression"))
+                            (remove(at, at == rows.len()))
+                        }
+                    }
+                },
+                Rows::Inputs(rows) => @for (at, [name, kind, need]) in rows.iter().chain([&blank(["", "string", "optional"])]).enumerate() {
+                    div.unit #{ (id) "-" (at) } data-field=(field.pointer) data-cells data-key=[(at < rows.len()).then_some(name)] {
+                        div.cells {
+                            (cell(at, "Name", name, ""))
+                            select aria-label={ "Type " (at + 1) } { (choice(TYPES, kind)) }
+                            select aria-label={ "Need " (at + 1) } { (choice([("optional", "optional"), ("required", "required")], need)) }
+                            (remove(at, at == rows.len()))
+                        }
+                    }
+                },
+                Rows::None => {},
+            }
+        }
+    }
+
+    /// The values of the expressions in `field`.
+    fn values(&self, field: &Field) -> Markup {
+        let is_previewed =
+            !field.value.is_empty() && !NOT_PREVIEWED.iter().any(|start| field.pointer.starts_with(start));
+        let is_code = field.pointer.ends_with("/command") || field.pointer.ends_with("/code");
+        let mut expressions = Vec::new();
+        match field.control {
+            _ if !is_previewed || is_code || self.draft.request.selected.is_empty() => {}
+            Control::Expression => expressions.push(field.value.clone()),
+            Control::Yaml(_) => texts(&fleet_editor::parse_value(&field.value).unwrap_or_default(), &mut expressions),
+            _ => texts(&field.value.as_str().into(), &mut expressions),
+        }
+        html! { @for expression in expressions.iter().take(VALUES_MAX) { (self.value(expression)) } }
+    }
+
+    fn value(&self, expression: &str) -> Markup {
+        html! {
+            @if let Some((value, warnings)) = self.preview.value_of(expression, self.now_ms) {
+                @match value {
+                    Ok(value) => p.result { "= " bdi { (text::short(&value.to_string(), 160)) } },
+                    Err(error) => p.warning { "With this data: " (text::message(&error)) },
+                }
+                (warnings)
+            }
+        }
+    }
+}
+
+/// Adds the texts in `value` that have expressions.
+fn texts(value: &Value, found: &mut Vec<String>) {
+    match value {
+        Value::String(text) if text.contains("${") => found.push(text.clone()),
+        Value::Array(items) => items.iter().for_each(|item| texts(item, found)),
+        Value::Object(members) => members.values().for_each(|member| texts(member, found)),
+        _ => {}
+    }
+}
+
+fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Markup {
+    let (notes, invalid) = (format!("{id}-notes"), is_error.then_some("true"));
+    let select = |options: Markup| {
+        html! {
+            select #(id) data-field=(field.pointer) data-zone[field.control == Control::Zone] aria-describedby=(notes) aria-invalid=[invalid] {
+                @if !field.is_required || field.value.is_empty() { option value="" selected[field.value.is_empty()] { "Not set" } }
+                (options)
+            }
+        }
+    };
+    match &field.control {
+        Control::Choice(words) => select(choice(words.iter().map(|word| (*word, *word)), &field.value)),
+        Control::Next(names) => select(choice(names.iter().map(|name| (name.as_str(), next_word(name))), &field.value)),
+        Control::Zone => {
+            let mut zones = schedule::zones();
+            zones.extend((!field.value.is_empty() && !zones.contains(&field.value)).then(|| field.value.clone()));
+            select(choice(zones.iter().map(|zone| (zone.as_str(), zone.as_str())), &field.value))
+        }
+        Control::Cron => schedule::picker(html! {
+            input.code #(id) data-field=(field.pointer) value=(field.value) placeholder="Cron expression" aria-describedby=(notes) aria-invalid=[invalid];
+        }),
+        Control::Text | Control::Expression | Control::Yaml(_) => html! {
+            textarea.code #(id) data-field=(field.pointer) rows=(field.value.lines().count().clamp(1, 12)) aria-label=[label]
+                data-takes=(if field.control == Control::Expression { "expression" } else { "text" }) spellcheck="false" autocapitalize="off"
+                aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
+        },
+    }
+}

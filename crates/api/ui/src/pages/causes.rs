@@ -1,0 +1,106 @@
+//! Failed jobs in groups with one workflow and one cause.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use fleet_operations::filter::Conditions;
+use fleet_operations::views::{Job, Jobs};
+use maud::{Markup, html};
+use serde::Serialize;
+use serde_json::json;
+
+use super::jobs;
+use crate::address::Address;
+use crate::parts::table::{Column, Table};
+use crate::parts::text;
+use crate::visit::Visit;
+
+/// The latest failed jobs that are read and counted.
+pub(crate) const READ_MAX: u32 = 1_000;
+
+/// Jobs that failed for the same reason.
+#[derive(Serialize)]
+pub(crate) struct Group<'a> {
+    cause: &'a str,
+    count: u64,
+    latest: &'a Job,
+}
+
+/// The latest jobs in one of the `states` about which nobody has decided yet.
+pub(crate) async fn open(visit: &Visit, states: &[&str]) -> Option<Jobs> {
+    jobs::latest(visit, Conditions { unresolved: true, ..jobs::in_states(states) }, READ_MAX).await
+}
+
+/// `201`, or `1,000+` if `found` lacks older jobs.
+pub(crate) fn at_least(count: usize, found: &Jobs) -> String {
+    format!("{}{}", text::number(count as u64), if found.next.is_some() { "+" } else { "" })
+}
+
+/// The beginning of `reason`, before the first word that may differ from job to job. A status in its title belongs to it.
+fn cause(reason: &str) -> &str {
+    let (title_end, mut end) = (reason.find(": ").unwrap_or(reason.len()), 0);
+    for word in reason.split_inclusive(' ') {
+        let bare = word.trim_matches([' ', ':', '(', ')']);
+        let is_status = end < title_end && bare.len() == 3 && matches!(bare.parse(), Ok(400..600_u16));
+        if end > 0 && !is_status && word.contains(|character: char| character.is_ascii_digit() || character == '…') {
+            break;
+        }
+        end += word.len();
+    }
+    reason[..end].trim_end_matches([' ', ':', '…'])
+}
+
+/// The groups of `jobs`, the largest first.
+pub(crate) fn groups(jobs: &[Job]) -> Vec<Group<'_>> {
+    let mut groups = BTreeMap::new();
+    for job in jobs {
+        let cause = cause(job.reason.as_deref().unwrap_or_default());
+        let group = groups.entry((job.workflow_name(), cause)).or_insert(Group { cause, count: 0, latest: job });
+        group.count += 1;
+        if job.ended_at > group.latest.ended_at {
+            group.latest = job;
+        }
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|group| Reverse((group.count, &group.latest.ended_at)));
+    groups
+}
+
+/// A table of `groups`. A row leads to its only job, or else to its jobs in the `list`.
+pub(crate) fn table(visit: &Visit, title: &str, groups: &[Group<'_>], list: &Address) -> Markup {
+    let name = |group: &Group<'_>| match group.count {
+        1 => jobs::name(group.latest),
+        _ => text::name(group.latest.workflow_name()),
+    };
+    let why =
+        |group: &Group<'_>| html! { span.whole { (text::name(group.latest.reason.as_deref().unwrap_or_default())) } };
+    let columns = vec![
+        Column::new(title, "workflow", |group: &Group<'_>| json!(group.latest.workflow_name())).cell(name),
+        Column::new("Cause", "cause", |group: &Group<'_>| json!(group.cause)).cell(why),
+        Column::number("Jobs", "count", |group: &Group<'_>| json!(group.count)),
+        Column::time("Latest", "endedAt", visit, |group: &Group<'_>| json!(group.latest.ended_at)).wide(),
+    ];
+    let link = |group: &Group<'_>| match group.count {
+        1 => jobs::address(visit, group.latest),
+        _ => list.clone().with("workflow", group.latest.workflow_name()).with("error", group.cause),
+    };
+    Table::new(visit, "causes", columns).link(link).brief().render(groups)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cause_has_the_status_and_no_numbers_of_items() {
+        for (reason, expected) in [
+            ("HTTP 503 Service Unavailable: POST http://erp/pay/17 failed", "HTTP 503 Service Unavailable: POST"),
+            ("Refused: invoice INV-2185 is unknown", "Refused: invoice"),
+            ("Too large: 450 is above the limit", "Too large"),
+            ("2fa failed", "2fa failed"),
+            ("", ""),
+        ] {
+            assert_eq!(cause(reason), expected);
+        }
+    }
+}

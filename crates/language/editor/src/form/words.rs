@@ -1,0 +1,88 @@
+//! The labels of fields, and their line of help.
+
+/// The task's word in the palette (empty for all tasks), the field, its label and its help. Unless its label ends with `…`, a
+/// field is always shown.
+#[rustfmt::skip]
+const FIELDS: &[(&str, &str, &str, &str)] = &[
+    ("", "/if", "Run only if", "Otherwise the task is skipped, and passes its input on."),
+    ("", "/timeout/after", "Time limit", "For example `30s` or `5 min`. After it, the task fails."),
+    ("", "/timeout", "Time limit…", "The name of a limit in `use.timeouts`."),
+    ("", "/then", "Continue with…", "The next task, unless it is the one below."),
+    ("", "/input/from", "Change the input…", "An expression that gives the task another input."),
+    ("", "/input/schema", "Schema of the input…", "The task fails if its input does not fit."),
+    ("", "/output/as", "Change the output…", "An expression on the result. The next task receives its value."),
+    ("", "/output/schema", "Schema of the output…", "The task fails if its output does not fit."),
+    ("", "/export/as", "Remember for later tasks…", "The new `$context`, for example `$context + {id: .id}`."),
+    ("", "/export/schema", "Schema of the context…", "The task fails if the new context does not fit."),
+    ("", "/metadata", "Metadata…", "Your own notes, and Fleet's settings below `fleet`."),
+    ("", "/call", "Kind of call…", "A protocol, a function or a tool."),
+    ("http", "/with/method", "Method", "`get` reads. The others change something."),
+    ("http", "/with/endpoint", "URL", "The address, for example `https://example.com/orders/${ .id }`."),
+    ("http", "/with/endpoint/uri", "URL", "The address."),
+    ("http", "/with/body", "Body", "The values that are sent, as JSON."),
+    ("http", "/with/headers", "Headers", "For a token, write `Bearer ${ $secrets.NAME }`."),
+    ("http", "/with/query", "Query parameters…", "They are added to the URL."),
+    ("http", "/with/output", "Result…", "`content` is the body. `response` also has the status and the headers."),
+    ("http", "/with/redirect", "Follow redirects…", "Whether a status from 300 to 399 counts as a success."),
+    ("approval", "/with/title", "Question", "What the person decides, for example `Pay ${ $item.amount }?`."),
+    ("approval", "/with/description", "Details", "More text below the question."),
+    ("approval", "/with/by", "Approvers", "Users or roles, such as `[finance]`. Without them, every approver may decide."),
+    ("approval", "/with/within", "Decide within", "For example `24h`. After it, the approval expires and the task fails."),
+    ("approval", "/with/form", "Form…", "A schema of the values that the person enters."),
+    ("log", "/with/message", "Message", "The text for the job's log."),
+    ("", "/for/in", "List", "The items, for example `.invoices`, or `.` if the input is the list."),
+    ("", "/for/each", "Name of the item", "The tasks inside read the current item as `$item`, or by this name."),
+    ("", "/for/at", "Name of the position…", "The tasks inside read the position, from 0, as `$index`."),
+    ("", "/while", "Repeat only while…", "Checked before each item."),
+    ("", "/set", "Values", "They replace the data: the next task receives only these."),
+    ("", "/wait", "Wait for", "For example `30s`, `5 min` or `2h`."),
+    ("", "/fork/compete", "First branch wins", "If true, the other branches are cancelled when one completes."),
+    ("", "/catch/errors", "Errors to catch…", "For example `with: {status: 503}`. Without it, all errors."),
+    ("", "/catch/when", "Catch only if…", "A condition about `$error`."),
+    ("", "/catch/exceptWhen", "Do not catch if…", "A condition about `$error`."),
+    ("", "/catch/as", "Name of the error…", "The tasks that handle it read it as `$error`, or by this name."),
+    ("", "/catch/retry", "Retry policy", "For example `{delay: 5s, limit: {attempt: {count: 3}}}`."),
+    ("", "/catch/retry/delay", "Wait before a retry", "For example `5s`."),
+    ("", "/catch/retry/limit/attempt/count", "Number of retries", "How often the tasks run again after an error."),
+    ("", "/catch/retry/backoff/exponential", "Double each delay…", "`{}` turns it on."),
+    ("", "/raise/error/title", "Title", "A short name of the problem."),
+    ("", "/raise/error/detail", "Detail", "What happened in this case."),
+    ("", "/raise/error/status", "Status", "A number as in HTTP: 400 for wrong data, 500 for a fault."),
+    ("", "/raise/error/type", "Type", "An address that names this kind of error."),
+    ("", "/emit/event/with/type", "Event type", "Listeners and schedules select events by it."),
+    ("", "/emit/event/with/source", "Event source", "An address that names the sender."),
+    ("", "/emit/event/with/data", "Event data", "The values that listeners receive."),
+    ("", "/listen/to/one/with/type", "Event type", "The task waits for an event of this type."),
+    ("", "/run/shell/command", "Command", "It runs on the robot, which must allow shell commands."),
+    ("", "/run/script/language", "Language", "The robot must have it, and allow scripts."),
+    ("", "/run/script/code", "Code", "What it prints is the result."),
+    ("", "/run/container/image", "Image", "For example `alpine:3`."),
+    ("", "/run/container/command", "Command", "It replaces the command of the image."),
+    ("", "/run/workflow/namespace", "Namespace", "The first part of the other workflow's name."),
+    ("", "/run/workflow/name", "Workflow", "It must be deployed."),
+    ("", "/run/workflow/version", "Version", "A version, or `latest`."),
+    ("", "/run/workflow/input", "Input of the workflow", "The values that its job receives."),
+];
+
+/// Keys that only group others.
+const GROUPS: [&str; 8] = ["with", "run", "for", "fork", "catch", "emit", "raise", "listen"];
+
+/// The label and the help of a field, and whether it is always shown. `word` is the value of `call`, if any.
+pub(super) fn of(word: &str, pointer: &str) -> (String, &'static str, bool) {
+    match FIELDS.iter().find(|(of, field, ..)| *field == pointer && (of.is_empty() || *of == word)) {
+        Some((_, _, label, help)) => (label.trim_end_matches('…').to_owned(), help, !label.ends_with('…')),
+        None => (spelled(pointer), "", false),
+    }
+}
+
+/// `Wait until` for `/with/waitUntil`.
+fn spelled(pointer: &str) -> String {
+    let keys: Vec<&str> = pointer.split('/').skip(1).collect();
+    let keys = if keys.len() > 1 && GROUPS.contains(&keys[0]) { &keys[1..] } else { &keys[..] };
+    let mut label = String::new();
+    for letter in keys.join(" ").chars() {
+        label.extend(letter.is_uppercase().then_some(' '));
+        label.push(if label.is_empty() { letter.to_ascii_uppercase() } else { letter.to_ascii_lowercase() });
+    }
+    if label == "Url" { "URL".to_owned() } else { label }
+}
