@@ -47,7 +47,7 @@ async fn job_is_found_by_its_reference_and_as_a_failure() {
     let cluster = Cluster::start("op-references", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
     operator.until_accepted(&words("queue create invoices --retries 1")).await;
-    operator.must(&words("queue create credits")).await;
+    operator.must(&words("queue create credits --retries 0")).await;
     let broken =
         booking("finance", &json!({ "raise": { "error": { "type": "https://example.com/no", "status": 400 } } }));
     let submit = async |queue: &str, reference: &str, state: &str| {
@@ -84,4 +84,50 @@ async fn job_is_found_by_its_reference_and_as_a_failure() {
         refused.code == Some(2) && refused.stderr.contains(&other) && refused.stderr.contains(&retry),
         "{refused:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reference_that_looks_like_an_id_means_no_other_job() {
+    let cluster = Cluster::start("op-id-references", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    operator.until_accepted(&words("queue create invoices")).await;
+    operator.must(&words("queue pause invoices")).await;
+    let file = booking("finance", &json!({ "set": { "booked": true } }));
+    let submit = async |reference: &str| {
+        let line = ["submit", "-", "--queue", "invoices", "--reference", reference, "-o", "json"];
+        text(&operator.run_with(&line, &file).await.json(0)["jobId"])
+    };
+    let found = async |name: &str| text(&operator.json(&["job", "get", name]).await["jobId"]);
+    for reference in ["7c9e6679-7425-40de-944b-e07fc1f90ae7", "9e107d9d372bb6826bd81d3542a419d6"] {
+        let job = submit(reference).await;
+        assert_eq!(found(reference).await, job, "no job has this id");
+    }
+    assert_eq!(operator.run(&words("job get 7c9e6679-7425-40de-944b-000000000000")).await.code, Some(3));
+
+    let first = submit("first").await;
+    submit(&first).await;
+    assert_eq!(found(&first).await, first, "a whole id means its job");
+
+    let (prefix, second) = (&first[..30], submit(&first[..30]).await);
+    let refused = operator.run(&["job", "cancel", prefix]).await;
+    assert!(
+        refused.code == Some(2) && refused.stderr.contains(&first) && refused.stderr.contains(&second),
+        "{refused:?}"
+    );
+    for job in [&first, &second] {
+        assert_eq!(operator.json(&["job", "get", job]).await["state"], "queued");
+    }
+    operator.must(&["job", "cancel", &first]).await;
+
+    // At most 17 ids are needed until two begin with the same digit.
+    let mut ids = vec![first, second];
+    let digit = loop {
+        let id = submit(&format!("filler {}", ids.len())).await;
+        if ids.iter().any(|other| other[..1] == id[..1]) {
+            break id[..1].to_owned();
+        }
+        ids.push(id);
+    };
+    let job = submit(&digit).await;
+    assert_eq!(found(&digit).await, job, "the prefix has several jobs");
 }
