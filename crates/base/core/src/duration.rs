@@ -16,10 +16,20 @@ const UNITS: [(&str, u64); 6] =
 /// # Errors
 /// A hint for the person who wrote `text`.
 pub fn parse(text: &str) -> Result<Duration, &'static str> {
+    if has_unclear_comma(text) {
+        return Err("a comma in a number is ambiguous; write 1440 without a separator, and 1.5 with a point");
+    }
     match text.parse::<Span>().and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours())) {
         Ok(signed) => Duration::try_from(signed).map_err(|_| "a duration cannot be negative"),
         Err(_) => sum(text.trim()).ok_or("use a duration such as 500ms, 30s, 5m, 1h30m or 7d"),
     }
+}
+
+/// Whether `text` has a comma between digits, which may separate thousands or begin a fraction. ISO 8601 defines it as the
+/// latter.
+pub fn has_unclear_comma(text: &str) -> bool {
+    let is_iso = text.trim_start_matches(['+', '-']).starts_with(['P', 'p']);
+    !is_iso && text.as_bytes().windows(3).any(|three| matches!(three, [b'0'..=b'9', b',', b'0'..=b'9']))
 }
 
 /// Adds whole numbers with units in any order, such as `30m1h`. jiff refuses these, but stored alert rules may have them.
@@ -53,6 +63,7 @@ mod tests {
             ("2 hours, 30 minutes", 9_000_000),
             ("01:30:00", 5_400_000),
             ("PT2S", 2_000),
+            ("PT1,5S", 1_500),
             ("P1DT1H", 90_000_000),
             // Forms.
             ("0 ms", 0),
@@ -76,6 +87,9 @@ mod tests {
     fn other_texts_get_a_hint() {
         for text in ["", "0", "7", "s", "soon", "1mo", "1y", "1M", "5m3", "2026-12-24", "99999999999999999w"] {
             assert!(parse(text).expect_err(text).contains("such as"), "{text}");
+        }
+        for text in ["1,440 min", "1,5h", "1h 1,000s", "00:00:01,500"] {
+            assert!(parse(text).expect_err(text).contains("comma"), "{text}");
         }
         for text in ["-3s", "3s ago", "-PT3S"] {
             assert_eq!(parse(text), Err("a duration cannot be negative"), "{text}");

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use fleet_core::duration::has_unclear_comma;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
 use fleet_operations::Calls;
 use fleet_operations::changes::{self, Action, Change};
@@ -139,7 +140,7 @@ fn past(text: &str, now: Timestamp) -> Option<u64> {
     } else {
         let now = jiff::Timestamp::from_millisecond(i64::try_from(now.0).ok()?).ok()?;
         // `10:00:00` would be ten hours ago, but people mean a time of day.
-        let span = text.parse::<Span>().ok().filter(|_| !text.contains(':'))?;
+        let span = text.parse::<Span>().ok().filter(|_| !text.contains(':') && !has_unclear_comma(text))?;
         now.to_zoned(TimeZone::UTC).checked_sub(span.abs()).ok()?.timestamp()
     };
     u64::try_from(at.as_millisecond()).ok()
@@ -279,6 +280,7 @@ mod tests {
             ("2026-12-20T11:00:00+01:00", hours_ago(2)),
             ("2026-12-20T10:00:00Z", hours_ago(2)),
             ("yesterday", None),
+            ("1,440 min", None),
             ("10:00:00", None),
             ("7", None),
             ("", None),

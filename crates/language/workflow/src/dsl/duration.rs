@@ -209,6 +209,12 @@ mod tests {
     }
 
     #[test]
+    fn comma_in_a_number_is_refused() {
+        assert!(Length::parse_in("1,440 min", 9).unwrap_err().contains("comma"));
+        assert_eq!(Length::parse_in("1440 min", 9), Ok(Length { months: 0, milliseconds: 86_400_000 }));
+    }
+
+    #[test]
     fn months_are_counted_in_the_calendar() {
         let end_of_january = 1_706_659_200_000; // 2024-01-31T00:00:00Z
         let end_of_february = 1_709_164_800_000; // 2024-02-29T00:00:00Z

@@ -92,7 +92,8 @@ fn schema() -> String {
     }
     format!(
         "## Published schema\n\nOne test mutates valid documents: it exchanges, moves, deletes and retypes their parts. Fleet's validator and the published\n\
-         JSON Schema then check more than 20,000 of these documents. The schema accepts every document that Fleet accepts. Fleet\n\
+         JSON Schema then check more than 20,000 of these documents. The schema accepts every one that Fleet accepts. Beyond the\n\
+         schema, Fleet accepts [durations](language.md#durations) such as `24h`. Fleet\n\
          refuses some documents that the schema accepts, always with one of these messages:\n\n\
          | position | message contains | reason |\n|---|---|---|\n{rows}\n"
     )
