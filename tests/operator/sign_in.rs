@@ -188,3 +188,32 @@ async fn groups_at_a_real_provider_give_roles() {
     admin.must(&["user", "disable", "shop@example.com"]).await;
     assert_eq!((browser.open(&me, &[]).await.status, browser.open(&begin, &[]).await.status), (401, 403));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node, curl and oidc-provider"]
+async fn only_an_admin_moves_a_password_user_to_the_provider() {
+    let (cluster, _provider) = start_with_provider("op-oidc-move", "client-secret: 'a+b/c d%'").await;
+    let (admin, name, me) = (admin(&cluster, 0), "shop@example.com", at(&cluster, "/api/v1/auth/me"));
+    admin.until_accepted(&["user", "create", name, "--role", "admin"]).await;
+    let (moving, earlier) = (["user", "set", name, "--use-provider"], Browser(cluster.root().join("earlier")));
+    admin.must(&moving).await;
+    let password = text(&admin.json(&["user", "reset", name]).await["password"]);
+    let (form, log_in) = (format!("username={name}&password={password}"), at(&cluster, "/auth/login"));
+    assert_eq!(earlier.open(&log_in, &["-d", &form]).await.status, 200, "a reset undoes the move");
+    let (refused, browser) = sign_in(&cluster, "shop").await;
+    assert!(refused.status == 403 && refused.text.contains("--use-provider"), "{refused:?}");
+
+    let begin = at(&cluster, "/auth/oidc");
+    assert_eq!(admin.json(&moving).await["usesProvider"], true);
+    assert_eq!(earlier.open(&me, &[]).await.status, 401, "the session has ended");
+    admin.must(&["user", "disable", name]).await;
+    let refused = browser.open(&begin, &[]).await;
+    assert!(refused.status == 403 && refused.text.contains("is disabled"), "{refused:?}");
+    admin.must(&["user", "enable", name]).await;
+    assert_eq!(browser.open(&begin, &[]).await.status, 200);
+    let caller = browser.open(&me, &[]).await.text;
+    assert!(caller.contains(r#""role":"developer""#) && caller.contains(r#""namespaces":["shop"]"#), "{caller}");
+    assert_eq!(earlier.open(&me, &[]).await.status, 401);
+    assert_eq!(earlier.open(&log_in, &["-d", &form]).await.status, 401);
+    assert!(admin.try_run(&["user", "reset", name]).await.is_err(), "the account has the user now");
+}

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::Nothing;
-use crate::calls::Calls;
+use crate::calls::{Calls, outdated};
 use crate::declaration::operations;
 
 operations! {
@@ -121,7 +121,8 @@ async fn create(calls: Calls, new: New) -> Result<ChangedUser, Error> {
     put(&calls, request).await
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct Change {
     /// Name of the user.
     pub user: String,
@@ -131,15 +132,20 @@ pub struct Change {
     pub disabled: Option<bool>,
     /// The namespaces, queues and sites to which the role applies. It replaces the whole scope.
     pub scope: Option<Scope>,
+    /// Whether to remove the password and end the sessions, so that the user signs in at the OpenID provider instead.
+    #[serde(default)]
+    pub use_provider: bool,
 }
 
 async fn set(calls: Calls, change: Change) -> Result<ChangedUser, Error> {
-    let Change { user: name, role, disabled, scope } = change;
-    put(
-        &calls,
-        v1::PutUserRequest { name, role, disabled, scope: scope.map(Into::into), ..v1::PutUserRequest::default() },
-    )
-    .await
+    let Change { user: name, role, disabled, scope, use_provider } = change;
+    let scope = scope.map(Into::into);
+    let changed =
+        put(&calls, v1::PutUserRequest { name, role, disabled, scope, use_provider, ..Default::default() }).await?;
+    if use_provider && !changed.user.uses_provider {
+        return Err(outdated("the user still has the password"));
+    }
+    Ok(changed)
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -44,6 +44,8 @@ const TURN_WITHIN: Duration = Duration::from_secs(2);
 const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 /// Characters of a password: 100 bits.
 const PASSWORD_CHARACTERS: usize = 20;
+/// The subject of a user who was moved to the provider and has not signed in there yet. No account has it.
+const UNCLAIMED: &str = "";
 
 /// A user, in the row with the name.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -63,6 +65,26 @@ struct UserRow {
     subject: Option<String>,
 }
 
+impl UserRow {
+    fn is_unclaimed(&self) -> bool {
+        self.subject.as_deref() == Some(UNCLAIMED)
+    }
+
+    /// Removes the password and ends the sessions. The row stays, because its `changes` keep those sessions ended.
+    fn move_to_provider(&mut self) {
+        if self.subject.is_none() {
+            (self.salt, self.digest) = Default::default();
+            self.subject = Some(UNCLAIMED.to_owned());
+            self.changes += 1;
+        }
+    }
+
+    fn view(self, name: String, created_ms: u64) -> v1::User {
+        let Self { role, is_disabled: disabled, scope, subject, .. } = self;
+        v1::User { name, role, disabled, created_ms, scope: Some(scope.into()), uses_provider: subject.is_some() }
+    }
+}
+
 /// The users of the site, for the checks of sessions.
 pub struct SiteUsers(pub Site);
 
@@ -80,12 +102,17 @@ impl Users for SiteUsers {
     }
 }
 
-/// Creates or changes a user.
+/// Creates or changes a user. `has_provider` says whether people can sign in at an OpenID provider.
 ///
 /// # Errors
 /// `InvalidInput` for a wrong name or role, `Conflict` or `NotFound` if the user exists or not.
-pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::PutUserResponse, Error> {
-    let v1::PutUserRequest { name, role, disabled, create, reset, scope } = request;
+pub(crate) async fn set(
+    site: &Site,
+    request: v1::PutUserRequest,
+    has_provider: bool,
+) -> Result<v1::PutUserResponse, Error> {
+    check_move(&request, has_provider)?;
+    let v1::PutUserRequest { name, role, disabled, create, reset, scope, use_provider } = request;
     let name = stored_name(name);
     let refused = |message: &str| Error::new(ErrorKind::InvalidInput, format!("set user `{name}`: {message}"));
     let state = site.current_reader().await?;
@@ -109,6 +136,11 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
             UserRow { role, ..UserRow::default() }
         }
     };
+    if use_provider {
+        user.move_to_provider();
+    } else if reset && user.is_unclaimed() {
+        user.subject = None;
+    }
     if user.subject.is_some() && (reset || role.is_some() || scope.is_some()) {
         return Err(refused("password, role and scope come from the OpenID provider; you can only disable this user"));
     }
@@ -129,9 +161,24 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
     }
     put(site, (AccessKind::User, &name), &user, known.as_ref().map(|(row, _)| row)).await?;
     let created_ms = known.map_or_else(|| SystemClock.now().0, |(row, _)| row.created_at.0);
-    let user =
-        v1::User { name, role: user.role, disabled: user.is_disabled, created_ms, scope: Some(user.scope.into()) };
-    Ok(v1::PutUserResponse { user: Some(user), password })
+    Ok(v1::PutUserResponse { user: Some(user.view(name, created_ms)), password })
+}
+
+/// Refuses a move to the provider after which the user could not sign in.
+fn check_move(request: &v1::PutUserRequest, has_provider: bool) -> Result<(), Error> {
+    let (kind, reason, next_step) = if !request.use_provider {
+        return Ok(());
+    } else if !is_email(&stored_name(request.name.clone())) {
+        let next_step = "Disable this user. The person gets another one by signing in at the provider.";
+        (ErrorKind::InvalidInput, "the name is no email address", next_step)
+    } else if !has_provider {
+        let next_step = "Add the section `oidc` to the settings of every node of the site.";
+        (ErrorKind::FailedPrecondition, "the site's leader has none", next_step)
+    } else {
+        return Ok(());
+    };
+    let message = format!("cannot move user `{}` to the OpenID provider: {reason}", request.name);
+    Err(Error::new(kind, message).with_next_step(next_step))
 }
 
 /// The users by name.
@@ -140,14 +187,7 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
 /// If this node does not lead or the store failed.
 pub(crate) async fn list(site: &Site) -> Result<v1::ListUsersResponse, Error> {
     let users = rows::<UserRow>(&site.current_reader().await?, AccessKind::User)?.into_iter();
-    let view = |(name, row, user): (String, AccessRow, UserRow)| v1::User {
-        name,
-        role: user.role,
-        disabled: user.is_disabled,
-        created_ms: row.created_at.0,
-        scope: Some(user.scope.into()),
-    };
-    Ok(v1::ListUsersResponse { users: users.map(view).collect() })
+    Ok(v1::ListUsersResponse { users: users.map(|(name, row, user)| user.view(name, row.created_at.0)).collect() })
 }
 
 /// Whether this node's copy of the state has no user.
@@ -158,7 +198,7 @@ pub(crate) fn are_absent(site: &Site) -> Result<bool, Error> {
 /// Creates a session for a `person` whom the provider has confirmed. The user gets the current role and scope.
 ///
 /// # Errors
-/// `PermissionDenied` if the user is disabled, or if the name belongs to another person.
+/// `PermissionDenied` if the user is disabled, has a password, or belongs to another account.
 pub(crate) async fn admit(
     site: &Site,
     keeper: &TrustKeeper,
@@ -176,7 +216,15 @@ pub(crate) async fn admit(
     let refused = |why: &str| Error::new(ErrorKind::PermissionDenied, format!("user `{name}` {why}"));
     let user = match user {
         _ if is_disabled => return Err(refused("is disabled")),
-        Some(user) if user.subject.as_ref() != Some(&subject) => return Err(refused("belongs to another account")),
+        Some(user) if user.is_disabled => return Err(refused("is disabled")),
+        Some(user) if user.subject.is_none() => {
+            return Err(refused("signs in with a password").with_next_step(format!(
+                "Use it, or ask an administrator to run `fleetctl user set {name} --use-provider`."
+            )));
+        }
+        Some(user) if !user.is_unclaimed() && user.subject.as_ref() != Some(&subject) => {
+            return Err(refused("belongs to another account"));
+        }
         user => UserRow { role, scope, subject: Some(subject), ..user.unwrap_or_default() },
     };
     put(site, (AccessKind::User, &name), &user, known.as_ref()).await?;
@@ -366,6 +414,7 @@ pub(crate) fn described(request: &v1::PutUserRequest) -> String {
     let changes = [
         request.create.then(|| "created".to_owned()),
         request.reset.then(|| "new password".to_owned()),
+        request.use_provider.then(|| "moved to the provider".to_owned()),
         request.disabled.map(|is_disabled| if is_disabled { "disabled" } else { "enabled" }.to_owned()),
         request.role.as_ref().map(|role| format!("role {role}")),
         request.scope.is_some().then(|| format!("scope {}", Scope::from(request.scope.clone()))),

@@ -157,7 +157,8 @@ impl Fleet for FleetService {
 
     async fn put_user(&self, request: Request<v1::PutUserRequest>) -> Result<Response<v1::PutUserResponse>, Status> {
         let here = self.clone();
-        let local = |request: v1::PutUserRequest| async move { users::set(&here.site, request).await };
+        let local =
+            |request: v1::PutUserRequest| async move { users::set(&here.site, request, here.provider.is_some()).await };
         let change = users::described(request.get_ref());
         Ok(audit::about(answer(&self.site, request, local, FleetClient::put_user).await?, |_| change))
     }

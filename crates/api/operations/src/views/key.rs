@@ -133,6 +133,8 @@ pub struct User {
     pub disabled: bool,
     pub created_at: Option<String>,
     pub scope: Scope,
+    /// Whether the user signs in at the OpenID provider, and has no password.
+    pub uses_provider: bool,
 }
 
 impl User {
@@ -151,6 +153,7 @@ impl From<&v1::User> for User {
             disabled: user.disabled,
             created_at: time(user.created_ms),
             scope: user.scope.clone().into(),
+            uses_provider: user.uses_provider,
         }
     }
 }
@@ -256,8 +259,14 @@ mod tests {
     #[test]
     fn users_and_roles_have_all_their_members() {
         let text = str::to_owned;
-        let user = v1::User { scope: None, name: text("ann"), role: text("viewer"), disabled: true, created_ms: 1_000 };
-        let members = r#""name":"ann","role":"viewer","disabled":true,"createdAt":"1970-01-01T00:00:01.000Z","scope":{"namespaces":[],"queues":[],"sites":[]}"#;
+        let user = v1::User {
+            name: text("ann"),
+            role: text("viewer"),
+            disabled: true,
+            created_ms: 1_000,
+            ..Default::default()
+        };
+        let members = r#""name":"ann","role":"viewer","disabled":true,"createdAt":"1970-01-01T00:00:01.000Z","scope":{"namespaces":[],"queues":[],"sites":[]},"usesProvider":false"#;
         let users = v1::ListUsersResponse { users: vec![user.clone()] };
         assert_eq!(json(&Users::from(&users)), format!("{{\"users\":[{{{members}}}]}}"));
         for (password, shown) in [("", "null"), ("secret", "\"secret\"")] {

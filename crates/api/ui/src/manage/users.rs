@@ -55,6 +55,17 @@ const RESET: Action = Action {
         ["New password", "Replace the password", "The password is replaced"],
     )
 };
+const USE_PROVIDER: Action = Action {
+    prepare: |input| drop(input.insert("useProvider".to_owned(), true.into())),
+    reversal: Reversal::Final(
+        "The password stops working, and the user's sessions end. The provider then sets the role.",
+    ),
+    ..Action::new(
+        "user_use_provider",
+        &users::SET,
+        ["Use single sign-on", "Move the user to the OpenID provider", "The user signs in at the provider"],
+    )
+};
 const SET_ROLE: Action = Action {
     fields: &["name", "actions"],
     keywords: || {
@@ -69,7 +80,7 @@ const DELETE_ROLE: Action = Action {
     reversal: Reversal::Final("Existing keys keep the role's actions."),
     ..Action::new("role_delete", &users::ROLE_DELETE, ["Delete", "Delete the role", "The role is deleted"])
 };
-pub(super) const ACTIONS: &[Action] = &[CREATE, CHANGE, DISABLE, ENABLE, RESET, SET_ROLE, DELETE_ROLE];
+pub(super) const ACTIONS: &[Action] = &[CREATE, CHANGE, DISABLE, ENABLE, RESET, USE_PROVIDER, SET_ROLE, DELETE_ROLE];
 
 fn password(_: &Visit, ChangedUser { user, password }: &ChangedUser, _: &Filled) -> Markup {
     let password = password.as_deref().unwrap_or_default();
@@ -103,7 +114,9 @@ fn table(visit: &Visit, rows: &[User]) -> Markup {
         Column::time("Created", "createdAt", visit, |user: &User| json!(user.created_at)).wide(),
         Column::buttons(|user: &User| {
             let switch = if user.disabled { ENABLE } else { DISABLE };
-            html! { @for action in [CHANGE, switch, RESET] { (action.button(visit, &[("user", &user.name)], Look::Small)) } }
+            let may_move = user.name.contains('@') && !user.uses_provider;
+            let actions = [CHANGE, switch, RESET].into_iter().chain(may_move.then_some(USE_PROVIDER));
+            html! { @for action in actions { (action.button(visit, &[("user", &user.name)], Look::Small)) } }
         }),
     ];
     let next_step = "A user signs in to these pages with a password.";

@@ -29,18 +29,21 @@ pub(crate) enum Command {
     },
     /// List the users of the site
     List,
-    /// Change the role of a user, or replace the scope
+    /// Change the role of a user, replace the scope, or move the user to the OpenID provider
     Set {
         /// Name of the user
         name: String,
         /// Role of the user, from `role list`
-        #[arg(long, required_unless_present_any = ["scope", "no_scope"])]
+        #[arg(long, required_unless_present_any = ["scope", "no_scope", "use_provider"])]
         role: Option<String>,
         #[command(flatten)]
         scope: ScopeFlags,
         /// Let the role apply to everything
         #[arg(long, conflicts_with = "scope")]
         no_scope: bool,
+        /// Remove the password and end all sessions; the user then signs in at the provider, and gets the role from it
+        #[arg(long, conflicts_with_all = ["role", "scope", "no_scope"])]
+        use_provider: bool,
     },
     /// Set a new password, print it, and end all sessions of the user
     Reset {
@@ -65,7 +68,7 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let set = |user, role, disabled, scope| session.run(users::SET, None, Change { user, role, disabled, scope });
+    let set = |change| session.run(users::SET, None, change);
     let changed = match command {
         Command::List => {
             let found = session.run(users::LIST, None, Nothing {}).await?;
@@ -84,16 +87,20 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Create { name, role, scope } => {
             session.run(users::CREATE, None, New { name, role, scope: scope.given() }).await?
         }
-        Command::Set { name, role, scope, no_scope } => {
-            set(name, role, None, scope.given().or(no_scope.then(Scope::default))).await?
+        Command::Set { name, role, scope, no_scope, use_provider } => {
+            let scope = scope.given().or(no_scope.then(Scope::default));
+            set(Change { user: name, role, disabled: None, scope, use_provider }).await?
         }
         Command::Reset { name } => session.run(users::RESET, None, Who { user: name }).await?,
-        Command::Disable { name } => set(name, None, Some(true), None).await?,
-        Command::Enable { name } => set(name, None, Some(false), None).await?,
+        Command::Disable { name } => set(Change { user: name, disabled: Some(true), ..Change::default() }).await?,
+        Command::Enable { name } => set(Change { user: name, disabled: Some(false), ..Change::default() }).await?,
     };
     render::data(session.format, &changed, || changed.password.clone().unwrap_or_default())?;
     let User { name, role, scope, .. } = &changed.user;
     render::say(&format!("User {name} has the role {role} (scope: {scope}) and is {}.", changed.user.state()));
+    if changed.user.uses_provider {
+        render::say("The user signs in at the OpenID provider, which sets the role and the scope each time.");
+    }
     Ok(())
 }
 
