@@ -36,7 +36,7 @@ impl Schema {
     /// # Errors
     /// The reason for [`unchecked`].
     pub fn of_workflow(file: &[u8]) -> Result<Option<Self>, String> {
-        let parsed = fleet_import::parse(file).map_err(|problems| {
+        let parsed = fleet_import::parse_without_advice(file).map_err(|problems| {
             format!("the workflow is not valid: {}", problems.first().map_or("", |problem| &problem.message))
         })?;
         match parsed.workflow.input.and_then(|input| input.schema).map(|schema| schema.content) {

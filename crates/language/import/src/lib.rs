@@ -36,10 +36,18 @@ impl Converted {
 
 /// As [`fleet_workflow::parse`], but converts a file of another system. Its warnings are in [`Parsed::notes`].
 pub fn parse(file: &[u8]) -> Result<Parsed, Vec<Problem>> {
-    fleet_workflow::parse(file).or_else(|problems| {
-        let (converted, parsed) = import(file).ok_or(problems)??;
-        Ok(Parsed { notes: converted.warnings, ..parsed })
-    })
+    fleet_workflow::parse(file).or_else(|problems| parse_foreign(file, problems))
+}
+
+/// The same with [`fleet_workflow::parse_without_advice`], for callers that show no warnings.
+pub fn parse_without_advice(file: &[u8]) -> Result<Parsed, Vec<Problem>> {
+    fleet_workflow::parse_without_advice(file).or_else(|problems| parse_foreign(file, problems))
+}
+
+/// Converts a file that has these `problems` as a standard workflow. They stay if it is of no other system.
+fn parse_foreign(file: &[u8], problems: Vec<Problem>) -> Result<Parsed, Vec<Problem>> {
+    let (converted, parsed) = import(file).ok_or(problems)??;
+    Ok(Parsed { notes: converted.warnings, ..parsed })
 }
 
 /// Converts a file to a valid standard workflow. `None` if it is not a file of another system.

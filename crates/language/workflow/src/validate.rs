@@ -44,6 +44,11 @@ pub fn parse(bytes: &[u8]) -> Result<Parsed, Vec<Problem>> {
     read(source::parse(bytes), true)
 }
 
+/// As [`parse`], but does not search for likely mistakes. That takes time, and only authors read its warnings.
+pub fn parse_without_advice(bytes: &[u8]) -> Result<Parsed, Vec<Problem>> {
+    read(source::parse(bytes), false)
+}
+
 /// Reads and checks a job definition: the JSON of an accepted file.
 pub fn parse_definition(json: &[u8]) -> Result<Parsed, Vec<Problem>> {
     read(source::parse_definition(json), false)

@@ -1,6 +1,6 @@
 //! Likely mistakes in valid files get warnings, and correct files get none. Errors show the correct form.
 
-use fleet_workflow::{Severity, parse, parse_definition};
+use fleet_workflow::{Severity, parse, parse_definition, parse_without_advice};
 
 const HEAD: &str = "document: {dsl: 1.0.3, namespace: n, name: w, version: 1.0.0}\n";
 const PAY: &str = "- pay: {call: http, with: {method: post, endpoint: 'https://bank.example/', body: '${ $item }'}}";
@@ -188,4 +188,12 @@ fn syntax_errors_advise_quotes_around_expressions() {
     }
     let other = fleet_workflow::source::parse(b"a: {b: '${ .c }' d}").unwrap_err();
     assert!(!other.message.contains("needs quotes"), "{other:?}");
+}
+
+#[test]
+fn parse_without_advice_gives_the_same_workflow() {
+    let file = format!("{HEAD}do:\n- note: {{set: {{text: 'Booked {{{{ amount }}}}'}}}}");
+    let (advised, plain) = (parse(file.as_bytes()).unwrap(), parse_without_advice(file.as_bytes()).unwrap());
+    assert_eq!((advised.notes.len(), plain.notes.len()), (1, 0));
+    assert_eq!(advised.workflow.source, plain.workflow.source);
 }

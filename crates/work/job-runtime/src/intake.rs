@@ -248,7 +248,7 @@ impl Intake {
 
 /// What the workflow in `file` declares; `None` if it is invalid. This may take long.
 pub fn describe(file: &[u8]) -> Option<FileFacts> {
-    let workflow = fleet_import::parse(file).ok()?.workflow;
+    let workflow = fleet_import::parse_without_advice(file).ok()?.workflow;
     let has_secrets = fleet_workflow::needs(&workflow).iter().any(|word| word.starts_with(fleet_workflow::SECRET_WORD));
     let document = &workflow.document;
     let (namespace, name, version) = (document.namespace.clone(), document.name.clone(), document.version.clone());
@@ -279,7 +279,7 @@ fn check_size(what: &str, length: usize, bound: usize) -> Result<(), Error> {
 }
 
 fn parse(file: &[u8]) -> Result<Workflow, Error> {
-    let workflow = fleet_import::parse(file).map_err(|problems| refused(in_words(&problems)))?.workflow;
+    let workflow = fleet_import::parse_without_advice(file).map_err(|problems| refused(in_words(&problems)))?.workflow;
     let unsupported = fleet_workflow::unsupported(&workflow);
     if unsupported.is_empty() {
         return Ok(workflow);

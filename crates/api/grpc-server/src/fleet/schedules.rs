@@ -45,7 +45,7 @@ impl WorkflowSchedule {
     /// `InvalidInput` if the file or its schedule is invalid.
     pub(crate) async fn read(file: &[u8]) -> Result<Self, Error> {
         let file = file.to_vec();
-        let read = tokio::task::spawn_blocking(move || fleet_import::parse(&file)).await;
+        let read = tokio::task::spawn_blocking(move || fleet_import::parse_without_advice(&file)).await;
         let read = read.map_err(|source| Error::new(ErrorKind::Internal, "read a workflow").with_source(source))?;
         let parsed = read.map_err(|problems| {
             let problem = problems.first().map(ToString::to_string).unwrap_or_default();

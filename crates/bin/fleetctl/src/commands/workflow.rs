@@ -175,7 +175,8 @@ impl Start {
         if self.trigger.as_deref() != Some("manual") {
             return Ok(());
         }
-        let is_scheduled = |file: &[u8]| fleet_import::parse(file).is_ok_and(|one| one.workflow.schedule.is_some());
+        let is_scheduled =
+            |file: &[u8]| fleet_import::parse_without_advice(file).is_ok_and(|one| one.workflow.schedule.is_some());
         match files.iter().find(|(_, file)| is_scheduled(file)) {
             Some((name, _)) => Err(invalid(format!("`--trigger manual` does not fit {name}: it has a `schedule`"))
                 .with_next_step("Remove the `schedule` from the workflow, or omit `--trigger`.")),

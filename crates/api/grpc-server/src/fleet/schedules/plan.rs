@@ -212,7 +212,7 @@ fn on(strategy: &str) -> Result<Timing, Error> {
         "do": [{ "nothing": { "set": { "nothing": true } } }],
         "schedule": { "on": json },
     });
-    let parsed = fleet_workflow::parse(workflow.to_string().as_bytes()).map_err(|problems| {
+    let parsed = fleet_workflow::parse_without_advice(workflow.to_string().as_bytes()).map_err(|problems| {
         let problem = problems.into_iter().next().map(|problem| problem.message).unwrap_or_default();
         refused(format!("the event strategy is invalid: {problem}"))
     })?;

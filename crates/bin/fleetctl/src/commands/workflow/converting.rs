@@ -24,7 +24,7 @@ pub(crate) struct Flags {
 
 pub(crate) fn run(Flags { file, target }: &Flags, format: Format) -> Result<(), Failure> {
     let bytes = read_workflow(file)?;
-    let converted = match (fleet_import::convert(&bytes), fleet_workflow::parse(&bytes)) {
+    let converted = match (fleet_import::convert(&bytes), fleet_workflow::parse_without_advice(&bytes)) {
         (Some(Ok(converted)), _) => converted,
         (Some(Err(problems)), _) | (None, Err(problems)) => {
             problems.iter().for_each(|problem| render::say(&line(file, problem)));

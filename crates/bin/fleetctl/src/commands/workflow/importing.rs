@@ -35,7 +35,8 @@ pub(super) fn resolve(files: Vec<Vec<u8>>, deployed: &[Workflow], action: Confli
     let mut used: Vec<(String, String, String)> =
         deployed.iter().map(|one| (one.namespace.clone(), one.name.clone(), one.version.clone())).collect();
     for file in files {
-        let parsed = fleet_workflow::parse(&file).map_err(|_| invalid("an imported workflow is invalid"))?;
+        let parsed =
+            fleet_workflow::parse_without_advice(&file).map_err(|_| invalid("an imported workflow is invalid"))?;
         let document = &parsed.workflow.document;
         let (namespace, name, version) = (&document.namespace, &document.name, &document.version);
         let digest = Some(Digest::of(&portable(file.clone())).to_string());
