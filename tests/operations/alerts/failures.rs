@@ -88,7 +88,14 @@ async fn failed_job_notifies_with_error_and_link() {
     operator.must(&words("schedule create nightly test/pay --every 1d")).await;
     operator.must(&words("alert notification add schedule nightly --receiver team")).await;
     operator.must(&words("schedule trigger nightly")).await;
-    receivers.until("webhook", &["of schedule nightly has failed"]).await;
+    let scheduled = receivers.until("webhook", &["of schedule nightly has failed"]).await;
+    let mut retry = text(&scheduled["labels"]["job"]);
+    for _ in 0..2 {
+        retry = text(&operator.json(&["job", "retry", &retry]).await["jobId"]);
+        until_state(&cluster.client(), &retry, "failed").await;
+    }
+    let messages = until_reported(&receivers, "schedule nightly", 3).await;
+    assert!(messages.iter().any(|message| text(&message["text"]).contains(&retry)), "{messages:?}");
 
     until_api(port).await;
     let path = "/api/v1/alerts/notifications";
@@ -97,6 +104,21 @@ async fn failed_job_notifies_with_error_and_link() {
     let left = send(port, "GET", path, &[], "").await.1["notifications"].take();
     let names: Vec<_> = left.as_array().unwrap().iter().map(|rule| text(&rule["name"])).collect();
     assert_eq!(names, ["nightly", "test/pay"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_that_fails_at_another_site_notifies_here() {
+    let (mut cluster, receivers) = (Cluster::start("alerts-elsewhere", 1, 2).await, Receivers::start().await);
+    cluster.add_node(&["--site", "plant"]).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    deploy(&cluster, &operator).await;
+    super::stored::create_webhook(&cluster, &operator, &receivers, "team").await;
+    operator.must(&words("alert notification add workflow test/pay --receiver team")).await;
+    operator.until_accepted(&words("submit test/pay --site plant")).await;
+    let message = receivers.until("webhook", &["A job of workflow test/pay has failed"]).await;
+    assert!(text(&message["text"]).contains("Site: plant\nError: the account is empty"), "{message}");
+    let job = until_state(&cluster.client_of(&[0]), text(&message["labels"]["job"]), "failed").await;
+    assert_eq!(job.site, "plant");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -74,6 +74,26 @@ async fn stored_receiver_works_and_is_never_shown() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_admins_see_the_recipients_at_any_node() {
+    let cluster = Cluster::start_secured("alerts-recipients", 2, 1).await;
+    let (operator, receivers) = (admin(&cluster, cluster.leader(&[0, 1]).await), Receivers::start().await);
+    // No message is sent in this test.
+    let server = receivers.url("mail").replace("http://", "smtp://");
+    let server = server.split('/').take(3).collect::<Vec<_>>().join("/");
+    let flags = "--from fleet@example.com --to ann@example.com --to bob@example.com --kinds approval";
+    operator.until_accepted(&words(&format!("alert receiver create mail --type email --url {server} {flags}"))).await;
+    for (role, expected) in [("admin", json!(["ann@example.com", "bob@example.com"])), ("operator", Value::Null)] {
+        let key = operator.create_key(&format!("{role}-key"), &["--role", role]).await;
+        for node in 0..2 {
+            let caller = admin(&cluster, node).with_key(&key);
+            caller.until_accepted(&words("alert list")).await;
+            let listed = caller.json(&words("alert list")).await["receivers"][0].take();
+            assert_eq!((&listed["name"], &listed["to"]), (&json!("mail"), &expected), "{role} at node {node}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receiver_of_the_file_wins_over_a_stored_one() {
     let (mut cluster, receivers) = (Cluster::new("alerts-both", 1), Receivers::start().await);
     cluster.add_node(&["--config", &cluster.write_config("alerts: {interval-ms: 400}")]).await;

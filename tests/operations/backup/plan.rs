@@ -30,6 +30,9 @@ async fn stored_plan_backs_up_unless_the_file_has_one() {
     }
 
     operator.must(&words(&set)).await;
+    let never = operator.try_run(&["backup", "plan", "set", "--schedule", "0 2 30 2 *"]).await.unwrap_err();
+    assert!(never.contains("has no next time"), "{never}");
+    operator.must(&["backup", "plan", "set", "--schedule", "0 2 29 2 *"]).await;
     let plan = operator.json(&["backup", "plan", "set", "--schedule", "* * * * * *", "--keep", "90"]).await;
     assert_eq!(json!([plan["source"], plan["to"], plan["keep"], plan["encrypt"]]), json!(["site", folder, 90, true]));
     let archive = until("a scheduled backup", START_BOUND, || async {
@@ -43,6 +46,9 @@ async fn stored_plan_backs_up_unless_the_file_has_one() {
     let other = passphrase(&cluster, "other");
     assert!(operator.try_run(&["backup", "verify", &archive, "--passphrase-file", &other]).await.is_err());
     let audit = operator.must(&words("audit list -o json")).await;
+    for object in [json!(folder), json!(format!("deleted: {folder}"))] {
+        assert!(audit.contains(&object.to_string()), "{object}: {audit}");
+    }
     assert!(audit.contains("backup.plan") && !(audit + &cluster.nodes[0].all_logs()).contains("the passphrase pass"));
     assert!(operator.try_run(&words("role create planner --allow backup.plan")).await.is_err());
 

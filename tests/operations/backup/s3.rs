@@ -67,14 +67,22 @@ impl Drop for Minio {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs MinIO"]
 async fn stored_plan_has_its_own_access_key() {
-    let cluster = Cluster::start("backup-s3-plan", 1, 2).await;
-    let (minio, operator) = (Minio::start(&cluster).await, Operator::at(cluster.nodes[0].endpoint()));
+    let cluster = Cluster::start_secured("backup-s3-plan", 1, 2).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let minio = Minio::start(&cluster).await;
     let (server, file) = (format!("http://127.0.0.1:{}", minio.port), path(&cluster, "key"));
     let access = ["--access-key-id", ACCESS_KEY, "--secret-access-key-file", &file, "--endpoint-url", &server];
     let set =
         [["backup", "plan", "set", "--to", "s3://bucket/plan", "--encrypt", "false"].as_slice(), &access].concat();
     fs::write(&file, SECRET_KEY).unwrap();
-    operator.until_accepted(&set).await;
+    operator.until_accepted(&[set.as_slice(), &["--region", "us-east-1"]].concat()).await;
+    let plan = operator.json(&["backup", "plan", "show"]).await;
+    assert!(plan["endpointUrl"] == server && plan["region"] == "us-east-1", "{plan}");
+    let viewer = operator.with_key(&operator.create_key("viewer", &["--role", "viewer"]).await);
+    let plan = viewer.json(&["backup", "plan", "show"]).await;
+    assert!(plan["to"].is_string() && plan["endpointUrl"].is_null() && plan["region"].is_null(), "{plan}");
+    let audit = operator.must(&["audit", "list", "-o", "json"]).await;
+    assert!(audit.contains(&format!("{} at {server}", text(&plan["to"]))), "{audit}");
     fs::write(&file, "wrong").unwrap();
     assert!(operator.try_run(&set).await.unwrap_err().contains("SignatureDoesNotMatch"));
     let moved = operator.try_run(&["backup", "plan", "set", "--endpoint-url", &server]).await;

@@ -8,10 +8,11 @@ use crate::harness::jobs::{output_of, until_job};
 use crate::harness::tool::{Operator, admin, text, words};
 use crate::harness::wait::until;
 
-async fn until_robots(operator: &Operator, wanted: Value) {
+/// Waits until the secret at `index` of the list has these robots.
+async fn until_robots(operator: &Operator, index: usize, wanted: Value) {
     until(&format!("the robots {wanted}"), START_BOUND, || async {
         let listed = operator.json(&words("secret list")).await;
-        if listed["secrets"][0]["robots"] == wanted { Ok(()) } else { Err(listed.to_string()) }
+        if listed["secrets"][index]["robots"] == wanted { Ok(()) } else { Err(listed.to_string()) }
     })
     .await;
 }
@@ -27,27 +28,27 @@ async fn reload_allows_a_secret_and_starts_its_queued_job() {
         cluster.add_node(&["--config", &config]).await;
     }
     let (operator, client) = (admin(&cluster, 0), cluster.client());
-    let warned = set(&operator, &["db"], "first value").await.stderr;
-    assert!(warned.contains("no robot of site default may use `db`") && warned.contains("config reload"), "{warned}");
-    let (file, names) = (
-        workflow("shop", &["db"], &json!([{ "shout": shout(&["db"]) }])),
-        [0, 1].map(|node| cluster.nodes[node].name.clone()),
-    );
+    let names = [0, 1].map(|node| cluster.nodes[node].name.clone());
 
-    // One node leads and the other does not.
-    for (node, name) in names.iter().enumerate() {
-        let job = operator.submit(&file).await;
+    // One node leads and the other does not. Each has its own secret, because the leader learns of a withdrawal later.
+    for (node, (name, secret)) in names.iter().zip(["db", "key"]).enumerate() {
+        let warned = set(&operator, &[secret], "first value").await.stderr;
+        let warning = format!("no robot of site default may use `{secret}`");
+        assert!(warned.contains(&warning) && warned.contains("config reload"), "{warned}");
+        let job = operator.submit(&workflow("shop", &[secret], &json!([{ "shout": shout(&[secret]) }]))).await;
         until_job(&client, &job, "waiting for the secret", |job| job.reason.contains("`fleetctl config reload`")).await;
         let process = cluster.nodes[node].pid();
-        allow(&cluster, "other, db");
+        allow(&cluster, &format!("other, {secret}"));
         operator.must(&["config", "reload", "--node", name]).await;
         assert_eq!(text(&output_of(&client, &job).await), "FIRST VALUE");
-        until_robots(&operator, json!([name])).await;
+        until_robots(&operator, node, json!([name])).await;
         assert!(!operator.run(&words("secret list")).await.stderr.contains("no robot"));
         assert_eq!(cluster.nodes[node].pid(), process);
+    }
 
-        allow(&cluster, "other");
+    allow(&cluster, "other");
+    for (node, name) in names.iter().enumerate() {
         operator.must(&["config", "reload", "--node", name]).await;
-        until_robots(&operator, json!([])).await;
+        until_robots(&operator, node, json!([])).await;
     }
 }

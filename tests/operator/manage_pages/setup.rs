@@ -44,6 +44,7 @@ async fn form_sets_the_backup_plan_and_ends_the_advice() {
     assert!(status == 400 && form.contains("repetition differ") && !form.contains(passphrase), "{form}");
     entered.push(("repeated", passphrase));
     visitor.press("/backups", "backup_plan_set", &entered).await;
+    assert_eq!(operator.json(&words("backup plan show")).await["schedule"], json!(null), "an emptied field counts");
     visitor.press("/backups", "backup_plan_set", &[("keep", "3")]).await;
     let plan = operator.json(&words("backup plan show")).await;
     assert_eq!(json!([plan["to"], plan["schedule"], plan["keep"], plan["encrypt"]]), json!([folder, null, 3, true]));
@@ -62,6 +63,8 @@ async fn user_with_an_email_address_changes_the_password() {
     operator.until_accepted(&words("user create Ann+Ops@Example.com --role admin")).await;
     let first = text(&operator.json(&["user", "reset", name]).await["password"]);
     assert!(!stranger.page("/auth/login").await.contains("fleetctl open"));
+    let refusal = operator.try_run(&["user", "set", name, "--use-provider"]).await.unwrap_err();
+    assert!(refusal.contains("section `oidc`"), "{refusal}");
 
     let (ann, second) = (Visitor::signed_in(port, "ANN+ops@example.com", &first).await, "a second password");
     ann.press("/secrets", "secret_set", &[("name", "db"), ("value", "the value")]).await;

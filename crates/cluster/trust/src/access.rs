@@ -87,6 +87,13 @@ pub fn check(protocol: Protocol, path: &str, identity: &PeerIdentity) -> Result<
     }
 }
 
+/// Whether the response to the request with these `extensions` may show settings that only the callers of `method` need.
+/// A node that has forwarded the request decides this for its own caller.
+pub fn may_see_settings(method: Method, extensions: &tonic::Extensions) -> bool {
+    let identity = PeerIdentity::of_request(extensions);
+    matches!(identity, PeerIdentity::Node(_)) || check(Protocol::Client, method.path(), &identity).is_ok()
+}
+
 /// Whether `identity` may send an HTTP request for `path`. `reads` says that the method of the request changes nothing.
 ///
 /// # Errors

@@ -89,10 +89,12 @@ pub struct FailedJob {
     pub workflow: String,
     /// Its queue.
     pub queue: String,
-    /// The schedule that created it.
+    /// The schedule that created it, or the job that it retries.
     pub schedule: Option<String>,
     /// Its reference in the queue.
     pub reference: Option<String>,
+    /// The site to which this site has sent it.
+    pub other_site: Option<String>,
 }
 
 /// The failures about which a rule has not notified yet.
@@ -196,6 +198,7 @@ fn describe(job: &FailedJob, error: &str) -> String {
     let lines = [
         Some(format!("Workflow: {} ({state})", line(&job.workflow, NAME_BYTES_MAX))),
         job.reference.as_ref().map(|reference| format!("Reference: {}", line(reference, 2 * NAME_BYTES_MAX))),
+        job.other_site.as_ref().map(|site| format!("Site: {site}")),
         Some(format!("Error: {}", line(error, ERROR_BYTES_MAX))),
         Some(format!("Details: fleetctl job get {}", job.id)),
     ];

@@ -10,11 +10,13 @@ use std::sync::Arc;
 
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
 use fleet_protocol::pb::v1::alerts_server::{Alerts, AlertsServer};
 use fleet_protocol::status::{error_of, status_of};
 use fleet_site_access::forward::answer;
+use fleet_trust::access::may_see_settings;
 use fleet_trust::audit::Object;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
@@ -68,10 +70,16 @@ fn audited(mut response: Response<v1::FailureRule>) -> Response<v1::FailureRule>
 impl Alerts for Alerting {
     async fn list_alerts(&self, request: Request<v1::ListAlertsRequest>) -> Reply<v1::ListAlertsResponse> {
         let local = || alerts::list(self);
-        if request.get_ref().local_only || self.memory().no_leader.is_some() {
-            return reply(local());
+        let shows_recipients = may_see_settings(Method::AlertsPutReceiver, request.extensions());
+        let mut response = if request.get_ref().local_only || self.memory().no_leader.is_some() {
+            reply(local())?
+        } else {
+            or_local(answer(&self.site, request, |_| async { local() }, AlertsClient::list_alerts).await, local)?
+        };
+        if !shows_recipients {
+            response.get_mut().receivers.iter_mut().for_each(|receiver| receiver.to.clear());
         }
-        or_local(answer(&self.site, request, |_| async { local() }, AlertsClient::list_alerts).await, local)
+        Ok(response)
     }
 
     async fn list_alert_rules(&self, _: Request<v1::ListAlertRulesRequest>) -> Reply<v1::ListAlertRulesResponse> {

@@ -59,7 +59,8 @@ pub(crate) fn cipher_name(name: &str) -> String {
 /// # Errors
 /// `InvalidInput` if a known credential would take another route.
 pub(crate) fn changed(mut known: Map<String, Value>, changes: Map<String, Value>) -> Result<Map<String, Value>, Error> {
-    let differs = |key: &&str| changes.get(*key).is_some_and(|new| new != known.get(*key).unwrap_or(&Value::Null));
+    let differs =
+        |key: &&str| changes.contains_key(*key) && effective(key, changes.get(*key)) != effective(key, known.get(*key));
     let is_kept = |key: &&str| known.contains_key(*key) && !changes.contains_key(*key);
     if let Some((route, credential)) = ROUTE.into_iter().find(differs).zip(CREDENTIALS.into_iter().find(is_kept)) {
         return Err(invalid(format!("the stored `{credential}` is not kept when `{route}` changes"))
@@ -68,4 +69,36 @@ pub(crate) fn changed(mut known: Map<String, Value>, changes: Map<String, Value>
     known.extend(changes);
     known.retain(|_, value| !value.is_null());
     Ok(known)
+}
+
+/// The value that applies if the setting `key` of the route has this `value`.
+fn effective<'a>(key: &str, value: Option<&'a Value>) -> &'a Value {
+    match value {
+        None | Some(Value::Null) if key == "tls" => &Value::Bool(true),
+        value => value.unwrap_or(&Value::Null),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn password_is_kept_unless_the_protection_changes() {
+        let tls = |value: Option<Value>| value.map(|value| ("tls".to_owned(), value));
+        for (before, after, is_kept) in [
+            (None, json!(true), true),
+            (Some(json!(true)), json!(null), true),
+            (Some(json!(false)), json!(false), true),
+            (None, json!(false), false),
+            (Some(json!(true)), json!(false), false),
+            (Some(json!(false)), json!(null), false),
+        ] {
+            let case = format!("{before:?} to {after}");
+            let known = tls(before).into_iter().chain([("password".to_owned(), json!("p"))]).collect();
+            assert_eq!(changed(known, tls(Some(after)).into_iter().collect()).is_ok(), is_kept, "{case}");
+        }
+    }
 }

@@ -17,6 +17,7 @@ fn job() -> FailedJob {
         queue: "orders".to_owned(),
         schedule: Some("day & night".to_owned()),
         reference: Some("INV-7".to_owned()),
+        other_site: None,
     }
 }
 

@@ -48,18 +48,30 @@ impl Context {
 
     /// The plan that applies, without credentials. Every node can read it.
     pub(crate) fn settings(&self) -> Result<Settings, Error> {
-        self.settings_with(|_| Ok(Credentials::default()))
+        self.settings_from(|| self.stored_plan())
+    }
+
+    /// The same with another way to read the `stored` plan.
+    pub(crate) fn settings_from(
+        &self,
+        stored: impl FnOnce() -> Result<Option<Stored<StoredPlan>>, Error>,
+    ) -> Result<Settings, Error> {
+        self.settings_with(stored, |_| Ok(Credentials::default()))
     }
 
     /// The plan that applies, for the leader.
     pub(crate) fn settings_with_credentials(&self) -> Result<Settings, Error> {
-        self.settings_with(|plan| plan.credentials(&self.cipher()?))
+        self.settings_with(|| self.stored_plan(), |plan| plan.credentials(&self.cipher()?))
     }
 
     /// The setting `backup.to` takes precedence: with it, the owner of a machine decides where the node writes.
-    fn settings_with(&self, open: impl Fn(&StoredPlan) -> Result<Credentials, Error>) -> Result<Settings, Error> {
+    fn settings_with(
+        &self,
+        stored: impl FnOnce() -> Result<Option<Stored<StoredPlan>>, Error>,
+        open: impl Fn(&StoredPlan) -> Result<Credentials, Error>,
+    ) -> Result<Settings, Error> {
         let configured = (self.configured)();
-        let stored = if configured.to.is_none() { self.stored_plan()? } else { None };
+        let stored = if configured.to.is_none() { stored()? } else { None };
         match stored {
             Some(plan) => plan.settings(configured, open(&plan)?),
             None => Ok(configured),

@@ -3,10 +3,11 @@
 //! Invariant: a stored plan can be used: it has a place, and a passphrase if it encrypts.
 
 use fleet_archives::{Passphrase, Place};
-use fleet_core::{Error, ErrorKind};
+use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_protocol::pb::v1;
 use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::Document;
+use reqwest::Url;
 use serde::{Deserialize, Serialize};
 
 use crate::{Credentials, KEEP_MAX, Schedule, Settings};
@@ -18,16 +19,22 @@ const CIPHER_NAME: &str = "backup/plan";
 const SCHEDULE_DEFAULT: &str = "0 2 * * *";
 /// The schedule of a plan without scheduled backups.
 const OFF: &str = "off";
+const REGION: &str = "AWS_REGION";
+const SERVER: &str = "AWS_ENDPOINT_URL";
 
 #[derive(Clone, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct StoredPlan {
-    to: String,
+    pub(crate) to: String,
     schedule: Option<String>,
     pub(crate) zone: String,
     keep: usize,
     deletes_old: bool,
     encrypt: bool,
+    /// The region for S3 in its credentials, for nodes that cannot decrypt them.
+    pub(crate) region: Option<String>,
+    /// The same for the server, without a login in its address.
+    pub(crate) server: Option<String>,
     /// Its [`Credentials`] as JSON; empty in a new plan.
     encrypted: String,
 }
@@ -40,7 +47,8 @@ impl Default for StoredPlan {
     fn default() -> Self {
         let Settings { keep, deletes_old, encrypt, .. } = Settings::default();
         let (schedule, zone) = (Some(SCHEDULE_DEFAULT.to_owned()), "UTC".to_owned());
-        Self { to: String::new(), schedule, zone, keep, deletes_old, encrypt, encrypted: String::new() }
+        let (to, encrypted) = (String::new(), String::new());
+        Self { to, schedule, zone, keep, deletes_old, encrypt, region: None, server: None, encrypted }
     }
 }
 
@@ -71,6 +79,7 @@ impl StoredPlan {
         &self,
         request: &v1::PutBackupPlanRequest,
         cipher: &Cipher,
+        now: Timestamp,
     ) -> Result<(Self, Settings), Error> {
         let text = |new: &Option<String>| new.as_deref().map(|text| text.trim().to_owned());
         if request.keep.is_some_and(|keep| !(1..=KEEP_MAX).contains(&u64::from(keep))) {
@@ -83,15 +92,21 @@ impl StoredPlan {
             keep: request.keep.map_or(self.keep, |keep| keep as usize),
             deletes_old: request.delete_old.unwrap_or(self.deletes_old),
             encrypt: request.encrypt.unwrap_or(self.encrypt),
-            encrypted: String::new(),
+            ..Self::default()
         };
         if plan.to.is_empty() {
             return Err(invalid("the backup plan needs a place".to_owned())
                 .with_next_step("Name a directory or a bucket: `fleetctl backup plan set --to PLACE`."));
         }
         let mut settings = plan.settings(Settings::default(), self.credentials(cipher)?)?;
+        if let Some(schedule) = settings.schedule.as_ref().filter(|schedule| schedule.next_after(now).is_none()) {
+            return Err(invalid(format!("schedule: {schedule} has no next time, so it would never start a backup"))
+                .with_next_step("Use a schedule such as `0 2 * * *`, or `off` for backups only on request."));
+        }
         change_passphrase(&mut settings, request.passphrase.as_deref())?;
         change_access(&mut settings, request)?;
+        plan.region = settings.credentials.variables.get(REGION).cloned();
+        plan.server = settings.credentials.variables.get(SERVER).and_then(|address| without_login(address));
         let credentials = serde_json::to_string(&settings.credentials)
             .map_err(|source| Error::new(ErrorKind::Internal, "write the backup plan").with_source(source))?;
         plan.encrypted = cipher.encrypt(CIPHER_NAME, &[], &credentials)?;
@@ -123,8 +138,8 @@ fn change_access(settings: &mut Settings, request: &v1::PutBackupPlanRequest) ->
     let given = [
         ("AWS_ACCESS_KEY_ID", &request.access_key_id),
         ("AWS_SECRET_ACCESS_KEY", &request.secret_access_key),
-        ("AWS_REGION", &request.region),
-        ("AWS_ENDPOINT_URL", &request.endpoint_url),
+        (REGION, &request.region),
+        (SERVER, &request.endpoint_url),
     ];
     let given: Vec<_> = given.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value.clone()?))).collect();
     let has_key = request.access_key_id.is_some() && request.secret_access_key.is_some();
@@ -146,6 +161,22 @@ fn change_access(settings: &mut Settings, request: &v1::PutBackupPlanRequest) ->
     Ok(())
 }
 
+fn without_login(address: &str) -> Option<String> {
+    let url = Url::parse(address).ok()?;
+    Some(format!("{}{}", url.origin().ascii_serialization(), url.path().trim_end_matches('/')))
+}
+
 fn invalid(message: String) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_login;
+
+    #[test]
+    fn server_is_shown_without_its_login() {
+        assert_eq!(without_login("https://ann:secret@s3.example:9000/").as_deref(), Some("https://s3.example:9000"));
+        assert_eq!(without_login("https://example.com/s3").as_deref(), Some("https://example.com/s3"));
+    }
 }

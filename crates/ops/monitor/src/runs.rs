@@ -55,7 +55,7 @@ pub(crate) async fn list(site: &Site, asked: v1::ListRunEventsRequest) -> Result
     Ok(page)
 }
 
-/// The event of `mark`; `None` if its job is being deleted.
+/// The event of `mark`; `None` if its job is being deleted, or has run at another site.
 async fn event(site: &Site, state: &StateReader, mark: RunMark) -> Result<Option<RunEvent>, Error> {
     let rows = (jobs::job(state, mark.job).map_err(read_failed)?, jobs::spec(state, mark.job).map_err(read_failed)?);
     let (Some(job), Some(spec)) = rows else { return Ok(None) };

@@ -43,7 +43,7 @@ pub async fn support_bundle(calls: Calls) -> Result<SupportBundle, Error> {
     let (nodes, parts) = join(diagnose_nodes(calls), join_all(parts)).await;
     let (nodes, mut bundle) = (nodes?, SupportBundle::default());
     for ((name, _), part) in PARTS.iter().zip(parts) {
-        add(&mut bundle, name, part.map(|value| indented(&value)));
+        add(&mut bundle, name, part.map(|value| indented(&without_recipients(value))));
     }
     for some in nodes.chunks(ASKED_AT_ONCE_MAX) {
         let logs: Vec<_> = some.iter().map(|node| log_of(calls, node)).collect();
@@ -62,6 +62,14 @@ pub async fn support_bundle(calls: Calls) -> Result<SupportBundle, Error> {
     });
     bundle.files.insert(0, BundleFile { name: "manifest.json".to_owned(), content: indented(&manifest) });
     Ok(bundle)
+}
+
+/// `part` without the email addresses that an admin sees among the receivers.
+fn without_recipients(mut part: Value) -> Value {
+    for receiver in part.get_mut("receivers").and_then(Value::as_array_mut).into_iter().flatten() {
+        receiver["to"] = Value::Null;
+    }
+    part
 }
 
 /// `bundle` as a tar archive with gzip.

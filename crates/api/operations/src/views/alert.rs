@@ -95,6 +95,8 @@ pub struct Receiver {
     pub kinds: Vec<String>,
     pub escalation: u32,
     pub tls: Option<bool>,
+    /// The recipients of email. Only those who may change receivers see them.
+    pub to: Option<Vec<String>>,
 }
 
 impl From<&v1::AlertReceiver> for Receiver {
@@ -109,6 +111,7 @@ impl From<&v1::AlertReceiver> for Receiver {
             kinds: receiver.kinds.clone(),
             escalation: receiver.escalation,
             tls: receiver.tls,
+            to: Some(receiver.to.clone()).filter(|to| !to.is_empty()),
         }
     }
 }

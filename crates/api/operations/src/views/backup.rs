@@ -93,6 +93,10 @@ pub struct BackupPlan {
     pub encrypt: bool,
     /// Whether the site stores a plan that is not used, because fleetd.yaml has one.
     pub hides_stored: bool,
+    /// The region for S3 of a stored plan. Only those who may change the plan see it.
+    pub region: Option<String>,
+    /// The same for its S3 server.
+    pub endpoint_url: Option<String>,
 }
 
 impl From<&v1::BackupPlan> for BackupPlan {
@@ -106,6 +110,8 @@ impl From<&v1::BackupPlan> for BackupPlan {
             delete_old: plan.delete_old,
             encrypt: plan.encrypt,
             hides_stored: plan.hides_stored,
+            region: text(&plan.region),
+            endpoint_url: text(&plan.endpoint_url),
         }
     }
 }
@@ -117,20 +123,22 @@ impl BackupPlan {
     }
 
     /// Its labels and values for people.
-    pub fn facts(&self) -> [(&'static str, String); 5] {
+    pub fn facts(&self) -> Vec<(&'static str, String)> {
         let zone = self.zone.as_deref().unwrap_or_default();
         let source = match (self.is_stored(), self.hides_stored) {
             (true, _) => "the site",
             (false, false) => "the leader's fleetd.yaml",
             (false, true) => "the leader's fleetd.yaml, which takes precedence over the plan that the site stores",
         };
-        [
-            ("Place", self.to.clone().unwrap_or_default()),
+        let place = [("Place", &self.to), ("S3 server", &self.endpoint_url), ("S3 region", &self.region)];
+        let mut facts: Vec<_> = place.into_iter().filter_map(|(label, value)| Some((label, value.clone()?))).collect();
+        facts.extend([
             ("Schedule", self.schedule.as_ref().map_or_else(|| "none".to_owned(), |cron| format!("{cron} ({zone})"))),
             ("Backups kept", if self.delete_old { self.keep.to_string() } else { "all".to_owned() }),
             ("Encrypted", if self.encrypt { "yes" } else { "no, so without keys, users and secrets" }.to_owned()),
             ("Stored in", source.to_owned()),
-        ]
+        ]);
+        facts
     }
 }
 

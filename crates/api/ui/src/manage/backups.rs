@@ -1,6 +1,7 @@
 //! The backups of a site: their age, verification and failures, their plan, and the release of a restored site.
 
 use fleet_core::Error;
+use fleet_operations::views::backup::BackupPlan;
 use fleet_operations::views::{Backup, BackupReport, Backups, Restore, size, time_ms};
 use fleet_operations::{Nothing, backups};
 use maud::{Markup, html};
@@ -34,7 +35,7 @@ const SET_PLAN: Action = Action {
     fields: &["to", "schedule", "zone", "keep", "passphrase", "repeated"],
     more_fields: &["accessKeyId", "secretAccessKey", "region", "endpointUrl", "encrypt", "deleteOld"],
     keywords: plan_keywords,
-    current: Some(&Current(backups::PLAN, |plan, _| if plan.is_stored() { json!(plan) } else { new_plan() })),
+    current: Some(&Current(backups::PLAN, |plan, _| if plan.is_stored() { without_access(&plan) } else { new_plan() })),
     prepare: complete_plan,
     ..Action::new("backup_plan_set", &backups::PLAN_SET, ["Change", "Save the backup plan", "The backup plan is saved"])
 };
@@ -53,11 +54,16 @@ fn new_plan() -> Value {
     json!({ "schedule": "0 2 * * *", "zone": "UTC", "keep": 7, "deleteOld": true, "encrypt": true })
 }
 
+/// The form sends only changed fields, but a new key replaces the region and the server too. So their fields start empty.
+fn without_access(plan: &BackupPlan) -> Value {
+    json!(BackupPlan { region: None, endpoint_url: None, ..plan.clone() })
+}
+
+/// The place is not marked as required: the first values of a new plan would be invalid, and emptied fields would not count.
 fn plan_keywords() -> Value {
     let field = |title: &str, description: &str| json!({ "title": title, "description": description });
     let hidden = |title: &str, help: &str| json!({ "title": title, "description": help, "format": "password" });
     json!({
-        "required": ["to"],
         "to": field("Place", "A directory that all voting nodes share, or `s3://BUCKET/PREFIX` with the key under More settings."),
         "schedule": { "title": "Schedule", "description": "Without one, backups start only on request.", "format": "cron" },
         "zone": { "title": "Time zone", "description": "The time zone of the schedule.", "x-choices": "zones" },
@@ -150,7 +156,7 @@ fn plan(visit: &Visit, found: &Backups) -> Markup {
     let next = ("Next backup", time::relative(time_ms(&found.next_at), visit.now_ms()));
     match (&found.plan, &found.place) {
         (Some(plan), _) => html! {
-            (parts::facts(plan.facts().map(|(label, value)| (label, text::message(&value))).into_iter().chain([next])))
+            (parts::facts(plan.facts().into_iter().map(|(label, value)| (label, text::message(&value))).chain([next])))
             div.buttons.below {
                 @if plan.is_stored() { (SET_PLAN.button(visit, &[], Look::Small)) }
                 @if plan.is_stored() || plan.hides_stored { (DELETE_PLAN.button(visit, &[], Look::Small)) }

@@ -73,6 +73,9 @@ pub(crate) async fn sheet(visit: &Visit, kind: &str, name: &str) -> Markup {
                 }
             }
         }
+        @if kind == "workflow" && visit.status().is_some_and(|status| !status.other_sites.is_empty()) {
+            p.quiet.small { "This covers the jobs that this site runs or sends to other sites. A job that starts at another site, for example by a schedule there, needs a notification at that site." }
+        }
         (without_links(&found))
         (adding(visit, [("kind", kind), ("name", name)], &found.notifications, receivers.as_deref()))
     };

@@ -40,6 +40,8 @@ const NEW_PAGERDUTY: Action = Action {
     ..Action::new("receiver_pagerduty", &receivers::CREATE, ["Add PagerDuty", "Add a PagerDuty service", ADDED])
 };
 const ADDED: &str = "The receiver is added";
+/// The settings of a type whose fields start with the stored values.
+const SHOWN: [&str; 2] = ["to", "tls"];
 
 const SET_SLACK: Action = Action {
     fields: &["url", "channel", "severity", "kinds"],
@@ -149,7 +151,8 @@ fn new(mut keywords: Value, required: &[&str]) -> Value {
 
 /// No form shows a stored address or credential, so its field starts empty.
 fn changing(mut keywords: Value) -> Value {
-    for (_, field) in keywords.as_object_mut().into_iter().flatten().filter(|(name, _)| *name != "tls") {
+    for (_, field) in keywords.as_object_mut().into_iter().flatten().filter(|(name, _)| !SHOWN.contains(&name.as_str()))
+    {
         let help = field["description"].as_str().unwrap_or_default();
         field["description"] = format!("{help} Leave it empty to keep it.").into();
     }
@@ -189,6 +192,7 @@ pub(super) fn sheet(visit: &Visit, rows: &[Receiver]) -> Markup {
     let columns = vec![
         Column::new("Receiver", "name", |row: &Receiver| json!(row.name)),
         Column::new("Type", "type", |row: &Receiver| json!(row.type_name)).narrow().wide(),
+        Column::new("Recipients", "to", |row: &Receiver| json!(row.to.as_ref().map(|to| to.join(", ")))).wide(),
         Column::new("Stored in", "stored", source).narrow().wide(),
         Column::new("Last error", "error", |row: &Receiver| json!(row.error)).wide(),
         Column::number("Waiting", "waiting", |row: &Receiver| json!(row.waiting)).wide(),

@@ -163,7 +163,8 @@ fn overview(found: &Alerts) -> String {
     let receivers = found.receivers.iter().cloned();
     let receivers = receivers.map(|one| {
         let source = if one.stored { "site" } else { "fleetd.yaml" }.to_owned();
-        vec![one.name, one.type_name, source, one.waiting.to_string(), one.error.unwrap_or_default()]
+        let to = one.to.map(|to| format!(" to {}", to.join(", "))).unwrap_or_default();
+        vec![one.name, one.type_name + &to, source, one.waiting.to_string(), one.error.unwrap_or_default()]
     });
     let parts = [
         Some(if found.alerts.is_empty() { "No alerts.".to_owned() } else { render::columns(&ALERT_COLUMNS, alerts) }),

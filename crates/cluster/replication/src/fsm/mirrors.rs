@@ -4,7 +4,8 @@
 //! than the last one. So reports may arrive several times, late and in any order. An ended mirror never changes.
 
 use fleet_core::JobId;
-use fleet_store::record::{Mirror, Move, Peer};
+use fleet_store::record::run::RunStep;
+use fleet_store::record::{JobState, Mirror, Move, Peer};
 use fleet_store::state::index::mirror_key;
 use fleet_store::state::moves;
 use fleet_store::state::tables::{MIRRORS_BY_STATE, MOVES, PEERS, WISHES};
@@ -36,6 +37,10 @@ pub(super) fn apply_report(scope: &mut Scope<'_, '_>, report: &Report) -> Result
         scope.transaction.remove(&WISHES, &(report.from, report.number))?;
         if let Some(ending) = &report.ending {
             scope.put_ending(id, ending)?;
+        }
+        // For the notifications of this site. The stream and the log have the job only at the site where it ran.
+        if !matches!(mirror.standing.state, JobState::Completed | JobState::Cancelled) {
+            scope.marks.push((id, RunStep::Ended));
         }
     }
     if mirror_key(&mirror) != key {

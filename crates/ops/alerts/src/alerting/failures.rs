@@ -14,6 +14,7 @@ use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::run::{RunMark, RunStep};
 use fleet_store::record::{Ending, JobState};
+use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{jobs, queues, runs};
 use serde::{Deserialize, Serialize};
 
@@ -23,11 +24,13 @@ use crate::failures::{FailedJob, FailureRule, Failures};
 use crate::limits::FAILURE_RULES_MAX;
 use crate::settings::AlertSettings;
 
-/// The time between two looks at the marks, while the site has rules.
+/// The time between two looks at the marks, while this node leads a site that has rules.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const MARKS_PER_READ: usize = 500;
 /// The marks without a message after which the start is stored. This bounds the work of a new leader.
 const STORE_START_EVERY: u64 = 20_000;
+/// Most earlier jobs of a retry that are searched for its schedule.
+const RETRIES_FOLLOWED_MAX: usize = 100;
 /// The name of the only [`Start`].
 const START: &str = "site";
 
@@ -57,17 +60,16 @@ impl Alerting {
         let (mut wake, mut reading) = (self.wake.subscribe(), None);
         loop {
             wake.mark_unchanged();
-            if self.site.reader().and_then(|state| documents::count::<FailureRule>(&state)).is_ok_and(|n| n == 0) {
+            let has_rules = || !matches!(self.site.reader().and_then(|at| documents::count::<FailureRule>(&at)), Ok(0));
+            let Some(term) = self.site.group().serving_term().filter(|_| has_rules()) else {
                 reading = None;
                 // The first rule wakes the leader.
                 let _elapsed = tokio::time::timeout(settings.interval, wake.changed()).await;
                 continue;
-            }
-            if let Some(term) = self.site.group().serving_term() {
-                let known = reading.take().filter(|known: &Reading| known.term == term);
-                let looked = Box::pin(self.look(term, known)).await;
-                report(looked.map(|next| reading = Some(next)), "notify about failed jobs");
-            }
+            };
+            let known = reading.take().filter(|known: &Reading| known.term == term);
+            let looked = Box::pin(self.look(term, known)).await;
+            report(looked.map(|next| reading = Some(next)), "notify about failed jobs");
             tokio::time::sleep(LOOK_EVERY).await;
         }
     }
@@ -117,14 +119,17 @@ impl Alerting {
     async fn error_of_job(&self, job: JobId) -> Result<String, Error> {
         let (row, ending) = {
             let state = self.site.reader()?;
-            (jobs::job(&state, job).map_err(read_failed)?, jobs::ending(&state, job).map_err(read_failed)?)
+            (listed(&state, job).map_err(read_failed)?, jobs::ending(&state, job).map_err(read_failed)?)
         };
         let error: ErrorObject = match ending {
             Some(Ending::Error(error)) => serde_json::from_slice(&self.site.read(error).await?)
                 .map_err(|source| Error::new(ErrorKind::Internal, "read the error of the job").with_source(source))?,
             _ => ErrorObject::default(),
         };
-        let reason = row.and_then(|row| row.reason).map(|reason| reason.to_string());
+        let reason = row.and_then(|row| match row {
+            Listed::Here(job) => job.reason.map(|reason| reason.to_string()),
+            Listed::Elsewhere(_, mirror) => Some(mirror.standing.reason).filter(|reason| !reason.is_empty()),
+        });
         let kind = Some(error.type_uri).filter(|kind| !kind.is_empty());
         Ok(error.detail.or(error.title).or(reason).or(kind).unwrap_or_else(|| "none was recorded".to_owned()))
     }
@@ -168,17 +173,37 @@ fn failed_job(state: &StateReader, mark: &RunMark) -> Result<Option<FailedJob>, 
     if mark.step != RunStep::Ended {
         return Ok(None);
     }
-    let has_failed = |state: &JobState| matches!(state, JobState::Failed | JobState::TimedOut | JobState::DeadLettered);
-    let Some(ended) = jobs::job(state, mark.job)?.map(|job| job.state).filter(has_failed) else { return Ok(None) };
+    let (ended, other_site) = match listed(state, mark.job)? {
+        Some(Listed::Here(job)) => (job.state, None),
+        Some(Listed::Elsewhere(moved, mirror)) => (mirror.standing.state, Some(moved.to.site.to_string())),
+        None => return Ok(None),
+    };
+    if !matches!(ended, JobState::Failed | JobState::TimedOut | JobState::DeadLettered) {
+        return Ok(None);
+    }
+    let Some(spec) = jobs::spec(state, mark.job)? else { return Ok(None) };
     let terms = queues::terms(state, mark.job)?.unwrap_or_default();
-    Ok(jobs::spec(state, mark.job)?.map(|spec| FailedJob {
+    Ok(Some(FailedJob {
         id: mark.job,
         state: ended,
         workflow: format!("{}/{}", spec.workflow.namespace, spec.workflow.name),
         queue: terms.queue,
-        schedule: terms.schedule.map(|by| by.schedule),
+        schedule: schedule_of(state, mark.job)?,
         reference: terms.reference,
+        other_site,
     }))
+}
+
+/// The schedule that created `job`, or the job that it retries. The terms of a retry name no schedule.
+fn schedule_of(state: &StateReader, mut job: JobId) -> Result<Option<String>, fleet_store::Error> {
+    for _ in 0..=RETRIES_FOLLOWED_MAX {
+        if let Some(by) = queues::terms(state, job)?.and_then(|terms| terms.schedule) {
+            return Ok(Some(by.schedule));
+        }
+        let Some(earlier) = jobs::spec(state, job)?.and_then(|spec| spec.retry_of) else { break };
+        job = earlier;
+    }
+    Ok(None)
 }
 
 /// The error that lets the reading begin again.

@@ -24,6 +24,7 @@ pub(super) fn list(alerting: &Alerting, state: &StateReader) -> Result<Vec<v1::A
         receivers.push(v1::AlertReceiver {
             waiting: u32::try_from(waiting_for(state, &receiver.name, OUTBOX_MAX)?.len()).unwrap_or(u32::MAX),
             error: alerting.error_of(state, &receiver.name)?.unwrap_or_default(),
+            to: recipients(receiver),
             ..view(alerting, receiver)
         });
     }
@@ -74,7 +75,7 @@ pub(super) async fn put(alerting: &Alerting, request: v1::PutReceiverRequest) ->
     batch.put(&name, &StoredReceiver::new(&receiver, encrypted))?;
     batch.commit("store a receiver").await?;
     alerting.refresh()?;
-    Ok(view(alerting, &receiver))
+    Ok(v1::AlertReceiver { to: recipients(&receiver), ..view(alerting, &receiver) })
 }
 
 pub(super) async fn delete(
@@ -113,7 +114,12 @@ pub(super) fn missing(name: &str) -> Error {
         .with_next_step("`fleetctl alert list` shows the receivers, and `fleetctl alert receiver create` adds one.")
 }
 
-/// A receiver without its state.
+fn recipients(receiver: &Receiver) -> Vec<String> {
+    let Target::Email(email) = &receiver.target else { return Vec::new() };
+    email.to.iter().map(ToString::to_string).collect()
+}
+
+/// A receiver without its state and its recipients.
 pub(super) fn view(alerting: &Alerting, receiver: &Receiver) -> v1::AlertReceiver {
     v1::AlertReceiver {
         name: receiver.name.clone(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fleet_archives::Place;
 use fleet_core::error::chain;
-use fleet_core::{Error, ErrorKind};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::check_gate;
@@ -21,6 +21,9 @@ pub(super) fn show(context: &Context) -> Result<v1::BackupPlan, Error> {
     let Some(to) = &settings.to else { return Ok(v1::BackupPlan::default()) };
     let is_configured = (context.configured)().to.is_some();
     let (schedule, zone) = settings.schedule.map(|schedule| (schedule.expression, schedule.zone)).unzip();
+    let hides_stored = is_configured && stored.is_some();
+    let used = stored.filter(|_| !is_configured).map(|stored| stored.value);
+    let (region, server) = used.as_ref().map(|plan| (plan.region.clone(), plan.server.clone())).unwrap_or_default();
     Ok(v1::BackupPlan {
         source: if is_configured { "file" } else { "site" }.to_owned(),
         to: to.to_string(),
@@ -28,8 +31,10 @@ pub(super) fn show(context: &Context) -> Result<v1::BackupPlan, Error> {
         keep: u32::try_from(settings.keep).unwrap_or(u32::MAX),
         delete_old: settings.deletes_old,
         encrypt: settings.encrypt,
-        hides_stored: is_configured && stored.is_some(),
-        zone: zone.or(stored.filter(|_| !is_configured).map(|stored| stored.value.zone)).unwrap_or_default(),
+        hides_stored,
+        zone: zone.or(used.map(|plan| plan.zone)).unwrap_or_default(),
+        region: region.unwrap_or_default(),
+        endpoint_url: server.unwrap_or_default(),
     })
 }
 
@@ -41,7 +46,7 @@ pub(super) async fn put(context: &Context, request: v1::PutBackupPlanRequest) ->
         documents::get::<StoredPlan>(&state, PLAN)?
     };
     let before = known.as_ref().map(|known| known.value.clone()).unwrap_or_default();
-    let (plan, settings) = before.changed(&request, &context.cipher()?)?;
+    let (plan, settings) = before.changed(&request, &context.cipher()?, SystemClock.now())?;
     // The schedule can be changed while the place is down.
     if request.to.is_some() || request.access_key_id.is_some() {
         Box::pin(check_place(context, &settings)).await?;

@@ -2,11 +2,13 @@
 
 use std::future::ready;
 
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
 use fleet_protocol::pb::v1::backup_server::Backup;
 use fleet_protocol::status::status_of;
 use fleet_site_access::forward::answer;
+use fleet_trust::access::may_see_settings;
 use fleet_trust::audit::Object;
 use tonic::{Request, Response, Status};
 
@@ -58,11 +60,16 @@ impl Backup for Service {
     }
 
     async fn list_backups(&self, request: Request<v1::ListBackupsRequest>) -> Reply<v1::ListBackupsResponse> {
+        let shows_server = may_see_settings(Method::BackupPutBackupPlan, request.extensions());
         // The list matters most when the site has no leader.
-        if self.site().other_leader().is_none() {
-            return self.list().map(Response::new).map_err(|error| status_of(&error));
+        let mut response = match self.site().other_leader() {
+            None => self.list().map(Response::new).map_err(|error| status_of(&error))?,
+            Some(_) => answer(self.site(), request, |_| ready(self.list()), BackupClient::list_backups).await?,
+        };
+        if let Some(plan) = response.get_mut().plan.as_mut().filter(|_| !shows_server) {
+            (plan.region, plan.endpoint_url) = Default::default();
         }
-        answer(self.site(), request, |_| ready(self.list()), BackupClient::list_backups).await
+        Ok(response)
     }
 
     async fn list_backup_files(
@@ -79,12 +86,25 @@ impl Backup for Service {
     async fn put_backup_plan(&self, request: Request<v1::PutBackupPlanRequest>) -> Reply<v1::BackupPlan> {
         let put = |request| plan::put(&self.0.context, request);
         let mut response = answer(self.site(), request, put, BackupClient::put_backup_plan).await?;
-        let place = Object(response.get_ref().to.clone());
+        let place = audited(&response.get_ref().to, &response.get_ref().endpoint_url);
         response.extensions_mut().insert(place);
         Ok(response)
     }
 
     async fn delete_backup_plan(&self, request: Request<v1::DeleteBackupPlanRequest>) -> Reply<v1::BackupPlan> {
-        answer(self.site(), request, |_| plan::delete(&self.0.context), BackupClient::delete_backup_plan).await
+        // The response has the plan that applies afterwards.
+        let known = self.0.context.stored_plan().map_err(|error| status_of(&error))?;
+        let delete = |_| plan::delete(&self.0.context);
+        let mut response = answer(self.site(), request, delete, BackupClient::delete_backup_plan).await?;
+        if let Some(plan) = known {
+            let Object(place) = audited(&plan.to, plan.server.as_deref().unwrap_or_default());
+            response.extensions_mut().insert(Object(format!("deleted: {place}")));
+        }
+        Ok(response)
     }
+}
+
+/// A place for the audit log. The name of a bucket does not tell which `server` gets the archives.
+fn audited(place: &str, server: &str) -> Object {
+    Object(if server.is_empty() { place.to_owned() } else { format!("{place} at {server}") })
 }

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::{Work, Worker};
 use crate::records::{self, Record};
 use crate::release::Restore;
+use crate::stored_plan::StoredPlan;
 use crate::{Settings, plan};
 
 /// Time between two checks.
@@ -22,11 +23,11 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 impl Worker {
     /// Checks as long as the node runs.
     pub(super) async fn keep_time(&self) {
-        let (mut has_gauges, mut known) = (false, Remembered::default());
+        let (mut has_gauges, mut known, mut plan) = (false, Remembered::default(), Remembered::default());
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             self.tasks.expire().await;
-            let health = self.look(&mut known).unwrap_or_else(|error| {
+            let health = self.look(&mut known, &mut plan).unwrap_or_else(|error| {
                 tracing::debug!(error = chain(&error), "the schedule of backups was not checked");
                 None
             });
@@ -44,11 +45,17 @@ impl Worker {
 
     /// Starts a backup if one is due. Returns the age of the newest good backup and whether the last one or its retention
     /// failed, if this node leads a site with backups.
-    fn look(&self, known: &mut Remembered<Vec<Stored<Record>>>) -> Result<Option<(Duration, bool)>, Error> {
+    fn look(
+        &self,
+        known: &mut Remembered<Vec<Stored<Record>>>,
+        plan: &mut Remembered<Option<Stored<StoredPlan>>>,
+    ) -> Result<Option<(Duration, bool)>, Error> {
         if self.context.site.group().serving_term().is_none() {
             return Ok(None);
         }
-        let (site, settings, now) = (&self.context.site, self.context.settings()?, SystemClock.now());
+        let (site, now) = (&self.context.site, SystemClock.now());
+        let settings =
+            self.context.settings_from(|| plan.get(site.group().applied_index(), || self.context.stored_plan()))?;
         let records = known.get(site.group().applied_index(), || records::all(site))?;
         let is_running = || self.tasks.running().iter().any(|record| record.origin() == Some(Origin::Scheduled));
         if !is_running() && self.due(&settings, &records)?.is_some_and(|due| due <= now) {

@@ -13,7 +13,7 @@ Examples:
   fleetctl alert notification add workflow finance/book-invoice --receiver team
   fleetctl alert notification add queue invoices --receiver team
 
-`fleetctl alert receiver create` adds a receiver.";
+`fleetctl alert receiver create` adds a receiver. A notification covers the jobs that its site runs or sends to other sites.";
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -45,8 +45,9 @@ pub(super) async fn run(session: &Session, site: Option<&str>, command: Command)
     };
     let rule = session.run(operation, site, Rule { kind, name, receiver }).await?;
     let FailureRule { kind, name, receiver, .. } = &rule;
-    let sentence = || render::one_line(&format!("The receiver {receiver} {verb} when a job of {kind} {name} fails."));
-    Ok(render::data(session.format, &rule, sentence)?)
+    let place = site.map_or_else(|| "this site".to_owned(), |site| format!("site {site}"));
+    let sentence = format!("The receiver {receiver} {verb} when a job of {kind} {name} from {place} fails.");
+    Ok(render::data(session.format, &rule, || render::one_line(&sentence))?)
 }
 
 async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {

@@ -72,7 +72,7 @@ pub(super) struct SettingFlags {
     /// Email: the sender
     #[arg(long, value_name = "ADDRESS")]
     from: Option<String>,
-    /// Email: a recipient; can be repeated
+    /// Email: a recipient; can be repeated, and replaces those that `alert list` shows
     #[arg(long, value_name = "ADDRESS")]
     to: Option<Vec<String>>,
     /// Email: the user at the mail server
@@ -128,7 +128,8 @@ pub(super) async fn run(session: &Session, site: Option<&str>, command: Command)
             return Ok(render::data(session.format, &deleted, || format!("Deleted the receiver {}.", deleted.name))?);
         }
     };
-    render::data(session.format, &stored, || format!("Stored the receiver {}.", stored.name))?;
+    let to = stored.to.as_ref().map(|to| format!(" It sends to {}.", to.join(", "))).unwrap_or_default();
+    render::data(session.format, &stored, || render::one_line(&format!("Stored the receiver {}.{to}", stored.name)))?;
     render::say(&format!("Try it with `fleetctl alert test {}`.", stored.name));
     Ok(())
 }
