@@ -238,7 +238,7 @@ async fn viewer_sees_no_buttons_and_is_refused() {
          /sites /sites/default /logs /users"
     );
     for path in pages.split(' ') {
-        assert!(!viewer.page(path).await.contains("/ui/do/"), "{path} has a button");
+        assert!(!viewer.page(path).await.replace("/ui/do/logout", "").contains("/ui/do/"), "{path} has a button");
     }
     for path in ["/keys", "/audit", "/ui/do/queue_create"] {
         assert_eq!(viewer.request("GET", path, "").await.0, 403, "{path}");

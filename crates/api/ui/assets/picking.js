@@ -2,7 +2,10 @@
 
 const paletteSearch = /** @type {HTMLInputElement} */ (document.querySelector('#palette-search'));
 
-/** @param {string} text */
+/**
+ * @param {string} text
+ * @returns {string[]}
+ */
 const wordsOf = text => text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
 
 // Each searched word must begin a word of the entry. If a synonym is exactly the search, the entries without it are hidden.

@@ -20,6 +20,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
@@ -34,7 +35,6 @@ use self::view::{Facts, View};
 use crate::fields::Fields;
 use crate::heavy;
 use crate::page::{Page, Routes, show};
-use crate::pages::workflow::TEST_SUFFIX;
 use crate::visit::Visit;
 
 /// The earlier runs to choose from.
@@ -117,7 +117,7 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
         job => visit.read(jobs::GET, jobs::Which { job: job.to_owned() }).await.map(Data::of_job),
     };
     let mut trials = if outcome.job.is_some() { Vec::new() } else { draft.request.trials.clone() };
-    let read = |trials| Box::pin(Results::read(visit, &draft, job.as_ref().ok().map(|data| &data.run), trials));
+    let read = |trials| Box::pin(Results::read(visit, job.as_ref().ok().map(|data| &data.run), trials));
     let mut results = read(trials.clone()).await;
     if matches!(draft.request.command, Some(Command::RunTask)) {
         outcome = Box::pin(publish::run_task(visit, &draft, results)).await;

@@ -151,6 +151,13 @@ impl Visit {
         self.0.person.get_or_init(read).await.as_ref()
     }
 
+    /// The name of a person in a stored record. The only user of a development fleet has several there, and one in pages.
+    pub(crate) fn person(&self, name: &str) -> Markup {
+        let is_developer = matches!(name, "operator" | "a developer on this machine")
+            && self.status().is_some_and(|status| status.dev);
+        crate::parts::text::name(if is_developer { "developer" } else { name })
+    }
+
     /// The status at this node, if the visitor may read it.
     pub(crate) fn status(&self) -> Option<&Status> {
         self.0.status.as_ref()

@@ -25,11 +25,13 @@ pub fn parse(text: &str) -> Result<Duration, &'static str> {
     }
 }
 
-/// Whether `text` has a comma between digits, which may separate thousands or begin a fraction. ISO 8601 defines it as the
-/// latter.
+/// Whether `text` has a comma before exactly three digits, which may separate thousands or begin a fraction. ISO 8601 defines it
+/// as the latter.
 pub fn has_unclear_comma(text: &str) -> bool {
     let is_iso = text.trim_start_matches(['+', '-']).starts_with(['P', 'p']);
-    !is_iso && text.as_bytes().windows(3).any(|three| matches!(three, [b'0'..=b'9', b',', b'0'..=b'9']))
+    let has_three_digits = |rest: &str| rest.bytes().take_while(u8::is_ascii_digit).count() == 3;
+    // A clock time has no thousands.
+    !is_iso && !text.contains(':') && text.split(',').skip(1).any(has_three_digits)
 }
 
 /// Adds whole numbers with units in any order, such as `30m1h`. jiff refuses these, but stored alert rules may have them.
@@ -64,6 +66,7 @@ mod tests {
             ("01:30:00", 5_400_000),
             ("PT2S", 2_000),
             ("PT1,5S", 1_500),
+            ("1,5h", 5_400_000),
             ("P1DT1H", 90_000_000),
             // Forms.
             ("0 ms", 0),
@@ -88,7 +91,7 @@ mod tests {
         for text in ["", "0", "7", "s", "soon", "1mo", "1y", "1M", "5m3", "2026-12-24", "99999999999999999w"] {
             assert!(parse(text).expect_err(text).contains("such as"), "{text}");
         }
-        for text in ["1,440 min", "1,5h", "1h 1,000s", "00:00:01,500"] {
+        for text in ["1,440 min", "1h 1,000s"] {
             assert!(parse(text).expect_err(text).contains("comma"), "{text}");
         }
         for text in ["-3s", "3s ago", "-PT3S"] {

@@ -44,6 +44,12 @@ fn after_removal(pointer: &str, list: &str, index: usize) -> String {
     }
 }
 
+/// The block that retries `task`, or else the task. They move together, and nothing comes between them: a further task in the
+/// block would make its failures repeat the first.
+pub fn with_retries<'a>(text: &str, task: &'a str) -> &'a str {
+    retrying_block(text, task).map_or(task, |(block, _)| block)
+}
+
 /// Moves a task to another place, with its comments.
 pub fn move_task(text: &str, task: &str, target: &Target) -> Result<Edited, Error> {
     let (list, index, name) = parts(task).ok_or_else(|| Error::missing(task))?;
@@ -57,11 +63,23 @@ pub fn move_task(text: &str, task: &str, target: &Target) -> Result<Edited, Erro
         Target::After(_) => Target::After(place),
         Target::Inside(_) => Target::Inside(place),
     };
-    insert(&apply(text, &Edit::Delete(task.to_owned()))?.text, target, &name, &body)
+    add(&apply(text, &Edit::Delete(task.to_owned()))?.text, target, &name, &body)
 }
 
 /// Adds a task. It replaces the placeholder that a new block has as its only task.
 pub fn insert(text: &str, target: Target, name: &str, body: &str) -> Result<Edited, Error> {
+    let target = match target {
+        Target::Before(task) => Target::Before(with_retries(text, &task).to_owned()),
+        Target::After(task) => Target::After(with_retries(text, &task).to_owned()),
+        inside @ Target::Inside(_) => inside,
+    };
+    // Samples and previews find a task by its name.
+    let taken: Vec<String> = crate::outline(text)?.into_iter().map(|task| task.name).collect();
+    let mut names = std::iter::once(name.to_owned()).chain((2_u32..).map(|number| format!("{name}{number}")));
+    add(text, target, &names.find(|name| !taken.contains(name)).unwrap_or_default(), body)
+}
+
+fn add(text: &str, target: Target, name: &str, body: &str) -> Result<Edited, Error> {
     let list = match &target {
         Target::Before(task) | Target::After(task) => parts(task).map_or("", |(list, ..)| list),
         Target::Inside(list) => list,
@@ -94,6 +112,8 @@ pub fn retries(text: &str, task: &str) -> Option<u64> {
     let fields = value_at(text, task);
     // The jumps of a switch would leave the block.
     let can_retry = ["call", "run", "emit", "do", "for", "fork"].iter().any(|kind| fields.get(kind).is_some());
+    // A denial is an answer, and no failure to repeat.
+    let can_retry = can_retry && (fields["call"] != "approval" || retrying_block(text, task).is_some());
     can_retry.then(|| retrying_block(text, task).map_or(0, |(_, count)| count))
 }
 
@@ -115,6 +135,11 @@ pub fn set_retries(text: &str, task: &str, count: u64) -> Result<Edited, Error> 
 fn wrap(text: &str, task: &str, name: &str, count: u64) -> Result<Edited, Error> {
     let then = format!("{task}/then");
     let next = value_at(text, &then).as_str().map(str::to_owned);
+    if next.is_some() && !value_at(text, &format!("{task}/if")).is_null() {
+        return Err(Error::new(
+            "a skipped task does not continue with its `then`, but the block around it would; use a switch for the jump",
+        ));
+    }
     let text = if next.is_some() { apply(text, &Edit::Remove(then))?.text } else { text.to_owned() };
     let (inner, block_name) =
         (indent(&format!("\n{}", body(&text, task, false)?), 6, "\n"), format!("{name}WithRetries"));
@@ -138,6 +163,11 @@ fn unwrap(text: &str, task: &str, name: &str, block: &str) -> Result<Edited, Err
         ));
     }
     let next = value_at(text, &format!("{block}/then"));
+    if !next.is_null() && !value_at(text, &format!("{task}/if")).is_null() {
+        return Err(Error::new(
+            "the block's `then` would no longer apply when the task is skipped; remove one of them first",
+        ));
+    }
     let mut text = apply(text, &Edit::Set { field: block.to_owned(), yaml: body(text, task, true)? })?.text;
     if let Some(next) = next.as_str() {
         text = apply(&text, &Edit::Set { field: format!("{block}/then"), yaml: string(next) })?.text;

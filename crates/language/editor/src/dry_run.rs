@@ -4,10 +4,11 @@
 //! Documents on other servers are not read: a call that needs one returns its sample, and an external schema accepts
 //! all data.
 
+mod recorded;
 mod samples;
 
 use std::borrow::BorrowMut;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_workflow::Workflow;
@@ -21,6 +22,7 @@ use fleet_workflow::machine::trace::Trace;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine, TaskReport, TaskState};
 use serde_json::{Map, Value, json};
 
+pub use self::recorded::Recorded;
 use self::samples::Sample;
 pub(crate) use self::samples::error_type;
 pub use self::samples::{Samples, complete};
@@ -53,6 +55,8 @@ pub struct DryRun {
     pub waited_ms: u64,
     /// All runs of the tasks, and the data of the latest ones.
     pub trace: Trace,
+    /// In a run with [`Recorded`] results: the pointers of the tasks whose latest result is made up.
+    pub guessed: BTreeSet<String>,
 }
 
 /// Runs a workflow from the time `now_ms`. `must_stop` is asked before each step. Call it on a big stack.
@@ -63,13 +67,26 @@ pub fn run(
     now_ms: u64,
     must_stop: &dyn Fn() -> bool,
 ) -> Result<DryRun, Error> {
+    run_in(World::new(workflow, samples.borrow_mut(), None, now_ms), input, must_stop)
+}
+
+/// The same with the results of real jobs in place of samples.
+pub fn run_recorded(
+    workflow: &Workflow,
+    input: &Value,
+    recorded: &Recorded,
+    now_ms: u64,
+    must_stop: &dyn Fn() -> bool,
+) -> Result<DryRun, Error> {
+    run_in(World::new(workflow, &mut Samples::default(), Some(recorded), now_ms), input, must_stop)
+}
+
+fn run_in(mut world: World<'_>, input: &Value, must_stop: &dyn Fn() -> bool) -> Result<DryRun, Error> {
+    let (workflow, now_ms) = (world.workflow, world.now_ms);
     let context = JobContext { job_id: "dry-run".to_owned(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
     let mut machine = Machine::start(Arc::new(compile(workflow)?), context, input);
     machine.record_trace(None);
     machine.apply(&Event::started(now_ms));
-    let names = workflow.all_tasks().into_iter().map(|task| (task.pointer.as_str(), task.name.as_str())).collect();
-    let samples = samples.borrow_mut();
-    let mut world = World { workflow, names, samples, now_ms, position: 0, offered: BTreeMap::new() };
     let mut steps = 0;
     let end = loop {
         match machine.ended() {
@@ -81,7 +98,8 @@ pub fn run(
         let Some(event) = world.next_event(&machine)? else { break End::Waiting };
         machine.apply(&event);
     };
-    Ok(DryRun { end, tasks: machine.tasks(), waited_ms: world.now_ms - now_ms, trace: machine.take_trace() })
+    let (tasks, trace) = (machine.tasks(), machine.take_trace());
+    Ok(DryRun { end, tasks, waited_ms: world.now_ms - now_ms, trace, guessed: world.guessed })
 }
 
 /// Compiles the workflow with a plain request in place of each call that needs a document.
@@ -114,6 +132,8 @@ struct World<'a> {
     /// Task names by pointer.
     names: BTreeMap<&'a str, &'a str>,
     samples: &'a mut Samples,
+    recorded: Option<&'a Recorded>,
+    guessed: BTreeSet<String>,
     now_ms: u64,
     /// The position of the latest event.
     position: u64,
@@ -121,7 +141,44 @@ struct World<'a> {
     offered: BTreeMap<EffectPath, usize>,
 }
 
-impl World<'_> {
+impl<'a> World<'a> {
+    fn new(workflow: &'a Workflow, samples: &'a mut Samples, recorded: Option<&'a Recorded>, now_ms: u64) -> Self {
+        let names = workflow.all_tasks().into_iter().map(|task| (task.pointer.as_str(), task.name.as_str())).collect();
+        Self {
+            workflow,
+            names,
+            samples,
+            recorded,
+            guessed: BTreeSet::new(),
+            now_ms,
+            position: 0,
+            offered: BTreeMap::new(),
+        }
+    }
+
+    /// The real result of the `request` of `task`, or else its next sample.
+    fn result(&mut self, task: &str, request: &Effect) -> Outcome {
+        let name = self.names.get(task).copied().unwrap_or_default();
+        if let Some(recorded) = self.recorded {
+            let is_loop = |pointer: &str| {
+                self.workflow.task_definition(pointer).is_some_and(|fields| fields.get("for").is_some())
+            };
+            let mut others = self.names.iter().filter(|(pointer, _)| **pointer != task);
+            let is_alone = others.all(|(pointer, other)| {
+                *other != name && !(task.starts_with(&format!("{pointer}/")) && is_loop(pointer))
+            });
+            if let Some(result) = recorded.result(name, request, is_alone) {
+                self.guessed.remove(task);
+                return Outcome::Ok(result.clone());
+            }
+            // An approval without a form has no result.
+            if !matches!(request, Effect::Approval(question) if question.form.is_none()) {
+                self.guessed.insert(task.to_owned());
+            }
+        }
+        self.samples.next(name).outcome()
+    }
+
     /// Effects end first, then events arrive, then timers fire.
     fn next_event(&mut self, machine: &Machine) -> Result<Option<Event>, Error> {
         let mut timers = Vec::new();
@@ -151,7 +208,7 @@ impl World<'_> {
                 Err(error) => Outcome::Err(error),
             },
             Effect::Log(_) => Outcome::Ok(Value::Null),
-            _ => self.samples.next(self.names.get(task).copied().unwrap_or_default()).outcome(),
+            request => self.result(task, &request),
         };
         Event::effect_ended(path, at_ms, outcome)
     }
@@ -176,6 +233,7 @@ impl World<'_> {
             }
             let types: Vec<String> = listener.types.into_iter().flatten().collect();
             let type_name = types.get(*offered).or(types.first()).map_or("sample", String::as_str);
+            self.guessed.extend(self.recorded.map(|_| task.pointer.clone()));
             (*offered, self.position) = (*offered + 1, self.position + 1);
             let cloud_event = cloud_event(self.samples.next(&task.name), type_name, self.position)
                 .map_err(|reason| Error::new(format!("the sample event of `{}` is invalid: {reason}", task.name)))?;

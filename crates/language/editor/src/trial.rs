@@ -14,9 +14,8 @@ pub fn workflow(file: &Value, task: &str, input: &Value, variables: &Map<String,
     let item = task.rsplit_once('/').and_then(|(item, _)| file.pointer(item)?.as_object()?.iter().next());
     let (name, mut fields) = item.map(|(name, fields)| (name, fields.clone())).ok_or_else(|| Error::missing(task))?;
     if let Value::Object(fields) = &mut fields {
-        fields.shift_remove("then");
-        // The input is already transformed.
-        fields.shift_remove("input");
+        // The condition has been checked, and the input is already transformed.
+        fields.retain(|key, _| !["if", "input", "then"].contains(&key.as_str()));
     }
     let mut task = json!({ name: fields });
     // A loop over one item is the only way to define a variable.

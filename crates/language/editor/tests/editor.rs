@@ -313,7 +313,7 @@ fn diff_contains_both_texts() {
 }
 
 const JUMPING: &str = "do:
-  - first: { set: { a: 1 }, then: pay }
+  - first: { set: { a: 1 }, then: \"pay\" }
   - never: { raise: { error: { type: 'https://example.com/e', status: 400 } } }
   # Pays.
   - pay:
@@ -338,6 +338,11 @@ fn retries_keep_the_flow_and_the_last_error() {
     };
     assert_eq!(end(3), End::Completed(json!(7)));
     assert!(matches!(end(4), End::Failed(error) if error.status == 503));
+    let added = blocks::insert(&wrapped.text, Target::After(task.clone()), "inner", "wait: PT1S").unwrap();
+    assert_eq!(added.task.as_deref(), Some("/do/3/inner2"), "its failure must not repeat the payment");
+    assert!(
+        blocks::set_retries(&text.replace("      then: end", "      if: .a\n      then: end"), "/do/2/pay", 3).is_err()
+    );
     assert_eq!(blocks::set_retries(&wrapped.text, &task, 0).unwrap().text, text);
 }
 

@@ -74,7 +74,7 @@ impl Observer {
         let page = listing::list(&state, &ended_jobs(), None, JOBS_RECOVERED_MAX).map_err(read_failed)?;
         for (id, listed, spec) in page.jobs {
             if let Listed::Here(job) = listed {
-                self.tally(&job, &workflow_of(&spec));
+                self.tally(&job, Some(&spec));
                 self.recovered.insert(id);
             }
         }
@@ -134,8 +134,7 @@ impl Observer {
     fn count_end(&mut self, state: &StateReader, id: JobId, leads: bool) -> Result<(), fleet_store::Error> {
         let Some(job) = jobs::job(state, id)?.filter(|job| job.state.is_ended()) else { return Ok(()) };
         if !self.recovered.remove(&id) {
-            let spec = jobs::spec(state, id)?;
-            self.tally(&job, &spec.as_ref().map(workflow_of).unwrap_or_default());
+            self.tally(&job, jobs::spec(state, id)?.as_ref());
         }
         if leads {
             counter!("casare_jobs_completed_total", "status" => job.state.as_str()).increment(1);
@@ -149,13 +148,16 @@ impl Observer {
         Ok(())
     }
 
-    fn tally(&self, job: &Job, workflow: &str) {
+    fn tally(&self, job: &Job, spec: Option<&JobSpec>) {
+        let workflow = &spec.map(workflow_of).unwrap_or_default();
+        let is_test = spec.is_some_and(|spec| spec.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX));
         let now = SystemClock.now();
         let at = job.ended_at.map_or(now, |end| end.min(now));
         let mut minutes = self.monitor.minutes();
         let tally = minutes.at(at);
         tally.count_job(job.state, workflow, duration_ms(job));
         if job.state != JobState::Cancelled && !workflow.is_empty() {
+            let workflow = if is_test { "test runs" } else { workflow };
             tally.workflows.count(workflow, job.state != JobState::Completed, duration_ms(job).unwrap_or(0), at.0);
         }
     }

@@ -30,7 +30,7 @@ pub struct Report {
 #[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkflowFigures {
-    /// `namespace/name`.
+    /// `namespace/name`, or `test runs` for those of the designer.
     pub workflow: String,
     /// Completed jobs.
     pub completed: u64,

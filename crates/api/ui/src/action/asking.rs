@@ -87,10 +87,14 @@ impl<'a> Asked<'a> {
             Some(shown) => shown,
             None => self.filled().await?,
         };
+        if !self.has_inputs && filled.keys().any(|name| name.starts_with("/input/")) {
+            let error = Error::new(ErrorKind::Unavailable, "cannot read the inputs that the workflow takes");
+            return Err(error.with_next_step("Enter the input again."));
+        }
         let mut input = self.fixed.clone();
         for (form, names) in self.forms().iter().zip([self.action.fields, self.action.more_fields]) {
             let entered = form.read(filled)?;
-            input.extend(input::changes(&form.read(&before).unwrap_or_default(), &entered, names));
+            input.extend(input::changes(&form.read_valid(&before), &entered, names));
             // The defaults of a workflow's schema are not those of the operation.
             if self.has_inputs && entered["input"].is_object() {
                 input.insert("input".to_owned(), entered["input"].clone());

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use fleet_diagram::Mark;
 use fleet_editor::OutlinedTask;
-use fleet_editor::dry_run::{self, DryRun, End, Samples};
+use fleet_editor::dry_run::{self, DryRun, End, Recorded, Samples};
 use fleet_operations::views::{Job, Task, time_ms};
 use fleet_protocol::pb::v1;
 use fleet_workflow::machine::TaskReport;
@@ -42,7 +42,7 @@ impl Data {
     }
 
     pub(super) fn of_dry_run(draft: &Draft, input: &Value, samples: &str, now_ms: u64) -> Result<Self, String> {
-        let run = dry_run(draft, input, samples, now_ms)?;
+        let run = dry_run(draft, input, Answers::Samples(samples), now_ms)?;
         let mut job = Job { input: input.clone(), ..Self::default().run };
         let (state, reason) = match run.end {
             End::Completed(output) => {
@@ -138,12 +138,25 @@ impl Data {
     }
 }
 
-/// Runs the text with these `samples`. Call it on a big stack.
-pub(super) fn dry_run(draft: &Draft, input: &Value, samples: &str, now_ms: u64) -> Result<DryRun, String> {
+/// The results of the calls in a dry run.
+#[derive(Clone, Copy)]
+pub(super) enum Answers<'a> {
+    /// The text of the sample responses.
+    Samples(&'a str),
+    Recorded(&'a Recorded),
+}
+
+/// Runs the text with these `answers`. Call it on a big stack.
+pub(super) fn dry_run(draft: &Draft, input: &Value, answers: Answers<'_>, now_ms: u64) -> Result<DryRun, String> {
     let workflow = draft.workflow.as_ref().ok_or("the dry run continues when the source has no errors")?;
     let began = Instant::now();
     let is_late = || began.elapsed() > DRY_RUN_TIME_MAX;
-    let run = Samples::parse(samples).and_then(|samples| dry_run::run(workflow, input, samples, now_ms, &is_late));
+    let run = match answers {
+        Answers::Samples(text) => {
+            Samples::parse(text).and_then(|samples| dry_run::run(workflow, input, samples, now_ms, &is_late))
+        }
+        Answers::Recorded(recorded) => dry_run::run_recorded(workflow, input, recorded, now_ms, &is_late),
+    };
     run.map_err(|error| error.to_string())
 }
 

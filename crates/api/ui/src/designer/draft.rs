@@ -93,6 +93,7 @@ impl Draft {
 /// The result of the command, if it is an edit.
 fn edit(request: &Request) -> Option<Result<Edited, String>> {
     let (text, task) = (request.source.as_str(), request.selected.as_str());
+    let whole = || blocks::with_retries(text, task).to_owned();
     let edited = match request.command.as_ref()? {
         Command::Insert { word, target } => {
             let entry = palette::entries().into_iter().chain(palette::tools()).find(|entry| entry.word == word);
@@ -103,10 +104,10 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
             };
             blocks::insert(text, target.clone(), name, &body)
         }
-        Command::Up => apply(text, &Edit::MoveUp(task.to_owned())),
-        Command::Down => apply(text, &Edit::MoveDown(task.to_owned())),
-        Command::Delete => apply(text, &Edit::Delete(task.to_owned())),
-        Command::Move { value } => blocks::move_task(text, task, &serde_json::from_str(value).ok()?),
+        Command::Up => apply(text, &Edit::MoveUp(whole())),
+        Command::Down => apply(text, &Edit::MoveDown(whole())),
+        Command::Delete => apply(text, &Edit::Delete(whole())),
+        Command::Move { value } => blocks::move_task(text, &whole(), &serde_json::from_str(value).ok()?),
         Command::Retries { value } => blocks::set_retries(text, task, value.parse().ok()?),
         Command::AddCase => blocks::add_case(text, task),
         Command::DeleteCase { value } => apply(text, &Edit::Delete(format!("{task}{value}"))),

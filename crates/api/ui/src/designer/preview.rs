@@ -3,94 +3,92 @@
 //! The text may have changed since the last job, and the task may be new. So the current text runs as a dry run, in which each
 //! call returns what it has really returned: in the selected job, or in a later run of that task alone.
 
-use std::collections::BTreeMap;
-
-use fleet_editor::dry_run::DryRun;
+use fleet_editor::dry_run::{DryRun, Recorded};
 use fleet_operations::jobs;
-use fleet_operations::views::{Job, TaskRunData};
+use fleet_operations::views::Job;
 use fleet_workflow::expr::{Val, paths};
-use fleet_workflow::machine::event::Outcome;
+use fleet_workflow::machine::event::{Event, Outcome};
+use fleet_workflow::machine::trace::{RunData, Trace};
 use maud::{Markup, html};
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::data;
+use super::data::{self, Answers};
 use super::draft::Draft;
 use super::request::DRY_RUN;
-use crate::pages::job::history::{History, Record};
 use crate::parts::{state, text};
 use crate::visit::Visit;
 
 /// Runs of single tasks whose results are used.
 pub(super) const TRIALS_MAX: usize = 8;
+/// A job with more runs of tasks is not replayed: that would happen after every pause in typing.
+const RUNS_MAX: u64 = 5_000;
 /// The end of the text that stands for a large result in the outline of a journal.
 const OMITTED: &str = "`fleetctl job journal` shows them)";
 /// Items of a list that the tree shows, and values of a whole tree.
 const ITEMS_MAX: usize = 3;
 const VALUES_MAX: usize = 300;
 
-/// What the calls of earlier jobs have returned.
+/// A job with all that its replay needs.
+struct Past {
+    job: Job,
+    definition: Value,
+    /// Its events before the first result that is too large.
+    journal: Vec<Event>,
+    is_whole: bool,
+}
+
+impl Past {
+    async fn read(visit: &Visit, job: Job) -> Self {
+        let which = || jobs::Which { job: job.id().to_owned() };
+        let asked = jobs::Journal { job: which().job, records_only: true, from: 0, outline: true };
+        let is_short = job.tasks.iter().map(|task| u64::from(task.runs)).sum::<u64>() <= RUNS_MAX;
+        let journal = if is_short { Box::pin(visit.glance(jobs::JOURNAL, asked)).await } else { None };
+        let definition = Box::pin(visit.glance(jobs::DEFINITION, which())).await.map(|found| found.definition);
+        let is_large = |event: &Event| matches!(event, Event::EffectEnded { outcome: Outcome::Ok(Value::String(text)), .. } if text.ends_with(OMITTED));
+        let records = journal.iter().flat_map(|journal| &journal.records);
+        let events: Vec<Event> = records
+            .map_while(|record| Event::deserialize(&record.event).ok().filter(|event| !is_large(event)))
+            .collect();
+        let is_whole = definition.is_some() && journal.is_some_and(|journal| journal.total == events.len());
+        Self { job, definition: definition.unwrap_or_default(), journal: events, is_whole }
+    }
+}
+
+/// The jobs whose results are used.
 #[derive(Default)]
 pub(super) struct Results {
-    /// The samples for a dry run, by the name of the task.
-    samples: BTreeMap<String, Vec<Value>>,
-    /// Whether `samples` has all results.
-    is_partial: bool,
-    /// The input of the selected job.
-    input: Option<Value>,
-    /// The data of the selected task in that job, for the case that the dry run does not reach it.
-    recorded: Option<TaskRunData>,
-    /// The latest job that has run the selected task alone.
-    pub(super) trial: Option<Job>,
-    /// Whether a job of a single task has not ended.
-    pub(super) is_running: bool,
+    selected: Option<Past>,
+    /// The jobs of single tasks, oldest first.
+    trials: Vec<Past>,
 }
 
 impl Results {
-    pub(super) async fn read(visit: &Visit, draft: &Draft, job: Option<&Job>, trials: Vec<String>) -> Self {
-        let (mut results, selected) = (Self::default(), draft.selected());
+    pub(super) async fn read(visit: &Visit, job: Option<&Job>, trials: Vec<String>) -> Self {
+        let mut results = Self::default();
         if let Some(job) = job.filter(|job| job.job_id.is_some()) {
-            results.input = Some(job.input.clone());
-            results.add(visit, job).await;
-            if let Some(task) = selected.and_then(|task| job.tasks.iter().find(|other| other.name == task.name)) {
-                let choice = jobs::RunChoice { job: job.id().to_owned(), task: task.task.clone(), run: 0 };
-                results.recorded = visit.glance(jobs::RUNS, choice).await.and_then(|runs| runs.selected);
-            }
+            results.selected = Some(Past::read(visit, job.clone()).await);
         }
         for job in trials.into_iter().take(TRIALS_MAX) {
-            let Some(job) = visit.glance(jobs::GET, jobs::Which { job }).await else { continue };
-            results.is_running |= job.ended_at.is_none();
-            results.add(visit, &job).await;
-            if selected.is_some_and(|task| job.tasks.iter().any(|other| other.name == task.name)) {
-                results.trial = Some(job);
+            if let Some(job) = visit.glance(jobs::GET, jobs::Which { job }).await {
+                results.trials.push(Past::read(visit, job).await);
             }
         }
         results
     }
 
-    /// Replaces the results of the tasks that `job` has run.
-    async fn add(&mut self, visit: &Visit, job: &Job) {
-        let asked = jobs::Journal { job: job.id().to_owned(), records_only: true, from: 0, outline: true };
-        let journal = Box::pin(visit.glance(jobs::JOURNAL, asked)).await;
-        self.is_partial |= journal.as_ref().is_none_or(|journal| journal.next.is_some());
-        let records: Vec<Record> = journal.unwrap_or_default().records.into_iter().map(Record::from).collect();
-        let mut samples: BTreeMap<String, Vec<Value>> = BTreeMap::new();
-        for run in History::of(&job.tasks, &records).runs {
-            let sample = match run.record.outcome() {
-                Some(Outcome::Ok(output)) => {
-                    self.is_partial |= output.as_str().is_some_and(|text| text.ends_with(OMITTED));
-                    json!({ "output": output })
-                }
-                Some(Outcome::Err(error)) => {
-                    json!({ "error": { "type": error.type_uri, "status": error.status, "title": error.title, "detail": error.detail } })
-                }
-                None => continue,
-            };
-            if let Some(task) = job.tasks.iter().find(|task| task.task == run.task) {
-                samples.entry(task.name.clone()).or_default().push(sample);
-            }
-        }
-        // A task that has only failed tells nothing about the data of those after it.
-        self.samples.extend(samples.into_iter().filter(|(_, all)| all.iter().any(|one| one.get("output").is_some())));
+    /// Whether a job of a single task has not ended.
+    pub(super) fn is_running(&self) -> bool {
+        self.trials.iter().any(|trial| trial.job.ended_at.is_none())
+    }
+
+    /// Their calls, and the trace of the selected job.
+    fn replay(&self) -> (Recorded, Option<Trace>) {
+        let mut recorded = Recorded::default();
+        let mut add = |past: &Past| recorded.add(past.job.id(), &past.definition, &past.job.input, &past.journal);
+        let trace = self.selected.as_ref().and_then(&mut add);
+        self.trials.iter().for_each(|trial| drop(add(trial)));
+        (recorded, trace)
     }
 }
 
@@ -109,35 +107,47 @@ pub(super) struct Preview {
     unknown: Option<String>,
     /// Whether the data is that of the job, and not that of the current text.
     is_recorded: bool,
+    /// Whether the task's condition is false for this data.
+    pub(super) is_skipped: bool,
+    /// Whether a value was too large to show.
+    pub(super) is_incomplete: bool,
 }
 
 impl Preview {
-    /// Call it on a big stack. `samples` is the text of the sample responses.
+    /// Call it on a big stack. `samples` is the text of the sample responses, if a dry run is selected.
     pub(super) fn new(draft: &Draft, results: &Results, samples: Option<&str>, now_ms: u64) -> Self {
         let typed = draft.input.clone().ok().filter(|_| !draft.request.input.trim().is_empty());
-        let given = if samples.is_some() { typed } else { results.input.clone().or(typed) };
-        let workflow_input = given.unwrap_or_else(|| json!({}));
+        let of_job = results.selected.as_ref().filter(|_| samples.is_none()).map(|past| past.job.input.clone());
+        let mut preview = Self { workflow_input: of_job.or(typed).unwrap_or_else(|| json!({})), ..Self::default() };
         let Some(task) = draft.selected() else {
-            return Self { input: Some(workflow_input.clone()), workflow_input, ..Self::default() };
+            return Self { input: Some(preview.workflow_input.clone()), ..preview };
         };
-        let real = json!(results.samples).to_string();
-        let run = data::dry_run(draft, &workflow_input, samples.unwrap_or(&real), now_ms).ok();
-        let run = run.filter(|_| samples.is_some() || !results.is_partial);
-        let is_known = |name: &str| samples.is_some() || results.samples.contains_key(name);
-        let unknown = run.as_ref().and_then(|run| first_unknown(run, &task.pointer, &is_known));
-        let mut preview = Self { workflow_input, unknown, ..Self::default() };
-        if let Some(data) = run.and_then(|run| run.trace.data(&task.pointer)) {
-            let has_result = data.request.is_none() || is_known(&task.name);
-            (preview.input, preview.variables) = (data.input, data.variables);
-            (preview.output, preview.error) = (data.output.filter(|_| has_result), json!(data.error));
-        } else if let Some(data) = results.recorded.as_ref().filter(|data| !data.partial) {
-            (preview.input, preview.variables) =
-                (Some(data.input.clone()), data.variables.as_object().cloned().unwrap_or_default());
-            (preview.output, preview.error) =
-                (Some(data.output.clone()).filter(|output| !output.is_null()), data.error.clone());
-            (preview.is_recorded, preview.unknown) = (true, None);
+        let (recorded, of_job) = results.replay();
+        let answers = samples.map_or(Answers::Recorded(&recorded), Answers::Samples);
+        let run = data::dry_run(draft, &preview.workflow_input, answers, now_ms).ok();
+        preview.unknown = run.as_ref().and_then(|run| first_guessed(run, &task.pointer));
+        match &run {
+            Some(run) if preview.unknown.is_none() && preview.take(&run.trace, &task.pointer) => {
+                preview.output.take_if(|_| run.guessed.iter().any(|other| other.starts_with(&task.pointer)));
+            }
+            // The job has the right data for a text with errors, and for the tasks that handle a failure.
+            _ if preview.unknown.is_none() => {
+                preview.is_recorded = of_job.is_some_and(|trace| preview.take(&trace, &task.pointer));
+            }
+            _ => {}
         }
         preview
+    }
+
+    /// Takes the data of the latest run of `task`. Returns whether it has run.
+    fn take(&mut self, trace: &Trace, task: &str) -> bool {
+        let Some(RunData { input, variables, output, error, is_incomplete, .. }) = trace.data(task) else {
+            return false;
+        };
+        (self.input, self.variables, self.output, self.error) = (input, variables, output, json!(error));
+        self.is_skipped = trace.runs().filter(|run| run.task == task).last().is_some_and(|run| run.skipped.is_some());
+        self.is_incomplete = is_incomplete;
+        true
     }
 
     /// The task whose missing result makes this data a guess.
@@ -160,7 +170,7 @@ impl Preview {
         let needs_job = ["$secrets", "$task", "$runtime", "$workflow.id", "$workflow.started"]
             .iter()
             .any(|name| expression.contains(name));
-        let input = self.input.as_ref().filter(|_| self.unknown.is_none() && !needs_job)?;
+        let input = self.input.as_ref().filter(|_| self.unknown.is_none() && !self.is_incomplete && !needs_job)?;
         let (scope, root) = (self.scope(input), Val::from(input));
         let value = fleet_editor::evaluate(expression, input, &scope, now_ms).map_err(|error| error.to_string());
         let pieces: Vec<&str> = match expression.contains("${") {
@@ -208,13 +218,20 @@ impl Preview {
 
     pub(super) fn render(&self, visit: &Visit, draft: &Draft, results: &Results) -> Markup {
         let is_task = draft.selected().is_some();
+        let has_task =
+            |job: &&Job| job.tasks.iter().any(|one| draft.selected().is_some_and(|task| task.name == one.name));
+        let trial = results.trials.iter().map(|trial| &trial.job).rfind(has_task);
+        let is_cut = results.selected.iter().chain(results.trials.last()).any(|past| !past.is_whole);
         html! {
-            @if let Some(trial) = &results.trial {
+            @if let Some(trial) = trial {
                 p { a href=(visit.to("/jobs").below(trial.id())) { "Run of this task" } " " (state::badge(&trial.state)) }
                 (data::error(&trial.error, false))
             }
             @if let Some(name) = &self.unknown {
-                p.quiet { "The result of " (text::name(name)) " is not known yet. Select it and choose “Run this task only”, or run the workflow." }
+                p.quiet { "The result of " (text::name(name)) " is not known for this data. Select it and choose “Run this task only”, or run the workflow." }
+                @if is_cut { p.hint { "A job with a result above 1 MiB, or with thousands of steps, is not used whole. Test with less data." } }
+            } @else if self.input.is_none() && self.is_incomplete {
+                p.quiet { "The input is larger than 256 KiB, so it is not shown. Test with less data." }
             } @else if self.input.is_none() {
                 p.quiet { "No data reaches this task: an earlier task fails, a list is empty, the job takes another way, or the source has errors." }
             } @else {
@@ -228,25 +245,17 @@ impl Preview {
                     @if self.is_recorded { "This data is from the job, before your changes." }
                     @else if draft.request.data == DRY_RUN { "This data is from the dry run." }
                 }
-                @if results.trial.as_ref().is_none_or(|trial| trial.error.is_null()) { (data::error(&self.error, false)) }
+                @if trial.is_none_or(|trial| trial.error.is_null()) { (data::error(&self.error, false)) }
                 @if let Some(output) = &self.output { (data::value("Output", output)) }
             }
         }
     }
 }
 
-/// The name of the first task before `task` that has made a request whose result only a real run could tell.
-fn first_unknown(run: &DryRun, task: &str, is_known: &dyn Fn(&str) -> bool) -> Option<String> {
-    let earlier = run.tasks.iter().take_while(|other| other.pointer != task).filter(|other| !is_known(&other.name));
-    let mut guessed = earlier.filter(|other| {
-        run.trace.data(&other.pointer).is_some_and(|data| {
-            // A message, an event and an approval without a form have no result of their own.
-            let calls = |request: &Value| !request.is_string() && request.get("specversion").is_none();
-            let is_plain_question = |request: &Value| request.get("title").is_some() && request.get("form").is_none();
-            data.request.is_some_and(|request| calls(&request) && !is_plain_question(&request))
-        })
-    });
-    guessed.next().map(|other| other.name.clone())
+/// The name of the first task before `task` whose result is made up.
+fn first_guessed(run: &DryRun, task: &str) -> Option<String> {
+    let mut earlier = run.tasks.iter().take_while(|other| other.pointer != task);
+    earlier.find(|other| run.guessed.contains(&other.pointer)).map(|other| other.name.clone())
 }
 
 /// The path of the member `key` of `path`.
@@ -288,35 +297,58 @@ fn tree(path: &str, name: &str, value: &Value, room: &mut usize) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use fleet_workflow::machine::command::EffectPath;
+
     use super::super::request::Request;
     use super::*;
 
     const FILE: &str = "document: {dsl: 1.0.3, namespace: a, name: b, version: 1.0.0}
 do:
   - fetch: {call: http, with: {method: get, endpoint: 'https://example.com/'}}
-  - each: {for: {in: .refunds}, do: [{pay: {set: {id: '${ $item.id }'}}}]}";
+  - each:
+      for: {in: .refunds}
+      do:
+        - look: {call: http, with: {method: get, endpoint: 'https://example.com/${ $item }'}}
+        - pay: {set: {id: '${ $item }'}}";
 
-    fn preview(selected: &'static str, results: Results) -> Preview {
+    /// The preview in `text`, after a job of [`FILE`] that has got this many results.
+    fn preview(text: String, selected: &'static str, results: usize) -> Preview {
+        let ended = |path: &str, result| Event::effect_ended(EffectPath(path.to_owned()), 1, Outcome::Ok(result));
+        let journal = [
+            Event::started(0),
+            ended("/do/0/fetch", json!({ "refunds": [1, 2] })),
+            ended("/do/1/each/0/do/0/look", json!({ "account": "first" })),
+            ended("/do/1/each/1/do/0/look", json!({ "account": "second" })),
+        ];
         let build = move || {
-            let draft =
-                Draft::new(Request { source: FILE.to_owned(), selected: selected.to_owned(), ..Request::default() });
-            Preview::new(&draft, &results, None, 0)
+            let (definition, job) =
+                (fleet_editor::parse_value(FILE).unwrap(), Job { input: json!({}), ..Job::default() });
+            let selected_job = Some(Past { job, definition, journal: journal[..=results].to_vec(), is_whole: true });
+            let draft = Draft::new(Request { source: text, selected: selected.to_owned(), ..Request::default() });
+            Preview::new(&draft, &Results { selected: selected_job, trials: Vec::new() }, None, 0)
         };
         fleet_workflow::machine::on_big_stack(build).unwrap()
     }
 
     #[test]
     fn new_task_gets_the_real_result_of_the_one_before() {
-        assert_eq!(preview("/do/1/each", Results::default()).unknown(), Some("fetch"));
-        let fetched = || {
-            let sample = json!({ "output": { "refunds": [{ "id": 1 }, { "id": 2 }, { "id": 3 }] } });
-            Results { samples: [("fetch".to_owned(), vec![sample])].into(), ..Results::default() }
-        };
-        assert_eq!(preview("/do/1/each", fetched()).value_of(".refunds | length", 0).unwrap().0, Ok(json!(3)));
-        let inner = preview("/do/1/each/do/0/pay", fetched());
-        let (value, warnings) = inner.value_of("${ $item.id } of ${ .amount }", 0).unwrap();
-        assert_eq!(value, Ok(json!("3 of null")));
-        assert!(warnings.0.contains(".amount") && !warnings.0.contains("$item"), "{}", warnings.0);
+        assert_eq!(preview(FILE.to_owned(), "/do/1/each", 0).unknown(), Some("fetch"));
+        assert_eq!(preview(FILE.to_owned(), "/do/1/each", 1).value_of(".refunds | length", 0).unwrap().0, Ok(json!(2)));
+        let (value, warnings) =
+            preview(FILE.to_owned(), "/do/1/each/do/1/pay", 3).value_of("${ .account } of ${ .amount }", 0).unwrap();
+        assert_eq!(value, Ok(json!("second of null")));
+        assert!(warnings.0.contains(".amount") && !warnings.0.contains(".account"), "{}", warnings.0);
+    }
+
+    #[test]
+    fn item_never_gets_the_result_of_another() {
+        let with_list =
+            |list: &str| preview(FILE.replace("in: .refunds", &format!("in: '{list}'")), "/do/1/each/do/1/pay", 3);
+        assert_eq!(
+            with_list(".refunds | reverse").value_of("[$item, .account]", 0).unwrap().0,
+            Ok(json!([1, "first"]))
+        );
+        assert_eq!(with_list("[3]").unknown(), Some("look"));
     }
 
     #[test]

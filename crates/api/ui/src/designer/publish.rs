@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs::SUBMIT;
 use fleet_operations::views::Workflow;
@@ -14,7 +15,6 @@ use super::draft::{Draft, Name};
 use super::preview::{Preview, Results};
 use super::request::DRY_RUN;
 use crate::heavy;
-use crate::pages::workflow::TEST_SUFFIX;
 use crate::parts::{notice, text};
 use crate::visit::Visit;
 
@@ -66,6 +66,10 @@ pub(super) async fn run_task(visit: &Visit, draft: &Arc<Draft>, results: Results
             (Some(name), _) => {
                 return Err(format!("cannot run the task alone: run `{name}` first, whose result it needs"));
             }
+            _ if preview.is_skipped => {
+                return Err("cannot run the task alone: its condition is false for this data".to_owned());
+            }
+            _ if preview.is_incomplete => return Err("cannot run the task alone: its data is above 256 KiB".to_owned()),
             (None, None) => return Err("cannot run the task alone: no data reaches it".to_owned()),
             (None, Some(input)) => input,
         };

@@ -21,7 +21,9 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
         |field: &&Field| field.is_usual || (field.pointer != "/call" && (field.is_required || !field.value.is_empty()));
     let (shown, more): (Vec<&Field>, Vec<&Field>) = fields.iter().partition(is_shown);
     let is_switch = fields.iter().any(|field| field.pointer.starts_with("/switch"));
-    let destinations = adding::destinations(task, draft.tasks.as_deref().unwrap_or_default());
+    let (all, whole) =
+        (draft.tasks.as_deref().unwrap_or_default(), blocks::with_retries(&draft.request.source, &task.pointer));
+    let destinations = adding::destinations(all.iter().find(|other| other.pointer == whole).unwrap_or(task), all);
     html! {
         div.buttons {
             @if may_run && !is_switch { button.small type="button" data-do="runTask" title="Its calls are real" { "Run this task only" } }

@@ -90,7 +90,7 @@ impl View {
             Ok(data) => (data, html! {}),
             Err(reason) => (Data::default(), html! { p.refusal { (text::message(&text::capital(&reason))) } }),
         };
-        view.is_following = data.is_unfinished_job() || facts.results.is_running;
+        view.is_following = data.is_unfinished_job() || facts.results.is_running();
         let samples = (view.data == DRY_RUN).then_some(view.samples.as_str());
         let preview = Preview::new(draft, &facts.results, samples, visit.now_ms());
         let mut set = |id, markup: Markup| drop(view.parts.insert(id, markup.0));

@@ -59,11 +59,11 @@ fn without_access(plan: &BackupPlan) -> Value {
     json!(BackupPlan { region: None, endpoint_url: None, ..plan.clone() })
 }
 
-/// The place is not marked as required: the first values of a new plan would be invalid, and emptied fields would not count.
 fn plan_keywords() -> Value {
     let field = |title: &str, description: &str| json!({ "title": title, "description": description });
     let hidden = |title: &str, help: &str| json!({ "title": title, "description": help, "format": "password" });
     json!({
+        "required": ["to"],
         "to": field("Place", "A directory that all voting nodes share, or `s3://BUCKET/PREFIX` with the key under More settings."),
         "schedule": { "title": "Schedule", "description": "Without one, backups start only on request.", "format": "cron" },
         "zone": { "title": "Time zone", "description": "The time zone of the schedule.", "x-choices": "zones" },

@@ -134,7 +134,7 @@ fn area(visit: &Visit, area: &Area, badge: &Markup) -> (Markup, Markup) {
 pub(super) async fn rail(visit: &Visit) -> Markup {
     let (open, caller) = tokio::join!(Box::pin(for_visitor(visit)), Box::pin(visit.caller()));
     let (open, has_more) = open.unwrap_or_default();
-    let badge = html! { @if !open.is_empty() { " " i { (open.len()) @if has_more { "+" } span.unseen { " open" } } } };
+    let badge = html! { @if !open.is_empty() || has_more { " " i { (open.len()) @if has_more { "+" } span.unseen { " open" } } } };
     let is_approver = visit.may(&approvals::GRANT) && !visit.may(&jobs::SUBMIT) && !visit.may(&nodes::DRAIN);
     let (shown, none) = (AREAS.iter().take(if is_approver { APPROVER_AREAS } else { AREAS.len() }), html! {});
     let entries: Vec<_> =

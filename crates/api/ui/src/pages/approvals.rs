@@ -102,7 +102,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
 
 async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Page {
     let job = html! { a.button href=(visit.to("/jobs").below(approval.job_id.as_deref().unwrap_or_default())) { "Open the job" } };
-    let others = for_visitor(visit).await.unwrap_or_default().0;
+    let (others, has_more) = for_visitor(visit).await.unwrap_or((Vec::new(), true));
     let next = others.iter().find(|other| other.approval_id != approval.approval_id);
     let buttons = html! {
         @if let Some(next) = next { a.button.main[approval.state != "open"] href=(address(visit, next)) { "Next approval" } }
@@ -114,7 +114,9 @@ async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Err
         @else {
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
             section.sheet { (decision(visit, approval)) }
-            @if next.is_none() { p.quiet { "No other approval waits for you." } }
+            @if next.is_none() {
+                p.quiet { @if has_more { a href=(visit.to("/approvals")) { "Open the inbox" } } @else { "No other approval waits for you." } }
+            }
         }
     };
     Page::new(&approval.title, content)
@@ -124,7 +126,7 @@ async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Err
 pub(super) fn decision(visit: &Visit, approval: &Approval) -> Markup {
     html! {
         (text::name(&approval.title)) " " (state::badge(&approval.state))
-        @if let Some(person) = &approval.decided_by { " by " (text::name(person)) }
+        @if let Some(person) = &approval.decided_by { " by " (visit.person(person)) }
         @if approval.overridden { " as an override" }
         " " span.quiet { (time::relative(time_ms(&approval.decided_at), visit.now_ms())) }
         @if let Some(note) = &approval.note { ": " (text::name(note)) }

@@ -2,7 +2,7 @@
 
 mod events;
 mod files;
-pub(crate) mod history;
+mod history;
 pub(crate) mod logs;
 mod outcome;
 pub(super) mod retry;
@@ -24,6 +24,9 @@ use crate::heavy;
 use crate::page::Page;
 use crate::parts::{self, graph, json, notice, state, text, time};
 use crate::visit::{SITE, Visit};
+
+/// See [`runs`].
+const RUNS_READ_UNASKED_MAX: u64 = 2_000;
 
 /// Parameter and label of each view.
 const TABS: [(&str, &str); 7] = [
@@ -63,10 +66,13 @@ impl Shown<'_> {
     }
 }
 
-/// Reading the runs replays the job a second time, so it is done only if a task is `selected` or may have run twice.
+/// Reading the runs replays the job a second time, so it is done only if a task is `selected` or may have run twice. A long job
+/// needs a click on a task.
 async fn runs(visit: &Visit, job: &Job, selected: Option<&Task>) -> TaskRuns {
     let is_repeated = |task: &Task| task.runs > 1 || task.iteration > Some(1) || task.attempt > 1;
-    let is_needed = selected.is_some() || job.tasks.iter().any(is_repeated);
+    let is_short = job.tasks.iter().map(|task| u64::from(task.runs)).sum::<u64>() <= RUNS_READ_UNASKED_MAX;
+    let is_needed =
+        !visit.query("task").is_empty() || (is_short && (selected.is_some() || job.tasks.iter().any(is_repeated)));
     let is_here = visit.site().is_none_or(|site| site.name == job.site);
     if !is_needed || !is_here || !matches!(visit.query("tab"), "" | "tasks") {
         return TaskRuns::default();
@@ -236,7 +242,7 @@ fn details(shown: &Shown<'_>, approvals: &[Approval]) -> Markup {
         ("Reference", text::name(job.reference.as_deref().unwrap_or_default())),
         ("Parent", link("/jobs", job.parent.as_ref())),
         ("Earlier job", link("/jobs", job.retry_of.as_ref())),
-        ("Runs as", text::name(job.principal.as_deref().unwrap_or_default())),
+        ("Runs as", visit.person(job.principal.as_deref().unwrap_or_default())),
         ("Scheduled for", time::exact(time_ms(&job.scheduled_at))),
         ("Submitted", time::exact(time_ms(&job.created_at))),
         ("Not before", time::exact(time_ms(&job.not_before))),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
+use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
@@ -42,9 +43,6 @@ const TABS: [(&str, &str); 3] = [("", "Run and jobs"), ("source", "Source"), ("v
 const JOBS_READ: u32 = 60;
 /// Jobs in the table.
 const JOBS_LISTED: usize = 10;
-
-/// The end of the version with which the designer runs a file.
-pub(crate) const TEST_SUFFIX: &str = "-test";
 
 /// Marks a job or an approval of `workflow` if it is from a test run of the designer.
 pub(crate) fn test_mark(workflow: &str) -> Markup {

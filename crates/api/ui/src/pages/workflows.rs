@@ -11,11 +11,15 @@ use maud::html;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{activity, first_run, playbooks, workflow};
+use super::{activity, first_run, jobs, playbooks, workflow};
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
+
+/// The states of jobs with a result, and how many of the latest such jobs are read.
+const ENDS: [&str; 4] = ["completed", "failed", "timed_out", "dead_lettered"];
+const JOBS_READ: u32 = 200;
 
 /// A workflow with the version that was deployed last, the figures of its last week, and its next scheduled job.
 #[derive(Serialize)]
@@ -85,7 +89,16 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Box::pin(activity::counts(&visit, "weekly")),
         Box::pin(visit.glance(schedules::LIST, schedules::Page::default())),
     );
-    let rows = rows(&versions?.workflows, week.as_ref(), &scheduled.map(|found| found.schedules).unwrap_or_default());
+    let mut rows =
+        rows(&versions?.workflows, week.as_ref(), &scheduled.map(|found| found.schedules).unwrap_or_default());
+    // The figures are those of the whole site. A visitor who may read only some jobs gets the last results from these.
+    let latest = if week.is_none() { jobs::latest(&visit, jobs::in_states(&ENDS), JOBS_READ).await } else { None };
+    for row in &mut rows {
+        if let Some(job) = latest.iter().flat_map(|latest| &latest.jobs).find(|job| job.workflow_name() == row.name) {
+            (row.last_state, row.last_at) =
+                (Some(if job.state == "completed" { "completed" } else { "failed" }), job.ended_at.clone());
+        }
+    }
     let uncounted = week.map_or(0, |week| {
         let counted: u64 = week.workflows.iter().map(|figures| figures.completed + figures.failed).sum();
         (week.total.completed + week.total.failed).saturating_sub(counted)

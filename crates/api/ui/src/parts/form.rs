@@ -58,16 +58,27 @@ impl<'a> Form<'a> {
         self.root.read(filled).map_err(|message| Error::new(ErrorKind::InvalidInput, message))
     }
 
+    /// The members whose fields are valid. A new form has required fields that are still empty.
+    pub(crate) fn read_valid(&self, filled: &Filled) -> Value {
+        let Kind::Group(fields) = &self.root.kind else { return self.read(filled).unwrap_or_default() };
+        fields.iter().filter_map(|field| Some((field.key, field.read(filled).ok()?))).collect()
+    }
+
     /// Puts `error` at the field that it is about: the only one whose label, text or name it has. Returns whether there is one.
     pub(crate) fn blame(&self, error: &Error, filled: &mut Filled) -> bool {
         let (fields, message) = (self.root.leaves(), error.message.as_str());
         let entered =
             |field: &Field<'_>| filled.get(&field.name).map(|text| text.trim()).filter(|text| !text.is_empty());
-        let words: Vec<&str> = message.split(|letter: char| !letter.is_alphanumeric()).collect();
-        let signs: [&dyn Fn(&Field<'_>) -> bool; 3] = [
+        // The part before the reason names the object, whichever field is wrong.
+        let reason = message.split_once(": ").map_or(message, |(_, reason)| reason);
+        let words: Vec<&str> = reason.split(|letter: char| !letter.is_alphanumeric()).collect();
+        let is_quoted = |text: &str, within: &str| within.contains(&format!("`{text}`"));
+        let signs: [&dyn Fn(&Field<'_>) -> bool; 5] = [
             &|field| message.starts_with(&format!("{}: ", field.label)),
-            &|field| entered(field).is_some_and(|text| message.contains(&format!("`{text}`"))),
+            &|field| entered(field).is_some_and(|text| is_quoted(text, reason)),
+            &|field| entered(field).is_some_and(|text| text.split(' ').any(|part| is_quoted(part, reason))),
             &|field| entered(field).is_some() && field.name.rsplit('/').next().is_some_and(|key| words.contains(&key)),
+            &|field| error.kind == ErrorKind::Conflict && entered(field).is_some_and(|text| is_quoted(text, message)),
         ];
         let only = |sign: &&dyn Fn(&Field<'_>) -> bool| {
             let mut found = fields.iter().filter(|field| sign(field));

@@ -12,12 +12,11 @@ const PLACES: u64 = 200;
 /// Levels of nesting that are indented.
 const LEVELS_MAX: usize = 4;
 /// The classes of bars, with their meanings.
-const LEGEND: [(&str, &str); 6] = [
+const LEGEND: [(&str, &str); 5] = [
     ("completed", "completed"),
     ("faulted", "failed"),
     ("running", "running"),
-    ("waiting", "waits for a person"),
-    ("waiting wait", "waits for a time"),
+    ("waiting wait", "waiting"),
     ("pending", "skipped or cancelled"),
 ];
 
@@ -44,7 +43,9 @@ pub(crate) struct Row {
 pub(crate) fn timeline(rows: &[Row]) -> Markup {
     let whole = extent(rows.iter().flat_map(|row| &row.spans)).unwrap_or_default();
     let is_shown = |tone: &str| {
-        rows.iter().flat_map(|row| &row.spans).any(|span| tone == if span.is_wait { "waiting wait" } else { span.tone })
+        rows.iter()
+            .flat_map(|row| &row.spans)
+            .any(|span| tone == if span.tone == "waiting" { "waiting wait" } else { span.tone })
     };
     let legend: Vec<_> = LEGEND.into_iter().filter(|(tone, _)| is_shown(tone)).collect();
     html! {
@@ -89,7 +90,7 @@ fn bars(spans: &[Span], (from, to): (u64, u64)) -> Markup {
     let mut bars = BTreeMap::new();
     for span in spans {
         let begin = place(span.from_ms).min(PLACES - 2);
-        let key = (!span.is_wait, span.tone == "faulted", begin, span.tone);
+        let key = (!span.is_wait && span.tone != "waiting", span.tone == "faulted", begin, span.tone);
         let bar = bars.entry(key).or_insert((begin + 2, 0));
         *bar = (bar.0.max(place(span.to_ms)), bar.1.max(span.to_ms.saturating_sub(span.from_ms)));
     }

@@ -72,6 +72,9 @@ pub(super) fn name_member(text: &str, object: &str, old: Option<&str>, key: &str
 /// Sets the row of `object` that had the name `old`.
 pub(super) fn set_pair(text: &str, object: &str, old: Option<&str>, [key, cell]: [&str; 2]) -> Result<Edited, Error> {
     let (text, value) = (name_member(text, object, old, key)?, value_of(cell)?);
+    // These are sent as texts, and `2.10` is another one than `2.1`.
+    let is_text = object.ends_with("/with/headers") || object.ends_with("/with/query");
+    let value = if is_text && value.is_f64() { cell.into() } else { value };
     let field = format!("{object}/{}", escape(key));
     if Layout::new(&text)?.node(&field).is_some_and(|known| known.to_value() == value) {
         return Ok(Edited { text, task: None });
@@ -79,22 +82,28 @@ pub(super) fn set_pair(text: &str, object: &str, old: Option<&str>, [key, cell]:
     apply(&text, &Edit::Set { field, yaml: value.as_str().map_or_else(|| value.to_string(), fragment::string) })
 }
 
-fn is_path(text: &str) -> bool {
-    let is_part = |letter: char| letter.is_ascii_alphanumeric() || "_.[]".contains(letter);
-    text.strip_prefix(['.', '$'])
-        .is_some_and(|rest| rest.chars().all(is_part) && !rest.starts_with(|first: char| first.is_ascii_digit()))
+/// `text` without `${ }` around it.
+fn bare(text: &str) -> &str {
+    text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim()
 }
 
-/// The right side of a comparison in jq.
-fn operand(cell: &str) -> Result<String, Error> {
-    let is_number_like = cell.starts_with(|first: char| first.is_ascii_digit() || first == '.')
-        && cell.chars().all(|letter| letter.is_ascii_digit() || ",. '".contains(letter));
+fn is_path(text: &str) -> bool {
+    let is_part = |letter: char| letter.is_ascii_alphanumeric() || "_.[]".contains(letter);
+    let is_plain = |rest: &str| rest.split('"').step_by(2).all(|outside| outside.chars().all(is_part));
+    text.strip_prefix(['.', '$'])
+        .is_some_and(|rest| is_plain(rest) && !rest.starts_with(|first: char| first.is_ascii_digit()))
+}
+
+/// The right side of a comparison in jq. A comparison of a number with a text is valid, and always has the same result. So what
+/// may be meant as a number or as an expression is a text only in quotes.
+fn operand(sign: &str, cell: &str) -> Result<String, Error> {
+    let is_number_like = cell.chars().all(|letter| letter.is_ascii_digit() || "+-,. '".contains(letter));
+    let is_doubtful = is_number_like || cell.starts_with(['.', '$']) || !matches!(sign, "==" | "!=");
     match value_of(cell)? {
-        _ if is_path(cell) => Ok(cell.to_owned()),
-        // A comparison of a number with a text is valid, and always has the same result.
-        Value::String(_) if is_number_like => {
-            Err(Error::new(format!("write the number `{cell}` like `1500.5`, or put it in quotes if it is a text")))
-        }
+        _ if is_path(bare(cell)) => Ok(bare(cell).to_owned()),
+        Value::String(_) if is_doubtful && !cell.starts_with('"') => Err(Error::new(format!(
+            "`{cell}` is neither a number such as `1500.5` nor a path; put it in quotes if it is a text"
+        ))),
         value => Ok(value.to_string()),
     }
 }
@@ -104,7 +113,7 @@ pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
     let mut comparisons = Vec::new();
     for row in cells.chunks_exact(3) {
         let [left, sign, right] = [0, 1, 2].map(|cell| row[cell].trim());
-        let left = left.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).map_or(left, str::trim);
+        let left = bare(left);
         match (left, right) {
             ("", "") => {}
             ("", _) | (_, "") => {
@@ -115,8 +124,8 @@ pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
                     "click a value under “Data”, or write a path such as `.{left}` or `$item.{left}`"
                 )));
             }
-            _ if is_path(left) => comparisons.push(format!("{left} {sign} {}", operand(right)?)),
-            _ => comparisons.push(format!("({left}) {sign} {}", operand(right)?)),
+            _ if is_path(left) => comparisons.push(format!("{left} {sign} {}", operand(sign, right)?)),
+            _ => comparisons.push(format!("({left}) {sign} {}", operand(sign, right)?)),
         }
     }
     Ok(comparisons.join(" and "))
@@ -128,15 +137,16 @@ pub(super) fn comparisons(text: &str) -> Rows {
         let (left, rest) = comparison.split_once(' ')?;
         let (sign, right) =
             rest.split_once(' ').filter(|(sign, _)| COMPARISONS.iter().any(|(known, _)| known == sign))?;
-        let plain =
-            serde_json::from_str::<String>(right).ok().filter(|plain| operand(plain).is_ok_and(|again| again == right));
+        let plain = serde_json::from_str::<String>(right)
+            .ok()
+            .filter(|plain| operand(sign, plain).is_ok_and(|again| again == right));
         Some([
             left.to_owned(),
             sign.to_owned(),
             plain.filter(|plain| !plain.is_empty()).unwrap_or_else(|| right.to_owned()),
         ])
     };
-    let text = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim();
+    let text = bare(text);
     let rows: Option<Vec<_>> = text.split(" and ").filter(|_| !text.is_empty()).map(row).collect();
     rows.filter(|rows| condition(rows.as_flattened()).is_ok_and(|again| again == text))
         .map_or(Rows::None, Rows::Comparisons)
@@ -177,10 +187,19 @@ mod tests {
             (comparisons(text), condition(rows.as_flattened()).unwrap()),
             (Rows::Comparisons(rows.into()), text.to_owned())
         );
+        let paths = ["$item[\"max amount\"]", ">", "${ $context.limit }"].map(str::to_owned);
+        assert_eq!(condition(&paths).unwrap(), "$item[\"max amount\"] > $context.limit");
         for other in [".a > 1 or .b > 2", ".a == \"x and y\"", ".large", ".a > .b + 1", ".a | length > 1"] {
             assert_eq!(comparisons(other), Rows::None, "{other}");
         }
-        for wrong in [[".a", ">", "1,000"], ["amount", ">", "1"], [".a", ">", ""]] {
+        for wrong in [
+            [".a", ">", "1,000"],
+            ["amount", ">", "1"],
+            [".a", ">", ""],
+            [".a", ">", "$1000"],
+            [".a", "<", "1000 EUR"],
+            [".a", "==", ".b * 2"],
+        ] {
             assert!(condition(&wrong.map(str::to_owned)).is_err(), "{wrong:?}");
         }
     }

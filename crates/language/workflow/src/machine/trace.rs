@@ -137,7 +137,13 @@ impl Trace {
 fn described(effect: &Effect) -> Value {
     let pairs = |pairs: &[(String, String)]| pairs.iter().map(|(name, value)| format!("{name}: {value}")).collect();
     let mut request = match effect {
-        Effect::Secret(sealed) => return described(&sealed.effect),
+        Effect::Secret(sealed) => {
+            let mut request = described(&sealed.effect);
+            if let Value::Object(members) = &mut request {
+                members.insert("note".to_owned(), json!("The robot has inserted secrets, which are missing here."));
+            }
+            return request;
+        }
         Effect::Http(http) => {
             let (headers, query): (Value, Value) = (pairs(http.headers.public()), pairs(http.query.public()));
             json!({ "method": http.method, "url": http.uri, "query": query, "headers": headers, "body": http.body })

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::parts::timeline::Span;
 
 /// A record of the journal.
-pub(crate) struct Record {
+pub(super) struct Record {
     pub(super) position: u32,
     pub(super) node: Option<String>,
     /// `None` for an event of a later release.
@@ -27,7 +27,7 @@ impl From<JournalRecord> for Record {
 }
 
 impl Record {
-    pub(crate) fn outcome(&self) -> Option<&Outcome> {
+    fn outcome(&self) -> Option<&Outcome> {
         match self.event.as_ref()? {
             Event::EffectEnded { outcome, .. } | Event::ChildEnded { outcome, .. } => Some(outcome),
             _ => None,
@@ -40,11 +40,11 @@ impl Record {
 }
 
 /// An effect, a child job, an approval or a wait.
-pub(crate) struct Run<'a> {
+pub(super) struct Run<'a> {
     /// The JSON pointer of its task.
-    pub(crate) task: &'a str,
+    pub(super) task: &'a str,
     /// The record that ended it, or that began a child job which has not ended.
-    pub(crate) record: &'a Record,
+    pub(super) record: &'a Record,
     pub(super) span: Span,
     /// The id of its child job.
     pub(super) child: Option<&'a str>,
@@ -59,9 +59,9 @@ impl Run<'_> {
 }
 
 /// The runs of a job, in the order of the journal.
-pub(crate) struct History<'a> {
+pub(super) struct History<'a> {
     pub(super) records: &'a [Record],
-    pub(crate) runs: Vec<Run<'a>>,
+    pub(super) runs: Vec<Run<'a>>,
     /// Positions in `runs`, by task.
     by_task: HashMap<&'a str, Vec<usize>>,
     tasks: HashMap<&'a str, &'a Task>,
@@ -70,7 +70,7 @@ pub(crate) struct History<'a> {
 }
 
 impl<'a> History<'a> {
-    pub(crate) fn of(tasks: &'a [Task], records: &'a [Record]) -> Self {
+    pub(super) fn of(tasks: &'a [Task], records: &'a [Record]) -> Self {
         let tasks: HashMap<_, _> = tasks.iter().map(|task| (task.task.as_str(), task)).collect();
         let parts = |pointer: &&'a str| {
             let pointer: &'a str = pointer;

@@ -82,6 +82,9 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
             // The notice at the top has the screenshot of the task that failed the job.
             @if chosen.is_none() && error_in(&shown.job.error).instance.as_deref() != Some(pointer) { (files::of_failure(shown, task)) }
             @if let Some(effect) = effect { (logs::of_record(effect.record)) }
+            @if runs.is_empty() && task.runs > 1 && visit.query("task").is_empty() {
+                p { a href=(visit.here().with("task", pointer)) data-stay { "Show all " (text::count(task.runs, "run")) } }
+            }
             @if runs.len() > 1 || (task.outdated && !runs.is_empty()) { (all_runs(shown, &runs)) }
         }
     }

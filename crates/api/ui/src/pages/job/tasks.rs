@@ -59,11 +59,13 @@ fn spans(shown: &Shown<'_>, task: &Task) -> Vec<Span> {
 
 fn row(shown: &Shown<'_>, task: &Task) -> Row {
     let (runs, failures) = (u64::from(task.runs), failures(shown, task));
+    let kept = shown.runs_of(task).filter(|run| run.kept).count();
     let mut effects = shown.history.runs_of(&task.task).filter(|run| !run.span.is_wait);
     let label = html! {
         (text::name(&task.name))
         @if let Some(node) = effects.find_map(|run| run.earlier_node) { " " span.note { "moved from " (text::name(node)) } }
         @if failures > 0 && (runs > 1 || task.state != "faulted") { " " span.faulted.note { (failures) " failed" } }
+        @else if kept > 0 && task.current_state() != "kept" { " " span.note { (kept) " kept" } }
         @else if runs > 1 { " " span.note { (text::number(runs)) " ×" } }
         @if let Some(iteration) = super::task::iteration(task) { " " span.note { (iteration) } }
         @if let state @ ("skipped" | "kept") = task.current_state() { " " span.note aria-hidden="true" { (state) } }

@@ -20,7 +20,7 @@ const TIME_FORMAT: &str = "%Y-%m-%dT%H:%M:%S";
 pub(super) struct Field<'a> {
     pub(super) name: String,
     /// The key in the object above.
-    key: &'a str,
+    pub(super) key: &'a str,
     pub(super) label: String,
     pub(super) schema: &'a Value,
     /// The schema that may only refer to `schema`. Its default and description come first.
