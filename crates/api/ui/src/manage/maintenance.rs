@@ -142,8 +142,8 @@ fn version_table(visit: &Visit, nodes: &[NodeVersion]) -> Markup {
         Column::new("Node", "node", |node: &NodeVersion| json!(node.node)),
         Column::new("Site", "site", |node: &NodeVersion| json!(node.site)),
         Column::new("Version", "version", |node: &NodeVersion| json!(node.version)),
-        Column::number("Knows commands", "commandVersion", |node: &NodeVersion| json!(node.command_version)).wide(),
-        Column::number("Site uses commands", "gate", |node: &NodeVersion| json!(node.gate)).wide(),
+        Column::number("Newest data format", "commandVersion", |node: &NodeVersion| json!(node.command_version)).wide(),
+        Column::number("Format in use", "gate", |node: &NodeVersion| json!(node.gate)).wide(),
     ];
     Table::new(visit, "versions", columns).without_search().render(nodes)
 }

@@ -59,10 +59,10 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
             |row| html! { (text::name(&row.name)) div.phone.quiet.small { (text::name(&words::when(&row.plan))) } },
         ),
         Column::new("Workflow", "workflow", |row: &Schedule| json!(row.workflow)).hidden(),
-        Column::new("Version", "newerVersion", |row: &Schedule| json!(row.newer_version)).cell(version).wide(),
+        Column::new("Version", "newerVersion", |row: &Schedule| json!(row.newer_version)).cell(version).narrow().wide(),
         Column::new("When", "when", |row: &Schedule| json!(words::when(&row.plan))).wide(),
         Column::state("State", "state", |row| json!(state_of(row))).wide(),
-        Column::new("Last job", "lastResult", |row: &Schedule| json!(row.last_result)).cell(last_result),
+        Column::new("Last job", "lastResult", |row: &Schedule| json!(row.last_result)).cell(last_result).narrow(),
         Column::number("Skipped", "skipped", |row: &Schedule| json!(row.skipped)).wide(),
         Column::number("Missed", "missed", |row: &Schedule| json!(row.missed)).wide(),
         Column::time("Next", "nextAt", &visit, |row: &Schedule| json!(row.next_at)).cell(|row| match state_of(row) {

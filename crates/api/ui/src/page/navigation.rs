@@ -27,6 +27,7 @@ struct Area {
 const MAIN_AREAS: usize = 4;
 /// The areas of a person who only decides approvals.
 const APPROVER_AREAS: usize = 3;
+const SEARCH_ICON: &str = "M11 7a4 4 0 1 0-8 0a4 4 0 1 0 8 0M10 10l4 4";
 
 const AREAS: [Area; 8] = [
     Area {
@@ -142,13 +143,15 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
     html! {
         nav #rail aria-label="Sections" {
             b { "Fleet" }
-            a.find.wide href=(visit.to("/ui/search")) data-search { (icon("M11 7a4 4 0 1 0-8 0a4 4 0 1 0 8 0M10 10l4 4")) "Search" kbd { "Ctrl K" } }
+            a.find.wide href=(visit.to("/ui/search")) data-search { (icon(SEARCH_ICON)) "Search" kbd { "Ctrl K" } }
             @for (entry, pages) in entries.iter().take(MAIN_AREAS) { (entry) div.wide { (pages) } }
             button.more type="button" popovertarget="more" { (icon("M2 4h12M2 8h12M2 12h12")) "More" }
             div #more popover {
                 div.phone {
-                    a href=(visit.to("/ui/search")) { "Search" }
-                    @for (_, pages) in entries.iter().take(MAIN_AREAS) { (pages) }
+                    a href=(visit.to("/ui/search")) { (icon(SEARCH_ICON)) "Search" }
+                    @for (one, (_, pages)) in AREAS.iter().zip(&entries).take(MAIN_AREAS) {
+                        @if !pages.0.is_empty() { p.area { (icon(one.icon)) (one.label) } (pages) }
+                    }
                 }
                 @for (entry, pages) in entries.iter().skip(MAIN_AREAS) { (entry) (pages) }
                 div.end {

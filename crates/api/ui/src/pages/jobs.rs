@@ -167,8 +167,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         exact.clear();
     }
     let table = selectable(&visit, table(&visit).next(next.as_deref()).empty(empty));
+    let buttons = html! {
+        @if visit.may(&jobs::SUBMIT) && !jobs.is_empty() { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
+    };
     let content = html! {
-        (parts::heading("Jobs", html! {}, html! {}))
+        (parts::heading("Jobs", html! {}, buttons))
         section.sheet {
             (states(&visit, conditions.keys().all(|name| name == "state")))
             (filters(&visit))

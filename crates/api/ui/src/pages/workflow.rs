@@ -103,8 +103,7 @@ async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page
         _ => html! { (run_form(visit, &document, refused)) (runs(visit, name).await) },
     };
     let base = address(visit, name).with("version", visit.query("version"));
-    let details =
-        html! { span.quiet { (text::name(&workflow.version)) " " (text::name(document.text("/document/title"))) } };
+    let details = html! { span { (text::name(document.text("/document/title"))) } span.quiet { (text::name(&workflow.version)) } };
     let designer = visit.to("/designer").with("workflow", name).with("version", &workflow.version);
     let content = html! {
         (parts::heading(name, details, html! { @if visit.may(&workflows::DEPLOY) { a.button href=(designer) { "Edit" } } }))

@@ -28,6 +28,7 @@ pub(crate) fn capital(text: &str) -> String {
 pub(crate) fn label(name: &str) -> String {
     match name {
         "cpu" => "Processor".to_owned(),
+        "tcp" | "udp" => name.to_uppercase(),
         "ttl" => "Valid for".to_owned(),
         _ => capital(name),
     }

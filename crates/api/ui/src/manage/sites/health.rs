@@ -54,7 +54,7 @@ pub(crate) fn item(check: &Check) -> Markup {
     html! {
         li {
             div {
-                strong { (text::name(&text::capital(&check.name))) } " " span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
+                strong { (text::name(&text::label(&check.name))) } " " span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
                 div { (text::message(&check.detail)) }
                 div.quiet { (text::message(check.next_step.as_deref().unwrap_or_default())) }
             }

@@ -38,7 +38,9 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
     let (visit, pointer) = (shown.visit, task.task.as_str());
     let effects: Vec<&Run<'_>> = shown.history.runs_of(pointer).filter(|run| !run.span.is_wait).collect();
     let runs: Vec<&TaskRun> = shown.runs_of(task).collect();
-    let chosen = runs.iter().find(|run| visit.query("run") == run.number.to_string()).copied();
+    let is_latest = |number: &u32| visit.query("run").is_empty() && runs.last().is_none_or(|last| last.number <= *number);
+    let number = shown.runs.selected.as_ref().map(|data| data.number).filter(|number| !is_latest(number));
+    let chosen = runs.iter().find(|run| Some(run.number) == number).copied();
     let state = chosen.map_or(task.current_state(), TaskRun::current_state);
     let has_data = state != "pending" && (chosen.is_some() || visit.query("run").is_empty());
     let effect = chosen
@@ -60,7 +62,7 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
                         "in iteration " (run.iteration()) " "
                     }
                     @if let Some(iteration) = iteration(task).filter(|_| chosen.is_none()) { "iteration " (iteration) " " }
-                    @if let Some(ms) = took { (time::took(ms)) }
+                    @if let Some(ms) = took { "· " (time::took(ms)) }
                     @if let Some(node) = effect.and_then(|run| run.record.node.as_ref()).or(task.node.as_ref().filter(|_| took.is_some() && chosen.is_none())) { " on " (text::name(node)) }
                 }
                 div.buttons.end {
@@ -74,6 +76,9 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
             }
             @if state == "skipped" {
                 p { "Skipped: " @if let Some(run) = chosen { (text::message(run.reason.as_deref().unwrap_or_default())) } @else { (why_skipped(task)) } }
+            }
+            @if state == "cancelled" && shown.runs.selected.as_ref().is_some_and(|data| !data.request.is_null()) {
+                p { "Its request may have had its effect. A job that continues this one sends it again." }
             }
             @if has_data { (values(shown, task, state)) }
             @else if !visit.query("run").is_empty() { p.quiet { "This run is not known." } }
