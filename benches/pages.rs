@@ -42,7 +42,7 @@ async fn pages(port: u16) -> Vec<(&'static str, String)> {
         ("jobs", "/jobs"),
         ("failed jobs", "/jobs?state=failed,timed_out,dead_lettered&since=24h"),
         ("sorted jobs", "/jobs?jobs-sort=tookMs"),
-        ("search without a match", "/jobs?error=nothing"),
+        ("search without a match", "/jobs?search=nothing"),
         ("workflows", "/workflows"),
         ("queues", "/queues"),
         ("dead letters", "/dead-letters"),

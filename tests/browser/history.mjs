@@ -27,7 +27,7 @@ await scenario('a retried task keeps the error and the output of its first run',
   await person.click('link', /^scan.*1 failed/);
   const task = person.find('region', 'Selected task');
   await person.click('link', 'Run 1', task);
-  await person.sees(/\b7\b/, person.find('group', 'Error of run 1'));
+  await person.sees(/\b7\b/, person.find('group', 'Error'));
   await person.sees('scanner is warming up', person.find('group', 'stderr'));
   await inspect(person, 'failed-job-retried', false);
   await person.click('link', 'Logs', person.find('navigation', 'Views of the job'));
@@ -62,7 +62,7 @@ await scenario('the main button works for a failure in a fork and for a raised e
     const job = await api.run(definition, 'failed');
     await person.open(`/jobs/${job}`);
     await person.page.getByRole('button', { name: label }).first().click();
-    await person.sees('This is the new job');
+    await person.sees('The job runs again');
     await api.untilState(new URL(person.page.url()).pathname.split('/').pop(), state);
     // A second run needs a confirmation.
     await person.open(`/jobs/${job}`);

@@ -216,6 +216,40 @@ async fn forms_backfill_a_schedule_and_let_it_follow() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn approver_is_offered_only_own_decisions() {
+    let cluster = Cluster::start_secured("op-page-inbox", 1, 4).await;
+    let port = cluster.nodes[0].http_port;
+    let operator = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let password = text(&operator.json(&["user", "create", "ann", "--role", "approver"]).await["password"]);
+    let ask = |title: &str, by: &str| json!({ by: { "call": "approval", "with": { "title": title, "by": [by] } } });
+    let tasks =
+        json!([{ "both": { "fork": { "branches": [ask("For Ann?", "ann"), ask("For finance?", "finance")] } } }]);
+    let document = json!({ "dsl": "1.0.3", "namespace": "shop", "name": "ask", "version": "1.0.0" });
+    let file = json!({ "document": document, "do": tasks }).to_string();
+    let job = text(&operator.run_with(&["submit", "-", "-o", "json"], file.as_bytes()).await.json(0)["jobId"]);
+    until_api(port).await;
+    let (ann, job_page) = (Visitor::signed_in(port, "ann", &password).await, format!("/jobs/{job}"));
+    for title in ["For Ann?", "For finance?"] {
+        ann.until_shown("/approvals?all=yes", title).await;
+    }
+    let overview = ann.page("/").await;
+    assert!(
+        between(&overview, "Needs you", "</section>")
+            .is_some_and(|needs| needs.contains("For Ann?") && !needs.contains("finance"))
+    );
+    let rail = between(&overview, "<nav id=\"rail\"", "</nav>").unwrap();
+    assert!(rail.contains("<i>1<") && rail.contains("Sign out") && !rail.contains("Workflows"), "{rail}");
+    let page = ann.page(&job_page).await;
+    assert_eq!((page.matches(">Grant<").count(), page.matches("Only its approvers").count()), (1, 1));
+    assert!(!page.contains("name=\"override\""));
+    let runs = operator.json(&["job", "runs", &job, "--task", "/do/0/both/fork/branches/0/ann"]).await;
+    assert_eq!(
+        (&runs["selected"]["request"]["title"], runs["runs"].as_array().unwrap().len()),
+        (&json!("For Ann?"), 3)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn viewer_sees_no_buttons_and_is_refused() {
     let cluster = Cluster::start_secured("op-page-access", 1, 4).await;
     let port = cluster.nodes[0].http_port;

@@ -142,7 +142,7 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
 pub struct Page {
     #[serde(flatten)]
     pub conditions: Conditions,
-    /// Only jobs that have this text in their reference, workflow or error, or whose id begins with it; case does not matter.
+    /// Only jobs that have each of these words in their reference, workflow or error, or at the start of their id; case does not matter.
     #[serde(default)]
     pub search: Text,
     /// Maximum number of jobs, 1 to 1000. The default is 50.

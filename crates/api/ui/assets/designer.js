@@ -31,7 +31,10 @@ const valuesOf = unit => cellsOf(unit).map(cell => cell.value);
 
 // While a field shows what the source does not have, the workflow is not "valid", and must not run.
 function showUnapplied() {
-  for (const unit of unsent.keys()) if (!unit.isConnected) unsent.delete(unit);
+  for (const unit of [...unsent.keys()].filter(unit => !unit.isConnected)) {
+    unsent.delete(unit);
+    fail('The form changed while you typed, and your last text was not applied. Enter it again.');
+  }
   const refused = [...unsent.values()].filter(Boolean).length;
   const textContent = refused === 1 ? '1 field is not applied' : `${refused} fields are not applied`;
   Object.assign(byId('unapplied'), { hidden: !refused, textContent });
@@ -370,8 +373,9 @@ on('click', '[data-insert]', ({ dataset }) => {
     openTab('task');
     byId('palette-search').value = '';
     byId('palette-search').dispatchEvent(new Event('input'));
-    byId('task-name')?.select();
-    byId('task-name')?.focus();
+    const first = [...form.querySelectorAll('textarea')].find(area => area.value.includes('example.invalid')) ?? byId('task-name');
+    first?.select();
+    first?.focus();
   });
 });
 
@@ -399,6 +403,8 @@ on('click', '[data-deploy-as]', button => {
   const commands = [{ do: 'version', value: button.dataset.deployAs }, { do: 'deploy' }];
   press(button, async () => (requireApplied(), await exchange({ command: commands[0] })) && exchange({ command: commands[1] }));
 });
+// The draft lacks the text of a field that was not left yet.
+addEventListener('beforeunload', event => unsent.size && event.preventDefault());
 document.addEventListener('visibilitychange', () => document.hidden || enqueue(exchange));
 
 // Start

@@ -22,6 +22,11 @@ paletteSearch.addEventListener('input', () => {
   document.querySelector('#no-entry')?.toggleAttribute('hidden', entries.some(entry => !entry.hidden));
 });
 
+paletteSearch.addEventListener('keydown', event => {
+  if (event.key !== 'Enter' || !paletteSearch.value) return;
+  /** @type {HTMLElement | null} */ (document.querySelector('#palette button:not([hidden])'))?.click();
+});
+
 /** The field that had the focus last. @type {HTMLInputElement | HTMLTextAreaElement | null} */
 let lastField = null;
 

@@ -110,10 +110,10 @@ fn retrying_block<'a>(text: &str, task: &'a str) -> Option<(&'a str, u64)> {
 /// How often `task` is retried by a block of its own; `None` if it cannot have one.
 pub fn retries(text: &str, task: &str) -> Option<u64> {
     let fields = value_at(text, task);
-    // The jumps of a switch would leave the block.
-    let can_retry = ["call", "run", "emit", "do", "for", "fork"].iter().any(|kind| fields.get(kind).is_some());
-    // A denial is an answer, and no failure to repeat.
-    let can_retry = can_retry && (fields["call"] != "approval" || retrying_block(text, task).is_some());
+    // A retry of a block would repeat the tasks that have succeeded. A denial is an answer, and no failure.
+    let is_single =
+        ["call", "run", "emit"].iter().any(|kind| fields.get(kind).is_some()) && fields["call"] != "approval";
+    let can_retry = is_single || retrying_block(text, task).is_some();
     can_retry.then(|| retrying_block(text, task).map_or(0, |(_, count)| count))
 }
 

@@ -55,8 +55,8 @@ pub struct DryRun {
     pub waited_ms: u64,
     /// All runs of the tasks, and the data of the latest ones.
     pub trace: Trace,
-    /// In a run with [`Recorded`] results: the pointers of the tasks whose latest result is made up.
-    pub guessed: BTreeSet<String>,
+    /// In a run with [`Recorded`] results: the pointers of the tasks that wait, because their result is not known.
+    pub unanswered: BTreeSet<String>,
 }
 
 /// Runs a workflow from the time `now_ms`. `must_stop` is asked before each step. Call it on a big stack.
@@ -70,7 +70,7 @@ pub fn run(
     run_in(World::new(workflow, samples.borrow_mut(), None, now_ms), input, must_stop)
 }
 
-/// The same with the results of real jobs in place of samples.
+/// The same with the results of real jobs in place of samples. It goes only as far as these reach, so all its data is real.
 pub fn run_recorded(
     workflow: &Workflow,
     input: &Value,
@@ -99,7 +99,7 @@ fn run_in(mut world: World<'_>, input: &Value, must_stop: &dyn Fn() -> bool) -> 
         machine.apply(&event);
     };
     let (tasks, trace) = (machine.tasks(), machine.take_trace());
-    Ok(DryRun { end, tasks, waited_ms: world.now_ms - now_ms, trace, guessed: world.guessed })
+    Ok(DryRun { end, tasks, waited_ms: world.now_ms - now_ms, trace, unanswered: world.unanswered })
 }
 
 /// Compiles the workflow with a plain request in place of each call that needs a document.
@@ -133,7 +133,7 @@ struct World<'a> {
     names: BTreeMap<&'a str, &'a str>,
     samples: &'a mut Samples,
     recorded: Option<&'a Recorded>,
-    guessed: BTreeSet<String>,
+    unanswered: BTreeSet<String>,
     now_ms: u64,
     /// The position of the latest event.
     position: u64,
@@ -149,34 +149,27 @@ impl<'a> World<'a> {
             names,
             samples,
             recorded,
-            guessed: BTreeSet::new(),
+            unanswered: BTreeSet::new(),
             now_ms,
             position: 0,
             offered: BTreeMap::new(),
         }
     }
 
-    /// The real result of the `request` of `task`, or else its next sample.
-    fn result(&mut self, task: &str, request: &Effect) -> Outcome {
+    /// The next sample of `task`, or the real result of its `request` if there is one.
+    fn result(&mut self, task: &str, request: &Effect) -> Option<Outcome> {
         let name = self.names.get(task).copied().unwrap_or_default();
-        if let Some(recorded) = self.recorded {
-            let is_loop = |pointer: &str| {
-                self.workflow.task_definition(pointer).is_some_and(|fields| fields.get("for").is_some())
-            };
-            let mut others = self.names.iter().filter(|(pointer, _)| **pointer != task);
-            let is_alone = others.all(|(pointer, other)| {
-                *other != name && !(task.starts_with(&format!("{pointer}/")) && is_loop(pointer))
-            });
-            if let Some(result) = recorded.result(name, request, is_alone) {
-                self.guessed.remove(task);
-                return Outcome::Ok(result.clone());
-            }
-            // An approval without a form has no result.
-            if !matches!(request, Effect::Approval(question) if question.form.is_none()) {
-                self.guessed.insert(task.to_owned());
-            }
-        }
-        self.samples.next(name).outcome()
+        let Some(recorded) = self.recorded else { return Some(self.samples.next(name).outcome()) };
+        let is_loop =
+            |pointer: &str| self.workflow.task_definition(pointer).is_some_and(|fields| fields.get("for").is_some());
+        let mut others = self.names.iter().filter(|(pointer, _)| **pointer != task);
+        let is_alone = others
+            .all(|(pointer, other)| *other != name && !(task.starts_with(&format!("{pointer}/")) && is_loop(pointer)));
+        // An approval without a form has no result.
+        let is_plain = matches!(request, Effect::Approval(question) if question.form.is_none());
+        let result = recorded.result(name, request, is_alone).cloned().or(is_plain.then_some(Value::Null));
+        self.unanswered.extend(result.is_none().then(|| task.to_owned()));
+        result.map(Outcome::Ok)
     }
 
     /// Effects end first, then events arrive, then timers fire.
@@ -184,7 +177,11 @@ impl<'a> World<'a> {
         let mut timers = Vec::new();
         for command in machine.outstanding() {
             match command {
-                Command::Start { path, task, effect, .. } => return Ok(Some(self.respond(path, &task, effect))),
+                Command::Start { path, task, effect, .. } => {
+                    if let Some(event) = self.respond(path, &task, effect) {
+                        return Ok(Some(event));
+                    }
+                }
                 Command::SetTimer { path, due_ms } => timers.push((due_ms, path)),
                 _ => {}
             }
@@ -192,25 +189,27 @@ impl<'a> World<'a> {
         if let Some(event) = self.offer(machine)? {
             return Ok(Some(event));
         }
+        // A time limit must not end a task whose result is only unknown.
+        timers.retain(|_| self.unanswered.is_empty());
         Ok(timers.into_iter().min_by_key(|(due_ms, _)| *due_ms).map(|(due_ms, path)| {
             self.now_ms = self.now_ms.max(due_ms);
             Event::TimerFired { path, at_ms: self.now_ms }
         }))
     }
 
-    fn respond(&mut self, path: EffectPath, task: &str, effect: Effect) -> Event {
+    fn respond(&mut self, path: EffectPath, task: &str, effect: Effect) -> Option<Event> {
         let at_ms = self.now_ms;
         let outcome = match effect {
             Effect::Secret(sealed) => return self.respond(path, task, sealed.effect),
-            Effect::Emit(cloud_event) => return Event::EventEmitted { path, at_ms, cloud_event },
+            Effect::Emit(cloud_event) => return Some(Event::EventEmitted { path, at_ms, cloud_event }),
             Effect::Resource(request) => match request.part.of(b"{}", "a dry run", INTERPRETER_VERSION) {
                 Ok((part, _)) => Outcome::Ok(part),
                 Err(error) => Outcome::Err(error),
             },
             Effect::Log(_) => Outcome::Ok(Value::Null),
-            request => self.result(task, &request),
+            request => self.result(task, &request)?,
         };
-        Event::effect_ended(path, at_ms, outcome)
+        Some(Event::effect_ended(path, at_ms, outcome))
     }
 
     /// The next event for a listener. Each listener is offered every sample of its task once.
@@ -227,13 +226,16 @@ impl<'a> World<'a> {
         let mut tasks: Vec<TaskReport> = machine.tasks().into_iter().filter(listens).collect();
         tasks.sort_by_key(|task| task.number);
         for (listener, task) in listeners.into_iter().zip(tasks) {
+            if self.recorded.is_some() {
+                self.unanswered.insert(task.pointer);
+                continue;
+            }
             let offered = self.offered.entry(listener.path.clone()).or_default();
             if !self.samples.has_event(&task.name, *offered) {
                 continue;
             }
             let types: Vec<String> = listener.types.into_iter().flatten().collect();
             let type_name = types.get(*offered).or(types.first()).map_or("sample", String::as_str);
-            self.guessed.extend(self.recorded.map(|_| task.pointer.clone()));
             (*offered, self.position) = (*offered + 1, self.position + 1);
             let cloud_event = cloud_event(self.samples.next(&task.name), type_name, self.position)
                 .map_err(|reason| Error::new(format!("the sample event of `{}` is invalid: {reason}", task.name)))?;

@@ -23,23 +23,23 @@ pub struct Entry {
     pub body: &'static str,
 }
 
-/// Word, name, summary and body.
+/// Word, name, summary and body. No server has a name with `.invalid`, so a task that was not filled in calls nobody.
 #[rustfmt::skip]
 const EXAMPLES: [(&str, &str, &str, &str); 23] = [
-    ("http", "request", "Send an HTTP request", "call: http\nwith:\n  method: get\n  endpoint: https://example.com/"),
+    ("http", "request", "Send an HTTP request", "call: http\nwith:\n  method: get\n  endpoint: https://example.invalid/"),
     ("openapi", "operation", "Call an OpenAPI operation",
-        "call: openapi\nwith:\n  document:\n    endpoint: https://example.com/openapi.json\n  operationId: listItems"),
+        "call: openapi\nwith:\n  document:\n    endpoint: https://example.invalid/openapi.json\n  operationId: listItems"),
     ("grpc", "method", "Call a gRPC method",
-        "call: grpc\nwith:\n  proto:\n    endpoint: https://example.com/service.proto\n  service:\n    \
-         name: Greeter\n    host: example.com\n  method: SayHello"),
+        "call: grpc\nwith:\n  proto:\n    endpoint: https://example.invalid/service.proto\n  service:\n    \
+         name: Greeter\n    host: example.invalid\n  method: SayHello"),
     ("asyncapi", "message", "Send or receive messages",
-        "call: asyncapi\nwith:\n  document:\n    endpoint: https://example.com/asyncapi.json\n  \
+        "call: asyncapi\nwith:\n  document:\n    endpoint: https://example.invalid/asyncapi.json\n  \
          operation: sendItem\n  message:\n    payload:\n      text: Hello"),
     ("a2a", "agent", "Ask an AI agent",
-        "call: a2a\nwith:\n  server: https://example.com/agent\n  method: message/send\n  parameters:\n    \
+        "call: a2a\nwith:\n  server: https://example.invalid/agent\n  method: message/send\n  parameters:\n    \
          message:\n      parts:\n        - kind: text\n          text: Hello"),
     ("mcp", "tool", "Use a tool of an MCP server",
-        "call: mcp\nwith:\n  method: tools/list\n  transport:\n    http:\n      endpoint: https://example.com/mcp"),
+        "call: mcp\nwith:\n  method: tools/list\n  transport:\n    http:\n      endpoint: https://example.invalid/mcp"),
     ("approval", "approve", "Wait for a person's decision", "call: approval\nwith:\n  title: Continue?"),
     ("log", "note", "Write to the job's log", "call: log\nwith:\n  message: Hello"),
     ("graph", "neighbors", "Query or change a graph",

@@ -7,6 +7,7 @@ use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::Job;
 use fleet_store::state::jobs as state;
+use fleet_workflow::machine::TaskState;
 use fleet_workflow::machine::trace::{Run, RunData};
 use prost::Message;
 use serde_json::{Value, json};
@@ -58,11 +59,17 @@ impl Replay {
 fn run(run: &Run, row: &Job) -> v1::TaskRun {
     let state = phase(run.state, row);
     let cut_off = row.ended_at.filter(|_| state != run.state).map(|at| at.0);
+    let reason = match (&run.skipped, &run.reason) {
+        (_, Some(error)) if run.is_kept => format!("in the earlier job: {error}"),
+        (Some(reason), _) | (_, Some(reason)) => reason.clone(),
+        _ if state == TaskState::Cancelled && run.has_request => "its request may have had its effect".to_owned(),
+        _ => String::new(),
+    };
     v1::TaskRun {
         task: run.task.clone(),
         number: run.number,
         state: if run.skipped.is_some() { "skipped" } else { state.as_str() }.to_owned(),
-        reason: run.skipped.clone().or_else(|| run.reason.clone()).unwrap_or_default(),
+        reason,
         kept: run.is_kept,
         iterations: run.iterations.clone(),
         started_ms: run.started_ms,

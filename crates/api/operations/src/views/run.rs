@@ -28,7 +28,7 @@ pub struct TaskRun {
     pub number: u32,
     /// A state of a task, or `skipped`.
     pub state: String,
-    /// Why it was skipped or has failed.
+    /// Why it was skipped or has failed, or what is unknown after it was cancelled.
     pub reason: Option<String>,
     /// Whether its result is from the job that this one continues.
     pub kept: bool,

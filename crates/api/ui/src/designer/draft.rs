@@ -115,13 +115,21 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
         Command::Version { value } => {
             apply(text, &Edit::Set { field: "/document/version".to_owned(), yaml: value.clone() })
         }
-        Command::Template { value } => Ok(Edited { text: templates::file(value)?, task: Some(String::new()) }),
+        Command::Template { value } => with_name_of(text, templates::file(value)?),
         Command::Field { field, value } if task.is_empty() && field == CRON => schedule(text, value, &request.zone),
         Command::Field { field, value } => form::change(text, task, field, value),
         Command::Row { field, key, cells } => form::change_row(text, task, field, key.as_deref(), cells),
         Command::DryRun | Command::Run | Command::RunTask | Command::Deploy => return None,
     };
     Some(edited.map_err(|error| error.to_string()))
+}
+
+/// `template` with the name and the namespace of `text`.
+fn with_name_of(text: &str, mut template: String) -> Result<Edited, fleet_editor::Error> {
+    for field in form::fields(text, "")?.iter().filter(|field| field.pointer.starts_with("/document/name")) {
+        template = form::change(&template, "", &field.pointer, &field.value)?.text;
+    }
+    Ok(Edited { text: template, task: Some(String::new()) })
 }
 
 /// Sets the cron expression. A new schedule gets the time `zone` of its author.

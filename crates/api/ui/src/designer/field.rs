@@ -1,6 +1,6 @@
 //! One field of the designer's form: its control or rows, its problem, and the value that it would have. Pure.
 
-use fleet_editor::form::rows::{COMPARISONS, Rows};
+use fleet_editor::form::rows::{COMPARISONS, Rows, is_path};
 use fleet_editor::form::start::TYPES;
 use fleet_editor::form::{Control, Field};
 use fleet_workflow::Severity;
@@ -87,6 +87,9 @@ impl Context<'_> {
                     div.unit #{ (id) "-" (at) } data-field=(field.pointer) data-cells data-key=[(at < rows.len()).then_some(key)] {
                         div.cells.pair-cells { (cell(at, "Name", key, "")) (cell(at, "Value", value, "text")) (remove(at, at == rows.len())) }
                         @if value.contains("${") { (self.value(value)) }
+                        @else if is_path(value) && value.len() > 1 {
+                            p.warning { "This is a text. For the value, write " code { "${ " (value) " }" } "." }
+                        }
                     }
                 },
                 Rows::Comparisons(rows) => div.unit #{ (id) "-rows" } data-field=(field.pointer) data-cells data-whole {
@@ -96,6 +99,9 @@ impl Context<'_> {
                             select aria-label={ "Comparison " (at + 1) } { (choice(COMPARISONS, sign)) }
                             (cell(at, "Value", right, "expression"))
                             (remove(at, at == rows.len()))
+                        }
+                        @if self.mixes_text_and_number(left, right) {
+                            p.warning { "This compares a text with a number, so the result never changes. " code { "| tonumber" } " converts a text." }
                         }
                     }
                 },
@@ -112,6 +118,17 @@ impl Context<'_> {
                 Rows::None => {},
             }
         }
+    }
+
+    fn mixes_text_and_number(&self, left: &str, right: &str) -> bool {
+        let value = |expression: &str| self.preview.value_of(expression, self.now_ms).and_then(|(value, _)| value.ok());
+        let right = if is_path(right) {
+            value(right)
+        } else {
+            Some(serde_json::from_str(right).unwrap_or_else(|_| right.into()))
+        };
+        let sides = Some(left).filter(|left| !left.is_empty()).and_then(value).zip(right);
+        matches!(sides, Some((Value::String(_), Value::Number(_)) | (Value::Number(_), Value::String(_))))
     }
 
     /// The values of the expressions in `field`.

@@ -125,16 +125,11 @@ impl Preview {
         let (recorded, of_job) = results.replay();
         let answers = samples.map_or(Answers::Recorded(&recorded), Answers::Samples);
         let run = data::dry_run(draft, &preview.workflow_input, answers, now_ms).ok();
-        preview.unknown = run.as_ref().and_then(|run| first_guessed(run, &task.pointer));
-        match &run {
-            Some(run) if preview.unknown.is_none() && preview.take(&run.trace, &task.pointer) => {
-                preview.output.take_if(|_| run.guessed.iter().any(|other| other.starts_with(&task.pointer)));
-            }
-            // The job has the right data for a text with errors, and for the tasks that handle a failure.
-            _ if preview.unknown.is_none() => {
-                preview.is_recorded = of_job.is_some_and(|trace| preview.take(&trace, &task.pointer));
-            }
-            _ => {}
+        // The job has the right data for a text with errors, and for the tasks that handle a failure.
+        if !run.as_ref().is_some_and(|run| preview.take(&run.trace, &task.pointer)) {
+            preview.unknown = run.as_ref().and_then(first_unanswered);
+            let of_job = of_job.filter(|_| preview.unknown.is_none());
+            preview.is_recorded = of_job.is_some_and(|trace| preview.take(&trace, &task.pointer));
         }
         preview
     }
@@ -150,7 +145,7 @@ impl Preview {
         true
     }
 
-    /// The task whose missing result makes this data a guess.
+    /// The task whose missing result keeps the data from the selected one.
     pub(super) fn unknown(&self) -> Option<&str> {
         self.unknown.as_deref()
     }
@@ -247,15 +242,17 @@ impl Preview {
                 }
                 @if trial.is_none_or(|trial| trial.error.is_null()) { (data::error(&self.error, false)) }
                 @if let Some(output) = &self.output { (data::value("Output", output)) }
+                @else if let Some(trial) = trial.filter(|trial| trial.state == "completed") {
+                    (data::value("Output of its last run", &trial.output))
+                }
             }
         }
     }
 }
 
-/// The name of the first task before `task` whose result is made up.
-fn first_guessed(run: &DryRun, task: &str) -> Option<String> {
-    let mut earlier = run.tasks.iter().take_while(|other| other.pointer != task);
-    earlier.find(|other| run.guessed.contains(&other.pointer)).map(|other| other.name.clone())
+/// The name of the first task whose result is not known.
+fn first_unanswered(run: &DryRun) -> Option<String> {
+    run.tasks.iter().find(|task| run.unanswered.contains(&task.pointer)).map(|task| task.name.clone())
 }
 
 /// The path of the member `key` of `path`.
@@ -349,6 +346,7 @@ do:
             Ok(json!([1, "first"]))
         );
         assert_eq!(with_list("[3]").unknown(), Some("look"));
+        assert_eq!(with_list("[1, 3]").value_of("[$item, .account]", 0).unwrap().0, Ok(json!([1, "first"])));
     }
 
     #[test]

@@ -44,6 +44,9 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
                 div.buttons { button.small type="button" data-do="deleteCase" data-value=(case) { "Delete this case" } }
             }
         }
+        @if fields.iter().any(|field| field.pointer == "/for/in") {
+            p.hint { "Add the tasks for each item with a + inside the loop. The first one replaces the placeholder “step”." }
+        }
         @if is_switch { div.buttons { button.small type="button" data-do="addCase" { "Add a case" } } }
         hr;
         @for field in shown.iter().filter(|field| field.is_common) { (context.render(field)) }

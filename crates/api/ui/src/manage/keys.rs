@@ -20,7 +20,7 @@ const WEEK_MS: u64 = 7 * 24 * 3_600_000;
 const CREATE: Action = Action {
     fields: &["name", "role", "ttlMs"],
     more_fields: &["scope"],
-    keywords: || json!({ "ttlMs": { "title": "Lifetime" } }),
+    keywords: || json!({ "ttlMs": { "title": "Lifetime" }, "role": { "x-choices": "roles" } }),
     ..Action::new("key_create", &Show(keys::CREATE, created), ["New key", "Create the key", "The key is created"])
 };
 const ROTATE: Action = Action {

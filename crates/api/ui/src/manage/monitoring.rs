@@ -84,7 +84,7 @@ async fn health(visit: &Visit) -> Result<Tab, Error> {
     let columns = vec![
         Column::new("Node", "node", |row: &NodeHealth| json!(row.node)),
         Column::state("Health", "status", |row: &NodeHealth| json!(row.status)),
-        share("CPU", "cpuPercent", |row: &NodeHealth| row.cpu_percent).wide(),
+        share("Processor", "cpuPercent", |row: &NodeHealth| row.cpu_percent).wide(),
         share("Memory", "memoryPercent", |row: &NodeHealth| row.memory_percent),
         share("Disk", "diskPercent", |row: &NodeHealth| row.disk_percent),
         bytes("Disk free", "diskFreeBytes", |row: &NodeHealth| row.disk_free_bytes).wide(),

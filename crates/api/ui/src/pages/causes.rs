@@ -36,26 +36,31 @@ pub(crate) fn at_least(count: usize, found: &Jobs) -> String {
     format!("{}{}", text::number(count as u64), if found.next.is_some() { "+" } else { "" })
 }
 
-/// The beginning of `reason`, before the first word that may differ from job to job. A status in its title belongs to it.
-fn cause(reason: &str) -> &str {
-    let (title_end, mut end) = (reason.find(": ").unwrap_or(reason.len()), 0);
+/// The parts of `reason` between the words that may differ from job to job: those with a digit, except for a status. The most
+/// telling part is last: that with the status, or else the longest.
+fn stable_parts(reason: &str) -> Vec<&str> {
+    let (mut parts, mut start, mut end, mut previous, mut has_status) = (Vec::new(), 0, 0, "", false);
     for word in reason.split_inclusive(' ') {
-        let bare = word.trim_matches([' ', ':', '(', ')']);
-        let is_status = end < title_end && bare.len() == 3 && matches!(bare.parse(), Ok(400..600_u16));
-        if end > 0 && !is_status && word.contains(|character: char| character.is_ascii_digit() || character == '…') {
-            break;
+        let bare = word.trim_matches([' ', ':', ',', '(', ')']);
+        let is_status = matches!(previous, "returned" | "status" | "HTTP") && matches!(bare.parse(), Ok(300..600_u16));
+        if !is_status && word.contains(|character: char| character.is_ascii_digit() || character == '…') {
+            parts.push((has_status, reason[start..end].trim()));
+            (start, has_status) = (end + word.len(), false);
         }
-        end += word.len();
+        (end, previous, has_status) = (end + word.len(), bare, has_status || is_status);
     }
-    reason[..end].trim_end_matches([' ', ':', '…'])
+    parts.push((has_status, reason[start..].trim()));
+    parts.sort_by_key(|(has_status, part)| (*has_status, part.len()));
+    parts.into_iter().map(|(_, part)| part).collect()
 }
 
 /// The groups of `jobs`, the largest first.
 pub(crate) fn groups(jobs: &[Job]) -> Vec<Group<'_>> {
     let mut groups = BTreeMap::new();
     for job in jobs {
-        let cause = cause(job.reason.as_deref().unwrap_or_default());
-        let group = groups.entry((job.workflow_name(), cause)).or_insert(Group { cause, count: 0, latest: job });
+        let parts = stable_parts(job.reason.as_deref().unwrap_or_default());
+        let cause = parts.last().copied().unwrap_or_default();
+        let group = groups.entry((job.workflow_name(), parts)).or_insert(Group { cause, count: 0, latest: job });
         group.count += 1;
         if job.ended_at > group.latest.ended_at {
             group.latest = job;
@@ -92,15 +97,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cause_has_the_status_and_no_numbers_of_items() {
-        for (reason, expected) in [
-            ("HTTP 503 Service Unavailable: POST http://erp/pay/17 failed", "HTTP 503 Service Unavailable: POST"),
-            ("Refused: invoice INV-2185 is unknown", "Refused: invoice"),
-            ("Too large: 450 is above the limit", "Too large"),
-            ("2fa failed", "2fa failed"),
-            ("", ""),
-        ] {
-            assert_eq!(cause(reason), expected);
-        }
+    fn numbers_of_items_form_no_groups_but_statuses_do() {
+        let reasons = [
+            "POST http://erp/pay/17 returned 503 Service Unavailable",
+            "POST http://erp/pay/18 returned 503 Service Unavailable",
+            "POST http://erp/pay/19 returned 422 Unprocessable Entity",
+            "Too large: 450 is above the limit",
+            "Too large: 520 is above the limit",
+            "Too large: 7 is above the limit",
+        ];
+        let jobs = reasons.map(|reason| Job { reason: Some(reason.to_owned()), ..Job::default() });
+        let found: Vec<_> = groups(&jobs).into_iter().map(|group| (group.count, group.cause)).collect();
+        let expected = [
+            (3, "is above the limit"),
+            (2, "returned 503 Service Unavailable"),
+            (1, "returned 422 Unprocessable Entity"),
+        ];
+        assert_eq!(found, expected);
     }
 }

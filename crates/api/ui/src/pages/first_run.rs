@@ -49,7 +49,7 @@ pub(super) const ADD_MACHINE: Action = Action {
     ..Action::new(
         "add_machine",
         &Show(tokens::CREATE, join_command),
-        ["Add a machine", "Create a join command", "Start the new node with this command"],
+        ["Add a node", "Create a join command", "Start the new node with this command"],
     )
 };
 pub(super) const ACTIONS: [Action; 2] = [RUN_EXAMPLE, ADD_MACHINE];
@@ -102,7 +102,7 @@ pub(super) fn welcome(visit: &Visit) -> Markup {
     };
     let machines = html! {
         p { "With three machines, jobs continue when one of them fails. Install " code { "fleetd" } " on each one." }
-        p { "“Add a machine” creates the command that joins it:" }
+        p { "“Add a node” creates the command that joins it:" }
         p { code { "fleetd join --seed HOST:7000 --token TOKEN" } }
     };
     html! { div.columns { (parts::sheet("Run your first job", own)) (parts::sheet("Add machines", machines)) } }

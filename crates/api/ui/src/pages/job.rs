@@ -77,11 +77,18 @@ async fn runs(visit: &Visit, job: &Job, selected: Option<&Task>) -> TaskRuns {
     if !is_needed || !is_here || !matches!(visit.query("tab"), "" | "tasks") {
         return TaskRuns::default();
     }
-    let (task, run) =
-        (selected.map(|task| task.task.clone()).unwrap_or_default(), visit.query("run").parse().unwrap_or(0));
-    Box::pin(visit.glance(jobs::RUNS, jobs::RunChoice { job: job.id().to_owned(), task, run }))
-        .await
-        .unwrap_or_default()
+    let task = selected.map(|task| task.task.clone()).unwrap_or_default();
+    let read =
+        |run| Box::pin(visit.glance(jobs::RUNS, jobs::RunChoice { job: job.id().to_owned(), task: task.clone(), run }));
+    let runs = read(visit.query("run").parse().unwrap_or(0)).await.unwrap_or_default();
+    // In a parallel loop, a run may have started after the one that has failed the task.
+    let has_failed = visit.query("run").is_empty() && selected.is_some_and(|task| task.state == "faulted");
+    let failed =
+        runs.runs.iter().rfind(|run| has_failed && run.task == task && run.state == "faulted").map(|run| run.number);
+    match failed.filter(|number| runs.selected.as_ref().is_some_and(|latest| latest.number != *number)) {
+        Some(number) => read(number).await.unwrap_or_default(),
+        None => runs,
+    }
 }
 
 /// The journal and the approvals of `job`, as far as this site has them and the visitor may read them.

@@ -57,7 +57,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                     section.sheet {
                         h2 { "Jobs in the last 24 hours" }
                         @if let Some(counts) = &counts { (activity::over_time(&visit, counts)) }
-                        @if let Some(failed) = &failed { (failures_today(&visit, failed)) }
+                        @if let Some(failed) = &failed { (failures_today(&visit, failed, counts.as_ref().and_then(|counts| time_ms(&counts.total.from)))) }
                     }
                 }
             }
@@ -133,9 +133,10 @@ pub(crate) async fn cards(visit: &Visit) -> Markup {
     html! { @for (site, nodes) in sites.iter().zip(&nodes) { (sites::card(visit, site, nodes)) } }
 }
 
-fn failures_today(visit: &Visit, failed: &Jobs) -> Markup {
+/// The chart begins at `since_ms`, a full hour. The failures cover the same time.
+fn failures_today(visit: &Visit, failed: &Jobs, since_ms: Option<u64>) -> Markup {
     let mut recent = failed.jobs.clone();
-    recent.retain(|job| time_ms(&job.ended_at) >= Some(visit.now_ms().saturating_sub(DAY_MS)));
+    recent.retain(|job| time_ms(&job.ended_at) >= since_ms.or(Some(visit.now_ms().saturating_sub(DAY_MS))));
     let (groups, all) = (causes::groups(&recent), visit.to("/jobs").with("state", jobs::FAILED.join(",")));
     html! {
         (causes::table(visit, "Open failures", &groups[..groups.len().min(LISTED_MAX)], &all))

@@ -78,7 +78,7 @@ fn columns(visit: &Visit) -> Vec<Column<'_, Row>> {
         Column::number("Completed", "successPercent", |row: &Row| json!(row.success_percent))
             .cell(|row| html! { @if let Some(percent) = row.success_percent { (percent) " %" } })
             .wide(),
-        Column::duration("Average time", "averageMs", |row: &Row| json!(row.average_ms)).wide(),
+        Column::duration("Average, if completed", "averageMs", |row: &Row| json!(row.average_ms)).wide(),
         Column::time("Next run", "nextAt", visit, |row: &Row| json!(row.next_at)),
     ]
 }

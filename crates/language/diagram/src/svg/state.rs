@@ -53,7 +53,6 @@ impl State {
         }
         match (self.runs, word) {
             (0 | 1, _) | (_, "pending" | "skipped") => word.to_owned(),
-            (runs, "completed") => format!("{word} {runs}×"),
             // The state is that of the latest run only.
             (runs, _) => format!("{word}, {runs} runs"),
         }

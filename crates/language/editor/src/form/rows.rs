@@ -87,7 +87,8 @@ fn bare(text: &str) -> &str {
     text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim()
 }
 
-fn is_path(text: &str) -> bool {
+/// Whether `text` is a plain path, such as `.amount` or `$item["a b"]`.
+pub fn is_path(text: &str) -> bool {
     let is_part = |letter: char| letter.is_ascii_alphanumeric() || "_.[]".contains(letter);
     let is_plain = |rest: &str| rest.split('"').step_by(2).all(|outside| outside.chars().all(is_part));
     text.strip_prefix(['.', '$'])
@@ -133,18 +134,17 @@ pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
 
 /// The rows for a condition, if they give exactly the same condition.
 pub(super) fn comparisons(text: &str) -> Rows {
+    // Each place of a sign is tried, and counts if the row gives the same comparison.
     let row = |comparison: &str| {
-        let (left, rest) = comparison.split_once(' ')?;
-        let (sign, right) =
-            rest.split_once(' ').filter(|(sign, _)| COMPARISONS.iter().any(|(known, _)| known == sign))?;
-        let plain = serde_json::from_str::<String>(right)
-            .ok()
-            .filter(|plain| operand(sign, plain).is_ok_and(|again| again == right));
-        Some([
-            left.to_owned(),
-            sign.to_owned(),
-            plain.filter(|plain| !plain.is_empty()).unwrap_or_else(|| right.to_owned()),
-        ])
+        let places = comparison.match_indices(' ').map(|(at, _)| comparison.split_at(at));
+        places.filter_map(|(left, rest)| Some((left, rest[1..].split_once(' ')?))).find_map(|(left, (sign, right))| {
+            let left = left.strip_prefix('(').and_then(|inner| inner.strip_suffix(')')).unwrap_or(left);
+            let plain = serde_json::from_str::<String>(right).ok();
+            let is_sign = COMPARISONS.iter().any(|(known, _)| *known == sign);
+            let mut rows =
+                plain.into_iter().chain([right.to_owned()]).map(|right| [left.to_owned(), sign.to_owned(), right]);
+            rows.find(|row| is_sign && condition(row).is_ok_and(|again| again == comparison))
+        })
     };
     let text = bare(text);
     let rows: Option<Vec<_>> = text.split(" and ").filter(|_| !text.is_empty()).map(row).collect();
@@ -189,6 +189,8 @@ mod tests {
         );
         let paths = ["$item[\"max amount\"]", ">", "${ $context.limit }"].map(str::to_owned);
         assert_eq!(condition(&paths).unwrap(), "$item[\"max amount\"] > $context.limit");
+        let computed = [".amount // 0", ">", "250"].map(str::to_owned);
+        assert_eq!(comparisons(&condition(&computed).unwrap()), Rows::Comparisons(vec![computed]));
         for other in [".a > 1 or .b > 2", ".a == \"x and y\"", ".large", ".a > .b + 1", ".a | length > 1"] {
             assert_eq!(comparisons(other), Rows::None, "{other}");
         }

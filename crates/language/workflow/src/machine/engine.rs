@@ -10,7 +10,7 @@ use super::TaskMilestone;
 use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, RESPONSES_SINCE};
 use super::plan::{Flow, Shape, TaskId};
-use super::report::{Report, Skip, TaskState};
+use super::report::{Report, Skip};
 use super::state::{Activation, ActivationId, Extended, Purpose, Running};
 use super::trace::Traced;
 use super::{Machine, OUTPUT_BYTES_MAX, fault};
@@ -352,7 +352,7 @@ impl Machine {
         let (now_ms, event) = (self.state.now_ms, self.state.events);
         while let Some(child) = doomed.pop() {
             self.cancel_waits(child);
-            self.report(child, |report| report.end(TaskState::Cancelled, now_ms, event));
+            self.report(child, |report| report.cancel(now_ms, event));
             self.note(child, TaskMilestone::Cancelled, None);
             if let Some(removed) = self.state.activations.remove(&child) {
                 doomed.extend(removed.children);
@@ -394,7 +394,7 @@ impl Machine {
         let (now_ms, event) = (self.state.now_ms, self.state.events);
         for id in running {
             self.cancel_waits(id);
-            self.report(id, |report| report.end(TaskState::Cancelled, now_ms, event));
+            self.report(id, |report| report.cancel(now_ms, event));
             self.note(id, TaskMilestone::Cancelled, None);
             self.state.activations.remove(&id);
         }

@@ -172,7 +172,14 @@ impl Report {
         self.end(TaskState::Faulted, now_ms, event);
     }
 
-    pub(super) fn end(&mut self, state: TaskState, now_ms: u64, event: u64) {
+    /// Records that a run was cancelled. In a parallel loop, the failure of another run that has caused this stays visible.
+    pub(super) fn cancel(&mut self, now_ms: u64, event: u64) {
+        if self.state != TaskState::Faulted {
+            self.end(TaskState::Cancelled, now_ms, event);
+        }
+    }
+
+    fn end(&mut self, state: TaskState, now_ms: u64, event: u64) {
         self.touch(state, event);
         self.ended_ms = Some(now_ms);
     }

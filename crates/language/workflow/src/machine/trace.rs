@@ -34,6 +34,8 @@ pub struct Run {
     pub skipped: Option<String>,
     /// Whether its result is from the job that this one continues.
     pub is_kept: bool,
+    /// Whether it has made a request.
+    pub has_request: bool,
     /// The iteration of each loop around it, from 1, the outermost first.
     pub iterations: Vec<u32>,
     /// When it began, milliseconds since the epoch.
@@ -249,6 +251,7 @@ impl Machine {
     /// Records the transformed input, the output or the request of a run.
     pub(super) fn trace_value(&mut self, id: ActivationId, value: Traced<'_>) {
         let (Some(trace), Some(activation)) = (&mut self.trace, self.state.activations.get(&id)) else { return };
+        trace.runs.entry(id).and_modify(|run| run.has_request |= matches!(value, Traced::Request(_)));
         let Some(data) = trace.data_mut(&self.workflow.tasks[activation.task].pointer, id) else { return };
         match value {
             Traced::Input(input) => data.input = input.clone(),

@@ -1,9 +1,11 @@
 //! What people learn about the runs of tasks: skips, the current iteration, and the data of each run.
 
+use fleet_workflow::machine::command::Command;
+use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::{Machine, TaskReport, TaskState};
 use serde_json::{Value, json};
 
-use crate::machine_suite::driver::{compile, context, run_tasks, web, workflow};
+use crate::machine_suite::driver::{compile, context, denied, ended, run_tasks, web, workflow};
 
 const PAYMENTS: &str = "- each:
     for: {in: .invoices}
@@ -55,6 +57,23 @@ fn result_of_an_earlier_iteration_is_outdated() {
     assert_eq!((pay.state, pay.is_outdated), (TaskState::Completed, true));
     let [_, check, pay] = reports(&replayed(usize::MAX));
     assert!(check.skipped.is_some_and(|reason| reason.contains("is 7")) && !pay.is_outdated);
+}
+
+#[test]
+fn failure_in_a_parallel_loop_is_not_hidden() {
+    let tasks = "- each:
+    for: {in: '[1, 2]'}
+    metadata: {fleet: {parallel: 2}}
+    do: [{pay: {call: http, with: {method: post, endpoint: 'http://h/pay'}}}]";
+    let mut machine = Machine::start(compile(&workflow(tasks)), context(), &json!({}));
+    machine.record_trace(None);
+    let Some(Command::Start { path, .. }) = machine.apply(&Event::started(0)).into_iter().next() else {
+        panic!("a call")
+    };
+    machine.apply(&ended(&path, 1, denied()));
+    assert_eq!(machine.tasks()[1].state, TaskState::Faulted);
+    let runs: Vec<_> = machine.take_trace().runs().skip(1).map(|run| (run.state, run.has_request)).collect();
+    assert_eq!(runs, [(TaskState::Faulted, true), (TaskState::Cancelled, true)]);
 }
 
 #[test]

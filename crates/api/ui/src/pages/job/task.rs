@@ -38,7 +38,8 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
     let (visit, pointer) = (shown.visit, task.task.as_str());
     let effects: Vec<&Run<'_>> = shown.history.runs_of(pointer).filter(|run| !run.span.is_wait).collect();
     let runs: Vec<&TaskRun> = shown.runs_of(task).collect();
-    let is_latest = |number: &u32| visit.query("run").is_empty() && runs.last().is_none_or(|last| last.number <= *number);
+    let is_latest =
+        |number: &u32| visit.query("run").is_empty() && runs.last().is_none_or(|last| last.number <= *number);
     let number = shown.runs.selected.as_ref().map(|data| data.number).filter(|number| !is_latest(number));
     let chosen = runs.iter().find(|run| Some(run.number) == number).copied();
     let state = chosen.map_or(task.current_state(), TaskRun::current_state);

@@ -40,7 +40,7 @@ pub struct Filter {
     pub parent: Option<JobId>,
     /// Only jobs whose error or reason contains this text, in lower case. Errors in blobs are not searched.
     pub error: Option<String>,
-    /// Only jobs that have this text, in lower case, in their reference, workflow or error, or whose id begins with it.
+    /// Only jobs that have each word of this text, in lower case, in their reference, workflow or error, or at the start of their id.
     pub text: Option<String>,
     /// Only jobs of this schedule.
     pub schedule: Option<String>,
@@ -139,9 +139,11 @@ impl Filter {
     }
 
     fn wants_text(&self, state: &impl StateRead, id: JobId, job: &Listed, spec: &JobSpec) -> Result<bool, Error> {
-        let Some(wanted) = &self.text else {
-            return Ok(true);
-        };
+        let mut words = self.text.iter().flat_map(|text| text.split_whitespace());
+        words.try_fold(true, |has_all, word| Ok(has_all && Self::has_word(state, id, job, spec, word)?))
+    }
+
+    fn has_word(state: &impl StateRead, id: JobId, job: &Listed, spec: &JobSpec, wanted: &str) -> Result<bool, Error> {
         let has = |text: &str| text.to_lowercase().contains(wanted);
         let is_id = || super::bounds(wanted).is_some_and(|(first, last)| (first..=last).contains(&id));
         Ok(has(&format!("{}/{}", spec.workflow.namespace, spec.workflow.name))
