@@ -1,6 +1,6 @@
 //! Edits that put a task into a block or take it out: moves, retries, and the first task of a new block.
 //!
-//! Each is a sequence of plain [edits](crate::edit), so each step is checked.
+//! Each is a sequence of plain [edits](crate::Edit), so each step is checked.
 
 use serde_json::{Value, json};
 
