@@ -159,7 +159,9 @@ fn describe_tool(server: &str, tool: &Description) -> String {
         let help = property["description"].as_str().unwrap_or_default();
         format!("    {name:24} {}{help}\n", if is_required { "Required. " } else { "" })
     });
-    format!("{server}.{}\n  {}\n{}\n", tool.name, tool.description, arguments.collect::<String>())
+    let obstacle =
+        tool.obstacle.as_ref().map(|reason| format!("  Not available here: {reason}.\n")).unwrap_or_default();
+    format!("{server}.{}\n  {}\n{obstacle}{}\n", tool.name, tool.description, arguments.collect::<String>())
 }
 
 fn call(server: &Offer, tool: &str, arguments: Value, folder: Option<&Path>) -> Result<(), Failure> {

@@ -1,17 +1,16 @@
 //! The server `desktop`: the clipboard and notifications, through the programs of the system.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, Write};
-use std::process::{Command, ExitStatus};
-use std::time::{Duration, Instant};
+use std::io;
+use std::process::Command;
+use std::time::Duration;
 
 use fleet_tool_server::{Call, Failure, FailureKind, Server, State, Toolset};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::KEY_VARIABLE;
 use crate::platform::desktop::{self, Invocation};
+use crate::program::{self, Ended};
 
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 const CLIPBOARD_BYTES_MAX: usize = 1_000_000;
@@ -93,41 +92,15 @@ fn run(invocation: &Invocation, input: &str) -> Result<String, Failure> {
     if let Some(reason) = desktop::obstacle() {
         return Err(failed(&reason));
     }
-    match execute(invocation, input) {
-        Ok((status, output, _)) if status.success() => Ok(output),
-        Ok((_, _, errors)) if signs_of_empty.iter().any(|sign| errors.contains(sign)) => Ok(String::new()),
-        Ok((status, _, errors)) => Err(failed(&format!("{status}: {:.500}", errors.trim()))),
+    let mut command = Command::new(program);
+    command.args(&invocation.arguments).envs(invocation.variables.clone());
+    match program::run(&mut command, input, TIME_LIMIT, CLIPBOARD_BYTES_MAX) {
+        Ok(Ended { status, output, .. }) if status.success() => Ok(output),
+        Ok(Ended { errors, .. }) if signs_of_empty.iter().any(|sign| errors.contains(sign)) => Ok(String::new()),
+        Ok(Ended { status, errors, .. }) => Err(failed(&format!("{status}: {:.500}", errors.trim()))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             Err(failed(&format!("it is missing; install {package}")))
         }
         Err(error) => Err(Failure::io(format!("run `{program}`"), &error)),
     }
-}
-
-/// The streams are files, because a program that stays in the background to hold the clipboard would keep pipes open.
-fn execute(invocation: &Invocation, input: &str) -> io::Result<(ExitStatus, String, String)> {
-    let (mut source, output, errors) = (tempfile::tempfile()?, tempfile::tempfile()?, tempfile::tempfile()?);
-    source.write_all(input.as_bytes())?;
-    source.rewind()?;
-    let mut command = Command::new(invocation.program);
-    command.args(&invocation.arguments).envs(invocation.variables.clone()).env_remove(KEY_VARIABLE);
-    let mut child = command.stdin(source).stdout(output.try_clone()?).stderr(errors.try_clone()?).spawn()?;
-    let deadline = Instant::now() + TIME_LIMIT;
-    while Instant::now() < deadline {
-        if let Some(status) = child.try_wait()? {
-            return Ok((status, beginning(output)?, beginning(errors)?));
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    child.kill()?;
-    child.wait()?;
-    Err(io::ErrorKind::TimedOut.into())
-}
-
-/// Reads enough to show that a text exceeds the limit.
-fn beginning(mut file: File) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    file.rewind()?;
-    file.take(CLIPBOARD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -13,6 +13,7 @@ mod http;
 mod isolate;
 mod pdf;
 mod platform;
+mod program;
 mod sheet;
 mod sql;
 

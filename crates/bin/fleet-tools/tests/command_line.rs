@@ -37,8 +37,10 @@ fn designer_has_the_current_schemas() {
 #[test]
 fn every_tool_has_a_closed_schema_with_help() {
     for (server, tools) in json_of(&["describe", "-o", "json"]).as_object().expect("it is an object") {
-        assert_eq!(&Client::start(server).request("tools/list", json!({}))["tools"], tools);
-        for tool in tools.as_array().expect("it is a list") {
+        let tools = tools.as_array().expect("it is a list");
+        let offered = Client::start(server).request("tools/list", json!({}))["tools"].take();
+        assert!(offered.as_array().expect("it is a list").iter().all(|tool| tools.contains(tool)), "{server}");
+        for tool in tools {
             let (name, schema) = (format!("{server}.{}", tool["name"]), &tool["inputSchema"]);
             assert!(tool["description"].as_str().is_some_and(|text| text.ends_with('.')), "{name}");
             assert_eq!((&schema["type"], &schema["additionalProperties"]), (&json!("object"), &json!(false)), "{name}");

@@ -46,7 +46,9 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Va
             "serverInfo": {"name": format!("fleet-tools {name}"), "version": env!("CARGO_PKG_VERSION")},
         }),
         "ping" => json!({}),
-        "tools/list" => json!({"tools": server.tools()}),
+        "tools/list" => {
+            json!({"tools": server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect::<Vec<_>>()})
+        }
         "tools/call" => call(server, &parameters),
         _ => return Some(error(id, -32601, &format!("there is no method `{method}`"))),
     };

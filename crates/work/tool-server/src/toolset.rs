@@ -25,6 +25,9 @@ pub struct Description {
     pub description: &'static str,
     /// The JSON Schema of its arguments.
     pub input_schema: Value,
+    /// Why this machine cannot run it, if so. Clients are not offered such a tool.
+    #[serde(skip)]
+    pub obstacle: Option<String>,
 }
 
 /// The data that the tools of one session share.
@@ -39,7 +42,7 @@ impl State for () {}
 
 /// One session of a tool server. Dropping it releases everything that its tools have opened.
 pub trait Server: Send {
-    /// Its tools.
+    /// Its tools, including those that this machine cannot run.
     fn tools(&self) -> Vec<Description>;
 
     /// Runs a tool.
@@ -58,6 +61,7 @@ struct Tool<S> {
     name: &'static str,
     description: &'static str,
     schema: fn() -> Value,
+    obstacle: fn() -> Option<String>,
     run: Run<S>,
 }
 
@@ -82,15 +86,28 @@ impl<S: State> Toolset<S> {
         run: impl Fn(&mut S, A, &Call) -> Result<R, Failure> + Send + 'static,
     ) -> Self {
         let run = move |state: &mut S, arguments, call: &Call| run(state, read(arguments)?, call).map(Into::into);
-        self.tools.push(Tool { name, description, schema: schema::<A>, run: Box::new(run) });
+        self.tools.push(Tool { name, description, schema: schema::<A>, obstacle: || None, run: Box::new(run) });
+        self
+    }
+
+    /// The tool that was added last works only while `obstacle` finds nothing, such as a missing program.
+    #[must_use]
+    pub fn needs(mut self, obstacle: fn() -> Option<String>) -> Self {
+        if let Some(tool) = self.tools.last_mut() {
+            tool.obstacle = obstacle;
+        }
         self
     }
 }
 
 impl<S: State> Server for Toolset<S> {
     fn tools(&self) -> Vec<Description> {
-        let describe =
-            |&Tool { name, description, schema, .. }| Description { name, description, input_schema: schema() };
+        let describe = |&Tool { name, description, schema, obstacle, .. }| Description {
+            name,
+            description,
+            input_schema: schema(),
+            obstacle: obstacle(),
+        };
         self.tools.iter().map(describe).collect()
     }
 
@@ -100,6 +117,9 @@ impl<S: State> Server for Toolset<S> {
             let message = format!("there is no tool `{name}`; use one of {}", names.join(", "));
             return Err(Failure::new(FailureKind::Invalid, message));
         };
+        if let Some(reason) = (tool.obstacle)() {
+            return Err(Failure::new(FailureKind::Failed, format!("`{name}` is not available here: {reason}")));
+        }
         (tool.run)(&mut self.state, arguments, call)
     }
 
