@@ -74,6 +74,12 @@ pub fn without_version(workflow: &str) -> &str {
     workflow.split(':').next().unwrap_or_default()
 }
 
+/// The sorted names of the workflows that have these `versions`.
+pub fn names(versions: &[Workflow]) -> Vec<&str> {
+    let names: std::collections::BTreeSet<&str> = versions.iter().map(|one| without_version(&one.workflow)).collect();
+    names.into_iter().collect()
+}
+
 /// The release after the highest of `versions`.
 pub fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
     let numbers = |version: &str| {

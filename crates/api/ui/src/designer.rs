@@ -117,13 +117,14 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
         job => visit.read(jobs::GET, jobs::Which { job: job.to_owned() }).await.map(Data::of_job),
     };
     let mut trials = if outcome.job.is_some() { Vec::new() } else { draft.request.trials.clone() };
-    let read = |trials| Box::pin(Results::read(visit, job.as_ref().ok().map(|data| &data.run), trials));
-    let mut results = read(trials.clone()).await;
+    let mut results = Box::pin(Results::read(visit, job.as_ref().ok().map(|data| &data.run), &trials)).await;
     if matches!(draft.request.command, Some(Command::RunTask)) {
-        outcome = Box::pin(publish::run_task(visit, &draft, results)).await;
-        trials.extend(outcome.job.take());
-        trials.drain(..trials.len().saturating_sub(preview::TRIALS_MAX));
-        results = read(trials.clone()).await;
+        outcome = Box::pin(publish::run_task(visit, &draft, results.clone())).await;
+        if let Some(trial) = outcome.job.take() {
+            Box::pin(results.add_trial(visit, &trial)).await;
+            trials.push(trial);
+            trials.drain(..trials.len().saturating_sub(preview::TRIALS_MAX));
+        }
     }
     let (mut jobs, mut deployed) = (Vec::new(), Ok(None));
     if let Some(name) = &draft.name {

@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 
-use crate::fragment::{self, indent, string};
+use crate::fragment::{self, free_name, indent, string};
 use crate::layout::{Layout, escape, items, members, unescape};
 use crate::{Edit, Edited, Error, Target, apply};
 
@@ -75,8 +75,7 @@ pub fn insert(text: &str, target: Target, name: &str, body: &str) -> Result<Edit
     };
     // Samples and previews find a task by its name.
     let taken: Vec<String> = crate::outline(text)?.into_iter().map(|task| task.name).collect();
-    let mut names = std::iter::once(name.to_owned()).chain((2_u32..).map(|number| format!("{name}{number}")));
-    add(text, target, &names.find(|name| !taken.contains(name)).unwrap_or_default(), body)
+    add(text, target, &free_name(name, |name| taken.iter().any(|other| other == name)), body)
 }
 
 fn add(text: &str, target: Target, name: &str, body: &str) -> Result<Edited, Error> {

@@ -148,8 +148,7 @@ impl<'a> Draft<'a> {
         };
         let list = self.layout.node(pointer).filter(|list| !items(list).is_empty());
         let taken = list.map(task_names).unwrap_or_default();
-        let mut names = std::iter::once(name.to_owned()).chain((2_u32..).map(|number| format!("{name}{number}")));
-        let name = names.find(|name| !taken.contains(name.as_str())).unwrap_or_default();
+        let name = fragment::free_name(name, |name| taken.contains(name));
         if let Some(list) = list {
             let value = fragment::parse(body)?;
             let splice = self.layout.add_task(list, index, &name, Written { yaml: body, value: &value });

@@ -63,3 +63,9 @@ pub(crate) fn extract(layout: &Layout<'_>, parent: &source::Node, key: &str) -> 
     // An alias has no meaning outside of its file.
     (parse(&yaml).ok()? == member.value.to_value()).then_some(yaml)
 }
+
+/// `name`, with the lowest number from 2 that makes it free if it is taken.
+pub(crate) fn free_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let mut names = std::iter::once(name.to_owned()).chain((2_u32..).map(|number| format!("{name}{number}")));
+    names.find(|name| !is_taken(name)).unwrap_or_default()
+}

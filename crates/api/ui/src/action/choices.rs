@@ -27,11 +27,8 @@ async fn names(visit: &Visit, kind: &str) -> Option<Vec<String>> {
         }
         "workflows" => {
             let versions = visit.glance(workflows::LIST, workflows::List::default()).await?.workflows;
-            let latest = versions.iter().map(|one| without_version(&one.workflow).to_owned());
-            let mut names: Vec<String> = latest.collect();
-            names.sort_unstable();
-            names.dedup();
-            names.into_iter().chain(versions.into_iter().map(|one| one.workflow)).collect()
+            let exact = versions.iter().map(|one| one.workflow.as_str());
+            workflows::names(&versions).into_iter().chain(exact).map(str::to_owned).collect()
         }
         _ => return None,
     })

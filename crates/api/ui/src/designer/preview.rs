@@ -30,6 +30,7 @@ const ITEMS_MAX: usize = 3;
 const VALUES_MAX: usize = 300;
 
 /// A job with all that its replay needs.
+#[derive(Clone)]
 struct Past {
     job: Job,
     definition: Value,
@@ -56,7 +57,7 @@ impl Past {
 }
 
 /// The jobs whose results are used.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Results {
     selected: Option<Past>,
     /// The jobs of single tasks, oldest first.
@@ -64,17 +65,21 @@ pub(super) struct Results {
 }
 
 impl Results {
-    pub(super) async fn read(visit: &Visit, job: Option<&Job>, trials: Vec<String>) -> Self {
+    pub(super) async fn read(visit: &Visit, job: Option<&Job>, trials: &[String]) -> Self {
         let mut results = Self::default();
         if let Some(job) = job.filter(|job| job.job_id.is_some()) {
             results.selected = Some(Past::read(visit, job.clone()).await);
         }
-        for job in trials.into_iter().take(TRIALS_MAX) {
-            if let Some(job) = visit.glance(jobs::GET, jobs::Which { job }).await {
-                results.trials.push(Past::read(visit, job).await);
-            }
+        for job in trials.iter().take(TRIALS_MAX) {
+            results.add_trial(visit, job).await;
         }
         results
+    }
+
+    pub(super) async fn add_trial(&mut self, visit: &Visit, job: &str) {
+        if let Some(job) = visit.glance(jobs::GET, jobs::Which { job: job.to_owned() }).await {
+            self.trials.push(Past::read(visit, job).await);
+        }
     }
 
     /// Whether a job of a single task has not ended.
@@ -107,10 +112,12 @@ pub(super) struct Preview {
     unknown: Option<String>,
     /// Whether the data is that of the job, and not that of the current text.
     is_recorded: bool,
+    /// Why the current text could not run.
+    trouble: Option<String>,
     /// Whether the task's condition is false for this data.
-    pub(super) is_skipped: bool,
+    is_skipped: bool,
     /// Whether a value was too large to show.
-    pub(super) is_incomplete: bool,
+    is_incomplete: bool,
 }
 
 impl Preview {
@@ -124,7 +131,9 @@ impl Preview {
         };
         let (recorded, of_job) = results.replay();
         let answers = samples.map_or(Answers::Recorded(&recorded), Answers::Samples);
-        let run = data::dry_run(draft, &preview.workflow_input, answers, now_ms).ok();
+        let run = data::dry_run(draft, &preview.workflow_input, answers, now_ms);
+        preview.trouble = run.as_ref().err().filter(|_| draft.workflow.is_some()).cloned();
+        let run = run.ok();
         // The job has the right data for a text with errors, and for the tasks that handle a failure.
         if !run.as_ref().is_some_and(|run| preview.take(&run.trace, &task.pointer)) {
             preview.unknown = run.as_ref().and_then(first_unanswered);
@@ -145,9 +154,22 @@ impl Preview {
         true
     }
 
-    /// The task whose missing result keeps the data from the selected one.
-    pub(super) fn unknown(&self) -> Option<&str> {
-        self.unknown.as_deref()
+    /// The input for a run of the task alone, or why it has none. The task really runs, so the data must be that of the current text.
+    pub(super) fn input_for_trial(&self) -> Result<&Value, String> {
+        if let Some(name) = &self.unknown {
+            return Err(format!("run `{name}` first, whose result it needs"));
+        }
+        let reason = match (&self.trouble, &self.input) {
+            (Some(trouble), _) => trouble,
+            _ if self.is_recorded => {
+                "its data is from the job, and the current workflow does not reach it; run the workflow"
+            }
+            _ if self.is_skipped => "its condition is false for this data",
+            _ if self.is_incomplete => "its data is above 256 KiB",
+            (None, None) => "no data reaches it",
+            (None, Some(input)) => return Ok(input),
+        };
+        Err(reason.to_owned())
     }
 
     /// All variables that an expression may read.
@@ -222,6 +244,7 @@ impl Preview {
                 p { a href=(visit.to("/jobs").below(trial.id())) { "Run of this task" } " " (state::badge(&trial.state)) }
                 (data::error(&trial.error, false))
             }
+            @if let Some(trouble) = &self.trouble { p.warning { "The preview has failed: " (text::message(trouble)) } }
             @if let Some(name) = &self.unknown {
                 p.quiet { "The result of " (text::name(name)) " is not known for this data. Select it and choose “Run this task only”, or run the workflow." }
                 @if is_cut { p.hint { "A job with a result above 1 MiB, or with thousands of steps, is not used whole. Test with less data." } }
@@ -329,7 +352,7 @@ do:
 
     #[test]
     fn new_task_gets_the_real_result_of_the_one_before() {
-        assert_eq!(preview(FILE.to_owned(), "/do/1/each", 0).unknown(), Some("fetch"));
+        assert_eq!(preview(FILE.to_owned(), "/do/1/each", 0).unknown.as_deref(), Some("fetch"));
         assert_eq!(preview(FILE.to_owned(), "/do/1/each", 1).value_of(".refunds | length", 0).unwrap().0, Ok(json!(2)));
         let (value, warnings) =
             preview(FILE.to_owned(), "/do/1/each/do/1/pay", 3).value_of("${ .account } of ${ .amount }", 0).unwrap();
@@ -345,8 +368,16 @@ do:
             with_list(".refunds | reverse").value_of("[$item, .account]", 0).unwrap().0,
             Ok(json!([1, "first"]))
         );
-        assert_eq!(with_list("[3]").unknown(), Some("look"));
+        assert_eq!(with_list("[3]").unknown.as_deref(), Some("look"));
         assert_eq!(with_list("[1, 3]").value_of("[$item, .account]", 0).unwrap().0, Ok(json!([1, "first"])));
+    }
+
+    #[test]
+    fn task_never_runs_alone_with_the_data_of_an_old_text() {
+        let pay = "/do/1/each/do/1/pay";
+        assert_eq!(preview(FILE.to_owned(), pay, 3).input_for_trial(), Ok(&json!({ "account": "second" })));
+        let changed = preview(FILE.replace("in: .refunds", "in: '[]'"), pay, 3);
+        assert!(changed.input.is_some() && changed.input_for_trial().unwrap_err().contains("from the job"));
     }
 
     #[test]

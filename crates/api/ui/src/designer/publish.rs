@@ -62,20 +62,10 @@ pub(super) async fn run_task(visit: &Visit, draft: &Arc<Draft>, results: Results
     let build = move || {
         let samples = (draft.request.data == DRY_RUN).then_some(draft.request.samples.as_str());
         let preview = Preview::new(&draft, &results, samples, now_ms);
-        let input = match (preview.unknown(), &preview.input) {
-            (Some(name), _) => {
-                return Err(format!("cannot run the task alone: run `{name}` first, whose result it needs"));
-            }
-            _ if preview.is_skipped => {
-                return Err("cannot run the task alone: its condition is false for this data".to_owned());
-            }
-            _ if preview.is_incomplete => return Err("cannot run the task alone: its data is above 256 KiB".to_owned()),
-            (None, None) => return Err("cannot run the task alone: no data reaches it".to_owned()),
-            (None, Some(input)) => input,
-        };
+        let input = preview.input_for_trial().map_err(|reason| format!("cannot run the task alone: {reason}"))?;
         let file = draft.workflow.as_ref().map_or(&Value::Null, |workflow| &workflow.source);
         let workflow = fleet_editor::trial::workflow(file, &draft.request.selected, input, &preview.variables);
-        Ok((workflow.map_err(|error| error.to_string())?, preview.workflow_input.clone()))
+        Ok::<_, String>((workflow.map_err(|error| error.to_string())?, preview.workflow_input.clone()))
     };
     match heavy::run(build).await.and_then(|built| built.map_err(|why| Error::new(ErrorKind::FailedPrecondition, why)))
     {

@@ -3,7 +3,7 @@
 use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
-use fleet_operations::workflows::{self, without_version};
+use fleet_operations::workflows;
 use fleet_operations::{Nothing, queues, schedules};
 use maud::{Markup, html};
 
@@ -24,10 +24,7 @@ async fn named(visit: &Visit, wanted: &str) -> Vec<(&'static str, String, Addres
         Box::pin(visit.glance(queues::LIST, Nothing {})),
         Box::pin(visit.glance(schedules::LIST, schedules::Page::default())),
     );
-    let mut names: Vec<&str> =
-        deployed.iter().flat_map(|all| &all.workflows).map(|one| without_version(&one.workflow)).collect();
-    names.sort_unstable();
-    names.dedup();
+    let names = deployed.as_ref().map(|all| workflows::names(&all.workflows)).unwrap_or_default();
     let below = |section: &str, name: &str| (name.to_owned(), visit.to(section).below(name));
     let kinds: [(&str, Vec<_>); 4] = [
         ("page", navigation::sections(visit).map(|(path, label, ..)| ((*label).to_owned(), visit.to(path))).collect()),
