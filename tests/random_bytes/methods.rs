@@ -70,7 +70,9 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
     match method {
         Method::FleetSubmit => submit().encode_to_vec(),
         Method::MonitorGetHealth => v1::GetHealthRequest { all: true }.encode_to_vec(),
-        Method::MonitorGetReport => v1::GetReportRequest { kind: text("capacity"), jobs_only: false }.encode_to_vec(),
+        Method::MonitorGetReport => {
+            v1::GetReportRequest { kind: text("capacity"), ..Default::default() }.encode_to_vec()
+        }
         Method::MonitorGetSecurityReport => Vec::new(),
         Method::MonitorGetPerformance => {
             let (workflow, within_ms, slower_than_ms) = (text("shop/order"), Some(7), Some(7));

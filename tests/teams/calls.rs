@@ -17,8 +17,10 @@ use tonic::transport::Channel;
 
 use super::fixture::{PRIVATE, Teams, submitted};
 use crate::harness::cluster::Cluster;
+use crate::harness::jobs::JOB_BOUND;
 use crate::harness::raw;
 use crate::harness::tool::words;
+use crate::harness::wait::until;
 
 /// The methods about the whole site, and those between nodes. A team may not call them at all.
 const CLOSED: &str = "
@@ -35,7 +37,7 @@ const CLOSED: &str = "
     BackupPutBackupPlan BackupDeleteBackupPlan
     DiagnosticsGetConfig DiagnosticsGetConfigDiff DiagnosticsReloadConfig DiagnosticsGetNodeDiagnostics
     LogsListNodeLogs LogsArchiveLogs MaintenanceStartPause MaintenanceEndPause MaintenanceRestartNode MaintenanceStopNode
-    MaintenanceIsolateNode MonitorGetReport MonitorGetSecurityReport MonitorGetPerformance MonitorListStreams
+    MaintenanceIsolateNode MonitorGetSecurityReport MonitorGetPerformance MonitorListStreams
     MonitorListRunEvents SchemasPublishContract SchemasDeleteContract
     SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
     PeerRenewCertificate PeerRenewCertificateFor PeerGetKeyring PeerReadOutput PeerKeepOutput PeerKeepAudit
@@ -239,6 +241,11 @@ fn about_graphs(method: Method) -> Option<Vec<Row>> {
 }
 
 fn about_the_fleet(method: Method) -> Option<Vec<Row>> {
+    if method == Method::MonitorGetReport {
+        let counts = v1::GetReportRequest { jobs_only: true, ..Default::default() };
+        let of_beta = v1::GetReportRequest { namespaces: vec!["beta".to_owned()], ..counts.clone() };
+        return Some(vec![Row::Foreign(Vec::new()), foreign(&of_beta), Row::Shared(counts.encode_to_vec())]);
+    }
     Some(vec![match method {
         Method::FleetListNodes
         | Method::FleetListSites
@@ -335,4 +342,20 @@ async fn no_rpc_reaches_another_team() {
     }
     let jobs = teams.beta.json(&words("job list")).await["jobs"].take();
     assert!(jobs.as_array().is_some_and(|jobs| jobs.len() == 1) && jobs[0]["state"] == "awaiting_approval", "{jobs}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn team_gets_the_counts_of_its_own_jobs() {
+    let teams = Teams::start("counts", 1).await;
+    for (caller, workflow) in [(&teams.beta, "beta/bills"), (&teams.alpha, "alpha/orders")] {
+        teams.until(&teams.submit(caller, workflow, &json!({ "set": { "a": 1 } })).await, "completed").await;
+    }
+    let channel = connect(&teams).await;
+    let request = v1::GetReportRequest { jobs_only: true, ..Default::default() }.encode_to_vec();
+    until("the job of alpha is counted", JOB_BOUND, || async {
+        let report = call(&channel, Method::MonitorGetReport, &teams.alpha_key, &request).await.expect("it is allowed");
+        assert!(!report.contains("beta"), "{report}");
+        if report.contains("alpha/orders") { Ok(()) } else { Err(report) }
+    })
+    .await;
 }

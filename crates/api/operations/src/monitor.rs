@@ -53,7 +53,8 @@ pub struct Kind {
 }
 
 async fn report(calls: Calls, Kind { kind, jobs_only }: Kind) -> Result<Report, Error> {
-    Ok(Report::from(&calls.fleet(MonitorClient::get_report, v1::GetReportRequest { kind, jobs_only }).await?))
+    let request = v1::GetReportRequest { kind, jobs_only, namespaces: Vec::new() };
+    Ok(Report::from(&calls.fleet(MonitorClient::get_report, request).await?))
 }
 
 async fn security(calls: Calls, _: Nothing) -> Result<SecurityReport, Error> {

@@ -241,7 +241,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
 
     // Monitor
     (Method::MonitorGetHealth, read("fleet.health").by_nodes().remote().shared()),
-    (Method::MonitorGetReport, read("report.get").remote()),
+    (Method::MonitorGetReport, read("report.get").remote().scoped()),
     (Method::MonitorGetSecurityReport, admin("report.security").by_nodes().proven().decides_membership()),
     (Method::MonitorGetPerformance, read("report.performance").remote()),
     (Method::MonitorListStreams, read("event.list").remote()),

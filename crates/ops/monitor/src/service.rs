@@ -134,7 +134,11 @@ impl Monitor {
         let nodes = if request.jobs_only { Vec::new() } else { self.health_of_all().await? };
         self.read(move |monitor| {
             let now = SystemClock.now();
-            Ok(report::of(kind, monitor.site.name(), &monitor.hours(kind.start_ms(now))?, &nodes, now))
+            let (mut hours, namespaces) = (monitor.hours(kind.start_ms(now))?, request.namespaces);
+            for hour in hours.iter_mut().filter(|_| !namespaces.is_empty()) {
+                hour.tally = std::mem::take(&mut hour.tally).within(&namespaces);
+            }
+            Ok(v1::SiteReport { namespaces, ..report::of(kind, monitor.site.name(), &hours, &nodes, now) })
         })
         .await
     }

@@ -127,6 +127,26 @@ impl Call {
         self.edited(&self.message, |page: &mut v1::ListWorkflowsResponse| page.workflows.retain(is_own)).await
     }
 
+    /// A team gets the counts of its own jobs. They are stored by workflow, so a scope with queues gets none.
+    pub(super) async fn report(&self) -> Answer {
+        if self.scope.has_whole_sites() {
+            return Ok(self.pass(&self.message).await);
+        }
+        let (mut request, refusal) = (self.request::<v1::GetReportRequest>()?, || self.scope.refusal("report.get"));
+        if !request.jobs_only || !self.scope.queues.is_empty() {
+            return Err(refusal());
+        }
+        request.namespaces.iter().try_for_each(|name| self.namespace(name))?;
+        if request.namespaces.is_empty() {
+            request.namespaces.clone_from(&self.scope.namespaces);
+        }
+        let mut is_limited = false;
+        let check = |report: &mut v1::SiteReport| is_limited = report.namespaces == request.namespaces;
+        let answer = self.edited(&request.encode_to_vec(), check).await?;
+        // A node of an earlier release reports the whole site.
+        if is_limited { Ok(answer) } else { Err(refusal()) }
+    }
+
     /// All namespaces share a queue. So a scope with namespaces must name the queue to change it.
     pub(super) fn own_queue(&self, name: &str) -> Result<(), Error> {
         self.require(self.scope.has_whole_sites() || !self.scope.queues.is_empty(), "a change of queue", name)?;

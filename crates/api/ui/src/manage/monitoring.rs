@@ -50,7 +50,12 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         },
         _ => Box::pin(health(&visit)).await?,
     };
-    let tabs = TABS.into_iter().filter(|(.., operation)| visit.may(operation));
+    // Of a report, a team may read only the counts of its jobs.
+    let is_team = visit
+        .caller()
+        .await
+        .is_some_and(|caller| !(caller.scope.namespaces.is_empty() && caller.scope.queues.is_empty()));
+    let tabs = TABS.into_iter().filter(|(tab, _, operation)| visit.may(operation) && (tab.is_empty() || !is_team));
     let content = html! {
         (parts::heading(&title, html! { span.quiet { (details) } }, html! {}))
         (parts::tabs("Monitoring", tabs.map(|(tab, label, _)| (label, address(&visit, tab), tab == current))))

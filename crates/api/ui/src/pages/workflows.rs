@@ -91,7 +91,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     );
     let mut rows =
         rows(&versions?.workflows, week.as_ref(), &scheduled.map(|found| found.schedules).unwrap_or_default());
-    // The figures are those of the whole site. A visitor who may read only some jobs gets the last results from these.
+    // A visitor without figures gets the last results from the jobs.
     let latest = if week.is_none() { jobs::latest(&visit, jobs::in_states(&ENDS), JOBS_READ).await } else { None };
     for row in &mut rows {
         if let Some(job) = latest.iter().flat_map(|latest| &latest.jobs).find(|job| job.workflow_name() == row.name) {

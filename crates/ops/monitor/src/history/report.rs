@@ -70,6 +70,7 @@ pub fn of(kind: Kind, site: &str, hours: &[Hour], nodes: &[v1::NodeHealth], now:
         disks,
         findings,
         workflows: super::workflows::Workflows::sum(hours.iter().map(|hour| &hour.tally.workflows)),
+        namespaces: Vec::new(),
     }
 }
 

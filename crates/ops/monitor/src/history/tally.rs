@@ -112,6 +112,13 @@ impl Tally {
         *self.failures.entry(workflow.to_owned()).or_default() += failed;
     }
 
+    /// The part that is known to belong to `namespaces`.
+    #[must_use]
+    pub fn within(mut self, namespaces: &[String]) -> Self {
+        let (completed, failed) = self.workflows.keep(namespaces);
+        Self { completed, failed, workflows: self.workflows, ..Self::default() }
+    }
+
     /// Number of ended jobs.
     pub fn ended(&self) -> u64 {
         self.completed + self.failed + self.cancelled
@@ -142,5 +149,23 @@ impl Tally {
             slots_busy_max: self.slots_busy_max,
             availability_percent: percent(self.load.nodes_online, self.load.nodes),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn part_of_a_namespace_has_no_other_job() {
+        let mut tally = Tally::default();
+        for (workflow, state) in
+            [("shop/a", JobState::Completed), ("shop/b", JobState::Failed), ("shopping/a", JobState::Failed)]
+        {
+            tally.count_job(state, workflow, Some(5));
+            tally.workflows.count(workflow, state == JobState::Failed, 5, 0);
+        }
+        let part = tally.within(&["shop".to_owned()]);
+        assert_eq!((part.completed, part.failed, part.failures()), (1, 1, Vec::new()));
     }
 }
