@@ -81,7 +81,9 @@ fn begin(scope: &Scope<'_, '_>, transition: &mut Transition) {
         job.state = JobState::Running;
     }
     if job.started_at.is_none() {
-        job.started_at = Some(scope.now.max(job.created_at));
+        // The first records may arrive only after the first tasks. Members of an earlier release take their time.
+        let assigned = job.assignment.as_ref().filter(|_| scope.site.gate >= TEAMS_VERSION).map(|held| held.at);
+        job.started_at = Some(assigned.unwrap_or(scope.now).max(job.created_at));
     }
 }
 

@@ -5,7 +5,7 @@ use crate::fsm_suite::test_site::{
 };
 use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, QUEUE_JOBS_MAX};
 use fleet_core::{Digest, Fence, Timestamp};
-use fleet_replication::command::{Action, CONTINUE_VERSION, Next, Outcome, Refusal, ReleaseCause};
+use fleet_replication::command::{Action, CONTINUE_VERSION, Next, Outcome, Refusal, ReleaseCause, TEAMS_VERSION};
 use fleet_replication::fsm::Event;
 use fleet_store::record::{Absence, Content, Ending, JobState, JournalRecord, Reason, StopCause};
 use fleet_store::state::tables::SITE;
@@ -610,6 +610,18 @@ fn full_queue_refuses_only_new_jobs() {
     assert_eq!(repeat, Outcome::Submitted { job: known, created: false }, "accepted jobs are never refused");
     site.must(Action::Release { job: known, fence, cause: ReleaseCause::Lost });
     assert_eq!(site.state(known), Queued, "a lost job is queued again in spite of the limit");
+}
+
+/// The first task runs before the first records arrive.
+#[test]
+fn duration_counts_from_the_assignment() {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    let job = site.submit(1);
+    let (fence, assigned_at) = (site.assign(job, 2, 1), site.now);
+    site.must(record(job, fence, 0, &["a"], complete()));
+    assert!(site.now > assigned_at);
+    assert_eq!((site.job(job).started_at, site.job(job).ended_at), (Some(assigned_at), Some(site.now)));
 }
 
 #[test]
