@@ -205,7 +205,7 @@ impl Visit {
             ),
             "silent" | "unheard" => (
                 format!("site {name} is disconnected"),
-                "If its machines run, it works on its own, and each of its nodes serves these pages. Jobs for it wait here.",
+                "If its nodes run, it works on its own, and each of them serves these pages. Jobs for it wait here.",
             ),
             _ => return None,
         };

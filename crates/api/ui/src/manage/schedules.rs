@@ -203,7 +203,7 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
             ("Workflow", workflow_link(visit, workflow)),
             ("Version", version(schedule)),
             ("Last job", last_result(schedule)),
-            ("Runs as", member(&json!(schedule.principal))),
+            ("Runs as", visit.person(schedule.principal.as_deref().unwrap_or_default())),
             ("Cron", code(&json!(plan.cron))),
             ("Events", code(&plan.on)),
             ("Input", code(&plan.input)),

@@ -134,7 +134,7 @@ async fn tokens(visit: &Visit) -> Markup {
         "tokens",
         columns,
         found.map(|found| found.tokens),
-        "No token is valid. A machine needs one to join the fleet.",
+        "No token is valid. A new node needs one to join the fleet.",
     );
     section("Join tokens", action::button_of("add_machine", visit, &[], Look::Small), table)
 }

@@ -42,7 +42,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let removed = removed(&visit).await;
     let next_step = html! {
         p { "Make each plant or data centre a site. A site keeps working while it is disconnected from the others." }
-        p { "Create a token for the new site, and join its machines with it:" }
+        p { "Create a token for the new site, and join its nodes with it:" }
         (parts::copyable("fleetctl token create --site NAME --uses 3"))
         p { code { "fleetd join --seed HOST:7000 --token TOKEN --site NAME" } }
     };

@@ -101,9 +101,9 @@ pub(super) fn welcome(visit: &Visit) -> Markup {
         (parts::copyable("fleetctl submit workflow.yaml --watch"))
     };
     let machines = html! {
-        p { "With three machines, jobs continue when one of them fails. Install " code { "fleetd" } " on each one." }
+        p { "With three nodes, jobs continue when one of them fails. Install " code { "fleetd" } " on the machine of each one." }
         p { "“Add a node” creates the command that joins it:" }
         p { code { "fleetd join --seed HOST:7000 --token TOKEN" } }
     };
-    html! { div.columns { (parts::sheet("Run your first job", own)) (parts::sheet("Add machines", machines)) } }
+    html! { div.columns { (parts::sheet("Run your first job", own)) (parts::sheet("Add nodes", machines)) } }
 }

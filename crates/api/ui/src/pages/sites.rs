@@ -48,7 +48,7 @@ pub(crate) fn card(visit: &Visit, site: &Site, nodes: &[Node]) -> Markup {
             p.small.quiet {
                 @if is_disconnected(site) {
                     @if site.heard_ms.is_some() { "Last contact " (time::relative(site.heard_ms, visit.now_ms())) ". " }
-                    "If its machines run, it works on its own. Jobs for it wait here."
+                    "If its nodes run, it works on its own. Jobs for it wait here."
                 } @else if site.state == "leaderless" {
                     "It accepts no jobs until most of its voting nodes are connected. "
                 }

@@ -49,8 +49,8 @@ pub(super) async fn tab(visit: &Visit) -> Result<Tab, Error> {
     let all = found.streams.first();
     let events = text::count(all.map_or(0, |all| all.messages), "stored event");
     Ok(Tab {
-        title: format!("{events}, {}", answer(found.consumers.len(), "consumer", &[]).to_lowercase()),
-        details: size(all.and_then(|all| all.bytes).unwrap_or_default()),
+        title: answer(found.streams.len(), "stream", &[]),
+        details: format!("The event log has {events}, {}.", size(all.and_then(|all| all.bytes).unwrap_or_default())),
         content,
     })
 }

@@ -32,7 +32,7 @@ pub(super) const CHANGE_PASSWORD: Action = Action {
     )
 };
 pub(super) const REVOKE_TOKEN: Action = Action {
-    reversal: Reversal::Final("No more machines can join with this token. Those that have joined stay."),
+    reversal: Reversal::Final("No more nodes can join with this token. Those that have joined stay."),
     ..Action::new("token_revoke", &tokens::REVOKE, ["Revoke", "Revoke the token", "The token is revoked"])
 };
 pub(super) const SET_POLICY: Action = Action {
