@@ -73,7 +73,7 @@ const EXAMPLES: [(&str, &str, &str, &str); 23] = [
 
 /// A task's word or a tool's server, and other words that people search for it.
 #[rustfmt::skip]
-const SYNONYMS: [(&str, &str); 25] = [
+const SYNONYMS: [(&str, &str); 30] = [
     ("http", "fetch download api rest url web get post webhook"),
     ("approval", "ask human review confirm manager sign"),
     ("log", "print debug message"),
@@ -96,9 +96,14 @@ const SYNONYMS: [(&str, &str); 25] = [
     ("desktop", "window application mouse keyboard"),
     ("email", "mail outlook smtp imap"),
     ("files", "folder directory"),
+    ("ftp", "ftps transfer upload download"),
+    ("ocr", "scan image recognize tesseract"),
     ("pdf", "document"),
+    ("sftp", "ssh transfer upload download"),
     ("sheet", "excel xlsx spreadsheet workbook"),
     ("sql", "database postgres mysql sqlite table"),
+    ("word", "docx document template letter"),
+    ("xml", "xpath soap ubl"),
 ];
 
 impl Entry {

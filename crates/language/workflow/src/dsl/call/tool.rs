@@ -7,6 +7,10 @@ use crate::dsl::reader::Reader;
 use crate::dsl::tools::{STANDARD_SERVERS, TOOLS_SINCE};
 use crate::dsl::value::object;
 
+/// The standard servers since [`TOOLS_SINCE`], and the interpreter version that knows the others without a declaration.
+const FIRST_SERVERS: [&str; 7] = ["browser", "desktop", "email", "files", "pdf", "sheet", "sql"];
+const LATER_SERVERS_SINCE: u32 = 9;
+
 /// A call of a tool.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ToolCall {
@@ -25,7 +29,8 @@ pub(super) fn read(name: &str, fields: &mut Fields<'_>, reader: &mut Reader) -> 
     if !STANDARD_SERVERS.contains(&server) && !reader.tool_servers.contains(server) {
         return None;
     }
-    reader.requires_interpreter(TOOLS_SINCE);
+    let is_known_early = FIRST_SERVERS.contains(&server) || reader.tool_servers.contains(server);
+    reader.requires_interpreter(if is_known_early { TOOLS_SINCE } else { LATER_SERVERS_SINCE });
     let arguments = reader.sending(|reader| fields.optional("with", reader, object)).unwrap_or_default();
     Some(ToolCall { server: server.to_owned(), tool: tool.to_owned(), arguments })
 }
