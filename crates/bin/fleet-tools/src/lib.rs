@@ -11,6 +11,7 @@ mod email;
 mod endpoint;
 mod http;
 mod isolate;
+mod ocr;
 mod pdf;
 mod platform;
 mod program;
