@@ -22,6 +22,9 @@ pub enum Error {
     /// The server offers neither `PLAIN` nor `LOGIN`.
     #[error("the server offers no login with a password; it may need `tls: true`")]
     NoPasswordLogin,
+    /// The server does not offer `XOAUTH2`.
+    #[error("the server offers no login with OAuth (XOAUTH2); it may need `tls: true`")]
+    NoTokenLogin,
     /// The message needs an extension that the server lacks.
     #[error("the server lacks {0}, which the message needs; use addresses in ASCII")]
     Lacks(Extension),
@@ -86,7 +89,7 @@ impl Reply {
             // Microsoft also sends 5.7.139 for a wrong password.
             "5.7.139" if !self.text.contains("disabled") => None,
             "5.7.30" | "5.7.139" => Some(
-                "Microsoft allows no login with a password for this mailbox, and Fleet has no OAuth for mail; use a relay",
+                "Microsoft allows no login with a password for this mailbox; use OAuth in `email.send`, or a relay",
             ),
             "5.2.252" | "5.7.60" => Some("the user may not send as `from`"),
             _ => None,

@@ -15,4 +15,4 @@ mod submission;
 pub use error::{Error, Reply, Step};
 /// The trusted authorities and other settings of TLS.
 pub use rustls::ClientConfig as TlsSettings;
-pub use submission::{Encryption, Server, Submission};
+pub use submission::{Encryption, Login, Server, Submission, xoauth2};

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::commands::{Auth, Data, Ehlo, Mail, Rcpt, Starttls};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailBodyParameter, MailParameter, ServerInfo};
@@ -25,8 +27,32 @@ pub struct Server<'a> {
     pub port: u16,
     /// The encryption.
     pub encryption: Encryption,
-    /// User and password.
-    pub login: Option<(&'a str, &'a str)>,
+    /// The login, if the server needs one.
+    pub login: Option<Login<'a>>,
+}
+
+/// The credentials of an account.
+#[derive(Clone, Copy)]
+pub enum Login<'a> {
+    /// For `PLAIN` or `LOGIN`.
+    Password {
+        /// The name of the account.
+        user: &'a str,
+        /// Its password.
+        password: &'a str,
+    },
+    /// For `XOAUTH2`.
+    Token {
+        /// The address of the mailbox.
+        user: &'a str,
+        /// An access token of OAuth 2.
+        token: &'a str,
+    },
+}
+
+/// The text with which `user` logs in by `XOAUTH2`, before Base64. IMAP uses the same.
+pub fn xoauth2(user: &str, token: &str) -> String {
+    format!("user={user}\x01auth=Bearer {token}\x01\x01")
 }
 
 /// When a connection starts TLS.
@@ -53,8 +79,12 @@ impl Submission {
     pub async fn begin(server: &Server<'_>, message: &Message) -> Result<Self, Error> {
         let (sender, content) = (message.envelope().from(), message.formatted());
         let (mut connection, features) = connect(server, sender).await?;
-        if let Some((user, password)) = server.login {
-            log_in(&mut connection, &features, Credentials::new(user.to_owned(), password.to_owned())).await?;
+        match server.login {
+            Some(Login::Password { user, password }) => {
+                log_in(&mut connection, &features, Credentials::new(user.to_owned(), password.to_owned())).await?;
+            }
+            Some(Login::Token { user, token }) => present_token(&mut connection, &features, user, token).await?,
+            None => {}
         }
         let is_international = message.envelope().to().iter().chain(sender).any(|one| !one.to_string().is_ascii());
         let needs = [
@@ -135,4 +165,31 @@ async fn log_in(connection: &mut Connection, features: &ServerInfo, credentials:
         next = Auth::new_from_response(mechanism, credentials.clone(), &response);
     }
     Err(Error::NoPasswordLogin)
+}
+
+/// The token has a line of its own, because it is often longer than a command may be. A server that refuses it may send the
+/// reason as a further challenge, which needs an empty reply.
+async fn present_token(
+    connection: &mut Connection,
+    features: &ServerInfo,
+    user: &str,
+    token: &str,
+) -> Result<(), Error> {
+    if !features.supports_auth_mechanism(Mechanism::Xoauth2) {
+        return Err(Error::NoTokenLogin);
+    }
+    connection.command(Step::Login, "AUTH XOAUTH2\r\n").await?;
+    let response = connection.command(Step::Login, &format!("{}\r\n", STANDARD.encode(xoauth2(user, token)))).await?;
+    if !response.has_code(CHALLENGE) {
+        return Ok(());
+    }
+    let reason = STANDARD.decode(response.first_word().unwrap_or_default()).unwrap_or_default();
+    match connection.command(Step::Login, "\r\n").await {
+        Err(Error::Refused(step, mut reply)) => {
+            reply.text = format!("{} {}", reply.text, String::from_utf8_lossy(&reason).trim());
+            Err(Error::Refused(step, reply))
+        }
+        Ok(response) if response.has_code(CHALLENGE) => Err(Error::NotSmtp),
+        other => other.map(drop),
+    }
 }

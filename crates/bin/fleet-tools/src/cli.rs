@@ -10,6 +10,7 @@ use clap_complete::Shell;
 use fleet_tool_server::{Call, Description, Failure, FailureKind, File};
 use serde_json::{Map, Value, json};
 
+use crate::email::sign_in;
 use crate::{Offer, SERVERS, http};
 
 const AFTER_HELP: &str = "\
@@ -66,6 +67,8 @@ enum Command {
     },
     /// Serve sessions over HTTP to clients that have the key, until Ctrl-C
     Http(http::Options),
+    /// Sign in to a mailbox with OAuth, and print the account for a secret
+    SignIn(Box<sign_in::Options>),
     /// Print a completion script for a shell
     Completion {
         /// The shell
@@ -105,6 +108,7 @@ fn execute(command: Command) -> Result<(), Failure> {
                 .map_err(|error| Failure::io("exchange messages with the client", &error))
         }
         Command::Http(options) => http::serve(&options),
+        Command::SignIn(options) => print(&sign_in::run(&options)?.to_string()),
         Command::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), "fleet-tools", &mut script);

@@ -1,11 +1,14 @@
 //! The server `email`: sends with SMTP, and reads and sorts with IMAP. Each call has its own connection.
 
+mod account;
 mod charset;
 mod compose;
 mod content;
 mod imap;
 mod message;
 mod mime;
+mod oauth;
+mod poll;
 mod read;
 mod send;
 mod sort;
@@ -15,6 +18,8 @@ use fleet_tool_server::files::stateless;
 use fleet_tool_server::{Server, Toolset};
 use schemars::JsonSchema;
 use serde::Deserialize;
+
+pub(crate) use oauth::sign_in;
 
 /// Largest message, in bytes.
 const MESSAGE_BYTES_MAX: usize = 50 << 20;
@@ -54,6 +59,8 @@ macro_rules! arguments {
             user: Option<String>,
             /// The password of the account.
             password: Option<String>,
+            /// A login with OAuth 2 in place of the password, as Microsoft 365 and Gmail use it.
+            oauth: Option<crate::email::oauth::OAuth>,
             $($fields)*
             /// Whether smtp:// and imap:// use STARTTLS. Default: true, except on loopback.
             tls: Option<bool>,
@@ -64,9 +71,10 @@ macro_rules! arguments {
         }
 
         impl $name {
-            fn login(&self) -> crate::endpoint::Login<'_> {
+            fn account(&self, schemes: &[(&str, u16)]) -> Result<crate::email::account::Account, Failure> {
                 let (user, password, ca_file) = (self.user.as_deref(), self.password.as_deref(), self.ca_file.as_deref());
-                crate::endpoint::Login { url: &self.server, user, password, tls: self.tls, ca_file }
+                let login = crate::endpoint::Login { url: &self.server, user, password, tls: self.tls, ca_file };
+                crate::email::account::Account::new(login, self.oauth.as_ref(), schemes)
             }
         }
     };
@@ -82,6 +90,11 @@ pub(crate) fn server() -> Box<dyn Server> {
             "read",
             "Finds messages and leaves them unread. Returns `messages`, `count` and `total`.",
             stateless(read::read),
+        )
+        .tool(
+            "poll",
+            "Lists the messages that are new since a cursor, oldest first. Returns `messages`, `cursor` and `more`.",
+            stateless(poll::poll),
         )
         .tool("mark", "Marks messages as read, unread, flagged or unflagged. Returns `count`.", stateless(sort::mark))
         .tool("move", "Moves messages to another folder. Returns `count`.", stateless(sort::relocate))

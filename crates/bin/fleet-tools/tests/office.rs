@@ -2,6 +2,8 @@
 
 mod daemon;
 mod email;
+mod email_oauth;
+mod email_poll;
 mod libreoffice;
 mod pdf;
 mod sheet;

@@ -1,10 +1,12 @@
 //! A connection to an IMAP server. It reads responses itself, because the library ignores a failed search, fetch or store.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use async_imap::imap_proto::{AttributeValue, MailboxDatum, Response, Status};
-use async_imap::{Client, Session};
+use async_imap::error::Error;
+use async_imap::imap_proto::{AttributeValue, MailboxDatum, Response, ResponseCode, Status};
+use async_imap::{Authenticator, Client, Session};
 use fleet_tool_server::{Failure, FailureKind};
 use rustls_pki_types::ServerName;
 use serde_json::Value;
@@ -12,22 +14,36 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use super::account::Account;
+use super::oauth::Provider;
 use super::syntax::{self, Command};
-use crate::endpoint::{Endpoint, Executor, Login, NO_TLS, time_limit};
+use crate::endpoint::{Endpoint, Executor, NO_TLS, time_limit};
 use crate::isolate::timed_out;
 
-const SCHEMES: [(&str, u16); 2] = [("imap", 143), ("imaps", 993)];
+pub(super) const SCHEMES: [(&str, u16); 2] = [("imap", 143), ("imaps", 993)];
+const NO_OAUTH: &str = "the server offers no login with OAuth (XOAUTH2); use `password`, or check `tls`";
 const CLOSED: &str = "the server has closed the connection";
-/// The domains of Microsoft 365 and Outlook.com, which accept no passwords for IMAP.
-const MICROSOFT_DOMAINS: [&str; 3] = [".office365.com", ".office.com", ".outlook.com"];
 
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Debug {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send + Debug> Stream for T {}
 
-pub(super) struct Imap {
-    endpoint: Endpoint,
+pub(super) struct Imap<'a> {
+    account: &'a Account,
     session: Session<Box<dyn Stream>>,
+}
+
+/// The UIDVALIDITY and UIDNEXT of a folder, if the server names them.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Numbering {
+    pub(super) validity: Option<u32>,
+    pub(super) next_uid: Option<u32>,
+}
+
+/// A login with XOAUTH2. A server that refuses it may send the reason as a second challenge, which needs an empty reply.
+struct TokenLogin {
+    line: Option<String>,
+    reason: String,
 }
 
 /// The parts of a message that a fetch has asked for.
@@ -40,14 +56,13 @@ pub(super) struct Fetched {
 
 /// Logs in and runs `work` within the time limit.
 pub(super) fn with_connection(
-    login: Login<'_>,
+    account: &Account,
     timeout_seconds: Option<f64>,
-    work: impl AsyncFnOnce(&mut Imap) -> Result<Value, Failure>,
+    work: impl AsyncFnOnce(&mut Imap<'_>) -> Result<Value, Failure>,
 ) -> Result<Value, Failure> {
-    let (endpoint, limit) = (Endpoint::new(login, &SCHEMES)?, time_limit(timeout_seconds)?);
-    let action = endpoint.action();
+    let (action, limit) = (account.endpoint.action(), time_limit(timeout_seconds)?);
     let outcome = Executor::new()?.run(limit, async {
-        let mut imap = Imap::connect(endpoint).await?;
+        let mut imap = Imap::connect(account).await?;
         let result = work(&mut imap).await;
         // The work is done, whether or not the server hears the goodbye.
         drop(imap.session.run_command("LOGOUT").await);
@@ -56,52 +71,58 @@ pub(super) fn with_connection(
     outcome.unwrap_or_else(|| Err(timed_out(&action, limit)))
 }
 
-impl Imap {
-    async fn connect(endpoint: Endpoint) -> Result<Self, Failure> {
-        let (Some(user), Some(password)) = (&endpoint.user, &endpoint.password) else {
-            return Err(endpoint.failure(FailureKind::Invalid, "set `user` and `password`"));
-        };
-        let broken = |error: std::io::Error| endpoint.broken(&error);
-        let rejected = |error, reason| match error {
-            async_imap::error::Error::No(text) | async_imap::error::Error::Bad(text)
-                if !text.contains("UNAVAILABLE") =>
-            {
-                endpoint.failure(FailureKind::Denied, reason)
-            }
-            other => endpoint.broken(&other),
-        };
-        let stream = TcpStream::connect((endpoint.host.as_str(), endpoint.port)).await.map_err(broken)?;
-        let (mut stream, is_wrapped): (Box<dyn Stream>, _) = (Box::new(stream), endpoint.scheme == "imaps");
-        if is_wrapped {
-            stream = encrypt(&endpoint, stream).await?;
-        }
-        let mut client = Client::new(stream);
-        let greeting = client
-            .read_response()
-            .await
-            .map_err(broken)?
-            .ok_or_else(|| endpoint.failure(FailureKind::Unreachable, CLOSED))?;
-        let advice = login_advice(&endpoint.host, greeting.parsed());
-        if !is_wrapped && endpoint.uses_tls {
-            client.run_command_and_check_ok("STARTTLS", None).await.map_err(|error| rejected(error, NO_TLS))?;
-            client = Client::new(encrypt(&endpoint, client.into_inner()).await?);
-        }
-        let session = client.login(user, password).await;
-        let session = session.map_err(|(error, _)| rejected(error, advice))?;
-        Ok(Self { endpoint, session })
+impl<'a> Imap<'a> {
+    pub(super) async fn connect(account: &'a Account) -> Result<Self, Failure> {
+        Ok(Self { account, session: account.log_in(async |token| log_in(account, token).await).await? })
     }
 
-    /// Opens a folder with `EXAMINE`, which changes nothing, or with `SELECT`.
-    pub(super) async fn open(&mut self, verb: &str, folder: Option<&str>) -> Result<(), Failure> {
-        let opened = self.run(format!("{verb} {}", syntax::folder(folder.unwrap_or("INBOX")))).await;
-        opened.map_err(|failure| match failure.kind {
+    /// Replaces the connection. No folder is open afterwards.
+    pub(super) async fn reconnect(&mut self) -> Result<(), Failure> {
+        *self = Self::connect(self.account).await?;
+        Ok(())
+    }
+
+    pub(super) fn failure(&self, kind: FailureKind, reason: &str) -> Failure {
+        self.account.endpoint.failure(kind, reason)
+    }
+
+    /// Opens a folder with `EXAMINE`, which changes nothing, or with `SELECT`. Fails if it has another `validity`.
+    pub(super) async fn open(
+        &mut self,
+        verb: &str,
+        folder: Option<&str>,
+        validity: Option<u32>,
+    ) -> Result<Numbering, Failure> {
+        let (folder, mut numbering) = (folder.unwrap_or("INBOX"), Numbering::default());
+        let command = Command::new(format!("{verb} {}", syntax::folder(folder)));
+        let opened = self.exchange(&command, |response| {
+            let Response::Data { outcome, .. } = response else { return };
+            match outcome.code {
+                Some(ResponseCode::UidValidity(number)) => numbering.validity = Some(number),
+                Some(ResponseCode::UidNext(number)) => numbering.next_uid = Some(number),
+                _ => {}
+            }
+        });
+        opened.await.map_err(|failure| match failure.kind {
+            // Microsoft accepts a valid token for any mailbox, and refuses only now.
+            FailureKind::Failed if failure.message.contains("authenticated but not connected") => {
+                self.account.token_refused("the user is authenticated but not connected")
+            }
             FailureKind::Failed => Failure { kind: FailureKind::NotFound, ..failure },
             _ => failure,
-        })
+        })?;
+        if validity.is_some() && validity != numbering.validity {
+            let reason = format!(
+                "the UIDs of folder `{folder}` have changed, so `uid` may be another message now; find the message \
+                 again with `read`"
+            );
+            return Err(self.failure(FailureKind::NotFound, &reason));
+        }
+        Ok(numbering)
     }
 
     pub(super) async fn has_capability(&mut self, name: &str) -> Result<bool, Failure> {
-        let capabilities = self.session.capabilities().await.map_err(|error| self.endpoint.broken(&error))?;
+        let capabilities = self.session.capabilities().await.map_err(|error| self.account.endpoint.broken(&error))?;
         Ok(capabilities.has_str(name))
     }
 
@@ -132,13 +153,32 @@ impl Imap {
         Ok(fetched)
     }
 
+    /// The INTERNALDATE of those `uids` that exist.
+    pub(super) async fn arrivals(&mut self, uids: &[u32]) -> Result<BTreeMap<u32, String>, Failure> {
+        let mut arrivals = BTreeMap::new();
+        self.exchange(&Command::new(format!("UID FETCH {} (INTERNALDATE)", syntax::set(uids))), |response| {
+            let Response::Fetch(_, attributes) = response else { return };
+            let (mut uid, mut time) = (None, None);
+            for attribute in attributes {
+                match attribute {
+                    AttributeValue::Uid(number) => uid = Some(*number),
+                    AttributeValue::InternalDate(text) => time = Some(text.to_string()),
+                    _ => {}
+                }
+            }
+            arrivals.extend(uid.zip(time));
+        })
+        .await?;
+        Ok(arrivals)
+    }
+
     pub(super) async fn run(&mut self, words: String) -> Result<(), Failure> {
         self.exchange(&Command::new(words), |_| ()).await
     }
 
     /// Sends a command and passes its responses to `visit`. If the server rejects it, the failure is `Failed`.
     async fn exchange(&mut self, command: &Command, mut visit: impl FnMut(&Response<'_>)) -> Result<(), Failure> {
-        let Self { endpoint, session } = self;
+        let (endpoint, session) = (&self.account.endpoint, &mut self.session);
         session.run_command(&command.first).await.map_err(|error| endpoint.broken(&error))?;
         let mut continuations = command.continuations.iter();
         while let Some(response) = session.read_response().await.map_err(|error| endpoint.broken(&error))? {
@@ -159,6 +199,58 @@ impl Imap {
     }
 }
 
+impl Authenticator for &mut TokenLogin {
+    type Response = String;
+
+    fn process(&mut self, challenge: &[u8]) -> String {
+        self.reason = String::from_utf8_lossy(challenge).trim().to_owned();
+        self.line.take().unwrap_or_default()
+    }
+}
+
+async fn log_in(account: &Account, token: Option<&str>) -> Result<Session<Box<dyn Stream>>, Failure> {
+    let endpoint = &account.endpoint;
+    if token.is_none() && (endpoint.user.is_none() || endpoint.password.is_none()) {
+        return Err(endpoint.failure(FailureKind::Invalid, "set `user`, and `password` or `oauth`"));
+    }
+    let broken = |error: std::io::Error| endpoint.broken(&error);
+    let rejected = |error, reason| match refusal(&error) {
+        Some(_) => endpoint.failure(FailureKind::Denied, reason),
+        None => endpoint.broken(&error),
+    };
+    let stream = TcpStream::connect((endpoint.host.as_str(), endpoint.port)).await.map_err(broken)?;
+    let (mut stream, is_wrapped): (Box<dyn Stream>, _) = (Box::new(stream), endpoint.scheme == "imaps");
+    if is_wrapped {
+        stream = encrypt(endpoint, stream).await?;
+    }
+    let mut client = Client::new(stream);
+    let greeting = client.read_response().await.map_err(broken)?;
+    let greeting = greeting.ok_or_else(|| endpoint.failure(FailureKind::Unreachable, CLOSED))?;
+    let advice = login_advice(&endpoint.host, greeting.parsed());
+    if !is_wrapped && endpoint.uses_tls {
+        client.run_command_and_check_ok("STARTTLS", None).await.map_err(|error| rejected(error, NO_TLS))?;
+        client = Client::new(encrypt(endpoint, client.into_inner()).await?);
+    }
+    let Some(token) = token else {
+        let session = client.login(account.user(), endpoint.password.as_deref().unwrap_or_default()).await;
+        return session.map_err(|(error, _)| rejected(error, advice));
+    };
+    let mut login = TokenLogin { line: Some(fleet_smtp::xoauth2(account.user(), token)), reason: String::new() };
+    let session = client.authenticate("XOAUTH2", &mut login).await;
+    session.map_err(|(error, _)| match refusal(&error) {
+        Some(reply) if login.line.is_some() => endpoint.failure(FailureKind::Denied, &format!("{NO_OAUTH} ({reply})")),
+        Some(reply) => account.token_refused(format!("{reply} {}", login.reason).trim_end()),
+        None => endpoint.broken(&error),
+    })
+}
+
+/// The server's words, if `error` is a refusal that another attempt would repeat. The library has them only in debug format.
+fn refusal(error: &Error) -> Option<&str> {
+    let (Error::No(text) | Error::Bad(text)) = error else { return None };
+    let words = text.split_once("info: Some(\"").and_then(|(_, rest)| rest.strip_suffix("\")"));
+    (!text.contains("UNAVAILABLE")).then(|| words.unwrap_or(text))
+}
+
 impl Fetched {
     fn add(&mut self, attribute: &AttributeValue<'_>) {
         match attribute {
@@ -177,11 +269,13 @@ fn login_advice(host: &str, greeting: &Response<'_>) -> &'static str {
         Response::Data { outcome, .. } => outcome.information.as_deref().unwrap_or_default(),
         _ => "",
     };
-    if MICROSOFT_DOMAINS.iter().any(|domain| host.to_lowercase().ends_with(domain)) {
-        "the login failed: this mailbox needs OAuth, which the tool lacks; Microsoft accepts no password or app password"
+    if Provider::of(host) == Provider::Microsoft {
+        "the login failed: this mailbox needs OAuth; set `oauth`, because Microsoft accepts no password or app password"
     } else if text.contains("Microsoft Exchange") {
-        "the login failed: a mailbox at Microsoft 365 needs OAuth, which the tool lacks; for another Exchange server, \
+        "the login failed: a mailbox at Microsoft 365 needs OAuth, so set `oauth`; for another Exchange server, \
          check `user`, `password` and `tls`"
+    } else if Provider::of(host) == Provider::Google {
+        "the login failed: Gmail needs `oauth`, or an app password as `password`"
     } else {
         "the login failed; check `user`, `password` and `tls`"
     }

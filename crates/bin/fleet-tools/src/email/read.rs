@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use fleet_tool_server::Failure;
 use fleet_tool_server::files::{RESULT_BYTES_MAX, disk, too_large};
+use fleet_tool_server::{Failure, FailureKind};
 use serde_json::{Value, json};
 
-use super::imap::{Imap, with_connection};
+use super::imap::{Imap, SCHEMES, with_connection};
 use super::syntax::Command;
 use super::{MESSAGE_BYTES_MAX, arguments, message};
 
@@ -29,6 +29,8 @@ arguments! {
         since: Option<String>,
         /// Only the message with this `uid`.
         uid: Option<std::num::NonZeroU32>,
+        /// The `uidValidity` that came with the `uid`. The call fails if the folder has been renumbered since.
+        uid_validity: Option<u32>,
         /// Whether to start with the oldest message instead of the newest.
         #[serde(default)]
         oldest_first: bool,
@@ -47,8 +49,8 @@ arguments! {
 
 pub(super) fn read(arguments: ReadMessages) -> Result<Value, Failure> {
     let search = search(&arguments)?;
-    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
-        imap.open("EXAMINE", arguments.folder.as_deref()).await?;
+    with_connection(&arguments.account(&SCHEMES)?, arguments.timeout_seconds, async |imap| {
+        let numbering = imap.open("EXAMINE", arguments.folder.as_deref(), arguments.uid_validity).await?;
         let mut uids = imap.search(&search).await?;
         if !arguments.oldest_first {
             uids.reverse();
@@ -62,7 +64,14 @@ pub(super) fn read(arguments: ReadMessages) -> Result<Value, Failure> {
             }
             messages.push(message);
         }
-        Ok(json!({"messages": messages, "count": messages.len(), "total": uids.len()}))
+        // With both, the caller names a message that it has seen, and does not search for one.
+        if let Some((uid, _)) = arguments.uid.zip(arguments.uid_validity).filter(|_| messages.is_empty()) {
+            let reason = format!("message {uid} has been moved or deleted, or does not match the other arguments");
+            return Err(imap.failure(FailureKind::NotFound, &reason));
+        }
+        Ok(
+            json!({"messages": messages, "count": messages.len(), "total": uids.len(), "uidValidity": numbering.validity}),
+        )
     })
 }
 
@@ -95,7 +104,7 @@ fn search(arguments: &ReadMessages) -> Result<Command, Failure> {
 }
 
 /// `None` if another client has removed the message in the meantime.
-async fn fetch(imap: &mut Imap, uid: u32, arguments: &ReadMessages) -> Result<Option<Value>, Failure> {
+async fn fetch(imap: &mut Imap<'_>, uid: u32, arguments: &ReadMessages) -> Result<Option<Value>, Failure> {
     let summary = imap.fetch(uid, "FLAGS RFC822.SIZE").await?;
     let is_too_large = summary.size > MESSAGE_BYTES_MAX;
     let fetched = imap.fetch(uid, if is_too_large { "BODY.PEEK[HEADER]" } else { "BODY.PEEK[]" }).await?;

@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use fleet_smtp::{Encryption, Error, Server, Step, Submission};
+use fleet_smtp::{Encryption, Error, Login, Server, Step, Submission};
 use fleet_tool_server::files::disk;
 use fleet_tool_server::{Call, Failure, FailureKind};
 use lettre::Message;
 use serde_json::{Value, json};
 
+use super::account::Account;
 use super::compose::{Draft, compose};
 use super::{MESSAGE_BYTES_MAX, OneOrMany, arguments};
 use crate::endpoint::{Endpoint, Executor, NO_TLS, time_limit};
@@ -49,7 +50,8 @@ arguments! {
 }
 
 pub(super) fn send(arguments: SendMessage, call: &Call) -> Result<Value, Failure> {
-    let endpoint = Endpoint::new(arguments.login(), &SCHEMES)?;
+    let account = arguments.account(&SCHEMES)?;
+    let endpoint = &account.endpoint;
     let from = arguments.from.as_ref().or(endpoint.user.as_ref());
     let draft = Draft {
         from: from.ok_or_else(|| Failure::invalid("cannot send the message: it has no sender; set `from`"))?,
@@ -68,7 +70,7 @@ pub(super) fn send(arguments: SendMessage, call: &Call) -> Result<Value, Failure
         compose(draft, &key).map_err(|reason| Failure::invalid(format!("cannot send the message: {reason}")))?;
     let recipients: Vec<_> = message.envelope().to().iter().map(ToString::to_string).collect();
     let limit = time_limit(arguments.timeout_seconds)?;
-    let outcome = Executor::new()?.run(limit, deliver(&endpoint, &message));
+    let outcome = Executor::new()?.run(limit, deliver(&account, &message));
     outcome.unwrap_or_else(|| Err(timed_out(&endpoint.action(), limit)))?;
     Ok(json!({"messageId": id, "recipients": recipients}))
 }
@@ -83,23 +85,37 @@ fn read_attachments(paths: &[PathBuf]) -> Result<Vec<(String, Vec<u8>)>, Failure
     paths.iter().map(read).collect()
 }
 
-async fn deliver(endpoint: &Endpoint, message: &Message) -> Result<(), Failure> {
+/// Connects and logs in, with `token` if there is one.
+async fn begin(account: &Account, token: Option<&str>, message: &Message) -> Result<Submission, Failure> {
+    let endpoint = &account.endpoint;
     let encryption = match (endpoint.scheme.as_str(), endpoint.uses_tls) {
         ("smtps", _) => Encryption::Implicit(Arc::new(endpoint.tls_config()?)),
         (_, true) => Encryption::StartTls(Arc::new(endpoint.tls_config()?)),
         (_, false) => Encryption::None,
     };
-    let login = endpoint.user.as_deref().zip(endpoint.password.as_deref());
+    let login = endpoint.user.as_deref().and_then(|user| match token {
+        Some(token) => Some(Login::Token { user, token }),
+        None => Some(Login::Password { user, password: endpoint.password.as_deref()? }),
+    });
     let server = Server { host: &endpoint.host, port: endpoint.port, encryption, login };
-    let failed = |error: Error| failure(endpoint, &error, &error.to_string());
-    let mut submission = Submission::begin(&server, message).await.map_err(failed)?;
+    Submission::begin(&server, message).await.map_err(|error| match &error {
+        Error::Refused(Step::Login, reply) if token.is_some() && reply.is_permanent() => {
+            account.token_refused(&format!("{} {}", reply.code, reply.text))
+        }
+        _ => failure(endpoint, &error, &error.to_string()),
+    })
+}
+
+async fn deliver(account: &Account, message: &Message) -> Result<(), Failure> {
+    let endpoint = &account.endpoint;
+    let mut submission = account.log_in(async |token| begin(account, token, message).await).await?;
     for address in message.envelope().to() {
         if let Err(error) = submission.add_recipient(address).await {
             submission.cancel().await;
             return Err(failure(endpoint, &error, &format!("{address}: {error}")));
         }
     }
-    submission.finish().await.map_err(failed)
+    submission.finish().await.map_err(|error| failure(endpoint, &error, &error.to_string()))
 }
 
 /// The failure for `error`, with the text `reason` if the server has replied.
@@ -110,7 +126,7 @@ fn failure(endpoint: &Endpoint, error: &Error, reason: &str) -> Failure {
         Error::NotSmtp => FailureKind::Unreachable,
         Error::Refused(_, reply) if !reply.is_permanent() => FailureKind::Unreachable,
         Error::Refused(_, reply) if matches!(reply.code, 530 | 534 | 535 | 538) => FailureKind::Denied,
-        Error::Refused(Step::Login, _) | Error::NoPasswordLogin => FailureKind::Denied,
+        Error::Refused(Step::Login, _) | Error::NoPasswordLogin | Error::NoTokenLogin => FailureKind::Denied,
         Error::Refused(..) | Error::Lacks(_) => FailureKind::Invalid,
     };
     endpoint.failure(kind, reason)

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::imap::{Imap, with_connection};
+use super::imap::{Imap, SCHEMES, with_connection};
 use super::syntax::{self, Command};
 use super::{OneOrMany, arguments};
 
@@ -30,6 +30,8 @@ arguments! {
         folder: Option<String>,
         /// The `uid` of a message, or a list of them.
         uid: OneOrMany<NonZeroU32>,
+        /// The `uidValidity` that came with the `uid`. The call fails if the folder has been renumbered since.
+        uid_validity: Option<u32>,
         /// The new state.
         #[serde(rename = "as")]
         mark: Mark,
@@ -43,6 +45,8 @@ arguments! {
         folder: Option<String>,
         /// The `uid` of a message, or a list of them.
         uid: OneOrMany<NonZeroU32>,
+        /// The `uidValidity` that came with the `uid`. The call fails if the folder has been renumbered since.
+        uid_validity: Option<u32>,
         /// The new folder. It is created if it is missing.
         to: String,
     }
@@ -55,6 +59,8 @@ arguments! {
         folder: Option<String>,
         /// The `uid` of a message, or a list of them.
         uid: OneOrMany<NonZeroU32>,
+        /// The `uidValidity` that came with the `uid`. The call fails if the folder has been renumbered since.
+        uid_validity: Option<u32>,
     }
 }
 
@@ -65,15 +71,16 @@ pub(super) fn mark(arguments: MarkMessages) -> Result<Value, Failure> {
         Mark::Flagged => r"+FLAGS.SILENT (\Flagged)",
         Mark::Unflagged => r"-FLAGS.SILENT (\Flagged)",
     };
-    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
-        let store = async |imap: &mut Imap, set: &str| imap.run(format!("UID STORE {set} {change}")).await;
-        change_existing(imap, arguments.folder.as_deref(), arguments.uid.as_slice(), store).await
+    with_connection(&arguments.account(&SCHEMES)?, arguments.timeout_seconds, async |imap| {
+        let store = async |imap: &mut Imap<'_>, set: &str| imap.run(format!("UID STORE {set} {change}")).await;
+        change_existing(imap, (arguments.folder.as_deref(), arguments.uid_validity), arguments.uid.as_slice(), store)
+            .await
     })
 }
 
 pub(super) fn relocate(arguments: MoveMessages) -> Result<Value, Failure> {
     let to = syntax::folder(&arguments.to);
-    let relocate = async |imap: &mut Imap, set: &str| {
+    let relocate = async |imap: &mut Imap<'_>, set: &str| {
         // The server refuses if the folder exists. Any other cause also fails the next command.
         match imap.run(format!("CREATE {to}")).await {
             Err(failure) if failure.kind != FailureKind::Failed => return Err(failure),
@@ -85,28 +92,30 @@ pub(super) fn relocate(arguments: MoveMessages) -> Result<Value, Failure> {
         imap.run(format!("UID COPY {set} {to}")).await?;
         remove(imap, set).await
     };
-    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
-        change_existing(imap, arguments.folder.as_deref(), arguments.uid.as_slice(), relocate).await
+    with_connection(&arguments.account(&SCHEMES)?, arguments.timeout_seconds, async |imap| {
+        change_existing(imap, (arguments.folder.as_deref(), arguments.uid_validity), arguments.uid.as_slice(), relocate)
+            .await
     })
 }
 
 pub(super) fn delete(arguments: DeleteMessages) -> Result<Value, Failure> {
-    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
-        change_existing(imap, arguments.folder.as_deref(), arguments.uid.as_slice(), remove).await
+    with_connection(&arguments.account(&SCHEMES)?, arguments.timeout_seconds, async |imap| {
+        change_existing(imap, (arguments.folder.as_deref(), arguments.uid_validity), arguments.uid.as_slice(), remove)
+            .await
     })
 }
 
 /// Applies `change` to the set of those `uids` that exist, and returns their number.
 async fn change_existing(
-    imap: &mut Imap,
-    folder: Option<&str>,
+    imap: &mut Imap<'_>,
+    (folder, validity): (Option<&str>, Option<u32>),
     uids: &[NonZeroU32],
-    change: impl AsyncFnOnce(&mut Imap, &str) -> Result<(), Failure>,
+    change: impl AsyncFnOnce(&mut Imap<'_>, &str) -> Result<(), Failure>,
 ) -> Result<Value, Failure> {
     if uids.len() > UIDS_MAX {
         return Err(Failure::invalid(format!("`uid` has more than {UIDS_MAX} messages; change them in parts")));
     }
-    imap.open("SELECT", folder).await?;
+    imap.open("SELECT", folder, validity).await?;
     let mut uids: Vec<_> = uids.iter().map(|uid| uid.get()).collect();
     if !uids.is_empty() {
         uids = imap.search(&Command::new(format!("UID SEARCH UNDELETED UID {}", syntax::set(&uids)))).await?;
@@ -118,7 +127,7 @@ async fn change_existing(
 }
 
 /// Without UIDPLUS, messages stay marked as deleted: a plain `EXPUNGE` would also remove those that a person has marked.
-async fn remove(imap: &mut Imap, set: &str) -> Result<(), Failure> {
+async fn remove(imap: &mut Imap<'_>, set: &str) -> Result<(), Failure> {
     imap.run(format!(r"UID STORE {set} +FLAGS.SILENT (\Deleted)")).await?;
     if imap.has_capability("UIDPLUS").await? {
         imap.run(format!("UID EXPUNGE {set}")).await?;

@@ -31,6 +31,7 @@ auth_failure_delay = 0
 ssl_cert = <~/cert.pem
 ssl_key = <~/key.pem
 mail_location = maildir:~/mail
+!include_try ~/more.conf
 passdb {\n driver = static\n args = password=sesame\n}
 userdb {\n driver = static\n args = uid=USER gid=GROUP home=~\n}
 service anvil {\n chroot =\n}
@@ -110,8 +111,8 @@ fn check_content(email: &mut Client, base: &Value, folder: &Path) {
     assert_eq!((attachment.attachment_name(), attachment.contents()), (Some("größe.csv"), &b"a\nb\n"[..]));
 }
 
-/// Starts Dovecot with the messages that `fill` writes to `mail/new`. Returns its ports without and with TLS.
-fn start_dovecot(fill: impl FnOnce(&Daemon)) -> (Daemon, u16, u16) {
+/// Starts Dovecot with the messages that `fill` writes to `mail/new`, and its settings in `more.conf`. Returns its ports without and with TLS.
+pub(super) fn start_dovecot(fill: impl FnOnce(&Daemon)) -> (Daemon, u16, u16) {
     let dovecot = find("dovecot");
     let (mut daemon, plain, wrapped) = (Daemon::new(), free_port(), free_port());
     let id = |option| daemon.run(Path::new("id"), option);

@@ -2,8 +2,12 @@
 
 import asyncio
 import itertools
+import json
+import pathlib
 import ssl
 import sys
+import urllib.parse
+import urllib.request
 
 from aiosmtpd.smtp import SMTP, AuthResult
 
@@ -17,6 +21,17 @@ class Handler:
             return ["421 4.7.0 Try again later, closing connection. (EHLO)"]
         session.host_name = name
         return responses
+
+    async def auth_XOAUTH2(self, server, arguments):
+        # The provider whose address is in the file `introspection` judges the token. The refusal is that of Gmail.
+        user, token = (await server.challenge_auth("")).decode().removesuffix("\1\1").split("\1auth=Bearer ")
+        form = urllib.parse.urlencode({"token": token, "client_id": "server", "client_secret": "server"})
+        with urllib.request.urlopen(pathlib.Path("introspection").read_text(), form.encode()) as response:
+            claims = json.load(response)
+        if claims["active"] and user == f"user={claims['email']}":
+            return AuthResult(success=True)
+        await server.challenge_auth('{"status":"401","schemes":"bearer"}')
+        return AuthResult(success=False, handled=False)
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("unknown@"):

@@ -52,7 +52,7 @@ fn server<'a>(network: &dyn Network, email: &'a Email) -> Result<Server<'a>, Fai
         host: email.url.host_str().unwrap_or_default().trim_matches(['[', ']']),
         port: email.url.port().unwrap_or(default_port),
         encryption,
-        login: email.login.as_ref().map(|(user, password)| (user.as_str(), password.as_str())),
+        login: email.login.as_ref().map(|(user, password)| fleet_smtp::Login::Password { user, password }),
     })
 }
 
@@ -90,7 +90,9 @@ fn explain(error: &Error) -> Failure {
     match error {
         Error::Connection(error) => Failure::of_connection(error),
         Error::NoTls => Failure::new("it does not offer STARTTLS; `tls: false` allows that"),
-        Error::NotSmtp | Error::NoPasswordLogin | Error::Lacks(_) => Failure::new(error.to_string()),
+        Error::NotSmtp | Error::NoPasswordLogin | Error::NoTokenLogin | Error::Lacks(_) => {
+            Failure::new(error.to_string())
+        }
         Error::Refused(step, reply) => {
             let usual = (*step == Step::Login && reply.is_permanent()).then_some("check `user` and `password`");
             let advice = reply.advice().or(usual).map(|advice| format!("; {advice}")).unwrap_or_default();
