@@ -1,10 +1,12 @@
 //! Jobs that use tool servers, and imported files, on real nodes with real browsers.
 
 mod containers;
+mod dovecot;
 mod examples;
 mod imports;
 mod job_user;
 mod loopback;
+mod mail_trigger;
 mod masking;
 mod own_files;
 mod secured;

@@ -326,3 +326,15 @@ async fn form_changes_only_what_its_visitor_changed() {
     let scope = operator.json(&["user", "list"]).await["users"][0]["scope"].take();
     assert_eq!((&scope["namespaces"], &scope["queues"]), (&json!(["finance"]), &json!(["orders"])));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forms_manage_a_mail_trigger() {
+    let (_cluster, operator, visitor) = start("op-page-mail").await;
+    visitor.press("/triggers", "mail_create", &[("name", "in"), ("workflow", HELLO), ("mail", "mailbox")]).await;
+    visitor.press("/triggers/in", "mail_set", &[("folder", "Invoices")]).await;
+    let mailbox = operator.json(&["trigger", "get", "in"]).await["mailbox"].take();
+    let expected =
+        json!({"mail": "mailbox", "folder": "Invoices", "tags": [], "checkEveryMs": 30_000, "lookBackMs": 0});
+    assert_eq!(mailbox, expected);
+    assert!(visitor.page("/triggers/in").await.contains("Checked every"));
+}

@@ -275,3 +275,21 @@ async fn three_commands_name_the_same_risks() {
         assert_eq!(risks.map(|risk| report.contains(risk)), [true, true, false, false], "{report}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn mail_trigger_needs_an_author_and_an_allowed_robot() {
+    let bank = Bank::start("mail-author", 1).await;
+    let admin = admin(&bank.cluster, 0);
+    admin.until_accepted(&words("role create wiring --allow trigger.*,workflow.get,workflow.list")).await;
+    admin.must(&["workflow", "deploy", &bank.sending("finance/pay:1.0.0", "bank", "pay")]).await;
+    let wiring = with_key(&admin, "wiring", "--role wiring").await;
+    let create = "trigger create inbox --mail bank --workflow finance/pay";
+    assert_refused(&wiring, create, "may not deploy to `finance`").await;
+    admin.until_accepted(&words(create)).await;
+    assert_refused(&wiring, "trigger set inbox --mail vpn", "may not deploy to `finance`").await;
+    until("the missing tool server to be reported", JOB_BOUND, || async {
+        let error = admin.json(&words("trigger get inbox")).await["error"].to_string();
+        if error.contains("`email` in `robot.allow.tools`") { Ok(()) } else { Err(error) }
+    })
+    .await;
+}

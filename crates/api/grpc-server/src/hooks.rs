@@ -1,4 +1,4 @@
-//! Webhooks and watched files. Each node receives requests and the reports of its robot, and sends the events to the leader,
+//! Webhooks, watched files and mailboxes. Each node receives requests and the reports of its robot, and sends the events to the leader,
 //! which stores them and starts the jobs.
 //!
 //! Requests to the leader are repeated until it responds. So the id of an event, and not the request, identifies it.
@@ -28,7 +28,8 @@ use fleet_store::record::Trigger;
 use tonic::{Request, Response};
 
 pub use door::Webhooks;
-pub(crate) use firing::{own_schedule, own_strategy};
+pub use firing::own_schedule;
+pub(crate) use firing::own_strategy;
 
 /// The time that a request waits for a leader.
 const LEADER_WAIT_MAX: Duration = Duration::from_secs(5);

@@ -45,7 +45,7 @@ pub use events::{Events, TASK_EVENTS_WAITING_MAX};
 pub use files::{VoterReplicas, delete_old_files};
 pub use fleet::{FleetServiceParts, RunDoctor};
 pub use functions::BuiltInFunctions;
-pub use hooks::{Hooks, Webhooks, report_about};
+pub use hooks::{Hooks, Webhooks, own_schedule, report_about};
 pub use output::copy_output;
 pub use peer::renew_certificate;
 pub use preferences::Preferences;

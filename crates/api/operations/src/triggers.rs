@@ -1,4 +1,4 @@
-//! Webhooks and file triggers.
+//! Webhooks, file triggers and mail triggers.
 
 use crate::views::trigger::Delivery;
 use crate::views::{Trigger, Triggers};
@@ -19,7 +19,7 @@ use crate::declaration::operations;
 operations! {
     /// List triggers with their last error
     LIST: Nothing => Triggers = "trigger list", FleetListTriggers, Get "/triggers", list;
-    /// Create a webhook, or a trigger for new files
+    /// Create a webhook, or a trigger for new files or mail
     CREATE: New => Trigger = "trigger create", FleetPutTrigger, Post "/triggers", create;
     /// Show the settings, the last error and the latest deliveries of a trigger
     GET: Which => Trigger = "trigger get", FleetListTriggers, Get "/triggers/{trigger}", get;
@@ -75,18 +75,26 @@ pub struct Settings {
     pub custom_response: Option<bool>,
     /// Webhook: further headers that the event contains.
     pub keep_headers: Option<Vec<String>>,
-    /// Files: the directory on the robots. Without it, a new trigger is a webhook.
+    /// Files: the directory on the robots. Without it or `mail`, a new trigger is a webhook.
     pub directory: Option<String>,
     /// Files: patterns of file names, such as `*.csv`.
     pub patterns: Option<Vec<String>>,
     /// Files: watch the directories below too.
     pub recursive: Option<bool>,
-    /// Files: only robots with these tags watch.
+    /// Files and mail: only robots with these tags watch.
     pub tags: Option<Vec<String>>,
     /// Files: how long a file must stay the same, milliseconds.
     pub stable_ms: Option<u64>,
     /// Files: whether the robots share the directory.
     pub shared: Option<bool>,
+    /// Mail: the name of the secret that has `server`, `user`, and `password` or `oauth`.
+    pub mail: Option<String>,
+    /// Mail: the folder in the mailbox. The default is `INBOX`.
+    pub folder: Option<String>,
+    /// Mail: time between two checks of the folder, milliseconds.
+    pub check_every_ms: Option<u64>,
+    /// Mail: messages that arrived this long before the trigger is created start jobs too, milliseconds.
+    pub look_back_ms: Option<u64>,
 }
 
 /// The defaults.
@@ -95,6 +103,8 @@ impl Settings {
     pub const DELIVERY_HEADER: &str = "X-Delivery-Id";
     pub const PATTERN: &str = "*";
     pub const STABLE_MS: u64 = 2_000;
+    pub const FOLDER: &str = "INBOX";
+    pub const CHECK_EVERY_MS: u64 = 30_000;
     pub const EVENTS: &str = "events";
     pub const BODY: &str = "body";
     pub const SENDERS: [&str; 8] =
@@ -105,7 +115,7 @@ impl Settings {
         json!({
             "methods": [Self::METHOD], "maxBodyBytes": WEBHOOK_BODY_BYTES_MAX, "deliveryHeader": Self::DELIVERY_HEADER,
             "patterns": [Self::PATTERN], "tags": [], "stableMs": Self::STABLE_MS, "cooldownMs": 0, "eventType": event_type,
-            "input": Self::EVENTS, "keepHeaders": [],
+            "input": Self::EVENTS, "keepHeaders": [], "folder": Self::FOLDER, "checkEveryMs": Self::CHECK_EVERY_MS,
         })
     }
 
@@ -156,6 +166,10 @@ impl From<Settings> for v1::TriggerSettings {
             input: settings.input,
             custom_response: settings.custom_response,
             keep_headers: list(settings.keep_headers),
+            mail: settings.mail,
+            folder: settings.folder,
+            check_every_ms: settings.check_every_ms,
+            look_back_ms: settings.look_back_ms,
         }
     }
 }
@@ -189,7 +203,11 @@ pub struct New {
 }
 
 async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
-    let kind = if new.settings.directory.is_some() { "files" } else { "webhook" };
+    let kind = match (&new.settings.directory, &new.settings.mail) {
+        (Some(_), _) => "files",
+        (None, Some(_)) => "mail",
+        (None, None) => "webhook",
+    };
     put(&calls, new.name, new.settings, new.source, Some(kind)).await
 }
 

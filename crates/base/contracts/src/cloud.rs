@@ -185,6 +185,32 @@ pub struct FileData<'a> {
     pub modified_at: String,
 }
 
+/// A trigger has found a new message in a mailbox.
+#[derive(Clone, Debug, serde::Deserialize, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MailData {
+    /// Its folder.
+    pub folder: String,
+    /// Its number in the folder.
+    pub uid: u32,
+    /// The version of the folder's numbers.
+    pub uid_validity: u32,
+    /// The time of its arrival at the server.
+    pub received_at: String,
+    /// The id that its sender has given it.
+    pub message_id: Option<String>,
+    /// The address of its sender.
+    pub from: Option<String>,
+    /// The name of its sender.
+    pub from_name: Option<String>,
+    /// Its subject.
+    pub subject: Option<String>,
+    /// The time that its sender has given it.
+    pub date: Option<String>,
+    /// Why the server does not deliver its header.
+    pub error: Option<String>,
+}
+
 /// A form was submitted.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -24,7 +24,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("header", "header"), ("max-body", "maxBodyBytes"), ("method", "methods"), ("pattern", "patterns"),
     ("recursive", "recursive"), ("secret", "secret"), ("shared", "shared"), ("stable", "stableMs"), ("tag", "tags"),
     ("wait", "wait"), ("public", "public"), ("sender", "sender"), ("custom-response", "customResponse"),
-    ("keep-header", "keepHeaders"),
+    ("keep-header", "keepHeaders"), ("mail", "mail"), ("folder", "folder"), ("check-every", "checkEveryMs"),
+    ("look-back", "lookBackMs"),
 ];
 
 /// Phrases about flags without a parameter, and their replacements.

@@ -135,7 +135,7 @@ pub(crate) enum Command {
     /// Start jobs at certain times or for certain events
     #[command(subcommand)]
     Schedule(schedule::Command),
-    /// Turn HTTP requests and new files into events
+    /// Turn HTTP requests, new files and new mail into events
     #[command(subcommand)]
     Trigger(trigger::Command),
     /// List, grant and deny approvals

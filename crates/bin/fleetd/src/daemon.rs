@@ -167,12 +167,12 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         restart,
     };
     let (running, api, _operations) = serve(&parts, listener, enrolled.foundation.as_ref(), around).await?;
-    let (state, states) = watch::channel(NodeState::Starting);
-    let (load, loads) = watch::channel(Load::default());
+    let ((state, states), (load, loads)) = (watch::channel(NodeState::Starting), watch::channel(Load::default()));
     parts.standing.up(NodeFacts::new(&parts, settings.reserve_bytes, states.clone(), loads), parts.events(), api);
     let mut tasks = background(around, beginning, &parts, observer(&parts, around, states, load));
     tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
     tasks.push(peer.spawn(effects.clone().follow_settings(parts.node.clone(), around.process.settings.subscribe())));
+    tasks.push(peer.spawn(tasks::mail_triggers::run(parts.clone(), effects.effects.clone())));
     state.send_replace(NodeState::Running);
     start::welcome::greet(&parts, settings, directory).await;
 

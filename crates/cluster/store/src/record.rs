@@ -63,6 +63,7 @@ pub use schedule::{
 pub use site::{Counters, Founding, Hold, Leadership, Site};
 pub use token::{Redemption, TokenId, TokenRecord};
 pub use trigger::{
-    FileWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions, WebhookSender,
+    FileWatch, MailWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions,
+    WebhookSender,
 };
 pub use trust::{GossipKey, Keyring, TrustKind, TrustRow};

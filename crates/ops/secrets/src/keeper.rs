@@ -10,7 +10,7 @@ use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::state::jobs;
+use fleet_store::state::{jobs, triggers};
 use serde::{Deserialize, Serialize};
 
 use crate::rules::{self, HeldJob, SECRETS_MAX};
@@ -93,12 +93,25 @@ impl SecretKeeper {
         Ok(self.info(&known, &self.robots()?))
     }
 
-    /// The current value of the secret `name`, if `robot` may use it for `job`.
+    /// The current value of the secret `name`, if `robot` may use it for `job`, which may stand for a mail trigger.
     pub(crate) async fn open(&self, robot: NodeId, job: JobId, name: &str) -> Result<Option<String>, Error> {
         let state = self.site.current_reader().await?;
         let Some(secret) = documents::get::<Secret>(&state, name)? else { return Ok(None) };
-        rules::check_use(robot, held(&state, job)?.as_ref(), &secret.namespaces)?;
+        let user = match held(&state, job)? {
+            Some(held) => Some(held),
+            None => self.watched(&state, robot, job, name)?,
+        };
+        rules::check_use(robot, user.as_ref(), &secret.namespaces)?;
         self.decrypt(&state, &secret).map(Some)
+    }
+
+    /// The mail trigger that calls tools as `caller`, if it has the secret `name` and `robot` may watch its mailbox.
+    fn watched(&self, state: &StateReader, robot: NodeId, caller: JobId, name: &str) -> Result<Option<HeldJob>, Error> {
+        let (all, nodes) = (triggers::all(state).map_err(read_failed)?, self.site.nodes()?);
+        let trigger = all.iter().find(|(_, trigger)| trigger.caller() == caller && !trigger.is_disabled);
+        let mail = trigger.and_then(|(_, trigger)| trigger.mail()).filter(|mail| mail.secret == name);
+        let mail = mail.filter(|mail| nodes.iter().any(|node| node.id == robot && rules::may_watch(node, mail)));
+        Ok(mail.map(|mail| HeldJob { holder: robot, namespace: mail.namespace.clone() }))
     }
 
     /// The last change of the secret `name`, from this node's copy of the state.

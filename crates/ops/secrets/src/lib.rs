@@ -1,7 +1,7 @@
 //! The secrets that a site stores, and those in HashiCorp Vault.
 //!
 //! The site's state has only encrypted values. The leader decrypts one for each effect, and only for the robot that holds the
-//! job. Nothing is cached, so the next effect uses a changed value.
+//! job or watches the mailbox. Nothing is cached, so the next effect uses a changed value.
 //!
 //! Invariant: no client receives a value, and no error or log contains one.
 

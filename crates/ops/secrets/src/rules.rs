@@ -1,9 +1,13 @@
 //! Valid names, values and namespaces, and which robot receives a value. Pure.
 
 use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_effects::AllowedSecrets;
+use fleet_store::record::{MailWatch, NodeRecord, NodeStanding};
 
 /// Stands for all namespaces.
 pub const ALL_NAMESPACES: &str = "*";
+/// The capability of a robot that has the tool server for mail.
+pub const MAIL_TOOLS: &str = "tool:email";
 /// Most secrets of a site. Their list fits into one response.
 pub const SECRETS_MAX: usize = 1_000;
 /// Largest value, bytes. Encrypted and with its namespaces, it fits into a document.
@@ -74,6 +78,15 @@ pub fn check_use(robot: NodeId, job: Option<&HeldJob>, namespaces: &[String]) ->
     let denied = |message: String| Error::new(ErrorKind::PermissionDenied, message);
     let job = job.filter(|job| job.holder == robot).ok_or_else(|| denied("this robot does not hold the job".into()))?;
     check_namespace(&job.namespace, namespaces, || format!("jobs of the namespace `{}` may not use it", job.namespace))
+}
+
+/// Whether the robot of `node` may watch `mail`, and so receives its secret.
+pub fn may_watch(node: &NodeRecord, mail: &MailWatch) -> bool {
+    let (tags, capabilities) = (&node.profile.tags, &node.profile.capabilities);
+    node.standing == NodeStanding::Active
+        && mail.tags.iter().all(|tag| tags.contains(tag))
+        && capabilities.iter().any(|word| word == MAIL_TOOLS)
+        && AllowedSecrets::among(capabilities).has(&mail.secret)
 }
 
 /// Checks that a secret with these `namespaces` is for `namespace`.

@@ -23,7 +23,7 @@ use fleet_workflow::machine::secret::SecretEffect;
 use fleet_workflow::text;
 use futures_util::future::BoxFuture;
 pub(crate) use mask::Mask;
-use serde_json::Value;
+use serde_json::{Map, Value};
 pub(crate) use stream::MaskedStream;
 
 /// Largest secret, bytes.
@@ -147,16 +147,28 @@ impl Secrets {
         self.allowed.read().unwrap_or_else(PoisonError::into_inner).has(name)
     }
 
+    /// Refuses a secret that this robot may not use.
+    fn check_allowed(&self, name: &str) -> Result<(), ErrorObject> {
+        if self.is_allowed(name) {
+            return Ok(());
+        }
+        let detail = format!(
+            "jobs on this robot may not use the secret `{name}`: add it to `robot.allow.secrets` in the node's \
+             fleetd.yaml and run `fleetctl config reload`"
+        );
+        Err(refused("secret not allowed", detail))
+    }
+
+    /// The members of the secret `name`, which must be a JSON object.
+    pub(crate) async fn object(&self, job: JobId, name: &str) -> Result<Map<String, Value>, ErrorObject> {
+        self.check_allowed(name)?;
+        let wrong = |_| refused("secret not read", format!("the secret `{name}` is not a JSON object"));
+        serde_json::from_str(&self.read(job, name).await?).map_err(wrong)
+    }
+
     /// The effect with its secrets, and the mask for its result.
     pub(crate) async fn open(&self, job: JobId, sealed: &SecretEffect) -> Result<(Effect, Mask), ErrorObject> {
-        let mut names = sealed.names().into_iter();
-        if let Some(name) = names.find(|name| !self.is_allowed(name)) {
-            let detail = format!(
-                "jobs on this robot may not use the secret `{name}`: add it to `robot.allow.secrets` in the node's \
-                 fleetd.yaml and run `fleetctl config reload`"
-            );
-            return Err(refused("secret not allowed", detail));
-        }
+        sealed.names().into_iter().try_for_each(|name| self.check_allowed(name))?;
         let mut values = BTreeMap::new();
         for name in sealed.names() {
             let text = self.read(job, name).await?;

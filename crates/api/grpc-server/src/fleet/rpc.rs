@@ -289,8 +289,9 @@ impl Fleet for FleetService {
         &self,
         request: Request<v1::FireTriggerRequest>,
     ) -> Result<Response<v1::FireTriggerResponse>, Status> {
-        // Only a node that has checked the secret of a webhook waits for its job, and knows its deliveries.
-        if !request.get_ref().job_id.is_empty() || !request.get_ref().deliveries.is_empty() {
+        // Only a node that has checked the secret of a webhook waits for its job, and knows its deliveries. Only a node reads mail.
+        let report = request.get_ref();
+        if !report.job_id.is_empty() || !report.deliveries.is_empty() || report.cursor.is_some() {
             PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
         }
         let here = self.clone();

@@ -35,6 +35,7 @@ const TICKS_DEFAULT: u32 = 10;
 pub(crate) struct WorkflowSchedule {
     /// The site in `metadata.fleet.site`.
     pub(crate) site: Option<SiteName>,
+    pub(crate) namespace: String,
     settings: v1::SchedulePlan,
 }
 
@@ -53,7 +54,11 @@ impl WorkflowSchedule {
         })?;
         let site = parsed.workflow.document.fleet.site.as_deref().map(str::parse::<SiteName>).transpose();
         let site = site.map_err(|problem| Error::new(ErrorKind::InvalidInput, problem))?;
-        Ok(Self { site, settings: plan::of_workflow(&parsed.workflow) })
+        Ok(Self {
+            site,
+            namespace: parsed.workflow.document.namespace.clone(),
+            settings: plan::of_workflow(&parsed.workflow),
+        })
     }
 
     /// Whether the workflow defines when jobs start.

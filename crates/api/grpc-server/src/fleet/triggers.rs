@@ -3,6 +3,7 @@
 //! A trigger with a workflow has its own schedule with the same name. The schedule is created first, so that each event
 //! starts a job. If the trigger itself is then refused, the schedule stays, and a repeated command uses it.
 
+mod mail;
 mod settings;
 mod webhook;
 
@@ -12,7 +13,7 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, TriggerCommand};
 use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::Trigger;
+use fleet_store::record::{Trigger, TriggerSource};
 use fleet_store::state::{schedules, triggers};
 use uuid::Uuid;
 
@@ -39,7 +40,14 @@ impl FleetService {
             return Err(unknown(&name));
         }
         let changes = settings.unwrap_or_default();
-        let wanted = settings::stored(Uuid::new_v4().as_u128(), &name, known.as_ref().filter(|_| !create), &changes)?;
+        let mut wanted =
+            settings::stored(Uuid::new_v4().as_u128(), &name, known.as_ref().filter(|_| !create), &changes)?;
+        if let TriggerSource::Mail(mail) = &mut wanted.source {
+            if !workflow.is_empty() {
+                mail.namespace = WorkflowSchedule::read(&workflow).await?.namespace;
+            }
+            mail::check_author(mail, &self.sender.name, self.sender.may_deploy(&mail.namespace))?;
+        }
         if let Some(known) = known.as_ref().filter(|_| create) {
             self.check_repeated(&reader, &name, known, &wanted, workflow).await?;
             return self.trigger_message(&reader, &name, known);

@@ -8,7 +8,8 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, Outcome, Publication, TriggerCommand};
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::record::{
-    Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing, Trigger,
+    Content, Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing,
+    Trigger,
 };
 use fleet_store::state::listing::listed;
 use fleet_store::state::tables::EVENT_KEYS;
@@ -27,6 +28,8 @@ use fleet_site_access::check_reserve;
 const JOB_WAIT_MAX: Duration = Duration::from_secs(8);
 /// The pause after which a node repeats a report that the state did not allow yet.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
+/// Longest cursor of a mail trigger, bytes.
+const CURSOR_BYTES_MAX: usize = 128 * 1024;
 /// Characters of an error that are stored.
 const ERROR_CHARACTERS_MAX: usize = 500;
 
@@ -36,7 +39,10 @@ pub(crate) fn own_strategy(event_type: &str) -> String {
 }
 
 /// The schedule that was created with the trigger, unless an operator has deleted or replaced it.
-pub(crate) fn own_schedule(reader: &StateReader, name: &str, trigger: &Trigger) -> Result<Option<Schedule>, Error> {
+///
+/// # Errors
+/// If the store fails.
+pub fn own_schedule(reader: &StateReader, name: &str, trigger: &Trigger) -> Result<Option<Schedule>, Error> {
     let schedule = schedules::schedule(reader, name).map_err(read_failed)?;
     Ok(schedule.filter(|schedule| trigger.schedule == Some(schedule.id)))
 }
@@ -85,7 +91,7 @@ impl Hooks {
         }
     }
 
-    /// Stores the event, and starts its job in the same entry if possible. `None` if its file was already reported.
+    /// Stores the event, and starts its job in the same entry if possible. `None` if its file or message was already reported.
     async fn fire(
         &self,
         request: &v1::FireTriggerRequest,
@@ -115,7 +121,10 @@ impl Hooks {
             Some((node, Digest::from_slice(&file.path)?, seen))
         });
         let publication = Publication { type_name: trigger.event_type.clone(), key, content };
-        let command = TriggerCommand::Fire { name: name.clone(), id: trigger.id, publication, input, file };
+        let command = match &request.cursor {
+            Some(step) => advance(name, trigger, step, Some((publication, input)))?,
+            None => TriggerCommand::Fire { name: name.clone(), id: trigger.id, publication, input, file },
+        };
         match self.site.propose(Action::Trigger(Box::new(command))).await {
             Ok(Outcome::Published { place }) => Ok(Some(place)),
             Ok(_) => Ok(None),
@@ -167,7 +176,7 @@ impl Hooks {
         Ok(response)
     }
 
-    /// Forgets removed files, and records deliveries and an error.
+    /// Forgets removed files, moves a cursor, and records deliveries and an error.
     async fn note_here(&self, request: v1::FireTriggerRequest, trigger: &Trigger) -> Result<(), Error> {
         let (name, id) = (request.name, trigger.id);
         if request.removed.len() > PURGED_ROWS_PER_ENTRY_MAX {
@@ -180,6 +189,9 @@ impl Hooks {
             let command = TriggerCommand::ForgetFiles { name: name.clone(), id, node, files };
             self.site.propose(Action::Trigger(Box::new(command))).await?;
         }
+        if let Some(step) = &request.cursor {
+            self.site.propose(Action::Trigger(Box::new(advance(&name, trigger, step, None)?))).await?;
+        }
         if !request.deliveries.is_empty() {
             deliveries::store(&self.site, &name, id, request.deliveries).await?;
         }
@@ -190,6 +202,19 @@ impl Hooks {
         }
         Ok(())
     }
+}
+
+/// The command that moves the cursor of a mail trigger, with its `event`.
+fn advance(
+    name: &str,
+    trigger: &Trigger,
+    step: &v1::CursorStep,
+    event: Option<(Publication, Option<Content>)>,
+) -> Result<TriggerCommand, Error> {
+    // Only a site whose nodes all know this command has mail triggers.
+    let from = Digest::from_slice(&step.from).filter(|_| trigger.mail().is_some() && step.to.len() <= CURSOR_BYTES_MAX);
+    let from = from.ok_or_else(|| refused(ErrorKind::InvalidInput, name, "the cursor is not one of this trigger"))?;
+    Ok(TriggerCommand::Advance { name: name.to_owned(), id: trigger.id, from, to: step.to.clone(), event })
 }
 
 /// Whether `schedule` starts a job for each event of its trigger, so that the leader need not read the events again. An

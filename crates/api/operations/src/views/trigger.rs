@@ -20,10 +20,13 @@ pub struct Trigger {
     pub workflow: Option<String>,
     pub event_type: Option<String>,
     pub cooldown_ms: Option<u64>,
-    /// `null` for a file trigger.
+    /// `null` unless it is a webhook.
     pub webhook: Option<Webhook>,
-    /// `null` for a webhook.
+    /// `null` unless it is a file trigger.
     pub files: Option<Files>,
+    /// Only a mail trigger has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mailbox: Option<Mailbox>,
     pub fired: u64,
     pub last_at: Option<String>,
     pub error: Option<String>,
@@ -104,6 +107,18 @@ pub struct Files {
     pub shared: bool,
 }
 
+/// The settings of a mail trigger.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Mailbox {
+    /// The name of the secret with the server and the login.
+    pub mail: String,
+    pub folder: String,
+    pub tags: Vec<String>,
+    pub check_every_ms: Option<u64>,
+    pub look_back_ms: Option<u64>,
+}
+
 /// The items of a list with commas.
 fn items(list: Option<&str>) -> Vec<String> {
     list.unwrap_or_default().split(',').filter(|item| !item.is_empty()).map(str::to_owned).collect()
@@ -137,6 +152,13 @@ impl From<&v1::Trigger> for Trigger {
             stable_ms: settings.stable_ms,
             shared: settings.shared.unwrap_or_default(),
         });
+        let mailbox = (source == "mail").then(|| Mailbox {
+            mail: settings.mail.clone().unwrap_or_default(),
+            folder: settings.folder.clone().unwrap_or_default(),
+            tags: items(settings.tags.as_deref()),
+            check_every_ms: settings.check_every_ms,
+            look_back_ms: settings.look_back_ms,
+        });
         Self {
             name: trigger.name.clone(),
             site: text(&trigger.site),
@@ -147,6 +169,7 @@ impl From<&v1::Trigger> for Trigger {
             cooldown_ms: settings.cooldown_ms,
             webhook,
             files,
+            mailbox,
             fired: trigger.fired,
             last_at: time(trigger.last_ms),
             error: text(&trigger.error),

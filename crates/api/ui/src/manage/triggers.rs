@@ -5,13 +5,16 @@ mod actions;
 use fleet_core::Error;
 use fleet_operations::Nothing;
 use fleet_operations::triggers::{self, Settings, Which};
-use fleet_operations::views::trigger::{Delivery, Files, Webhook};
+use fleet_operations::views::trigger::{Delivery, Files, Mailbox, Webhook};
 use fleet_operations::views::{Trigger, time_ms};
 use maud::{Markup, html};
 use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
-use self::actions::{CHANGE_FILES, CHANGE_WEBHOOK, CREATE_FILES, CREATE_WEBHOOK, DELETE, DISABLE, ENABLE, SECRET};
+use self::actions::{
+    CHANGE_FILES, CHANGE_MAIL, CHANGE_WEBHOOK, CREATE_FILES, CREATE_MAIL, CREATE_WEBHOOK, DELETE, DISABLE, ENABLE,
+    SECRET,
+};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::page::Page;
@@ -30,11 +33,16 @@ fn switch(visit: &Visit, trigger: &Trigger, look: Look) -> Markup {
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let rows = visit.read(triggers::LIST, Nothing {}).await?.triggers;
-    let source = |row: &Trigger| match &row.webhook {
-        Some(webhook) => json!(webhook.path),
-        None => json!(row.files.as_ref().map(|files| &files.directory)),
+    let source = |row: &Trigger| match (&row.webhook, &row.mailbox) {
+        (Some(webhook), _) => json!(webhook.path),
+        (_, Some(mailbox)) => json!(mailbox.folder),
+        _ => json!(row.files.as_ref().map(|files| &files.directory)),
     };
-    let kind = |row: &Trigger| json!(if row.webhook.is_some() { "webhook" } else { "files" });
+    let kind = |row: &Trigger| match (&row.webhook, &row.mailbox) {
+        (Some(_), _) => json!("webhook"),
+        (_, Some(_)) => json!("mail"),
+        _ => json!("files"),
+    };
     let columns = vec![
         Column::new("Trigger", "name", |row: &Trigger| json!(row.name)),
         Column::state("State", "state", |row| json!(state_of(row))),
@@ -45,9 +53,14 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         Column::time("Last event", "lastAt", &visit, |row: &Trigger| json!(row.last_at)).wide(),
         Column::buttons(|trigger| switch(&visit, trigger, Look::Small)),
     ];
-    let create =
-        |look| html! { (CREATE_WEBHOOK.button(&visit, &[], look)) (CREATE_FILES.button(&visit, &[], Look::Plain)) };
-    let next_step = "A trigger starts a job when a program calls a webhook, or when a file arrives in a folder.";
+    let create = |look| {
+        html! {
+            (CREATE_WEBHOOK.button(&visit, &[], look))
+            (CREATE_FILES.button(&visit, &[], Look::Plain))
+            (CREATE_MAIL.button(&visit, &[], Look::Plain))
+        }
+    };
+    let next_step = "A trigger starts a job when a program calls a webhook, or when a file or a mail arrives.";
     let table = Table::new(&visit, "triggers", columns)
         .link(|trigger| visit.to("/triggers").below(&trigger.name))
         .empty(notice::empty("Nothing starts jobs from outside", next_step, create(Look::Plain)));
@@ -62,8 +75,12 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
     let trigger = visit.read(triggers::GET, Which { trigger: name.to_owned() }).await?;
-    let (fixed, is_webhook) = ([("trigger", name)], trigger.webhook.is_some());
-    let change = if is_webhook { CHANGE_WEBHOOK } else { CHANGE_FILES };
+    let fixed = [("trigger", name)];
+    let change = match (&trigger.webhook, &trigger.mailbox) {
+        (Some(_), _) => CHANGE_WEBHOOK,
+        (_, Some(_)) => CHANGE_MAIL,
+        _ => CHANGE_FILES,
+    };
     let buttons = html! {
         (change.button(&visit, &fixed, Look::Main))
         (switch(&visit, &trigger, Look::Plain))
@@ -73,6 +90,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         @if let Some(own) = &trigger.webhook { (parts::sheet("Webhook", webhook(&visit, name, own))) }
         @if let Some(own) = &trigger.deliveries { (parts::sheet("Latest deliveries", deliveries(&visit, own))) }
         @if let Some(own) = &trigger.files { (parts::sheet("Files", files(own))) }
+        @if let Some(own) = &trigger.mailbox { (parts::sheet("Mail", mailbox(own))) }
     };
     let content = html! {
         (parts::heading(&format!("Trigger {name}"), state::badge(state_of(&trigger)), buttons))
@@ -98,7 +116,7 @@ fn events(visit: &Visit, trigger: &Trigger) -> Markup {
             "Workflow",
             html! { (workflow_link(visit, trigger.workflow.as_deref().unwrap_or_default())) @if !has_workflow { "none; it only publishes events" } },
         ),
-        ("Principal", text::name(trigger.principal.as_deref().unwrap_or_default())),
+        ("Runs as", visit.person(trigger.principal.as_deref().unwrap_or_default())),
         ("Schedule", html! { @if has_workflow { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } } }),
     ])
 }
@@ -190,5 +208,18 @@ fn files(files: &Files) -> Markup {
             "Shared",
             html! { @if files.shared { "yes, each file counts once" } @else { "no, each robot has its own folder" } },
         ),
+    ])
+}
+
+fn mailbox(mailbox: &Mailbox) -> Markup {
+    parts::facts([
+        ("Secret", text::name(&mailbox.mail)),
+        ("Folder", text::name(&mailbox.folder)),
+        (
+            "Robot tags",
+            html! { @if mailbox.tags.is_empty() { "any" } @else { (text::name(&mailbox.tags.join(", "))) } },
+        ),
+        ("Checked every", milliseconds_or_nothing(mailbox.check_every_ms)),
+        ("Looked back", milliseconds_or_nothing(mailbox.look_back_ms)),
     ])
 }

@@ -1,4 +1,4 @@
-//! `trigger`: creates, changes and shows webhooks and file triggers.
+//! `trigger`: creates, changes and shows webhooks, file triggers and mail triggers.
 
 mod settings;
 
@@ -37,14 +37,14 @@ const DELIVERY_COLUMNS: [&str; 4] = ["DELIVERY UTC", "RESULT", "EVENT", "JOB OR 
 /// Commands of `trigger`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Create a webhook, or a trigger for new files
+    /// Create a webhook, or a trigger for new files or mail
     ///
     /// Without `--workflow`, the trigger only creates events, for which schedules and waiting jobs can listen.
     Create {
         /// Name of the trigger: 1 to 63 of a-z, 0-9, `-`, `_` and `.`
         name: String,
         /// Create events for HTTP requests to /hooks/NAME
-        #[arg(long, conflicts_with = "files", required_unless_present = "files")]
+        #[arg(long, conflicts_with_all = ["files", "mail"], required_unless_present_any = ["files", "mail"])]
         webhook: bool,
         /// Create events for new files in this directory on the robots
         #[arg(long, value_name = "DIRECTORY")]
@@ -76,7 +76,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         settings: Box<SettingFlags>,
     },
-    /// Create events again; files that arrived in between are reported now
+    /// Create events again; files and mail that arrived in between are reported now
     Enable(Which),
     /// Create no events until the trigger is enabled
     Disable(Which),
@@ -175,6 +175,9 @@ async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(
     };
     render::data(session.format, &trigger, || url.clone())?;
     render::say(&format!("Created trigger {}.", trigger.name));
+    if trigger.mailbox.is_some() {
+        render::say(&format!("Run `fleetctl trigger get {}` in a few seconds; it shows a failed login.", trigger.name));
+    }
     if let Some(webhook) = &trigger.webhook {
         render::say(if webhook.url.is_some() { "Call it:" } else { "Call it on the machine of a node:" });
         match generated {
@@ -242,6 +245,9 @@ fn source(trigger: &Trigger) -> String {
     if let Some(files) = &trigger.files {
         return format!("files {} in {}", files.patterns.join(","), files.directory.as_deref().unwrap_or_default());
     }
+    if let Some(mailbox) = &trigger.mailbox {
+        return format!("mail in {} of {}", mailbox.folder, mailbox.mail);
+    }
     let Some(webhook) = &trigger.webhook else { return String::new() };
     let public = if webhook.public { "public " } else { "" };
     match &webhook.sender {
@@ -293,6 +299,10 @@ fn details(trigger: &Trigger) -> String {
     if let Some(files) = &trigger.files {
         rows.extend([("recursive", flag(files.recursive)), ("tags", Some(files.tags.join(",")))]);
         rows.extend([("stable for", time(files.stable_ms)), ("shared", flag(files.shared))]);
+    }
+    if let Some(mailbox) = &trigger.mailbox {
+        rows.extend([("tags", Some(mailbox.tags.join(","))), ("checked every", time(mailbox.check_every_ms))]);
+        rows.push(("looked back", time(mailbox.look_back_ms)));
     }
     rows.extend([
         ("cooldown", time(trigger.cooldown_ms)),

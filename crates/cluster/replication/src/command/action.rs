@@ -263,7 +263,7 @@ impl Action {
             Self::Queue(command) if matches!(**command, QueueCommand::PutLimited { .. }) => TEAMS_VERSION,
             Self::Queue(command) if matches!(**command, QueueCommand::ResolveAndFree { .. }) => TEAMS_VERSION,
             Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
-            Self::Trigger(command) if command.has_webhook_options() => TEAMS_VERSION,
+            Self::Trigger(command) if command.is_unknown_to_releases() => TEAMS_VERSION,
             Self::Schedule(command) => command.version(),
             Self::Continue { .. } | Self::Queue(_) | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,

@@ -254,13 +254,28 @@ pub enum TriggerCommand {
         /// The error.
         error: String,
     },
+    /// Moves the cursor of a mail trigger, and fires its event in the same entry. Nothing changes if the cursor is
+    /// elsewhere, so a message counts once, whichever nodes report it.
+    Advance {
+        /// Its name.
+        name: String,
+        /// Its id.
+        id: u128,
+        /// The digest of the present cursor.
+        from: Digest,
+        /// The next cursor.
+        to: String,
+        /// The event and the input of its job, as in [`Self::Fire`].
+        event: Option<(Publication, Option<Content>)>,
+    },
 }
 
 impl TriggerCommand {
-    /// Whether it stores settings that releases cannot read.
-    pub(super) fn has_webhook_options(&self) -> bool {
-        let Self::Put { trigger, .. } = self else { return false };
-        trigger.webhook().is_some_and(|webhook| webhook.options != WebhookOptions::default())
+    /// Whether releases cannot read it.
+    pub(super) fn is_unknown_to_releases(&self) -> bool {
+        let Self::Put { trigger, .. } = self else { return matches!(self, Self::Advance { .. }) };
+        trigger.mail().is_some()
+            || trigger.webhook().is_some_and(|webhook| webhook.options != WebhookOptions::default())
     }
 }
 

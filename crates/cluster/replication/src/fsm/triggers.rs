@@ -1,4 +1,4 @@
-//! Triggers: their settings, their events, and the files that they have reported.
+//! Triggers: their settings, their events, and the files and messages that they have reported.
 //!
 //! If a trigger has a schedule of its own, the entry that stores an event also starts the job. So an accepted request
 //! always has its job, and a refused one can be repeated.
@@ -45,6 +45,17 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Resu
             let stats = TriggerStats { error: error.clone(), ..known.stats.clone() };
             change(scope, name, &known, Trigger { stats, ..known.clone() })
         }
+        TriggerCommand::Advance { name, id, from, to, event } => {
+            let known = load_exact(scope, name, *id)?;
+            if known.mail().is_none_or(|mail| Digest::of(mail.cursor.as_bytes()) != *from) {
+                return Ok(Outcome::Unchanged);
+            }
+            let moved = Trigger { source: known.source_at(to), ..known.clone() };
+            match event {
+                Some((publication, input)) => fire(scope, name, &moved, publication, input.as_ref(), None),
+                None => change(scope, name, &known, moved),
+            }
+        }
     }
 }
 
@@ -88,6 +99,7 @@ fn put(scope: &mut Scope<'_, '_>, name: &str, wanted: &Trigger, is_new: bool) ->
     }
     let trigger = Trigger {
         id: known.id,
+        source: wanted.source_at(known.mail().map_or("", |mail| &mail.cursor)),
         is_disabled: known.is_disabled,
         created_at: known.created_at,
         changed_at: known.changed_at,

@@ -265,6 +265,7 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
     for (name, action) in actions {
         let since = match action {
             _ if name.starts_with("teams-") => fleet_replication::command::TEAMS_VERSION,
+            Action::Trigger(_) if name == "advance" => fleet_replication::command::TEAMS_VERSION,
             Action::Continue { .. }
             | Action::Queue(_)
             | Action::Schedule(_)

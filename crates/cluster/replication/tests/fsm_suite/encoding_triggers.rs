@@ -3,8 +3,8 @@
 use fleet_core::{Digest, Timestamp};
 use fleet_replication::command::{Action, CONTINUE_VERSION, Publication, TEAMS_VERSION, TriggerCommand};
 use fleet_store::record::{
-    Content, FileWatch, Payload, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions,
-    WebhookSender,
+    Content, FileWatch, MailWatch, Payload, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth,
+    WebhookOptions, WebhookSender,
 };
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
@@ -53,6 +53,18 @@ fn files() -> TriggerSource {
     })
 }
 
+fn mail() -> TriggerSource {
+    TriggerSource::Mail(MailWatch {
+        secret: "m".to_owned(),
+        namespace: "n".to_owned(),
+        folder: "f".to_owned(),
+        tags: vec!["nas".to_owned()],
+        check_every_ms: 300,
+        look_back_ms: 400,
+        cursor: "c".to_owned(),
+    })
+}
+
 fn trigger(source: TriggerSource) -> Trigger {
     Trigger {
         id: ID,
@@ -81,6 +93,7 @@ fn trigger_commands_keep_their_bytes() {
         ("fire", TriggerCommand::Fire { name: name(), id: ID, publication, input, file }),
         ("forget", TriggerCommand::ForgetFiles { name: name(), id: ID, node: node_id(1), files: vec![path] }),
         ("error", TriggerCommand::NoteError { name: name(), id: ID, error: "no".to_owned() }),
+        ("advance", TriggerCommand::Advance { name: name(), id: ID, from: path, to: "b".to_owned(), event: None }),
     ];
     let actions = commands.into_iter().map(|(name, command)| (name, Action::Trigger(Box::new(command))));
     check_commands(COMMANDS, actions.collect());
@@ -91,6 +104,7 @@ fn trigger_records_keep_their_bytes() {
     let (name, secret) = (|| "ann".to_owned(), || Payload::from("key"));
     let records = [
         ("files", files()),
+        ("mail", mail()),
         ("options", webhook_with_options()),
         ("none", webhook(WebhookAuth::None)),
         ("basic", webhook(WebhookAuth::Basic { user: name(), password: secret() })),
@@ -106,9 +120,9 @@ fn trigger_records_keep_their_bytes() {
 }
 
 #[test]
-fn options_of_a_webhook_wait_for_the_upgrade_of_all_nodes() {
+fn new_sources_wait_for_the_upgrade_of_all_nodes() {
     let put = |source| TriggerCommand::Put { name: "t".to_owned(), trigger: trigger(source), is_new: true };
-    let versions =
-        [webhook(WebhookAuth::None), webhook_with_options()].map(|one| Action::Trigger(Box::new(put(one))).version());
-    assert_eq!(versions, [CONTINUE_VERSION, TEAMS_VERSION]);
+    let versions = [webhook(WebhookAuth::None), webhook_with_options(), mail()]
+        .map(|one| Action::Trigger(Box::new(put(one))).version());
+    assert_eq!(versions, [CONTINUE_VERSION, TEAMS_VERSION, TEAMS_VERSION]);
 }

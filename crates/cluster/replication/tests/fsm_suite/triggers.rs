@@ -7,7 +7,7 @@ use fleet_replication::command::{
 };
 use fleet_store::StateRead;
 use fleet_store::record::{
-    Content, EventPlace, FileWatch, JobState, Overlap, SeenFile, Trigger, TriggerSource, TriggerStats,
+    Content, EventPlace, FileWatch, JobState, MailWatch, Overlap, SeenFile, Trigger, TriggerSource, TriggerStats,
 };
 use fleet_store::state::tables::{SEEN_FILES, TRIGGERS};
 use fleet_store::state::{events, jobs, queue, schedules, triggers};
@@ -111,6 +111,29 @@ fn event_and_its_job_share_an_entry() {
     assert_eq!(site.must(fire(1, Some("[1]"), None)), published(1), "a repeated delivery");
     assert_eq!((site.row().counters.submitted, trigger(&site).stats.fired), (1, 1));
     assert_eq!(site.must(fire(2, Some("[2]"), None)), published(2));
+    assert_eq!(site.row().counters.submitted, 2);
+    check_consistency(&site.reader());
+}
+
+#[test]
+fn mail_counts_once_however_late_it_is_reported() {
+    let mail = Trigger { source: TriggerSource::Mail(MailWatch::default()), schedule: Some(SCHEDULE), ..new_trigger() };
+    let mut site = site_with(mail.clone());
+    site.must(put_schedule(NAME, SCHEDULE));
+    // Each report has an event of its own, as after the first one has expired.
+    let advance = |number: u8, from: &str, to: &str| {
+        let publication =
+            Publication { type_name: TYPE.to_owned(), key: Digest::of(&[number]), content: Content::inline("{}") };
+        let (from, event) = (Digest::of(from.as_bytes()), Some((publication, Some(Content::inline("[]")))));
+        command(TriggerCommand::Advance { name: NAME.to_owned(), id: ID, from, to: to.to_owned(), event })
+    };
+    assert_eq!(site.must(advance(1, "", "a")), published(1));
+    site.must(put(Trigger { cooldown_ms: 0, ..mail }, false));
+    assert_eq!(site.must(advance(2, "", "a")), Outcome::Unchanged, "a change of the settings keeps the cursor");
+    site.must(enable(false));
+    site.refused(advance(3, "a", "b"));
+    site.must(enable(true));
+    assert_eq!(site.must(advance(3, "a", "b")), published(2), "a refusal does not move the cursor");
     assert_eq!(site.row().counters.submitted, 2);
     check_consistency(&site.reader());
 }

@@ -1,6 +1,6 @@
 //! Triggers: rows that turn something outside the fleet into an event of the site.
 
-use fleet_core::Timestamp;
+use fleet_core::{JobId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::content::Payload;
@@ -29,12 +29,31 @@ pub struct Trigger {
 }
 
 impl Trigger {
-    /// Its settings as a webhook; `None` for a file trigger.
+    /// Its settings as a webhook; `None` for other triggers.
     pub fn webhook(&self) -> Option<&Webhook> {
         match &self.source {
             TriggerSource::Webhook(webhook) => Some(webhook),
-            TriggerSource::Files(_) => None,
+            TriggerSource::Files(_) | TriggerSource::Mail(_) => None,
         }
+    }
+
+    /// Its settings as a mail trigger; `None` for other triggers.
+    pub fn mail(&self) -> Option<&MailWatch> {
+        match &self.source {
+            TriggerSource::Mail(mail) => Some(mail),
+            TriggerSource::Webhook(_) | TriggerSource::Files(_) => None,
+        }
+    }
+
+    /// Its source, with this `cursor` if it has one.
+    pub fn source_at(&self, cursor: &str) -> TriggerSource {
+        let moved = |mail: &MailWatch| TriggerSource::Mail(MailWatch { cursor: cursor.to_owned(), ..mail.clone() });
+        self.mail().map_or_else(|| self.source.clone(), moved)
+    }
+
+    /// The id under which a robot calls tools and gets a secret for it, as for a job.
+    pub fn caller(&self) -> JobId {
+        JobId::from_bytes(self.id.to_be_bytes())
     }
 
     /// The rest of the cooldown at `now`, milliseconds. A clock that was set back ends the cooldown.
@@ -52,6 +71,8 @@ pub enum TriggerSource {
     Webhook(Webhook),
     /// New files on robots.
     Files(FileWatch),
+    /// New messages in a mailbox. It needs gate 18.
+    Mail(MailWatch),
 }
 
 /// The encoding of a [`TriggerSource`]. A webhook without options keeps the bytes that releases can read.
@@ -60,6 +81,7 @@ enum StoredSource {
     Webhook(Webhook),
     Files(FileWatch),
     WebhookWithOptions(Webhook, WebhookOptions),
+    Mail(MailWatch),
 }
 
 impl From<StoredSource> for TriggerSource {
@@ -67,6 +89,7 @@ impl From<StoredSource> for TriggerSource {
         match stored {
             StoredSource::Webhook(webhook) => Self::Webhook(webhook),
             StoredSource::Files(files) => Self::Files(files),
+            StoredSource::Mail(mail) => Self::Mail(mail),
             StoredSource::WebhookWithOptions(webhook, options) => Self::Webhook(Webhook { options, ..webhook }),
         }
     }
@@ -78,6 +101,7 @@ impl From<TriggerSource> for StoredSource {
             TriggerSource::Webhook(webhook) if webhook.options == WebhookOptions::default() => Self::Webhook(webhook),
             TriggerSource::Webhook(webhook) => Self::WebhookWithOptions(webhook.clone(), webhook.options),
             TriggerSource::Files(files) => Self::Files(files),
+            TriggerSource::Mail(mail) => Self::Mail(mail),
         }
     }
 }
@@ -189,6 +213,25 @@ pub struct FileWatch {
     pub stable_ms: u64,
     /// Whether the robots share the directory, so that a file counts once.
     pub is_shared: bool,
+}
+
+/// The folder of a mailbox that one robot watches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MailWatch {
+    /// The name of the secret with the server and the login.
+    pub secret: String,
+    /// The namespace in which it uses the secret. The caller that set the trigger may deploy there.
+    pub namespace: String,
+    /// The folder.
+    pub folder: String,
+    /// Tags of the robots that may watch, sorted.
+    pub tags: Vec<String>,
+    /// Time between two checks, milliseconds.
+    pub check_every_ms: u64,
+    /// Messages that arrived this long before the trigger was created count as new, milliseconds.
+    pub look_back_ms: u64,
+    /// The position after the last reported message, which only the tool server reads. Empty before the first check.
+    pub cursor: String,
 }
 
 /// Numbers of a trigger.

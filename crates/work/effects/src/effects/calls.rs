@@ -8,11 +8,15 @@ use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::machine::effect::call::{A2aRequest, GrpcRequest, McpRequest, McpTransport};
 use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::Outcome;
+use serde_json::Value;
 
 use super::{Effects, Stop, while_allowed};
 use crate::mcp::Server;
 use crate::secrets::Mask;
 use crate::{a2a, functions, process};
+
+/// The members of a trigger's secret that an operator needs to understand an error. The tools quote no password of a URL.
+const NAMED_IN_ERRORS: [&str; 3] = ["server", "user", "caFile"];
 
 impl Effects {
     pub(super) async fn call_grpc(&self, context: EffectContext, request: &GrpcRequest, mask: &Mask) -> EffectReport {
@@ -54,6 +58,29 @@ impl Effects {
             return self.run_call(context, deadline, call).await;
         }
         self.inner.tools.call(context, deadline, request, mask).await
+    }
+
+    /// Calls a tool for a trigger, with the members of the JSON object in `secret` as further arguments. The caller has
+    /// checked that the trigger may use it. Only errors are masked: a result has the trigger's position, which must stay intact.
+    pub async fn call_for_trigger(
+        &self,
+        context: EffectContext,
+        mut request: ToolRequest,
+        secret: &str,
+    ) -> EffectReport {
+        let mut arguments = match self.inner.secrets.object(context.job, secret).await {
+            Ok(members) => members,
+            Err(error) => return EffectReport::of(Outcome::Err(error)),
+        };
+        let mask =
+            Mask::of(arguments.iter().filter(|(name, _)| !NAMED_IN_ERRORS.contains(&name.as_str())).map(|pair| pair.1));
+        arguments.extend(request.arguments.expose().as_object().cloned().unwrap_or_default());
+        request.arguments = Value::Object(arguments).into();
+        let mut report = Box::pin(self.call_tool(context, &request, &Mask::default())).await;
+        if let Ok(outcome @ Outcome::Err(_)) = &mut report.outcome {
+            mask.outcome(outcome);
+        }
+        report
     }
 
     async fn run_call(

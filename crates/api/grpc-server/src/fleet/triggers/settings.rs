@@ -6,12 +6,12 @@ use fleet_protocol::pb::v1;
 use fleet_store::record::{FileWatch, Trigger, TriggerSource, TriggerStats};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
 
-use super::webhook;
+use super::{mail, webhook};
 use crate::fleet::{NAME_BYTES_MAX, is_name};
 
 /// Longest text of another setting, bytes.
 const TEXT_BYTES_MAX: usize = 4_096;
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// The types of the site's own events begin with these.
 const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", APPROVAL_TYPES, ALERT_TYPES];
 
@@ -34,7 +34,7 @@ pub(super) fn check_name(name: &str) -> Result<(), Error> {
 
 /// Whether two triggers have the same settings.
 pub(super) fn are_same(one: &Trigger, other: &Trigger) -> bool {
-    (&one.source, &one.event_type, one.cooldown_ms) == (&other.source, &other.event_type, other.cooldown_ms)
+    (one.source_at(""), &one.event_type, one.cooldown_ms) == (other.source_at(""), &other.event_type, other.cooldown_ms)
 }
 
 /// A trigger with the settings of `known` and the `changes` to them.
@@ -49,23 +49,21 @@ pub(super) fn stored(
 ) -> Result<Trigger, Error> {
     let base = known.map(message).unwrap_or_default();
     if known.is_some() && changes.source.is_some() && changes.source != base.source {
-        return Err(refused("a webhook cannot become a file trigger, or the reverse; create another trigger"));
+        return Err(refused("a trigger cannot change between webhook, files and mail; create another trigger"));
     }
-    let is_webhook = match changes.source.as_deref().or(base.source.as_deref()) {
-        Some("webhook") => true,
-        Some("files") => false,
-        _ => return Err(refused("name its source: a webhook or files")),
-    };
-    if let Some(flag) = misplaced(changes, is_webhook) {
-        let kind = if is_webhook { "file triggers" } else { "webhooks" };
-        return Err(refused(format!("{flag} is a setting of {kind}")));
+    let kind = changes.source.clone().or_else(|| base.source.clone()).unwrap_or_default();
+    if !["webhook", "files", "mail"].contains(&kind.as_str()) {
+        return Err(refused("name its source: a webhook, files or mail"));
+    }
+    if let Some((flag, owners)) = misplaced(changes, &kind) {
+        return Err(refused(format!("{flag} is a setting of {owners}")));
     }
     check_limits(changes)?;
     let settings = merged(webhook::with_implied(changes.clone(), &base)?, base);
-    let source = if is_webhook {
-        TriggerSource::Webhook(webhook::stored(&settings, known.and_then(Trigger::webhook))?)
-    } else {
-        TriggerSource::Files(files(&settings)?)
+    let source = match kind.as_str() {
+        "webhook" => TriggerSource::Webhook(webhook::stored(&settings, known.and_then(Trigger::webhook))?),
+        "mail" => TriggerSource::Mail(mail::stored(&settings, known.and_then(Trigger::mail))?),
+        _ => TriggerSource::Files(files(&settings)?),
     };
     Ok(Trigger {
         id,
@@ -107,11 +105,15 @@ fn merged(changes: v1::TriggerSettings, base: v1::TriggerSettings) -> v1::Trigge
         input: changes.input.or(base.input),
         custom_response: changes.custom_response.or(base.custom_response),
         keep_headers: changes.keep_headers.or(base.keep_headers),
+        mail: changes.mail.or(base.mail),
+        folder: changes.folder.or(base.folder),
+        check_every_ms: changes.check_every_ms.or(base.check_every_ms),
+        look_back_ms: changes.look_back_ms.or(base.look_back_ms),
     }
 }
 
-/// The flag of the first of `changes` that only the other kind of trigger has.
-fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static str> {
+/// The flag of the first of `changes` that a trigger of this `kind` does not have, and the triggers that have it.
+fn misplaced(changes: &v1::TriggerSettings, kind: &str) -> Option<(&'static str, &'static str)> {
     let of_webhooks = [
         ("`--method`", changes.methods.is_some()),
         ("`--auth`", changes.auth.is_some()),
@@ -131,12 +133,24 @@ fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static
         ("`--files`", changes.directory.is_some()),
         ("`--pattern`", changes.patterns.is_some()),
         ("`--recursive`", changes.recursive.is_some()),
-        ("`--tag`", changes.tags.is_some()),
         ("`--stable`", changes.stable_ms.is_some()),
         ("`--shared`", changes.shared.is_some()),
     ];
-    let others = if is_webhook { of_files.as_slice() } else { of_webhooks.as_slice() };
-    others.iter().find(|(_, is_set)| *is_set).map(|(flag, _)| *flag)
+    let of_mail = [
+        ("`--mail`", changes.mail.is_some()),
+        ("`--folder`", changes.folder.is_some()),
+        ("`--check-every`", changes.check_every_ms.is_some()),
+        ("`--look-back`", changes.look_back_ms.is_some()),
+    ];
+    let of_robots = [("`--tag`", changes.tags.is_some())];
+    let groups = [
+        (kind == "webhook", of_webhooks.as_slice(), "webhooks"),
+        (kind == "files", of_files.as_slice(), "file triggers"),
+        (kind == "mail", of_mail.as_slice(), "mail triggers"),
+        (kind != "webhook", of_robots.as_slice(), "file triggers and mail triggers"),
+    ];
+    let mut others = groups.into_iter().filter(|(is_own, ..)| !is_own);
+    others.find_map(|(_, flags, owners)| flags.iter().find(|(_, is_set)| *is_set).map(|(flag, _)| (*flag, owners)))
 }
 
 /// Refuses texts and times that are too long.
@@ -216,6 +230,14 @@ fn patterns(list: &str) -> Result<Vec<String>, Error> {
     Ok(items(Some(&all)))
 }
 
+/// The tags of the robots that watch, sorted.
+pub(super) fn tags(settings: &v1::TriggerSettings) -> Vec<String> {
+    let mut tags = items(settings.tags.as_deref());
+    tags.sort();
+    tags.dedup();
+    tags
+}
+
 fn files(settings: &v1::TriggerSettings) -> Result<FileWatch, Error> {
     let directory = settings.directory.clone().unwrap_or_default();
     if !directory.starts_with('/') || directory.contains(char::is_control) {
@@ -229,14 +251,11 @@ fn files(settings: &v1::TriggerSettings) -> Result<FileWatch, Error> {
     if let Some(pattern) = patterns.iter().find(|pattern| pattern.contains(is_wrong)) {
         return Err(refused(format!("`{pattern}` is not a pattern for names of files, such as *.csv")));
     }
-    let mut tags = items(settings.tags.as_deref());
-    tags.sort();
-    tags.dedup();
     Ok(FileWatch {
         directory,
         patterns,
         is_recursive: settings.recursive.unwrap_or_default(),
-        tags,
+        tags: tags(settings),
         stable_ms: settings.stable_ms.unwrap_or(Settings::STABLE_MS),
         is_shared: settings.shared.unwrap_or_default(),
     })
@@ -251,6 +270,7 @@ pub(super) fn message(trigger: &Trigger) -> v1::TriggerSettings {
     };
     match &trigger.source {
         TriggerSource::Webhook(own) => webhook::message(own, common),
+        TriggerSource::Mail(own) => mail::message(own, common),
         TriggerSource::Files(files) => v1::TriggerSettings {
             source: Some("files".to_owned()),
             directory: Some(files.directory.clone()),
@@ -323,7 +343,12 @@ mod tests {
     fn invalid_settings_are_refused_with_a_correct_value() {
         let good = webhook("none", "");
         for (settings, part) in [
-            (v1::TriggerSettings::default(), "a webhook or files"),
+            (v1::TriggerSettings::default(), "a webhook, files or mail"),
+            (v1::TriggerSettings { folder: text("a"), ..files() }, "`--folder` is a setting of mail triggers"),
+            (
+                v1::TriggerSettings { source: text("mail"), mail: text("imaps://a"), ..Default::default() },
+                "of a secret",
+            ),
             (webhook("", ""), "`basic`, `header`, `hmac` or `jwt`"),
             (webhook("digest", "s"), "`basic`, `header`, `hmac` or `jwt`"),
             (webhook("hmac", ""), "needs a secret"),

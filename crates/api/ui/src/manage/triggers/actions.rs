@@ -12,6 +12,7 @@ use crate::parts::form::Filled;
 use crate::visit::Visit;
 
 const MORE_OF_FILES: &[&str] = &["recursive", "shared", "tags", "stableMs", "cooldownMs", "eventType"];
+const MORE_OF_MAIL: &[&str] = &["checkEveryMs", "tags", "cooldownMs", "eventType"];
 
 pub(super) const CREATE_WEBHOOK: Action = Action {
     fields: &["name", "workflow", "input", "auth", "secret", "public"],
@@ -45,6 +46,16 @@ pub(super) const CREATE_FILES: Action = Action {
         ["Watch a folder", "Create the file trigger", "The trigger is created"],
     )
 };
+pub(super) const CREATE_MAIL: Action = Action {
+    fields: &["name", "workflow", "mail", "folder", "lookBackMs"],
+    more_fields: MORE_OF_MAIL,
+    keywords,
+    ..Action::new(
+        "mail_create",
+        &Open(triggers::CREATE, |visit, trigger| visit.to("/triggers").below(&trigger.name)),
+        ["Watch a mailbox", "Create the mail trigger", "The trigger is created"],
+    )
+};
 pub(super) const CHANGE_WEBHOOK: Action = Action {
     fields: &["workflow", "input", "public", "methods", "wait"],
     more_fields: &["customResponse", "keepHeaders", "maxBodyBytes", "deliveryHeader", "cooldownMs", "eventType"],
@@ -59,6 +70,8 @@ pub(super) const CHANGE_FILES: Action = Action {
     more_fields: MORE_OF_FILES,
     ..CHANGE_WEBHOOK
 };
+pub(super) const CHANGE_MAIL: Action =
+    Action { id: "mail_set", fields: &["workflow", "mail", "folder"], more_fields: MORE_OF_MAIL, ..CHANGE_WEBHOOK };
 pub(super) const SECRET: Action = Action {
     fixable: &["auth"],
     fields: &["auth", "secret"],
@@ -88,13 +101,23 @@ pub(super) const DELETE: Action = Action {
         ["Delete", "Delete the trigger", "The trigger is deleted"],
     )
 };
-pub(in crate::manage) const ACTIONS: &[Action] =
-    &[CREATE_WEBHOOK, CREATE_FILES, CHANGE_WEBHOOK, CHANGE_FILES, SECRET, DISABLE, ENABLE, DELETE];
+pub(in crate::manage) const ACTIONS: &[Action] = &[
+    CREATE_WEBHOOK,
+    CREATE_FILES,
+    CREATE_MAIL,
+    CHANGE_WEBHOOK,
+    CHANGE_FILES,
+    CHANGE_MAIL,
+    SECRET,
+    DISABLE,
+    ENABLE,
+    DELETE,
+];
 
 fn keywords() -> Value {
     let kinds = [["header", "hmac", "basic", "jwt", "none"].as_slice(), &Settings::SENDERS].concat();
     json!({
-        "required": ["auth", "directory"],
+        "required": ["auth", "directory", "mail"],
         "workflow": workflow_field("The workflow that runs for each event"),
         "auth": {
             "title": "Authentication",
@@ -117,12 +140,18 @@ fn keywords() -> Value {
         "wait": { "title": "Respond with the job's output", "description": "Otherwise the response has the job's id." },
         "directory": { "title": "Folder", "description": "The absolute path on the robots." },
         "patterns": { "description": "Names of files, such as `*.csv`. The default is all files." },
+        "mail": {
+            "title": "Secret of the mailbox",
+            "description": "The name of a secret whose JSON has `server`, `user`, and `password` or `oauth`.",
+        },
+        "folder": { "description": "The folder in the mailbox. The default is `INBOX`." },
+        "lookBackMs": { "description": "Mail that arrived this long ago starts jobs too. By default, only new mail does." },
     })
 }
 
-/// The settings of both kinds, named as in the input.
+/// The settings of all kinds, named as in the input.
 fn settings(trigger: &Trigger) -> Value {
-    let parts = [json!(trigger), json!(trigger.webhook), json!(trigger.files)];
+    let parts = [json!(trigger), json!(trigger.webhook), json!(trigger.files), json!(trigger.mailbox)];
     Value::Object(parts.iter().filter_map(Value::as_object).flat_map(Map::clone).collect())
 }
 

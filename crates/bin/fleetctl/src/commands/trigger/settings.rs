@@ -19,7 +19,7 @@ pub(crate) struct SettingFlags {
     /// Run this workflow for each event: a file, or the name of a deployed workflow
     #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
     pub(super) workflow: Option<String>,
-    /// Least time between two events, such as 10s; webhooks are refused in between, and files wait [default: none]
+    /// Least time between two events, such as 10s; webhooks are refused in between, and files and mail wait [default: none]
     #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
     cooldown: Option<Duration>,
     /// Type of the events [default: io.fleet.trigger.NAME]
@@ -100,7 +100,7 @@ pub(crate) struct SettingFlags {
         help_heading = "Files"
     )]
     recursive: Option<bool>,
-    /// Only robots with this tag watch; can be repeated [default: all robots]
+    /// Only robots with this tag watch files or mail; can be repeated [default: all robots]
     #[arg(long = "tag", value_name = "TAG", value_delimiter = ',', help_heading = "Files")]
     tags: Vec<String>,
     /// How long a file must stay the same [default: 2s]
@@ -116,6 +116,19 @@ pub(crate) struct SettingFlags {
         help_heading = "Files"
     )]
     shared: Option<bool>,
+
+    /// Create events for new mail; this secret has `server`, `user`, and `password` or `oauth`
+    #[arg(long, value_name = "SECRET", help_heading = "Mail")]
+    mail: Option<String>,
+    /// Folder in the mailbox [default: INBOX]
+    #[arg(long, value_name = "NAME", help_heading = "Mail")]
+    folder: Option<String>,
+    /// Time between two checks of the folder [default: 30s]
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION", help_heading = "Mail")]
+    check_every: Option<Duration>,
+    /// Also report mail that arrived this long before the trigger is created, such as 7d [default: none]
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION", help_heading = "Mail")]
+    look_back: Option<Duration>,
 }
 
 impl SettingFlags {
@@ -144,6 +157,10 @@ impl SettingFlags {
             stable_ms: self.stable.map(milliseconds),
             shared: self.shared,
             directory,
+            mail: self.mail.clone(),
+            folder: self.folder.clone(),
+            check_every_ms: self.check_every.map(milliseconds),
+            look_back_ms: self.look_back.map(milliseconds),
         })
     }
 }

@@ -387,7 +387,7 @@ pub(crate) async fn open_group(
 pub(crate) struct OpenedEffects {
     pub(crate) port: EffectsPort,
     /// The effects behind `port`.
-    effects: Effects,
+    pub(crate) effects: Effects,
     pub(crate) functions: Functions,
     /// Whether all guards of the previous boot have certainly ended.
     guards_gone: bool,

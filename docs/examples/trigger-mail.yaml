@@ -1,0 +1,27 @@
+# Runs for each new mail, and saves its attachments on the robot.
+#   fleetctl secret set mailbox --from-file mailbox.json
+#   fleetctl trigger create invoices --mail mailbox --workflow docs/examples/trigger-mail.yaml
+document:
+  dsl: 1.0.3
+  namespace: examples
+  name: trigger-mail
+  version: 1.0.0
+  title: Save the attachments of a mail
+use:
+  secrets: [mailbox]
+do:
+  - fetch:
+      call: email.read
+      with:
+        server: ${ $secrets.mailbox.server }
+        user: ${ $secrets.mailbox.user }
+        # With OAuth, pass `$secrets.mailbox.oauth` as `oauth` instead.
+        password: ${ $secrets.mailbox.password }
+        folder: ${ .[0].data.folder }
+        uid: ${ .[0].data.uid }
+        uidValidity: ${ .[0].data.uidValidity }
+        saveTo: /srv/mail
+  - register:
+      set:
+        subject: ${ .messages[0].subject }
+        files: ${ [.messages[0].attachments[].path] }
