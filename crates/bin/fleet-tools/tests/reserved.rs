@@ -136,6 +136,8 @@ fn office_tools_refuse_the_folders_of_the_node() {
     // The attachment is read before a connection is opened; the test owns the port.
     let port = std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let url = format!("smtp://{}", port.local_addr().expect("it is bound"));
+    let token_url = url.replace("smtp", "http");
+    let oauth = json!({"clientId": "a", "clientSecret": "b", "tokenUrl": token_url, "tokenFolder": "to-data/tokens"});
     for (server, tool, arguments) in [
         ("sheet", "read", json!({"path": "to-data/book.xlsx"})),
         ("sheet", "write", json!({"path": "to-data/new.xlsx", "cells": {"A1": 1}})),
@@ -146,6 +148,7 @@ fn office_tools_refuse_the_folders_of_the_node() {
             "send",
             json!({"server": url, "from": "a@example.com", "to": "b@example.com", "attachments": "to-key"}),
         ),
+        ("email", "send", json!({"server": url, "user": "a@example.com", "to": "b@example.com", "oauth": oauth})),
         ("sql", "query", json!({"url": "sqlite:to-key", "sql": "SELECT 1"})),
         ("sql", "execute", json!({"url": "sqlite:to-new", "sql": "CREATE TABLE t (a)"})),
         ("sql", "execute", json!({"url": "sqlite:file:to%2Ddata/new?mode=rwc", "sql": "CREATE TABLE t (a)"})),

@@ -65,10 +65,11 @@ pub(super) fn poll(arguments: PollMessages) -> Result<Value, Failure> {
         }
         let limit = arguments.limit.map_or(LIMIT_DEFAULT, NonZeroUsize::get);
         let new = folder.new_messages(&cursor, limit).await?;
-        let (mut messages, mut size, mut has_more) = (Vec::new(), 0, false);
-        for (uid, arrived) in new {
-            has_more = messages.len() == limit || size > RESULT_BYTES_MAX / 2;
-            if has_more {
+        // `new` may lack messages after its first `limit` ones, so the cursor must not pass them.
+        let (mut messages, mut size, mut has_more) = (Vec::new(), 0, new.len() > limit);
+        for (uid, arrived) in new.into_iter().take(limit) {
+            if size > RESULT_BYTES_MAX / 2 {
+                has_more = true;
                 break;
             }
             let Some((mut message, mark)) = folder.describe(uid, arrived).await? else { continue };
@@ -108,7 +109,7 @@ impl Folder<'_, '_> {
         if !cursor.has_recent() {
             return Ok(backlog);
         }
-        let (candidates, mut marks) = (self.in_backlog(&backlog, 0).await?, Vec::new());
+        let (candidates, mut marks) = (self.in_backlog(&backlog, 0, usize::MAX).await?, Vec::new());
         for (&uid, &arrived) in candidates.iter().filter(|(_, arrived)| cursor.remembers_time(**arrived)) {
             marks.extend(self.describe(uid, arrived).await?.map(|(_, mark)| (uid, mark)));
         }
@@ -124,8 +125,9 @@ impl Folder<'_, '_> {
         Ok(backlog)
     }
 
-    /// The times of arrival of the messages after the UID `after` that are new according to `backlog`.
-    async fn in_backlog(&mut self, backlog: &Backlog, after: u32) -> Result<BTreeMap<u32, i64>, Failure> {
+    /// The times of arrival of the messages after the UID `after` that are new according to `backlog`: all of them, or
+    /// more than `limit`.
+    async fn in_backlog(&mut self, backlog: &Backlog, after: u32, limit: usize) -> Result<BTreeMap<u32, i64>, Failure> {
         if after >= backlog.last_uid {
             return Ok(BTreeMap::new());
         }
@@ -133,33 +135,39 @@ impl Folder<'_, '_> {
         let day = day.unwrap_or_default().strftime("%d-%b-%Y");
         let search = format!("UID SEARCH UNDELETED UID {}:{} SINCE {day}", after + 1, backlog.last_uid);
         let uids = self.imap.search(&Command::new(search)).await?;
-        let mut arrivals = self.arrivals(&uids).await?;
-        arrivals.retain(|uid, arrived| *arrived >= backlog.since && !backlog.returned.contains(uid));
-        Ok(arrivals)
+        self.arrivals(&uids, limit, |uid, arrived| arrived >= backlog.since && !backlog.returned.contains(&uid)).await
     }
 
     /// The times of arrival of the new messages: all of them, or more than `limit`.
     async fn new_messages(&mut self, cursor: &Cursor, limit: usize) -> Result<BTreeMap<u32, i64>, Failure> {
         let (mut new, after) = match &cursor.backlog {
-            Some(backlog) => (self.in_backlog(backlog, cursor.last_uid).await?, backlog.last_uid),
+            Some(backlog) => (self.in_backlog(backlog, cursor.last_uid, limit).await?, backlog.last_uid),
             None => (BTreeMap::new(), cursor.last_uid),
         };
         let search = format!("UID SEARCH UNDELETED UID {}:*", after.saturating_add(1));
         let mut uids = self.imap.search(&Command::new(search)).await?;
         // A range that is beyond the last message still has that message.
         uids.retain(|uid| *uid > after);
-        uids.truncate(limit.saturating_add(1));
-        new.extend(self.arrivals(&uids).await?);
+        new.extend(self.arrivals(&uids, limit, |_, _| true).await?);
         Ok(new)
     }
 
-    async fn arrivals(&mut self, uids: &[u32]) -> Result<BTreeMap<u32, i64>, Failure> {
+    /// The times of arrival of the first `uids` that are wanted: all of them, or more than `limit`.
+    async fn arrivals(
+        &mut self,
+        uids: &[u32],
+        limit: usize,
+        is_wanted: impl Fn(u32, i64) -> bool,
+    ) -> Result<BTreeMap<u32, i64>, Failure> {
         let mut arrivals = BTreeMap::new();
         for some in uids.chunks(UIDS_PER_FETCH) {
             for (uid, text) in self.imap.arrivals(some).await? {
                 let time = Timestamp::strptime("%d-%b-%Y %H:%M:%S %z", text.trim());
                 let time = time.map_err(|_| self.failure(&format!("message {uid} has the invalid time `{text}`")))?;
-                arrivals.insert(uid, time.as_second());
+                arrivals.extend(is_wanted(uid, time.as_second()).then_some((uid, time.as_second())));
+            }
+            if arrivals.len() > limit {
+                break;
             }
         }
         Ok(arrivals)
