@@ -239,7 +239,7 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("openraft", &["replication"]),
     ("miniz_oxide", &["node"]),
     ("flate2", &["fleetctl", "operations", "grpc-server", "tool-server", "logs", "backup", "fleet-tools"]),
-    ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "fleetd"]),
+    ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "fleetd", "fleet-tools"]),
     ("rumqttc", &["effects"]),
     ("tokio-tungstenite", &["effects", "rest", "fleet-tools"]),
     ("prost", &["protocol", "grpc-server"]),
