@@ -15,7 +15,7 @@ do:
       with:
         server: ${ $secrets.mailbox.server }
         user: ${ $secrets.mailbox.user }
-        # With OAuth, pass `$secrets.mailbox.oauth` as `oauth` instead.
+        # Pass each member that your secret has in this way: `oauth` in place of `password`, and `tls`, `caFile` or `timeoutSeconds`.
         password: ${ $secrets.mailbox.password }
         folder: ${ .[0].data.folder }
         uid: ${ .[0].data.uid }

@@ -330,6 +330,8 @@ async fn form_changes_only_what_its_visitor_changed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forms_manage_a_mail_trigger() {
     let (_cluster, operator, visitor) = start("op-page-mail").await;
+    let form = visitor.page("/ui/do/mail_create?back=%2Ftriggers").await;
+    assert_eq!(form.matches("(required)").count(), 3, "the name, the workflow and the secret");
     visitor.press("/triggers", "mail_create", &[("name", "in"), ("workflow", HELLO), ("mail", "mailbox")]).await;
     visitor.press("/triggers/in", "mail_set", &[("folder", "Invoices")]).await;
     let mailbox = operator.json(&["trigger", "get", "in"]).await["mailbox"].take();

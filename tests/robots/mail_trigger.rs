@@ -118,6 +118,10 @@ async fn mail_waits_while_its_trigger_shows_an_error() {
     dovecot.deliver(INVOICE);
     until_error(&operator, "`examples` may not use it").await;
 
+    let mut with_folder = dovecot.account();
+    with_folder["folder"] = "Invoices".into();
+    store(&operator, &with_folder, "examples").await;
+    until_error(&operator, "has another `folder` than the trigger").await;
     let mut mistyped = dovecot.account();
     mistyped["password"] = "mistyped".into();
     store(&operator, &mistyped, "examples").await;
@@ -138,5 +142,26 @@ async fn mail_waits_while_its_trigger_shows_an_error() {
     assert_eq!(outputs(&cluster, &operator).await, [json!({"subject": "invoice", "files": [attachment]})]);
     assert_eq!(fs::read_to_string(attachment).expect("it is saved"), "17;5");
     // A repeated command succeeds, although the position in the folder has changed.
-    operator.must(&create).await;
+    let repeated = operator.run_with(&create, b"").await;
+    assert!(repeated.code == Some(0) && repeated.stderr.contains("if the login works"), "{}", repeated.stderr);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs dovecot"]
+async fn skips_and_cooldowns_do_not_wait_for_a_check() {
+    let (dovecot, cluster) = tokio::join!(Dovecot::start(), Cluster::start("mail-pace", 1, 2));
+    let (operator, file) = (Operator::at(cluster.nodes[0].endpoint()), cluster.root().join("long.json"));
+    fs::write(&file, super::workflow(&json!({}), &json!([{"pause": {"wait": {"hours": 1}}}]))).expect("it is written");
+    let create = words("trigger create inbox --mail mailbox --check-every 1h --look-back 1h --workflow");
+    operator.until_accepted(&[create.as_slice(), &[&path_text(&file)]].concat()).await;
+    operator.must(&words("schedule set inbox --overlap skip")).await;
+    store(&operator, &dovecot.account(), "test").await;
+    // Each change starts one check, and the next one is due in hours.
+    for (change, count) in [("trigger set inbox --check-every 2h", 3), ("trigger set inbox --cooldown 1s", 6)] {
+        for _ in 0..3 {
+            dovecot.deliver("Subject: a\n\n");
+        }
+        operator.must(&words(change)).await;
+        until_trigger(&operator, change, |trigger| trigger["fired"] == count && trigger["error"].is_null()).await;
+    }
 }

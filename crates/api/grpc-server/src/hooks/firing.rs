@@ -80,7 +80,7 @@ impl Hooks {
         match (place, schedule.filter(|schedule| starts_directly(schedule, &trigger))) {
             (Some(place), Some(schedule)) => {
                 let job = JobId::of_tick(schedule.id, place.0);
-                self.check_started(&request.name, place, job)?;
+                self.check_started(&request, place, job)?;
                 let response = self.job_after(job, wait).await?;
                 Ok(v1::FireTriggerResponse { place: place.0, ..response })
             }
@@ -138,8 +138,8 @@ impl Hooks {
     }
 
     /// Reports an event for which the schedule has not started `job`.
-    fn check_started(&self, name: &str, place: EventPlace, job: JobId) -> Result<(), Error> {
-        let reader = self.site.reader()?;
+    fn check_started(&self, request: &v1::FireTriggerRequest, place: EventPlace, job: JobId) -> Result<(), Error> {
+        let (name, reader) = (request.name.as_str(), self.site.reader()?);
         let schedule = schedules::schedule(&reader, name).map_err(read_failed)?;
         let recent = schedule.map(|schedule| schedule.recent).unwrap_or_default();
         let is_passed = recent.iter().any(|one| one.tick > place.0);
@@ -148,6 +148,8 @@ impl Hooks {
                 "this event arrived before, and its job was skipped or has been deleted"
             }
             None | Some(OccurrenceResult::Started(_)) => return Ok(()),
+            // A mail has no sender that waits for the reason, and an error would delay the next mail.
+            Some(OccurrenceResult::Overlapped) if request.cursor.is_some() => return Ok(()),
             Some(OccurrenceResult::Overlapped) => "its schedule skips events while an earlier job runs",
             Some(_) => "its schedule could not start a job",
         };

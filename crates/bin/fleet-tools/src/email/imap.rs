@@ -284,5 +284,11 @@ fn login_advice(host: &str, greeting: &Response<'_>) -> &'static str {
 async fn encrypt(endpoint: &Endpoint, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, Failure> {
     let name = ServerName::try_from(endpoint.host.clone()).map_err(|error| endpoint.broken(&error))?;
     let stream = TlsConnector::from(Arc::new(endpoint.tls_config()?)).connect(name, stream).await;
-    Ok(Box::new(stream.map_err(|error| endpoint.broken(&error))?))
+    let stream = stream.map_err(|error| match endpoint.broken(&error) {
+        failure if endpoint.scheme == "imaps" && failure.message.contains("InvalidContentType") => {
+            endpoint.failure(failure.kind, "this port does not begin with TLS; use imap://, or the port for TLS")
+        }
+        failure => failure,
+    })?;
+    Ok(Box::new(stream))
 }

@@ -7,6 +7,7 @@ mod cursor;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
+use std::time::{Duration, Instant};
 
 use fleet_tool_server::files::RESULT_BYTES_MAX;
 use fleet_tool_server::{Failure, FailureKind};
@@ -17,6 +18,7 @@ use self::cursor::{Backlog, Cursor, Mark, fingerprint};
 use super::imap::{Imap, Numbering, SCHEMES, with_connection};
 use super::syntax::Command;
 use super::{arguments, message};
+use crate::endpoint::time_limit;
 
 const LIMIT_DEFAULT: usize = 20;
 /// The start of a header, in case a message has no blank line.
@@ -55,6 +57,7 @@ pub(super) fn poll(arguments: PollMessages) -> Result<Value, Failure> {
     let (account, mut cursor) = (arguments.account(&SCHEMES)?, first_cursor(&arguments)?);
     let name = arguments.folder.as_deref().unwrap_or("INBOX");
     let place = fingerprint(&json!([account.endpoint.host, account.user(), name]).to_string());
+    let (start, time) = (Instant::now(), time_limit(arguments.timeout_seconds)?);
     with_connection(&account, arguments.timeout_seconds, async |imap| {
         let numbering = imap.open("EXAMINE", Some(name), None).await?;
         let mut folder = Folder { imap, name, numbering };
@@ -68,11 +71,20 @@ pub(super) fn poll(arguments: PollMessages) -> Result<Value, Failure> {
         // `new` may lack messages after its first `limit` ones, so the cursor must not pass them.
         let (mut messages, mut size, mut has_more) = (Vec::new(), 0, new.len() > limit);
         for (uid, arrived) in new.into_iter().take(limit) {
-            if size > RESULT_BYTES_MAX / 2 {
+            if is_enough(size, start.elapsed(), time) {
                 has_more = true;
                 break;
             }
-            let Some((mut message, mark)) = folder.describe(uid, arrived).await? else { continue };
+            let (mut message, mark) = match folder.describe(uid, arrived).await {
+                Ok(Some(described)) => described,
+                Ok(None) => continue,
+                Err(failure) if messages.is_empty() => return Err(failure),
+                // The earlier messages need not wait. The next call begins with this one, and reports its failure.
+                Err(_) => {
+                    has_more = true;
+                    break;
+                }
+            };
             cursor.take(uid, mark);
             message["cursor"] = cursor.encode().into();
             size += message.to_string().len();
@@ -83,6 +95,11 @@ pub(super) fn poll(arguments: PollMessages) -> Result<Value, Failure> {
         }
         Ok(json!({"messages": messages, "cursor": cursor.encode(), "more": has_more}))
     })
+}
+
+/// Whether a call returns the `size` bytes of messages that it has. One that exceeds its `time` would lose them all.
+fn is_enough(size: usize, elapsed: Duration, time: Duration) -> bool {
+    size > RESULT_BYTES_MAX / 2 || (size > 0 && elapsed > time / 2)
 }
 
 fn first_cursor(arguments: &PollMessages) -> Result<Cursor, Failure> {
@@ -183,9 +200,7 @@ impl Folder<'_, '_> {
         });
         let (decoded, problem) = match self.header(uid).await? {
             Ok(bytes) => (message::decode(&bytes, false).0, None),
-            Err(_) if self.imap.search(&Command::new(format!("UID SEARCH UID {uid}"))).await?.is_empty() => {
-                return Ok(None);
-            }
+            Err(_) if !self.has(uid).await? => return Ok(None),
             Err(problem) => (Value::Null, Some(problem)),
         };
         let fields = FIELDS.map(|field| &decoded[field]);
@@ -195,18 +210,62 @@ impl Folder<'_, '_> {
         Ok(Some((result, (arrived, content))))
     }
 
-    /// The header of a message, or why the server does not deliver it although the folder works. Servers close the
-    /// connection at a damaged message, which must not block those after it.
+    async fn has(&mut self, uid: u32) -> Result<bool, Failure> {
+        Ok(!self.imap.search(&Command::new(format!("UID SEARCH UID {uid}"))).await?.is_empty())
+    }
+
+    /// The header of a message, or why the server does not deliver it. A damaged message must not block those after it, and
+    /// an outage must not use up messages. Both look the same, so the call fails until the server delivers a later message.
     async fn header(&mut self, uid: u32) -> Result<Result<Vec<u8>, String>, Failure> {
-        let mut problem = String::new();
-        for _ in 0..2 {
-            match self.imap.fetch(uid, HEADER).await {
-                Ok(fetched) => return Ok(fetched.bytes.ok_or_else(|| "the server has sent no header".to_owned())),
-                Err(failure) => problem = failure.message,
-            }
-            self.imap.reconnect().await?;
-            self.imap.open("EXAMINE", Some(self.name), self.numbering.validity).await?;
+        if let Ok(bytes) = self.fetch_header(uid).await? {
+            return Ok(Ok(bytes));
         }
+        let is_working = self.delivers_after(uid).await?;
+        let outcome = self.fetch_header(uid).await?;
+        if let Err(problem) = &outcome
+            && !is_working
+            && self.has(uid).await?
+        {
+            return Err(self.failure(&format!(
+                "message {uid} waits until the server delivers it or a later one; if it is damaged, move it to another \
+                 folder ({problem})"
+            )));
+        }
+        Ok(outcome)
+    }
+
+    /// Whether the server delivers the message after `uid`, or the newest one.
+    async fn delivers_after(&mut self, uid: u32) -> Result<bool, Failure> {
+        let mut later = self.imap.search(&Command::new(format!("UID SEARCH UNDELETED UID {uid}:*"))).await?;
+        later.retain(|other| *other > uid);
+        let newest = later.pop();
+        for other in later.first().copied().into_iter().chain(newest) {
+            if self.fetch_header(other).await?.is_ok() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// One attempt to get a header. The folder is open afterwards, although servers close the connection at a failure.
+    async fn fetch_header(&mut self, uid: u32) -> Result<Result<Vec<u8>, String>, Failure> {
+        let problem = match self.imap.fetch(uid, HEADER).await {
+            Ok(fetched) => return Ok(fetched.bytes.ok_or_else(|| "the server has sent no header".to_owned())),
+            Err(failure) => failure.message,
+        };
+        self.imap.reconnect().await?;
+        self.imap.open("EXAMINE", Some(self.name), self.numbering.validity).await?;
         Ok(Err(problem))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_call_returns_what_it_has() {
+        let ends = |(size, seconds)| is_enough(size, Duration::from_secs(seconds), Duration::from_secs(60));
+        assert_eq!([(1, 29), (1, 31), (0, 31), (RESULT_BYTES_MAX, 0)].map(ends), [false, true, false, true]);
     }
 }

@@ -115,3 +115,29 @@ fn unreadable_message_does_not_block_the_next() {
     assert_eq!(json!([each(&messages, "uid"), each(&messages, "subject")]), json!([[1, 2, 3], ["1", null, "3"]]));
     assert!(messages[1]["error"].is_string() && messages[2]["error"].is_null(), "{messages}");
 }
+
+#[test]
+#[ignore = "needs dovecot"]
+fn messages_wait_during_an_outage() {
+    let mut files = Vec::new();
+    let (daemon, port, _) = start_dovecot(|daemon| {
+        (1..=3).for_each(|number| deliver(daemon, number, 0, &format!("Subject: {number}")));
+        for name in ["mail/new/2.test", "mail/new/3.test"] {
+            let file = File::open(daemon.path().join(name)).expect("it exists");
+            file.set_permissions(PermissionsExt::from_mode(0o0)).expect("it is ours");
+            files.push(file);
+        }
+    });
+    let mut reader = Reader::new(&daemon, port);
+    let first = reader.email.call("poll", reader.arguments());
+    assert_eq!(json!([each(&first["messages"], "subject"), first["more"]]), json!([["1"], true]));
+    reader.cursor = first["cursor"].clone();
+    reader.email.fails("poll", reader.arguments(), "runtime 500", "message 2 waits");
+    for file in files {
+        file.set_permissions(PermissionsExt::from_mode(0o600)).expect("it is ours");
+    }
+    assert_eq!(each(&reader.new_messages(), "subject"), json!(["2", "3"]));
+
+    let wrapped = with(&reader.account, json!({"server": format!("imaps://127.0.0.1:{port}")}));
+    reader.email.fails("poll", wrapped, "communication 503", "does not begin with TLS");
+}

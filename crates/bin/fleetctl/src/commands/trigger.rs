@@ -176,7 +176,10 @@ async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(
     render::data(session.format, &trigger, || url.clone())?;
     render::say(&format!("Created trigger {}.", trigger.name));
     if trigger.mailbox.is_some() {
-        render::say(&format!("Run `fleetctl trigger get {}` in a few seconds; it shows a failed login.", trigger.name));
+        render::say(&format!(
+            "Run `fleetctl trigger get {}` in a few seconds to see if the login works.",
+            trigger.name
+        ));
     }
     if let Some(webhook) = &trigger.webhook {
         render::say(if webhook.url.is_some() { "Call it:" } else { "Call it on the machine of a node:" });

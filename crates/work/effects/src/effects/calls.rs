@@ -7,7 +7,7 @@ use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::machine::effect::call::{A2aRequest, GrpcRequest, McpRequest, McpTransport};
 use fleet_workflow::machine::effect::tool::ToolRequest;
-use fleet_workflow::machine::event::Outcome;
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::Value;
 
 use super::{Effects, Stop, while_allowed};
@@ -62,25 +62,34 @@ impl Effects {
 
     /// Calls a tool for a trigger, with the members of the JSON object in `secret` as further arguments. The caller has
     /// checked that the trigger may use it. Only errors are masked: a result has the trigger's position, which must stay intact.
+    ///
+    /// # Errors
+    /// If the secret cannot be read, or contradicts an argument of `request`. The tool is not called then.
     pub async fn call_for_trigger(
         &self,
         context: EffectContext,
         mut request: ToolRequest,
         secret: &str,
-    ) -> EffectReport {
-        let mut arguments = match self.inner.secrets.object(context.job, secret).await {
-            Ok(members) => members,
-            Err(error) => return EffectReport::of(Outcome::Err(error)),
-        };
+    ) -> Result<EffectReport, ErrorObject> {
+        let mut arguments = self.inner.secrets.object(context.job, secret).await?;
         let mask =
             Mask::of(arguments.iter().filter(|(name, _)| !NAMED_IN_ERRORS.contains(&name.as_str())).map(|pair| pair.1));
-        arguments.extend(request.arguments.expose().as_object().cloned().unwrap_or_default());
+        for (name, value) in request.arguments.expose().as_object().cloned().unwrap_or_default() {
+            if arguments.get(&name).is_some_and(|other| *other != value) {
+                let detail = format!(
+                    "the secret `{secret}` has another `{name}` than the trigger; remove it from the secret, and see \
+                     `fleetctl trigger set --help`"
+                );
+                return Err(ErrorObject::standard("validation", 400, "secret not valid", detail));
+            }
+            arguments.insert(name, value);
+        }
         request.arguments = Value::Object(arguments).into();
         let mut report = Box::pin(self.call_tool(context, &request, &Mask::default())).await;
         if let Ok(outcome @ Outcome::Err(_)) = &mut report.outcome {
             mask.outcome(outcome);
         }
-        report
+        Ok(report)
     }
 
     async fn run_call(

@@ -15,7 +15,7 @@ pub(super) fn stored(settings: &v1::TriggerSettings, known: Option<&MailWatch>) 
     let secret = settings.mail.clone().unwrap_or_default();
     let is_plain = secret.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
     // The message does not quote it, because it may be an address with a password.
-    if !is_plain || !(1..=SECRET_NAME_BYTES_MAX).contains(&secret.len()) {
+    if !is_plain || secret.starts_with('.') || !(1..=SECRET_NAME_BYTES_MAX).contains(&secret.len()) {
         return Err(refused(
             "`--mail` must be the name of a secret that has `server`, `user`, and `password` or `oauth`",
         ));
@@ -71,6 +71,14 @@ pub(super) fn message(mail: &MailWatch, common: v1::TriggerSettings) -> v1::Trig
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn secret_has_a_name_that_a_site_can_store() {
+        let is_valid = |name: &str| {
+            stored(&v1::TriggerSettings { mail: Some(name.to_owned()), ..v1::TriggerSettings::default() }, None).is_ok()
+        };
+        assert_eq!(["mail.box", ".mailbox", "imap://a:b@c"].map(is_valid), [true, false, false]);
+    }
 
     #[test]
     fn only_authors_of_the_namespace_use_its_secret() {

@@ -49,7 +49,7 @@ pub(super) const CREATE_FILES: Action = Action {
 pub(super) const CREATE_MAIL: Action = Action {
     fields: &["name", "workflow", "mail", "folder", "lookBackMs"],
     more_fields: MORE_OF_MAIL,
-    keywords,
+    keywords: new_mail_keywords,
     ..Action::new(
         "mail_create",
         &Open(triggers::CREATE, |visit, trigger| visit.to("/triggers").below(&trigger.name)),
@@ -147,6 +147,12 @@ fn keywords() -> Value {
         "folder": { "description": "The folder in the mailbox. The default is `INBOX`." },
         "lookBackMs": { "description": "Mail that arrived this long ago starts jobs too. By default, only new mail does." },
     })
+}
+
+fn new_mail_keywords() -> Value {
+    let mut all = keywords();
+    all["required"] = json!(["workflow", "mail"]);
+    all
 }
 
 /// The settings of all kinds, named as in the input.

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::daemon::start::parts::Parts;
-use check::Check;
+use check::{Check, Ending};
 
 /// The pause between two readings of the triggers.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -48,8 +48,8 @@ struct Watcher {
 struct Mailbox {
     /// The version of the trigger's settings, and whether a robot may watch it. A change starts a check at once.
     basis: (Timestamp, bool),
-    /// At most one check. It returns whether the login was refused.
-    check: JoinSet<bool>,
+    /// At most one check.
+    check: JoinSet<Ending>,
     due: Instant,
     /// Refused logins in a row.
     refusals: u32,
@@ -78,8 +78,10 @@ impl Watcher {
             let fresh = || Mailbox { basis, check: JoinSet::new(), due: Instant::now(), refusals: 0 };
             let mut mailbox = earlier.remove(&trigger.caller()).filter(|one| one.basis == basis).unwrap_or_else(fresh);
             if let Some(ended) = mailbox.check.try_join_next() {
-                mailbox.refusals = if matches!(ended, Ok(false)) { 0 } else { mailbox.refusals + 1 };
-                mailbox.due = Instant::now() + turns::pause(mail, mailbox.refusals);
+                let ending = ended.unwrap_or(Ending::Refused);
+                mailbox.refusals = if ending == Ending::Refused { mailbox.refusals + 1 } else { 0 };
+                let pause = if ending == Ending::More { Duration::ZERO } else { turns::pause(mail, mailbox.refusals) };
+                mailbox.due = Instant::now() + pause;
             }
             let is_due = mailbox.due <= Instant::now() && trigger.cooldown_left_ms(SystemClock.now()) == 0;
             if is_due && mailbox.check.is_empty() {

@@ -16,7 +16,7 @@ use fleet_store::state::access;
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::tool::{FileRules, ToolRequest};
-use fleet_workflow::machine::event::Outcome;
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::watch;
@@ -37,6 +37,17 @@ pub(super) struct Check {
     pub(super) name: String,
     pub(super) trigger: Trigger,
     pub(super) mail: MailWatch,
+}
+
+/// How a check has ended. It decides when the next one is due.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    /// No message waits, or the check has failed for another reason than the login.
+    Usual,
+    /// Further messages wait only for the cooldown.
+    More,
+    /// The login was refused.
+    Refused,
 }
 
 /// The result of `email.poll`.
@@ -72,17 +83,29 @@ impl From<Error> for Problem {
     }
 }
 
+/// Reads the outcome of a call, which is `None` if it was interrupted. With an error in `called`, no login was tried.
+fn read_result(called: Result<Option<Outcome>, ErrorObject>) -> Result<Polled, Problem> {
+    match called {
+        Ok(Some(Outcome::Ok(result))) => serde_json::from_value(result)
+            .map_err(|error| format!("the result of `email.poll` is invalid: {error}").into()),
+        Ok(Some(Outcome::Err(error))) => {
+            Err(Problem { is_refused_login: error.status == REFUSED, text: error.detail.unwrap_or_default() })
+        }
+        Ok(None) => Err("the check was interrupted".to_owned().into()),
+        Err(error) => Err(error.detail.unwrap_or_default().into()),
+    }
+}
+
 impl Check {
-    /// Reports the new messages if this node `is_watcher`, and records the error or its end. Returns whether the login was
-    /// refused.
-    pub(super) async fn run(self, is_watcher: bool) -> bool {
-        let problem = if is_watcher { self.report_new().await.err() } else { Some(self.without_robot().into()) };
-        let text = problem.as_ref().map(|problem| format!("{}: {}", self.parts.identity.name, problem.text));
+    /// Reports the new messages if this node `is_watcher`, and records the error or its end.
+    pub(super) async fn run(self, is_watcher: bool) -> Ending {
+        let result = if is_watcher { self.report_new().await } else { Err(self.without_robot().into()) };
+        let text = result.as_ref().err().map(|problem| format!("{}: {}", self.parts.identity.name, problem.text));
         let report = v1::FireTriggerRequest { error: Some(text.unwrap_or_default()), ..self.about() };
         if let Err(error) = self.parts.events().hooks().report(&report).await {
             tracing::debug!(trigger = self.name, error = %chain(&error), "the result of a mail check was not recorded");
         }
-        problem.is_some_and(|problem| problem.is_refused_login)
+        result.unwrap_or_else(|problem| if problem.is_refused_login { Ending::Refused } else { Ending::Usual })
     }
 
     fn about(&self) -> v1::FireTriggerRequest {
@@ -114,7 +137,7 @@ impl Check {
         }
     }
 
-    async fn report_new(&self) -> Result<(), Problem> {
+    async fn report_new(&self) -> Result<Ending, Problem> {
         let (hooks, mut cursor) = (self.parts.events().hooks(), self.mail.cursor.clone());
         let step = |from: &str, to: &str| {
             Some(v1::CursorStep { from: Digest::of(from.as_bytes()).0.to_vec(), to: to.to_owned() })
@@ -125,9 +148,9 @@ impl Check {
             for message in polled.messages {
                 let event = self.event(&cursor, &message);
                 let report = v1::FireTriggerRequest { event, cursor: step(&cursor, &message.cursor), ..self.about() };
-                // Without a place, another check was faster. The cooldown allows one event at a time.
-                if hooks.report(&report).await?.place == 0 || self.trigger.cooldown_ms > 0 {
-                    return Ok(());
+                // Without a place, another check was faster.
+                if hooks.report(&report).await?.place == 0 {
+                    return Ok(Ending::Usual);
                 }
                 cursor = message.cursor;
             }
@@ -135,7 +158,10 @@ impl Check {
                 hooks.report(&v1::FireTriggerRequest { cursor: step(&cursor, &polled.cursor), ..self.about() }).await?;
             }
             if !polled.more {
-                return Ok(());
+                return Ok(Ending::Usual);
+            }
+            if self.trigger.cooldown_ms > 0 {
+                return Ok(Ending::More);
             }
             cursor = polled.cursor;
         }
@@ -143,12 +169,13 @@ impl Check {
 
     async fn poll(&self, cursor: &str) -> Result<Polled, Problem> {
         let since = self.trigger.created_at.saturating_sub(Duration::from_millis(self.mail.look_back_ms)).to_string();
+        // The cooldown allows one event at a time.
+        let limit = if self.trigger.cooldown_ms > 0 { 1 } else { MESSAGES_PER_CALL };
         let request = ToolRequest {
             server: "email".to_owned(),
             transport: None,
             tool: "poll".to_owned(),
-            arguments:
-                json!({"folder": self.mail.folder, "cursor": cursor, "since": since, "limit": MESSAGES_PER_CALL}).into(),
+            arguments: json!({"folder": self.mail.folder, "cursor": cursor, "since": since, "limit": limit}).into(),
             session: None,
             idle_ms: SERVER_LIFETIME_MS,
             total_ms: SERVER_LIFETIME_MS,
@@ -167,14 +194,8 @@ impl Check {
             // The call changes nothing, so it needs no lease.
             lease: Lease::unlimited(),
         };
-        match self.effects.call_for_trigger(context, request, &self.mail.secret).await.outcome {
-            Ok(Outcome::Ok(result)) => serde_json::from_value(result)
-                .map_err(|error| format!("the result of `email.poll` is invalid: {error}").into()),
-            Ok(Outcome::Err(error)) => {
-                Err(Problem { is_refused_login: error.status == REFUSED, text: error.detail.unwrap_or_default() })
-            }
-            Err(_) => Err("the check was interrupted".to_owned().into()),
-        }
+        let called = self.effects.call_for_trigger(context, request, &self.mail.secret).await;
+        read_result(called.map(|report| report.outcome.ok()))
     }
 
     /// The event for the `message` that follows `cursor`, JSON. Its id stands for this step, so a repeated report has the
@@ -188,5 +209,17 @@ impl Check {
             subject: None,
         };
         json!(attributes.with(&message.data)).to_string().into_bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_secret_is_no_refused_login() {
+        let error = || ErrorObject::standard("authorization", REFUSED, "refused", "why");
+        let is_refused = |called| read_result(called).err().map(|problem| problem.is_refused_login);
+        assert_eq!([Err(error()), Ok(Some(Outcome::Err(error())))].map(is_refused), [Some(false), Some(true)]);
     }
 }
