@@ -156,6 +156,7 @@ impl Observer {
         let mut minutes = self.monitor.minutes();
         let tally = minutes.at(at);
         tally.count_job(job.state, workflow, duration_ms(job));
+        tally.count_for_namespace(job.state, workflow);
         if job.state != JobState::Cancelled && !workflow.is_empty() {
             let workflow = if is_test { "test runs" } else { workflow };
             tally.workflows.count(workflow, job.state != JobState::Completed, duration_ms(job).unwrap_or(0), at.0);

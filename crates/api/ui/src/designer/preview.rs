@@ -79,6 +79,7 @@ impl Results {
     pub(super) async fn add_trial(&mut self, visit: &Visit, job: &str) {
         if let Some(job) = visit.glance(jobs::GET, jobs::Which { job: job.to_owned() }).await {
             self.trials.push(Past::read(visit, job).await);
+            self.trials.drain(..self.trials.len().saturating_sub(TRIALS_MAX));
         }
     }
 

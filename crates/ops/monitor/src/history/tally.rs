@@ -12,6 +12,8 @@ use crate::machine::{percent, tenths};
 
 /// Workflows whose failures a tally names.
 const FAILING_WORKFLOWS_MAX: usize = 20;
+/// Namespaces whose jobs a tally counts, so that an hour fits into a document.
+const NAMESPACES_MAX: usize = 200;
 
 /// The load of the site at one time, or a sum of such samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +54,9 @@ pub struct Tally {
     /// The jobs of each workflow.
     #[serde(skip_serializing_if = "Workflows::is_empty")]
     pub(crate) workflows: Workflows,
+    /// The completed, failed and cancelled jobs of each namespace.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    namespaces: BTreeMap<String, [u64; 3]>,
     /// Minutes with samples.
     minutes: u64,
     samples: u64,
@@ -77,6 +82,26 @@ impl Tally {
         }
     }
 
+    /// Counts a job that ended in `state` for the namespace of its `workflow`.
+    pub(crate) fn count_for_namespace(&mut self, state: JobState, workflow: &str) {
+        let counts = match state {
+            JobState::Completed => [1, 0, 0],
+            JobState::Cancelled => [0, 0, 1],
+            _ => [0, 1, 0],
+        };
+        if let Some((namespace, _)) = workflow.split_once('/') {
+            self.add_to_namespace(namespace, counts);
+        }
+    }
+
+    fn add_to_namespace(&mut self, namespace: &str, counts: [u64; 3]) {
+        if let Some(known) = self.namespaces.get_mut(namespace) {
+            known.iter_mut().zip(counts).for_each(|(known, count)| *known += count);
+        } else if self.namespaces.len() < NAMESPACES_MAX {
+            self.namespaces.insert(namespace.to_owned(), counts);
+        }
+    }
+
     /// Adds a sample to the tally of a minute.
     pub fn sample(&mut self, load: Load) {
         self.minutes = 1;
@@ -94,6 +119,7 @@ impl Tally {
         self.durations.add(&other.durations);
         other.failures.iter().for_each(|(workflow, failed)| self.add_failures(workflow, *failed));
         self.workflows.add(&other.workflows);
+        other.namespaces.iter().for_each(|(namespace, counts)| self.add_to_namespace(namespace, *counts));
         self.minutes += other.minutes;
         self.samples += other.samples;
         self.load.add(other.load);
@@ -115,8 +141,11 @@ impl Tally {
     /// The part that is known to belong to `namespaces`.
     #[must_use]
     pub fn within(mut self, namespaces: &[String]) -> Self {
-        let (completed, failed) = self.workflows.keep(namespaces);
-        Self { completed, failed, workflows: self.workflows, ..Self::default() }
+        self.workflows.keep(namespaces);
+        self.namespaces.retain(|namespace, _| namespaces.contains(namespace));
+        let [completed, failed, cancelled] =
+            [0, 1, 2].map(|at| self.namespaces.values().map(|counts| counts[at]).sum());
+        Self { completed, failed, cancelled, workflows: self.workflows, ..Self::default() }
     }
 
     /// Number of ended jobs.
@@ -163,7 +192,7 @@ mod tests {
             [("shop/a", JobState::Completed), ("shop/b", JobState::Failed), ("shopping/a", JobState::Failed)]
         {
             tally.count_job(state, workflow, Some(5));
-            tally.workflows.count(workflow, state == JobState::Failed, 5, 0);
+            tally.count_for_namespace(state, workflow);
         }
         let part = tally.within(&["shop".to_owned()]);
         assert_eq!((part.completed, part.failed, part.failures()), (1, 1, Vec::new()));

@@ -53,10 +53,9 @@ impl Workflows {
         }
     }
 
-    /// Keeps the workflows of `namespaces`. Returns their completed and failed jobs.
-    pub(crate) fn keep(&mut self, namespaces: &[String]) -> (u64, u64) {
+    /// Keeps the workflows of `namespaces`.
+    pub(crate) fn keep(&mut self, namespaces: &[String]) {
         self.0.retain(|name, _| name.split_once('/').is_some_and(|(own, _)| namespaces.iter().any(|one| one == own)));
-        self.0.values().fold((0, 0), |(completed, failed), one| (completed + one.completed, failed + one.failed))
     }
 
     /// Whether it has no jobs.
