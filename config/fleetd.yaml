@@ -152,9 +152,10 @@ robot:
     # Names of secrets that jobs may use, or `*` for all. With `shell` or `script` this is no protection unless `robot.user`
     # is set: programs run as the user of fleetd and can read all its files. `fleetctl config reload` applies a change.
     secrets: []
-    # Standard tool servers that jobs may use: `browser`, `desktop`, `email`, `files`, `pdf`, `sheet`, `sql`, or `*` for all. All but
-    # `files` need the program `fleet-tools`. Tools reach every host and use the files of the user of jobs, except the data and
-    # secrets directories. Allow them only where you would allow `shell`. Each one that works here becomes the tag `tool:NAME`.
+    # Standard tool servers that jobs may use: `browser`, `desktop`, `email`, `files`, `ftp`, `ocr`, `pdf`, `sftp`, `sheet`, `sql`,
+    # `word`, `xml`, or `*` for all. All but `files` need the program `fleet-tools`. Tools reach every host and use the files of the
+    # user of jobs, except the data and secrets directories, and `desktop` starts any program. Allow them only where you would allow
+    # `shell`. Each one that works here becomes the tag `tool:NAME`.
     tools: []
   # Other MCP servers that jobs may use by name, each with its program and arguments: `{git: [uvx, mcp-server-git]}`.
   tools: {}
