@@ -1,12 +1,17 @@
 //! The server `browser` with a real Chromium and pages on loopback. A start is slow, so a test covers a whole topic.
 
 mod choices;
+mod codes;
 mod elements;
 mod failures;
 mod lookalikes;
+mod mouse;
 mod pages;
+mod printing;
 mod processes;
+mod sign_in;
 mod site;
+mod snapshots;
 mod tables;
 mod typing;
 

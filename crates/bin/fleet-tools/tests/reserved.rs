@@ -185,7 +185,10 @@ fn browser_refuses_the_folders_of_the_node() {
     let url = format!("file://{}/to-key", machine.path().display());
     browser.fails("open", json!({"url": url}), "validation 400", "local files are not allowed");
     let page = "data:text/html,<input type=file><a download=new href='data:text/plain,x'>Get</a>";
+    let sign_in = json!({"signInFile": "to-new", "signInKey": "sixteen characters"});
+    browser.fails("open", sign_in, DENIED, "data directory");
     browser.call("open", json!({"url": page}));
+    browser.fails("pdf", json!({"path": "to-data/new.pdf"}), DENIED, "data directory");
     browser.fails("upload", json!({"css": "input", "path": "to-key"}), DENIED, "data directory");
     browser.fails("screenshot", json!({"path": "to-data/new.png"}), DENIED, "data directory");
     browser.fails("download", json!({"css": "a", "path": "to-data/"}), DENIED, "data directory");

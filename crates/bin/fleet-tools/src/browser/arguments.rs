@@ -8,6 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::cookies::Cookie;
+
 const TIMEOUT_SECONDS_MAX: f64 = 3_600.0;
 
 /// Arguments with a time limit.
@@ -34,9 +36,9 @@ macro_rules! timed {
     };
 }
 
-timed!(Open, Limit, Tab, Evaluate => |own| own.timeout_seconds);
-timed!(Click, Hover, Type, Press, Select, Check, Upload => |own| own.target.timeout_seconds);
-timed!(Wait, Read, Table, Screenshot, Download => |own| own.target.timeout_seconds);
+timed!(Open, Limit, Tab, Evaluate, Pdf, CookieFilter, SetCookies => |own| own.timeout_seconds);
+timed!(Click, Hover, Type, Press, Select, Check, Upload, TypeCode, Scroll, Drag => |own| own.target.timeout_seconds);
+timed!(Wait, Read, Table, Screenshot, Download, Snapshot => |own| own.target.timeout_seconds);
 
 /// The arguments that choose an element, and the time to wait for it.
 #[derive(Default, Deserialize, JsonSchema)]
@@ -93,6 +95,10 @@ pub(super) struct Open {
     pub(super) proxy: Option<String>,
     /// At the browser's start: whether to accept invalid certificates. Default: false.
     pub(super) ignore_certificate_errors: Option<bool>,
+    /// At the browser's start: the file from which to restore a sign-in, and to which `saveSignIn` writes it.
+    pub(super) sign_in_file: Option<PathBuf>,
+    /// With `signInFile`: the key that encrypts it, with at least 16 characters. Take it from a secret.
+    pub(super) sign_in_key: Option<String>,
     /// Time limit of the call. Default: 30.
     pub(super) timeout_seconds: Option<f64>,
 }
@@ -369,6 +375,132 @@ pub(super) struct Evaluate {
     pub(super) argument: Option<Value>,
     /// The selector of the `iframe` in which the script runs.
     pub(super) frame: Option<String>,
+    /// Time limit of the call. Default: 30.
+    pub(super) timeout_seconds: Option<f64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct TypeCode {
+    #[serde(flatten)]
+    pub(super) target: Target,
+    /// The key for authenticator apps, or the `otpauth://` URL of its QR code. Take it from a secret.
+    pub(super) secret: String,
+    /// The length of a code: 6, 7 or 8. Default: that of the URL, or 6.
+    pub(super) digits: Option<u8>,
+    /// The seconds for which a code is valid. Default: those of the URL, or 30.
+    pub(super) period: Option<u16>,
+    /// The hash function of the codes. Default: that of the URL, or `sha1`.
+    pub(super) algorithm: Option<Algorithm>,
+    /// A key to press afterwards, such as `Enter`.
+    pub(super) press: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Algorithm {
+    Sha1,
+    Sha256,
+    Sha512,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Scroll {
+    #[serde(flatten)]
+    pub(super) target: Target,
+    /// The edge to scroll to. Without `to` and a distance, the element is brought into view.
+    pub(super) to: Option<Edge>,
+    /// The pixels to scroll to the right; negative is to the left.
+    pub(super) by_x: Option<i32>,
+    /// The pixels to scroll down; negative is up.
+    pub(super) by_y: Option<i32>,
+}
+
+#[derive(Clone, Copy, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Edge {
+    Top,
+    Bottom,
+    Left,
+    Right,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Drag {
+    #[serde(flatten)]
+    pub(super) target: Target,
+    /// The selector of the element to drop on, in the same frame.
+    pub(super) to: Option<String>,
+    /// The pixels to the right of the middle of `to`, or without it, of the start. Negative is to the left.
+    pub(super) by_x: Option<i32>,
+    /// The pixels below the middle of `to`, or without it, below the start. Negative is above.
+    pub(super) by_y: Option<i32>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Snapshot {
+    #[serde(flatten)]
+    pub(super) target: Target,
+    /// The number of entries to skip.
+    pub(super) offset: Option<usize>,
+    /// The most entries to return.
+    pub(super) limit: Option<usize>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Pdf {
+    /// The file to write, or a folder that exists or ends with `/`.
+    pub(super) path: Option<PathBuf>,
+    /// Whether to store the file with the job. Default: true without `path`.
+    pub(super) keep: Option<bool>,
+    /// The name of the file. Default: the name in `path`, or `page.pdf`.
+    pub(super) file_name: Option<String>,
+    /// The size of the paper. Default: the size that the page's styles set, or `a4`.
+    pub(super) paper: Option<Paper>,
+    /// Whether the paper is wider than high. Default: false.
+    pub(super) landscape: Option<bool>,
+    /// The margin on each side in millimeters, unless the page's styles set one. Default: 10.
+    pub(super) margin_mm: Option<f64>,
+    /// The size of the content, from 0.1 to 2. Default: 1.
+    pub(super) scale: Option<f64>,
+    /// Whether to print background colors and images. Default: true.
+    pub(super) background: Option<bool>,
+    /// The pages to print, such as `1-3, 5`. Default: all.
+    pub(super) pages: Option<String>,
+    /// Time limit of the call. Default: 30.
+    pub(super) timeout_seconds: Option<f64>,
+}
+
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Paper {
+    A3,
+    A4,
+    A5,
+    Letter,
+    Legal,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct CookieFilter {
+    /// Only cookies with this name.
+    pub(super) name: Option<String>,
+    /// Only cookies of exactly this domain, such as `shop.example`.
+    pub(super) domain: Option<String>,
+    /// Time limit of the call. Default: 30.
+    pub(super) timeout_seconds: Option<f64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct SetCookies {
+    /// The cookies, each with at least `name` and `value`.
+    pub(super) cookies: Vec<Cookie>,
     /// Time limit of the call. Default: 30.
     pub(super) timeout_seconds: Option<f64>,
 }

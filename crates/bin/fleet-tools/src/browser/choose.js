@@ -21,7 +21,7 @@ const isByName = ({ steps }) => steps.slice(-1).some(({ name, label }) => name |
  * Pages often hide a checkbox or a file field, and style its label.
  * @type {(element: Element) => boolean}
  */
-const isShown = (element) =>
+export const isShown = (element) =>
   isVisible(element) || (is(element, `${TICKED_FIELD}, input[type=file]`) && ownLabelsOf(element).some(isVisible));
 
 /** @type {(match: Match) => boolean} */

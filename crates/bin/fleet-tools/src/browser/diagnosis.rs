@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::connection::Problem;
 use super::model::{Command, Navigation, Target, text};
+use super::one_time_code::masked;
 use super::page::Page;
 use super::{screenshot, tabs, url};
 
@@ -27,7 +28,7 @@ pub(super) fn identify(page: &Page) -> (String, String) {
     let known = own.filter(|own| !text(&own["url"]).starts_with("chrome-error:"));
     let known = known.or_else(|| tabs::describe(&page.within(Duration::ZERO), &tab).ok()).unwrap_or_default();
     let address = url::without_credentials(&text(&known["url"]));
-    (shortened(&address, ADDRESS_CHARACTERS_MAX), shortened(&text(&known["title"]), ADDRESS_CHARACTERS_MAX))
+    [address, text(&known["title"])].map(|own| shortened(&masked(page, &own), ADDRESS_CHARACTERS_MAX)).into()
 }
 
 /// Adds the state of the page to `failure`.
@@ -42,7 +43,7 @@ pub(super) fn explain(page: &Page, mut failure: Failure) -> Failure {
     let (address, title) = identify(page);
     let [address, title] = [address, title].map(|text| shortened(&text, MESSAGE_CHARACTERS_MAX));
     let _infallible = write!(failure.message, "; page: {address}, title: {title:?}");
-    if let Ok(content) = page_text(&page.within(STEP_LIMIT)) {
+    if let Ok(content) = page_text(&page.within(STEP_LIMIT)).map(|content| masked(page, &content)) {
         let words = content.split_whitespace().collect::<Vec<_>>().join(" ");
         let _infallible = write!(failure.message, ", text: {:?}", shortened(&words, MESSAGE_CHARACTERS_MAX));
         failure.files.push(file("failure.txt", "text/plain", content.into_bytes()));
@@ -50,6 +51,7 @@ pub(super) fn explain(page: &Page, mut failure: Failure) -> Failure {
     if let Some(dialog) = page.connection.model(|model| std::mem::take(&mut model.dialogs).pop()) {
         let _infallible = write!(failure.message, ", last dialog: {dialog}");
     }
+    failure.message = masked(page, &failure.message);
     if let Ok(image) = screenshot::capture(&page.within(STEP_LIMIT), &tab, json!({})) {
         failure.files.push(file("failure.png", "image/png", image));
     }

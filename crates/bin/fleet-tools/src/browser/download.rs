@@ -1,5 +1,6 @@
 //! Downloads files through the browser, so that requests have its cookies and its proxy.
 
+use std::path::Path;
 use std::time::Duration;
 
 use fleet_tool_server::{Failure, FailureKind, Reply};
@@ -42,6 +43,11 @@ pub(super) fn download(
     reply
 }
 
+/// The parameters of `Browser.setDownloadBehavior`, which store each download in `folder` under its id.
+pub(super) fn behavior(folder: &Path) -> Value {
+    json!({"behavior": "allowAndName", "downloadPath": folder.display().to_string(), "eventsEnabled": true})
+}
+
 /// Waits for the first download since a time. Returns its id and its suggested name.
 fn receive(page: &Page, since: u64) -> Result<(String, String), Failure> {
     let (id, name) = page.until("no download has started", |model| {
@@ -53,7 +59,8 @@ fn receive(page: &Page, since: u64) -> Result<(String, String), Failure> {
     });
     page.connection.model(|model| model.downloads.retain(|download| download.id != id));
     if ended.is_err() {
-        page.connection.send(Command::to_browser("Browser.cancelDownload", json!({"guid": id})));
+        let download = page.connection.model(|model| model.in_context(json!({"guid": id})));
+        page.connection.send(Command::to_browser("Browser.cancelDownload", download));
     }
     match ended? {
         true => Ok((id, name)),

@@ -149,7 +149,7 @@ fn readable(path: &std::path::Path) -> Result<String, Failure> {
 }
 
 /// Moves the mouse to an element, once it is visible, uncovered and at rest.
-fn reach(page: &Page, locator: &Locator, needs: &[&str]) -> Result<(Place, Point), Problem> {
+pub(super) fn reach(page: &Page, locator: &Locator, needs: &[&str]) -> Result<(Place, Point), Problem> {
     page.poll(|| {
         let place = page.find_for_action(locator, needs)?;
         let is_nested = !place.outer.is_empty();

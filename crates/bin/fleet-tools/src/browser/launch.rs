@@ -141,8 +141,7 @@ impl Process {
     fn connect(&mut self, model: Model, deadline: Instant) -> Result<Connection, String> {
         let link = platform::browser::connect(&mut self.child, &self.folder.path().join("profile"), deadline);
         let connection = Connection::start(link.map_err(|error| error.to_string())?, model);
-        let downloads = self.downloads().display().to_string();
-        let downloads = json!({"behavior": "allowAndName", "downloadPath": downloads, "eventsEnabled": true});
+        let downloads = super::download::behavior(&self.downloads());
         let ready = connection
             .request(Command::to_browser("Browser.setDownloadBehavior", downloads), deadline)
             .and_then(|_| connection.request(Command::attach("", "page"), deadline))

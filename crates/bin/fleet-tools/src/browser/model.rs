@@ -3,7 +3,7 @@
 //! The browser has one DevTools session for each tab, and one for each frame that runs in another process. The id of a
 //! tab is also the id of its main frame.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde_json::{Value, json};
 
@@ -13,6 +13,7 @@ use super::requests::Requests;
 const DIALOGS_MAX: usize = 20;
 const DIALOG_CHARACTERS_MAX: usize = 2_000;
 const DOWNLOADS_MAX: usize = 100;
+pub(super) const ORIGINS_MAX: usize = 200;
 
 /// A command of the DevTools protocol.
 pub(super) struct Command {
@@ -106,6 +107,14 @@ pub(super) struct Model {
     pub(super) file_chooser: Option<(String, Value, bool)>,
     /// A response that waits for a decision.
     pub(super) paused_response: Option<Value>,
+    /// The data of HTML drag and drop that has just begun.
+    pub(super) dragged_data: Option<Value>,
+    /// The id of the private context, if the tabs are in one.
+    pub(super) context: Option<String>,
+    /// The origins that tabs have shown. It has one more than [`ORIGINS_MAX`] if it is incomplete.
+    pub(super) origins: BTreeSet<String>,
+    /// The latest one-time code, or an empty text.
+    pub(super) code: String,
     next_response: Option<Dialog>,
     usual_response: Option<Dialog>,
     viewport: Option<Viewport>,
@@ -137,6 +146,14 @@ impl Model {
     /// Whether the page of `session` can still respond.
     pub(super) fn is_alive(&self, session: &str) -> bool {
         self.targets.iter().any(|target| target.session == session && !target.has_crashed)
+    }
+
+    /// Adds the context of the tabs to the parameters of a command.
+    pub(super) fn in_context(&self, mut parameters: Value) -> Value {
+        if let Some(context) = &self.context {
+            parameters["browserContextId"] = context.as_str().into();
+        }
+        parameters
     }
 
     pub(super) fn set_dialog_response(&mut self, response: Dialog) {
@@ -176,6 +193,11 @@ impl Model {
             "Page.fileChooserOpened" => {
                 let allows_several = event["mode"] == "selectMultiple";
                 self.file_chooser = Some((session.to_owned(), event["backendNodeId"].clone(), allows_several));
+            }
+            "Input.dragIntercepted" => self.dragged_data = Some(event["data"].clone()),
+            "Page.frameNavigated" => {
+                self.note_origin(session, &event["frame"]);
+                self.advance_frame(session, method, event);
             }
             "Fetch.requestPaused" => self.paused_response = Some(event.clone()),
             // With the reason `swap`, the frame continues in another process.
@@ -228,6 +250,14 @@ impl Model {
         if gone.id == self.current_tab {
             let next = self.target(&gone.opener).or_else(|| self.tabs().next_back());
             self.current_tab = next.map(|tab| tab.id.clone()).unwrap_or_default();
+        }
+    }
+
+    /// A frame with its own session belongs to another site, whose storage there is separate from its usual one.
+    fn note_origin(&mut self, session: &str, frame: &Value) {
+        let (origin, is_in_tab) = (text(&frame["securityOrigin"]), self.tabs().any(|tab| tab.session == session));
+        if is_in_tab && origin.starts_with("http") && self.origins.len() <= ORIGINS_MAX {
+            self.origins.insert(origin);
         }
     }
 

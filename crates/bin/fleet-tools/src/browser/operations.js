@@ -4,7 +4,7 @@
 const CHARACTERS_MAX = 2 ** 20;
 /** Fields that take a value and not a sequence of keys. */
 const PICKERS = ["color", "date", "datetime-local", "month", "range", "time", "week"];
-const TEXT_FIELD =
+export const TEXT_FIELD =
   "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=image], " + BUTTON_INPUT + ")";
 const MENTIONS_MAX = 5;
 /** The number of ancestors of a field that may hold its tags, or the other boxes of its code. */
@@ -12,8 +12,9 @@ const WIDGET_DEPTH = 3;
 const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
 
 export const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
-const isEnabled = (element) => !is(element, ":disabled") && !element.closest("[aria-disabled=true]");
-const isChecked = (element) => (is(element, "input") ? element.checked : attribute(element, "aria-checked") === "true");
+export const isEnabled = (element) => !is(element, ":disabled") && !element.closest("[aria-disabled=true]");
+export const isChecked = (element) =>
+  is(element, "input") ? element.checked : attribute(element, "aria-checked") === "true";
 const brief = (element) =>
   `<${element.localName}${attribute(element, "id") ? ` id="${attribute(element, "id")}"` : ""}>`;
 
@@ -138,7 +139,7 @@ function surfaceOf(element) {
 }
 
 /** The middle of the part of the element that is in the viewport. A link may have a box on each of several lines. */
-function middleOf(element) {
+export function middleOf(element) {
   const box = [...element.getClientRects()].find((one) => one.width && one.height) ?? element.getBoundingClientRect();
   const middle = (start, end, size) => (Math.max(start, 0) + Math.min(end, size)) / 2;
   return [middle(box.left, box.right, innerWidth), middle(box.top, box.bottom, innerHeight)];

@@ -32,7 +32,7 @@ const SCRIPT: &str = concat!(
     include_str!("find.js"),
     include_str!("choose.js"),
     include_str!("operations.js"),
-    // The files for tables have a scope of their own, so their names cannot replace others.
+    // The files of single tools have two scopes of their own, so their names cannot replace others.
     "(() => {\n",
     include_str!("table/cells.js"),
     include_str!("table/parts.js"),
@@ -47,6 +47,12 @@ const SCRIPT: &str = concat!(
     include_str!("table/wheel.js"),
     include_str!("table/scan.js"),
     include_str!("table/operations.js"),
+    "})();\n(() => {\n",
+    include_str!("dragging.js"),
+    include_str!("scrolling.js"),
+    include_str!("snapshot.js"),
+    include_str!("one_time_code/fields.js"),
+    include_str!("sign_in/storage.js"),
     "})();\n",
     "return run(operation, argument);\n}"
 );
@@ -118,6 +124,11 @@ impl<'a> Page<'a> {
 
     pub(super) fn browser_command(&self, method: &'static str, parameters: Value) -> Result<Value, Problem> {
         self.command("", method, parameters)
+    }
+
+    /// A command to the browser about the context that has the tabs.
+    pub(super) fn context_command(&self, method: &'static str, parameters: Value) -> Result<Value, Problem> {
+        self.browser_command(method, self.connection.model(|model| model.in_context(parameters)))
     }
 
     /// Repeats `attempt` while it is pending, at least once.
@@ -301,6 +312,18 @@ impl<'a> Page<'a> {
         // Unlike a timer, a task also runs in a sandboxed frame without scripts.
         let expression = "globalThis.actedOn = globalThis.chosen, globalThis.actedAt = performance.now(), \
                           scheduler.postTask(() => {}, {priority: 'background'})";
+        self.await_promise(scope, expression)
+    }
+
+    /// Waits until the document is drawn again, because it learns of scrolling only then. A hidden one is never drawn.
+    pub(super) fn await_drawing(&self, scope: &Scope) -> Result<(), Failure> {
+        let expression = "new Promise((done) => { requestAnimationFrame(() => requestAnimationFrame(done)); \
+                          scheduler.postTask(done, {delay: 500}); })";
+        self.await_promise(scope, expression)
+    }
+
+    /// The wait also ends if the document is gone.
+    fn await_promise(&self, scope: &Scope, expression: &'static str) -> Result<(), Failure> {
         let parameters = json!({"expression": expression, "contextId": scope.context, "awaitPromise": true});
         match self.command(&scope.session, "Runtime.evaluate", parameters) {
             Ok(_) | Err(Problem::Pending(_)) => Ok(()),

@@ -5,16 +5,22 @@ use std::time::Duration;
 use fleet_tool_server::{Call, Failure, FailureKind, Reply, State};
 use serde_json::{Value, json};
 
-use super::arguments::{Dialog, Nothing, Open, Timed};
+use super::arguments::{Dialog, Limit, Nothing, Open, Timed, TypeCode};
 use super::connection::lost;
 use super::launch::Browser;
 use super::output::check_size;
 use super::page::Page;
-use super::{diagnosis, navigation, url};
+use super::sign_in::{self, SignInFile};
+use super::{diagnosis, navigation, one_time_code, url};
+
+/// The time for each step of restoring a sign-in, which belongs to the start of the browser.
+const RESTORE_LIMIT: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(super) struct Session {
     browser: Option<Browser>,
+    /// The file with which the browser was started, and whether it had a sign-in.
+    sign_in: Option<(SignInFile, bool)>,
 }
 
 impl State for Session {
@@ -28,10 +34,56 @@ impl Session {
         let (limit, address) = (arguments.limit()?, arguments.url.as_deref().map(url::checked).transpose()?);
         // A new browser has an empty tab.
         let wants_tab = self.browser.is_some() && arguments.new_tab == Some(true);
-        if self.browser.is_none() {
-            self.browser = Some(Browser::start(&arguments)?);
-        }
-        self.run(limit, |page| navigation::open(page, address.as_deref(), wants_tab, &arguments).map(Reply::from))
+        let file = SignInFile::of(&arguments)?;
+        let warnings = if self.browser.is_none() { self.start(&arguments, file.as_ref())? } else { Vec::new() };
+        let is_restored = match (file, &self.sign_in) {
+            (None, _) => None,
+            (Some(file), Some((own, is_restored))) if file == *own => Some(*is_restored),
+            (Some(_), _) => {
+                let advice = "give them to the first `open`, or call `browser.close` before";
+                return Err(Failure::invalid(format!(
+                    "the browser was not started with this `signInFile` and `signInKey`; {advice}"
+                )));
+            }
+        };
+        self.run(limit, |page| {
+            let mut result = navigation::open(page, address.as_deref(), wants_tab, &arguments)?;
+            if let Some(is_restored) = is_restored {
+                result["restored"] = is_restored.into();
+            }
+            if !warnings.is_empty() {
+                result["warnings"] = warnings.into();
+            }
+            Ok(result.into())
+        })
+    }
+
+    /// Returns warnings. After a failure there is no browser, so that no call continues with half of a sign-in.
+    fn start(&mut self, arguments: &Open, file: Option<&SignInFile>) -> Result<Vec<String>, Failure> {
+        let saved = file.map(SignInFile::read).transpose()?.flatten();
+        self.sign_in = file.map(|file| (file.clone(), saved.is_some()));
+        let browser = Browser::start(arguments)?;
+        let warnings = match file {
+            Some(_) => sign_in::begin(&Page::new(&browser.connection, &browser.downloads(), RESTORE_LIMIT), saved)?,
+            None => Vec::new(),
+        };
+        self.browser = Some(browser);
+        Ok(warnings)
+    }
+
+    pub(super) fn save_sign_in(&mut self, arguments: Limit, _: &Call) -> Result<Reply, Failure> {
+        let file = self.sign_in.as_ref().map(|(file, _)| file.clone());
+        let missing = || Failure::invalid("there is no file; give `signInFile` and `signInKey` to the first `open`");
+        self.run(arguments.limit()?, |page| file.ok_or_else(missing)?.save(page).map(Reply::from))
+    }
+
+    pub(super) fn type_code(&mut self, arguments: TypeCode, _: &Call) -> Result<Reply, Failure> {
+        let outcome = self.run(arguments.limit()?, |page| one_time_code::type_code(page, arguments).map(Reply::from));
+        outcome.map_err(|mut failure| {
+            // A picture would show the code.
+            failure.files.retain(|file| !file.media_type.starts_with("image/"));
+            failure
+        })
     }
 
     pub(super) fn dialog(&mut self, response: Dialog, _: &Call) -> Result<Reply, Failure> {
@@ -75,6 +127,7 @@ fn complete(page: &Page, mut reply: Reply) -> Result<Reply, Failure> {
     let dialogs = page.connection.model(|model| std::mem::take(&mut model.dialogs));
     if !dialogs.is_empty() {
         reply.value["dialogs"] = dialogs.into();
+        one_time_code::mask(page, &mut reply.value["dialogs"]);
     }
     check_size(reply.value.to_string().len())?;
     Ok(reply)

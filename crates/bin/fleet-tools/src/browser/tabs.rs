@@ -46,7 +46,7 @@ pub(super) fn describe(page: &Page, tab: &Target) -> Result<Value, Problem> {
 
 /// Opens an empty tab.
 pub(super) fn create(page: &Page) -> Result<Target, Failure> {
-    let id = text(&page.browser_command("Target.createTarget", json!({"url": "about:blank"}))?["targetId"]);
+    let id = text(&page.context_command("Target.createTarget", json!({"url": "about:blank"}))?["targetId"]);
     let tab = page.until("the new tab has not opened", |model| {
         model.frames.get(&id).filter(|frame| frame.stage >= Readiness::Load).and(model.target(&id)).cloned()
     })?;

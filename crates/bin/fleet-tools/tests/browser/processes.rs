@@ -8,7 +8,7 @@ use serde_json::json;
 use super::{Browser, processes_in};
 use crate::client::eventually;
 
-fn wait_for_exit(folder: &Path) {
+pub(super) fn wait_for_exit(folder: &Path) {
     eventually(|| {
         Some(processes_in(folder)).filter(Vec::is_empty).ok_or_else(|| format!("{:?}", processes_in(folder)))
     });

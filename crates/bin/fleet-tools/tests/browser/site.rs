@@ -7,7 +7,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::response::{AppendHeaders, Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use tokio::runtime::Runtime;
 
@@ -33,6 +33,7 @@ impl Site {
             .route("/page/{number}", get(page))
             .route("/slow/{number}", get(|pages, number| delayed(page(pages, number))))
             .route("/login", post(|form| delayed(login(form))))
+            .route("/cookies", get(sent_cookies).post(set_cookies))
             .route("/account", get(|headers| private(headers, Html("<title>Account</title><h1>Welcome, Ada</h1>"))))
             .route("/report", get(|headers| private(headers, (attachment, "a;b\n1;2\n"))))
             .route("/notes.txt", get(|headers| private(headers, "plain notes")))
@@ -87,6 +88,19 @@ async fn login(form: String) -> Response {
         }
         _ => Html(format!("<h1>Wrong: {form}</h1>")).into_response(),
     }
+}
+
+/// The cookies of the request, sorted.
+async fn sent_cookies(headers: HeaderMap) -> String {
+    let all = headers.get(header::COOKIE).and_then(|all| all.to_str().ok()).unwrap_or_default();
+    let mut cookies: Vec<_> = all.split("; ").collect();
+    cookies.sort_unstable();
+    cookies.join(" ")
+}
+
+/// Sets one cookie for each line of the request.
+async fn set_cookies(lines: String) -> impl IntoResponse {
+    AppendHeaders(lines.lines().map(|line| (header::SET_COOKIE, line.to_owned())).collect::<Vec<_>>())
 }
 
 async fn private(headers: HeaderMap, response: impl IntoResponse) -> Response {

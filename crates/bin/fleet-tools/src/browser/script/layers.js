@@ -7,7 +7,7 @@ import { ownLabelsOf } from "./labels.js";
  * The topmost element at a point, also inside shadow trees.
  * @type {(x: number, y: number) => Element | null}
  */
-function elementAt(x, y) {
+export function elementAt(x, y) {
   let element = document.elementFromPoint(x, y);
   for (;;) {
     const inner = element?.shadowRoot?.elementFromPoint(x, y);

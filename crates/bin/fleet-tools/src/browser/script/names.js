@@ -102,6 +102,15 @@ function excerptOf(text) {
 }
 
 /**
+ * The text of the table row or list item around the element.
+ * @param {Element} element
+ */
+export function rowTextOf(element) {
+  const row = lineageOf(element).find((own) => own !== element && is(own, ROW));
+  return row && excerptOf(textOf(row));
+}
+
+/**
  * The member `element` of a result. It omits the content of a field, which may be secret.
  * @param {Element} element
  */
@@ -109,12 +118,12 @@ export function descriptionOf(element) {
   const names = is(element, FORM_FIELD)
     ? [...labelsOf(element), adjacentNameOf(element), ...["title", "placeholder"].map((own) => attribute(element, own))]
     : namesOf(element).toReversed();
-  const row = lineageOf(element).find((own) => own !== element && is(own, ROW));
+  const row = rowTextOf(element);
   return {
     role: roleOf(element) ?? element.localName,
     name: excerptOf(names.find(normalized)),
     selector: pathOf(element),
-    ...(row && { row: excerptOf(textOf(row)) }),
+    ...(row !== undefined && { row }),
   };
 }
 

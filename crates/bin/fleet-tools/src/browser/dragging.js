@@ -1,0 +1,38 @@
+// The operations of `dragging.rs`.
+
+import { Problem } from "./find.js";
+import { OPERATIONS, chosen, middleOf } from "./operations.js";
+import { isVisible } from "./script/dom.js";
+
+/** The globals of the isolated world outlast an operation. */
+const dragWorld = /** @type {{dropTarget?: Element, dragEvents?: Map<string, Event>}} */ (globalThis);
+
+Object.assign(OPERATIONS, {
+  keepDropTarget() {
+    dragWorld.dropTarget = chosen();
+  },
+
+  watchDrag() {
+    if (dragWorld.dragEvents) return dragWorld.dragEvents.clear();
+    const events = (dragWorld.dragEvents = new Map());
+    for (const type of ["dragstart", "drop"]) addEventListener(type, (event) => events.set(type, event), true);
+  },
+
+  /** The state of HTML drag and drop. A page that follows the mouse itself often prevents its start. */
+  dragState() {
+    if (dragWorld.dragEvents?.has("drop")) return "dropped";
+    return dragWorld.dragEvents?.get("dragstart")?.defaultPrevented === false ? "dragging" : "none";
+  },
+
+  /** Scrolls to the target if necessary. The dragged element may cover it. */
+  dropPoint() {
+    const target = dragWorld.dropTarget;
+    if (!target?.isConnected || !isVisible(target)) throw new Problem("waiting", "the target in `to` is not visible");
+    const root = /** @type {Document | ShadowRoot} */ (target.getRootNode());
+    const [x, y] = middleOf(target);
+    if (!root.elementsFromPoint(x, y).some((element) => target.contains(element))) {
+      target.scrollIntoView({ block: "center", inline: "center", behavior: "instant" });
+    }
+    return middleOf(target);
+  },
+});

@@ -1,0 +1,84 @@
+// The operations of `one_time_code.rs`: the field or the boxes of a code.
+
+import { OPERATIONS, TEXT_FIELD, chosen, isEnabled, problem } from "../operations.js";
+import { byCss, is, isVisible, lineageOf } from "../script/dom.js";
+import { isReachable } from "../script/layers.js";
+
+/** A wider field without a length is not taken for the box of one digit. */
+const BOX_PIXELS_MAX = 100;
+
+/** A page may draw its boxes again after each digit, so only the element around them is remembered. */
+const codeWorld = /** @type {{code: {group: Element, length: number}}} */ (/** @type {unknown} */ (globalThis));
+
+/** @type {(group: Element) => HTMLInputElement[]} */
+const codeFieldsIn = (group) =>
+  /** @type {HTMLInputElement[]} */ (is(group, TEXT_FIELD) ? [group] : byCss(group, TEXT_FIELD).filter(isVisible));
+
+/**
+ * The number of digits for each field, if the fields are the boxes of one code.
+ * @type {(fields: HTMLInputElement[], digits: number) => number | undefined}
+ */
+function lengthOfBoxes(fields, digits) {
+  const isBox = (/** @type {HTMLInputElement} */ field) => field.maxLength === 1 || field.offsetWidth <= BOX_PIXELS_MAX;
+  if (fields.length === digits && fields.every(isBox)) return 1;
+  const length = digits / fields.length;
+  return fields.length && fields.every((field) => field.maxLength === length) ? length : undefined;
+}
+
+/** @type {(element: Element, digits: number) => {group: Element, length: number}} */
+function layoutOfCode(element, digits) {
+  for (const group of is(element, TEXT_FIELD) ? lineageOf(element) : [element]) {
+    const length = lengthOfBoxes(codeFieldsIn(group), digits);
+    if (length) return { group, length };
+  }
+  const fields = codeFieldsIn(element);
+  if (!fields.length) throw problem("missing", "has no text field");
+  if (fields.length > 1 || (fields[0].maxLength >= 0 && fields[0].maxLength < digits)) {
+    throw problem("invalid", `is not one field or a row of boxes for ${digits} digits; check the element and \`digits\``);
+  }
+  return { group: element, length: digits };
+}
+
+/** @param {HTMLInputElement | undefined} field */
+function focusCodeField(field) {
+  if (!field?.isConnected || !isVisible(field)) throw problem("waiting", "has disappeared");
+  if (!isEnabled(field) || field.readOnly) throw problem("waiting", "is disabled");
+  if (!isReachable(field)) throw problem("waiting", "is behind a dialog");
+  field.focus();
+  if (!is(field, ":focus")) throw problem("waiting", "does not take the focus");
+  return field;
+}
+
+Object.assign(OPERATIONS, {
+  /** @param {{digits: number}} options */
+  findCodeFields({ digits }) {
+    codeWorld.code = layoutOfCode(chosen(), digits);
+    focusCodeField(codeFieldsIn(codeWorld.code.group)[0]);
+  },
+
+  /**
+   * Prepares the field of a digit. Its first digit replaces its content.
+   * @param {{position: number}} options
+   */
+  focusDigit({ position }) {
+    const { group, length } = codeWorld.code;
+    const field = focusCodeField(codeFieldsIn(group)[Math.floor(position / length)]);
+    if (position % length === 0) field.select();
+  },
+
+  /** @param {{typed: string}} options */
+  verifyCode({ typed }) {
+    const { group, length } = codeWorld.code;
+    // The last box may still have a digit of an earlier code.
+    const fields = codeFieldsIn(group).slice(0, Math.ceil(typed.length / length));
+    const shown = fields.flatMap((field) => field.value.match(/[\d•●*]/g) ?? []);
+    const isKept = shown.every((own, position) => own === typed[position] || !/\d/.test(own));
+    if (!isKept || shown.length !== typed.length) throw problem("waiting", "has not kept the digits of the code");
+  },
+
+  focusLastCodeField() {
+    const field = codeFieldsIn(codeWorld.code.group).at(-1);
+    if (field && !field.value) throw problem("waiting", "is empty again");
+    focusCodeField(field);
+  },
+});

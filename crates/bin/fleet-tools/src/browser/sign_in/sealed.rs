@@ -1,0 +1,60 @@
+//! The format of a sign-in file. It does no I/O.
+//!
+//! Format: signature | salt (16 bytes) | AES-256-GCM ciphertext and tag | SHA-256 of all that. The key is derived from
+//! the user's key and the salt with PBKDF2. Each file has a new salt, and so its own key, and the nonce may be constant.
+//! The checksum protects nothing: it only tells a damaged file from a wrong key.
+
+use std::num::NonZeroU32;
+
+use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use aws_lc_rs::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
+use aws_lc_rs::error::Unspecified;
+use aws_lc_rs::pbkdf2::{PBKDF2_HMAC_SHA256, derive};
+
+/// Its number is the version of the format.
+const SIGNATURE: &[u8] = b"fleet sign-in 1\n";
+const SALT_BYTES: usize = 16;
+const ITERATIONS: NonZeroU32 = NonZeroU32::MIN.saturating_add(599_999);
+
+pub(super) type Salt = [u8; SALT_BYTES];
+
+/// Why a file cannot be opened.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Refusal {
+    OtherFormat,
+    Damaged,
+    WrongKey,
+}
+
+/// `salt` must be random.
+pub(super) fn seal(mut content: Vec<u8>, key: &str, salt: &Salt) -> Result<Vec<u8>, Unspecified> {
+    cipher(key, salt)?.seal_in_place_append_tag(nonce(), Aad::from(SIGNATURE), &mut content)?;
+    let mut file = [SIGNATURE, salt, &content].concat();
+    file.extend_from_slice(digest(&SHA256, &file).as_ref());
+    Ok(file)
+}
+
+pub(super) fn open(file: &[u8], key: &str) -> Result<Vec<u8>, Refusal> {
+    if !file.starts_with(SIGNATURE) && !SIGNATURE.starts_with(file) {
+        return Err(Refusal::OtherFormat);
+    }
+    let (checked, _) = file
+        .split_last_chunk::<SHA256_OUTPUT_LEN>()
+        .filter(|(checked, checksum)| digest(&SHA256, checked).as_ref() == *checksum)
+        .ok_or(Refusal::Damaged)?;
+    let (salt, ciphertext) =
+        checked.strip_prefix(SIGNATURE).and_then(<[u8]>::split_first_chunk).ok_or(Refusal::Damaged)?;
+    let mut content = ciphertext.to_vec();
+    let opened = cipher(key, salt).and_then(|key| key.open_in_place(nonce(), Aad::from(SIGNATURE), &mut content));
+    opened.map(|plain| plain.to_vec()).map_err(|Unspecified| Refusal::WrongKey)
+}
+
+fn cipher(key: &str, salt: &Salt) -> Result<LessSafeKey, Unspecified> {
+    let mut derived = [0; 32];
+    derive(PBKDF2_HMAC_SHA256, ITERATIONS, salt, key.as_bytes(), &mut derived);
+    Ok(LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &derived)?))
+}
+
+fn nonce() -> Nonce {
+    Nonce::assume_unique_for_key([0; 12])
+}
