@@ -15,6 +15,8 @@ use super::{diagnosis, navigation, one_time_code, url};
 
 /// The time for each step of restoring a sign-in, which belongs to the start of the browser.
 const RESTORE_LIMIT: Duration = Duration::from_secs(30);
+/// The members of results that describe a page, and so may repeat a one-time code.
+const DESCRIPTIONS: [&str; 7] = ["dialogs", "element", "elements", "frames", "tabs", "target", "warnings"];
 
 #[derive(Default)]
 pub(super) struct Session {
@@ -127,7 +129,9 @@ fn complete(page: &Page, mut reply: Reply) -> Result<Reply, Failure> {
     let dialogs = page.connection.model(|model| std::mem::take(&mut model.dialogs));
     if !dialogs.is_empty() {
         reply.value["dialogs"] = dialogs.into();
-        one_time_code::mask(page, &mut reply.value["dialogs"]);
+    }
+    for member in DESCRIPTIONS {
+        reply.value.get_mut(member).into_iter().for_each(|description| one_time_code::mask(page, description));
     }
     check_size(reply.value.to_string().len())?;
     Ok(reply)

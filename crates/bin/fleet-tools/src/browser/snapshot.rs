@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 use super::arguments::Snapshot;
 use super::connection::Problem;
 use super::model::text;
-use super::one_time_code;
 use super::page::{Page, Place};
 use super::selector::{self, Locator};
 
@@ -21,10 +20,7 @@ pub(super) fn take(page: &Page, Snapshot { target, offset, limit }: Snapshot) ->
     })?;
     let (count, offset) = (all.len(), offset.unwrap_or_default());
     let elements: Vec<_> = all.into_iter().skip(offset).take(limit.unwrap_or(usize::MAX)).collect();
-    let mut result =
-        json!({"count": count, "more": offset.saturating_add(elements.len()) < count, "elements": elements});
-    one_time_code::mask(page, &mut result);
-    Ok(result)
+    Ok(json!({"count": count, "more": offset.saturating_add(elements.len()) < count, "elements": elements}))
 }
 
 /// The entries of the document at `place`, whose selector is `frame`, and then those of its frames.

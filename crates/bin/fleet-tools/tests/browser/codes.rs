@@ -61,7 +61,7 @@ fn code_reaches_boxes_and_no_result() {
     let boxes = |id: &str, count, attributes: &str| {
         format!("<div id={id}>{}</div>", format!("<span><input size=1 {attributes}></span>").repeat(count))
     };
-    let advancing = "oninput='parentNode.nextSibling?.firstChild.focus()'";
+    let advancing = "maxlength=6 oninput='value = value[0]; parentNode.nextSibling?.firstChild.focus()'";
     let html = [
         boxes("plain", 6, "maxlength=1 value=9"),
         boxes("advancing", 6, advancing),
@@ -94,6 +94,7 @@ fn code_reaches_boxes_and_no_result() {
         let shown = [&result["url"], &result["title"], &result["dialogs"][0]["message"]];
         assert_eq!(shown, [&json!(format!("{next}?c=***")), &json!("***"), &json!("***")]);
     }
+    assert_eq!(browser.call("tabs", json!({}))["tabs"][0]["url"], format!("{next}?c=***"));
     assert_eq!(browser.call("snapshot", json!({}))["elements"], json!([{"role": "heading", "name": "***"}]));
     let failure = browser.fails("click", json!({"css": "a", "timeoutSeconds": 0}), "runtime 404", r#"text: "***""#);
     assert_eq!(failure.files[0].1, b"***");

@@ -6,7 +6,7 @@ use super::Browser;
 
 const HTML_DRAG: &str = r#"<p draggable=true ondragstart="event.dataTransfer.setData('text', 'card 7')">Card</p>
     <p id=closed>Closed</p><p id=hidden hidden>Hidden</p><div style="height: 2000px"></div>
-    <p id=done ondragover="event.preventDefault()" ondrop="append(event.dataTransfer.getData('text'))">Done: </p>"#;
+    <p id=done ondragover="event.preventDefault()" ondrop="this.append(event.dataTransfer.getData('text'))">Done: </p>"#;
 
 #[test]
 #[ignore = "needs chromium"]

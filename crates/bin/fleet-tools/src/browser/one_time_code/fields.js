@@ -14,27 +14,30 @@ const codeWorld = /** @type {{code: {group: Element, length: number}}} */ (/** @
 const codeFieldsIn = (group) =>
   /** @type {HTMLInputElement[]} */ (is(group, TEXT_FIELD) ? [group] : byCss(group, TEXT_FIELD).filter(isVisible));
 
-/**
- * The number of digits for each field, if the fields are the boxes of one code.
- * @type {(fields: HTMLInputElement[], digits: number) => number | undefined}
- */
-function lengthOfBoxes(fields, digits) {
-  const isBox = (/** @type {HTMLInputElement} */ field) => field.maxLength === 1 || field.offsetWidth <= BOX_PIXELS_MAX;
-  if (fields.length === digits && fields.every(isBox)) return 1;
-  const length = digits / fields.length;
-  return fields.length && fields.every((field) => field.maxLength === length) ? length : undefined;
-}
+/** @type {(field: HTMLInputElement) => boolean} */
+const isDigitBox = (field) => field.maxLength === 1 || field.offsetWidth <= BOX_PIXELS_MAX;
 
-/** @type {(element: Element, digits: number) => {group: Element, length: number}} */
+/**
+ * The element around the fields of a code, and the number of digits for each of them.
+ * @type {(element: Element, digits: number) => {group: Element, length: number}}
+ */
 function layoutOfCode(element, digits) {
-  for (const group of is(element, TEXT_FIELD) ? lineageOf(element) : [element]) {
-    const length = lengthOfBoxes(codeFieldsIn(group), digits);
-    if (length) return { group, length };
+  const groups = is(element, TEXT_FIELD) ? lineageOf(element) : [element];
+  // A box may allow a whole code, so that users can paste one. So the test for boxes comes first.
+  for (const group of groups) {
+    const boxes = codeFieldsIn(group);
+    if (boxes.length === digits && boxes.every(isDigitBox)) return { group, length: 1 };
+  }
+  for (const group of groups) {
+    const parts = codeFieldsIn(group);
+    const length = digits / parts.length;
+    if (parts.length && parts.every((part) => part.maxLength === length)) return { group, length };
   }
   const fields = codeFieldsIn(element);
   if (!fields.length) throw problem("missing", "has no text field");
   if (fields.length > 1 || (fields[0].maxLength >= 0 && fields[0].maxLength < digits)) {
-    throw problem("invalid", `is not one field or a row of boxes for ${digits} digits; check the element and \`digits\``);
+    const advice = "check the element and `digits`";
+    throw problem("invalid", `is not one field or a row of boxes for ${digits} digits; ${advice}`);
   }
   return { group: element, length: digits };
 }

@@ -1,7 +1,7 @@
 //! Reads and writes the local storage of origins.
 //!
 //! Only a document of an origin can reach its storage. So a tab visits each origin, and gets an empty page from this
-//! program: the site receives no request, and none of its scripts runs.
+//! program: the site need not be reachable, and cannot redirect the tab or change the storage.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
