@@ -58,7 +58,8 @@ const SERVERS: &[Offer] = &[
         start: fleet_tool_server::files::server,
         obstacle: || None,
     },
-    Offer { name: "pdf", summary: "Text and pages of PDF files", start: pdf::server, obstacle: || None },
+    Offer { name: "ocr", summary: "Text of scans and photos", start: ocr::server, obstacle: ocr::obstacle },
+    Offer { name: "pdf", summary: "Text, tables, forms and pages of PDF files", start: pdf::server, obstacle: || None },
     Offer { name: "sheet", summary: "Excel and OpenDocument spreadsheets", start: sheet::server, obstacle: || None },
     Offer { name: "sql", summary: "SQLite, PostgreSQL and MySQL", start: sql::server, obstacle: || None },
 ];

@@ -1,19 +1,23 @@
-//! The server `pdf`: the text and the pages of PDF files.
+//! The server `pdf`: the text, tables, forms and pages of PDF files.
 
 mod assemble;
+mod form;
+mod frame;
 mod layers;
 mod layout;
 mod node;
+mod reading;
 mod selection;
 mod source;
 mod stream;
+mod table;
 mod text;
 mod unreadable;
 
 use std::path::{Path, PathBuf};
 
 use fleet_tool_server::files::disk::{self, refuse};
-use fleet_tool_server::files::{RESULT_BYTES_MAX, bounded, stateless, too_large};
+use fleet_tool_server::files::{bounded, stateless};
 use fleet_tool_server::{Failure, Server, Toolset};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -21,30 +25,22 @@ use serde_json::{Value, json};
 
 use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
 use assemble::Assembly;
-use selection::Selection;
+use frame::Frame;
+pub(crate) use frame::{Area, Bounds};
+pub(crate) use layout::{Glyph, median, text_of_words};
+pub(crate) use selection::Selection;
 use source::Source;
-use text::Page;
+pub(crate) use source::is_pdf;
 
 /// Most bytes that one call writes.
 const OUTPUT_BYTES_MAX: usize = 512 << 20;
-const READ_IN_PARTS: &str = "read the file in parts with `pages`";
+pub(crate) const READ_IN_PARTS: &str = "read the file in parts with `pages`";
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Info {
     /// The PDF file.
     path: PathBuf,
-    /// The password that opens the file.
-    password: Option<String>,
-}
-
-#[derive(Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Text {
-    /// The PDF file.
-    path: PathBuf,
-    /// The pages, such as 2 or "1-3,7,9-". Default: all.
-    pages: Option<Selection>,
     /// The password that opens the file.
     password: Option<String>,
 }
@@ -89,7 +85,11 @@ struct Merge {
 pub(crate) fn server() -> Box<dyn Server> {
     let tools = Toolset::new(())
         .tool("info", "Returns `pageCount`, `title`, `author` and other properties.", stateless(info))
-        .tool("text", "Returns the whole `text`, and `pages` with the text of each.", stateless(text))
+        .tool("text", "Returns the whole `text`, and `pages` with the text of each.", stateless(reading::text))
+        .tool("words", "Returns the `words` with their positions on the page.", stateless(reading::words))
+        .tool("tables", "Returns the `tables`, each with `columns` and `rows`.", stateless(reading::tables))
+        .tool("fields", "Returns the `values` of a form, and its `fields` with their types.", stateless(fields))
+        .tool("fill", "Fills in a form and saves it as a new file. Returns `path`.", stateless(form::fill))
         .tool("pages", "Copies pages to a new file. Returns `path` and `pageCount`.", stateless(pages))
         .tool("split", "Splits a file into parts. Returns `files` and `count`.", stateless(split))
         .tool("merge", "Joins files. Returns `path` and `pageCount`.", stateless(merge));
@@ -100,48 +100,32 @@ fn info(Info { path, password }: Info) -> Result<Value, Failure> {
     with_source(path, password, |source| bounded(source.properties(), "the properties of the file are too long"))
 }
 
-fn text(Text { path, pages, password }: Text) -> Result<Value, Failure> {
-    with_source(path, password, move |source| {
-        let numbers = source.select(pages.as_ref())?;
-        let pages = read_pages(source, &numbers)?;
-        let all = || numbers.iter().zip(&pages);
-        let numbers_of = |test: fn(&Page) -> bool| -> Vec<_> {
-            all().filter(|(_, page)| test(page)).map(|(number, _)| number).collect()
-        };
-        let without_text = numbers_of(|page| page.text.is_empty());
-        if without_text.len() == numbers.len() {
-            return Err(source.refuse("its pages have no text; a scan needs text recognition (OCR) first"));
-        }
-        let texts: Vec<_> = pages.iter().map(|page| page.text.as_str()).collect();
-        let listed: Vec<_> = all().map(|(number, page)| json!({"number": number, "text": page.text})).collect();
-        let mut result = json!({
-            "text": texts.join("\n\n"), "pages": listed, "pagesWithoutText": without_text,
-            "pagesWithUnknownCharacters": numbers_of(Page::has_unknown_characters), "pageCount": source.pages.len(),
-        });
-        let doubts = all().flat_map(|(number, page)| page.doubts.iter().map(move |doubt| (number, doubt)));
-        let warnings: Vec<_> = doubts
-            .map(|(number, doubt)| format!("the text of page {number} may be wrong: {doubt}; compare it with the page"))
-            .collect();
-        if !warnings.is_empty() {
-            result["warnings"] = warnings.into();
-        }
-        bounded(result, READ_IN_PARTS)
-    })
+fn fields(Info { path, password }: Info) -> Result<Value, Failure> {
+    with_source(path, password, |source| bounded(form::describe(source)?, "the form has too many fields"))
 }
 
-fn read_pages(source: &Source, numbers: &[u32]) -> Result<Vec<Page>, Failure> {
-    let mut reader = text::Reader::new(&source.document);
-    if reader.is_dynamic_form() {
-        return Err(source.refuse("it is a dynamic XFA form; print it to a new PDF file with Adobe Reader first"));
-    }
-    let mut size = 0;
-    let read = |number: &u32| {
-        let refuse = |reason| source.refuse(&format!("page {number} {reason}; omit it in `pages`"));
-        let page = reader.page(source.pages[number]).map_err(refuse)?;
-        size += page.text.len();
-        if size > RESULT_BYTES_MAX { Err(too_large(READ_IN_PARTS)) } else { Ok(page) }
-    };
-    numbers.iter().map(read).collect()
+/// Pages of a file, for a program that draws them.
+pub(crate) struct Excerpt {
+    /// A file with only these pages. It is not encrypted, so that no command line shows the password.
+    pub(crate) bytes: Vec<u8>,
+    /// For each page, its number in the original file, and its longer side in points.
+    pub(crate) pages: Vec<(u32, f64)>,
+    /// Of the original file.
+    pub(crate) page_count: usize,
+}
+
+pub(crate) fn excerpt(path: PathBuf, password: Option<String>, pages: Option<Selection>) -> Result<Excerpt, Failure> {
+    with_source(path, password, move |source| {
+        source.refuse_dynamic_form()?;
+        let (numbers, mut assembly) = (source.select(pages.as_ref())?, Assembly::new());
+        assembly.add(source, &numbers);
+        let with_side = |number| {
+            let Frame { width, height, .. } = Frame::of(source, number);
+            (number, width.max(height))
+        };
+        let pages = numbers.into_iter().map(with_side).collect();
+        Ok(Excerpt { bytes: assembly.finish()?.0, pages, page_count: source.pages.len() })
+    })
 }
 
 fn pages(Pages { path, pages, to, password }: Pages) -> Result<Value, Failure> {

@@ -5,6 +5,7 @@ mod email;
 mod email_oauth;
 mod email_poll;
 mod libreoffice;
+mod ocr;
 mod pdf;
 mod sheet;
 mod sheet_read;

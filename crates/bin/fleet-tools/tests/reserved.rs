@@ -142,6 +142,7 @@ fn office_tools_refuse_the_folders_of_the_node() {
         ("sheet", "read", json!({"path": "to-data/book.xlsx"})),
         ("sheet", "write", json!({"path": "to-data/new.xlsx", "cells": {"A1": 1}})),
         ("pdf", "text", json!({"path": "to-key"})),
+        ("pdf", "fill", json!({"path": "to-key", "values": {}, "to": "out.pdf"})),
         ("pdf", "merge", json!({"from": ["to-key", "to-key"], "to": "out.pdf"})),
         (
             "email",

@@ -1,5 +1,8 @@
 //! Reads hOCR, the HTML in which `tesseract` reports a page. Unlike its other formats, it has the direction of lines.
 
+/// A word that only a second reading finds, with less confidence, is probably a part of a picture.
+const ADDED_CONFIDENCE_MIN: f64 = 60.0;
+
 /// A word of an image. Positions are in pixels from the top left corner.
 #[derive(Clone, Debug)]
 pub(crate) struct Word {
@@ -29,6 +32,26 @@ pub(super) struct Recognized {
     pub(super) height: f64,
     pub(super) lines: Vec<Line>,
     pub(super) words: Vec<Word>,
+}
+
+impl Word {
+    fn overlaps(&self, other: &Self) -> bool {
+        self.left.max(other.left) < u32::min(self.left + self.width, other.left + other.width)
+            && self.top.max(other.top) < u32::min(self.top + self.height, other.top + other.height)
+    }
+}
+
+impl Recognized {
+    /// Adds the words that a second reading of the image has found in empty places.
+    pub(super) fn completed_with(mut self, mut second: Self) -> Self {
+        second.words.retain(|word| {
+            word.confidence >= ADDED_CONFIDENCE_MIN && !self.words.iter().any(|known| known.overlaps(word))
+        });
+        let first_line = self.lines.len();
+        self.words.extend(second.words.into_iter().map(|word| Word { line: first_line + word.line, ..word }));
+        self.lines.extend(second.lines);
+        self
+    }
 }
 
 /// Returns `None` unless `html` is the whole report of one page.

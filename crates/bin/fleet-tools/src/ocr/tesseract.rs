@@ -19,6 +19,10 @@ pub(super) const IMAGE_BYTES_MAX: usize = 256 << 20;
 const REPORT_BYTES_MAX: usize = 32 << 20;
 /// The data with which the program finds the direction of a page. It is listed like a language.
 const ORIENTATION_DATA: &str = "osd";
+/// The program's numbers for its ways to find text.
+const PAGE_MODE: &str = "1";
+const SPARSE_MODE: &str = "11";
+const TURNED_SPARSE_MODE: &str = "12";
 pub(super) const UNKNOWN_FORMAT: &str = "it is not an image in the format PNG, JPEG, TIFF, BMP or WebP";
 
 /// How the text lies in an image.
@@ -72,16 +76,21 @@ pub(super) fn recognize(
     let folder = private_folder("fleet-ocr-").map_err(|error| Failure::io(action, &error))?;
     let copy = folder.path().join("image");
     std::fs::write(&copy, image).map_err(|error| Failure::io(action, &error))?;
-    let mode = match segmentation {
-        Segmentation::Page => "1",
-        Segmentation::Sparse => "11",
+    let read = |mode: &str| {
+        let mut command = Command::new("tesseract");
+        command.arg(&copy).args(["stdout", "-l", &languages, "--psm", mode, "-c", "tessedit_create_hocr=1"]);
+        // Its threads wait actively, which makes it many times slower on a busy machine.
+        let Ended { status, output, errors } = run(command.env("OMP_THREAD_LIMIT", "1"), deadline, action)?;
+        let report = hocr::parse(&output).filter(|_| status.success());
+        report.ok_or_else(|| {
+            refuse(&format!("the image is damaged or too large (tesseract: {:.300})", one_line(&errors)))
+        })
     };
-    let mut command = Command::new("tesseract");
-    command.arg(copy).args(["stdout", "-l", &languages, "--psm", mode, "-c", "tessedit_create_hocr=1"]);
-    // Its threads wait actively, which makes it many times slower on a busy machine.
-    let Ended { status, output, errors } = run(command.env("OMP_THREAD_LIMIT", "1"), deadline, action)?;
-    let report = hocr::parse(&output).filter(|_| status.success());
-    report.ok_or_else(|| refuse(&format!("the image is damaged or too large (tesseract: {:.300})", one_line(&errors))))
+    match segmentation {
+        // The first mode overlooks some short columns, and the second some single digits.
+        Segmentation::Page => Ok(read(PAGE_MODE)?.completed_with(read(TURNED_SPARSE_MODE)?)),
+        Segmentation::Sparse => read(SPARSE_MODE),
+    }
 }
 
 pub(super) fn installed_languages(deadline: Deadline) -> Result<Vec<String>, Failure> {

@@ -32,26 +32,26 @@ const TILT_MIN: f64 = 0.0005;
 
 /// A piece of text that is never divided: a letter, a ligature, or the value of a form field.
 #[derive(Clone, Debug)]
-pub(super) struct Glyph {
-    pub(super) text: Rc<str>,
+pub(crate) struct Glyph {
+    pub(crate) text: Rc<str>,
     /// The start of the baseline. `y` grows upwards.
-    pub(super) x: f64,
-    pub(super) y: f64,
+    pub(crate) x: f64,
+    pub(crate) y: f64,
     /// The direction of the baseline in radians, counterclockwise.
-    pub(super) angle: f64,
-    pub(super) width: f64,
-    pub(super) size: f64,
+    pub(crate) angle: f64,
+    pub(crate) width: f64,
+    pub(crate) size: f64,
     /// Whether the file asks for space between the letters.
-    pub(super) is_letter_spaced: bool,
+    pub(crate) is_letter_spaced: bool,
 }
 
 impl Glyph {
-    fn end(&self) -> f64 {
+    pub(super) fn end(&self) -> f64 {
         self.x + self.width
     }
 
     /// Rotates the position clockwise around a center.
-    fn turn_back(&mut self, angle: f64, (center_x, center_y): (f64, f64)) {
+    pub(super) fn turn_back(&mut self, angle: f64, (center_x, center_y): (f64, f64)) {
         let ((sine, cosine), x, y) = (angle.sin_cos(), self.x - center_x, self.y - center_y);
         (self.x, self.y) = (center_x + x * cosine + y * sine, center_y + y * cosine - x * sine);
     }
@@ -78,6 +78,34 @@ pub(super) fn text(glyphs: Vec<Glyph>) -> String {
     lines.join("\n")
 }
 
+/// The words of a page in the order of [`text`], each as one glyph.
+pub(super) fn placed_words(glyphs: Vec<Glyph>) -> Vec<Glyph> {
+    let mut words = Vec::new();
+    for mut glyphs in by_direction(glyphs) {
+        let turn = turn_upright(&mut glyphs);
+        let is_page_right_to_left = bidi::is_mostly_right_to_left(&glyphs);
+        let rows = columns::reading_order(rows::arrange(phrases::collect(glyphs)), is_page_right_to_left);
+        let upright = rows.into_iter().flat_map(|row| line::placed_words(row, is_page_right_to_left));
+        words.extend(upright.map(|word| turn.undo(word)));
+    }
+    words
+}
+
+/// The lines that whole words form.
+pub(crate) fn text_of_words(words: impl IntoIterator<Item = Glyph>) -> String {
+    let with_space = |word: Glyph| {
+        let (x, y) = (word.x + word.width * word.angle.cos(), word.y + word.width * word.angle.sin());
+        let space = Glyph { text: " ".into(), x, y, width: 0.0, ..word };
+        [word, space]
+    };
+    text(words.into_iter().flat_map(with_space).collect())
+}
+
+/// The direction of the edge of the page along which most glyphs run.
+pub(super) fn main_edge(glyphs: &[Glyph]) -> f64 {
+    (median(glyphs.iter().map(|glyph| glyph.angle).collect()) / FRAC_PI_2).round() * FRAC_PI_2
+}
+
 /// The groups of glyphs with the same direction, the largest first.
 fn by_direction(glyphs: Vec<Glyph>) -> Vec<Vec<Glyph>> {
     let degrees = |glyph: &Glyph| glyph.angle.to_degrees().round() as i32;
@@ -98,18 +126,37 @@ fn by_direction(glyphs: Vec<Glyph>) -> Vec<Vec<Glyph>> {
 /// Rotates the positions so that the baselines run from left to right.
 ///
 /// Tilted text, such as a scan or a stamp, is straightened around its own center. It never moves text that is straight.
-fn turn_upright(glyphs: &mut [Glyph]) {
-    let edge = (median(glyphs.iter().map(|glyph| glyph.angle).collect()) / FRAC_PI_2).round() * FRAC_PI_2;
+fn turn_upright(glyphs: &mut [Glyph]) -> Turn {
+    let edge = main_edge(glyphs);
     glyphs.iter_mut().for_each(|glyph| glyph.turn_back(edge, (0.0, 0.0)));
     let tilt = |glyph: &Glyph| (glyph.angle - edge).sin().asin();
     let tilted: Vec<_> = glyphs.iter_mut().filter(|glyph| tilt(glyph).abs() > TILT_MIN).collect();
     let usual = |measure: &dyn Fn(&Glyph) -> f64| median(tilted.iter().map(|glyph| measure(glyph)).collect());
     let (angle, center) = (usual(&tilt), (usual(&|glyph| glyph.x), usual(&|glyph| glyph.y)));
     tilted.into_iter().for_each(|glyph| glyph.turn_back(angle, center));
+    Turn { edge, angle, center }
+}
+
+/// The rotations that have made a group of glyphs upright.
+struct Turn {
+    edge: f64,
+    /// The rotation of tilted glyphs.
+    angle: f64,
+    center: (f64, f64),
+}
+
+impl Turn {
+    fn undo(&self, mut glyph: Glyph) -> Glyph {
+        if (glyph.angle - self.edge).sin().abs() > TILT_MIN {
+            glyph.turn_back(-self.angle, self.center);
+        }
+        glyph.turn_back(-self.edge, (0.0, 0.0));
+        glyph
+    }
 }
 
 /// The lower median, or 0 if there are no values.
-fn median(mut values: Vec<f64>) -> f64 {
+pub(crate) fn median(mut values: Vec<f64>) -> f64 {
     match values.len() {
         0 => 0.0,
         count => *values.select_nth_unstable_by((count - 1) / 2, f64::total_cmp).1,

@@ -8,7 +8,7 @@ const PAGES_MAX: usize = 100_000;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "give a page number, a list of numbers, or text such as \"1-3,7\"")]
-pub(super) enum Selection {
+pub(crate) enum Selection {
     Ranges(String),
     One(u32),
     List(Vec<u32>),
@@ -16,7 +16,7 @@ pub(super) enum Selection {
 
 impl Selection {
     /// The numbers of the pages, from 1, in a file with `count` pages.
-    pub(super) fn numbers(&self, count: u32) -> Result<Vec<u32>, String> {
+    pub(crate) fn numbers(&self, count: u32) -> Result<Vec<u32>, String> {
         let ranges = match self {
             Self::One(number) => vec![(*number, *number)],
             Self::List(numbers) => numbers.iter().map(|number| (*number, *number)).collect(),

@@ -26,7 +26,7 @@ impl Source {
         let bytes = disk::read(&path, FILE_BYTES_MAX)?;
         let refuse = |reason: &str| disk::refuse("read", &path, reason);
         let denied = |reason| Failure { kind: FailureKind::Denied, ..refuse(reason) };
-        if !bytes.windows(5).take(1024).any(|start| start == b"%PDF-") {
+        if !is_pdf(&bytes) {
             return Err(refuse("it is not a PDF file"));
         }
         if is_cut_off(&bytes) {
@@ -57,6 +57,15 @@ impl Source {
         disk::refuse("read", &self.path, reason)
     }
 
+    /// Fails if the pages are only placeholders for a form that the viewer builds from XML.
+    pub(super) fn refuse_dynamic_form(&self) -> Result<(), Failure> {
+        let catalog = Node::catalog(&self.document);
+        if catalog.get("NeedsRendering").is_true() && catalog.get("AcroForm").get("XFA").exists() {
+            return Err(self.refuse("it is a dynamic XFA form; print it to a new PDF file with Adobe Reader first"));
+        }
+        Ok(())
+    }
+
     /// The numbers of the selected pages, or of all.
     pub(super) fn select(&self, selection: Option<&Selection>) -> Result<Vec<u32>, Failure> {
         match selection {
@@ -75,6 +84,10 @@ impl Source {
         }
         result
     }
+}
+
+pub(crate) fn is_pdf(bytes: &[u8]) -> bool {
+    bytes.windows(5).take(1024).any(|start| start == b"%PDF-")
 }
 
 /// Whether the file ends before or within a revision. The library would return an earlier one, or only parts.

@@ -9,32 +9,32 @@ mod annotations;
 mod content;
 mod font;
 mod matrix;
+mod paths;
 mod state;
 
 use std::collections::BTreeSet;
 
 use lopdf::{Document, ObjectId};
 
-use super::layout::{self, Glyph};
+use super::layout::Glyph;
 use super::node::Node;
 use super::unreadable::Unreadable;
+pub(super) use annotations::{is_checked, is_shown, picture};
 use content::Canvas;
 use font::Fonts;
+pub(super) use font::Standard;
+pub(super) use matrix::Matrix;
+pub(super) use paths::Stroke;
 
 /// Stands for a glyph whose character the file does not tell.
-const UNKNOWN: &str = "\u{fffd}";
+pub(super) const UNKNOWN: &str = "\u{fffd}";
 
 pub(super) struct Page {
-    /// It has no blank lines.
-    pub(super) text: String,
+    /// In the order of drawing.
+    pub(super) glyphs: Vec<Glyph>,
+    pub(super) strokes: Vec<Stroke>,
     /// The reasons for which the text may be wrong.
     pub(super) doubts: BTreeSet<&'static str>,
-}
-
-impl Page {
-    pub(super) fn has_unknown_characters(&self) -> bool {
-        self.text.contains(UNKNOWN)
-    }
 }
 
 pub(super) struct Reader<'a> {
@@ -47,16 +47,12 @@ impl<'a> Reader<'a> {
         Self { document, fonts: Fonts::default() }
     }
 
-    /// Whether the pages are only placeholders for a form that the viewer builds from XML.
-    pub(super) fn is_dynamic_form(&self) -> bool {
-        let catalog = Node::catalog(self.document);
-        catalog.get("NeedsRendering").is_true() && catalog.get("AcroForm").get("XFA").exists()
-    }
-
     pub(super) fn page(&mut self, page: ObjectId) -> Result<Page, Unreadable> {
         let (page, catalog) = (Node::with_id(self.document, page), Node::catalog(self.document));
         let mut canvas = Canvas::new(&mut self.fonts, catalog);
         canvas.draw_page(page)?;
+        // The borders of fields are not lines of a table.
+        let strokes = std::mem::take(&mut canvas.paths.strokes);
         annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
         let Canvas { mut glyphs, doubts, .. } = canvas;
         if let Some([left, bottom, right, top]) =
@@ -66,7 +62,7 @@ impl<'a> Reader<'a> {
                 (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
             });
         }
-        if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(Page { text: layout::text(glyphs), doubts }) }
+        if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(Page { glyphs, strokes, doubts }) }
     }
 }
 

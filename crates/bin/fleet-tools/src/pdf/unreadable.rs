@@ -15,9 +15,9 @@ impl fmt::Display for Unreadable {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Damaged(cause) => write!(formatter, "is damaged ({cause})"),
-            Self::Illegible => {
-                formatter.write_str("has fonts that do not name their characters, and needs text recognition (OCR)")
-            }
+            Self::Illegible => formatter.write_str(
+                "has fonts that do not name their characters, and needs text recognition (OCR) with `ocr.text`",
+            ),
             Self::TooComplex => formatter.write_str("has too much content"),
         }
     }

@@ -1,10 +1,13 @@
 //! The server `pdf`, with files from LibreOffice and broken ones.
 
 mod crafted;
+mod forms;
 mod judged;
+mod tables;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use lopdf::{Document, Object, Stream, dictionary};
 use serde_json::json;
@@ -12,11 +15,41 @@ use tempfile::TempDir;
 
 use super::libreoffice::LibreOffice;
 use super::{client, each};
+use crate::client::installed;
 
-const INVALID: &str = "validation 400";
+pub(super) const INVALID: &str = "validation 400";
 const ENCRYPTED: &str = r#"pdf:writer_pdf_Export:{"EncryptFile":{"type":"boolean","value":"true"},
     "DocumentOpenPassword":{"type":"string","value":"sesame"},
     "RestrictPermissions":{"type":"boolean","value":"true"},"PermissionPassword":{"type":"string","value":"owner"}}"#;
+
+pub(super) fn run(command: &mut Command) -> String {
+    let output = command.output().expect("it starts");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("it is UTF-8")
+}
+
+/// Runs a script that writes files into `folder`.
+pub(super) fn python(folder: &Path, script: &str) {
+    let packages = std::env::var_os("FLEET_OFFICE_DIR").expect("FLEET_OFFICE_DIR is set; run .ci/install");
+    run(Command::new(installed("python3")).args(["-c", script]).env("PYTHONPATH", packages).current_dir(folder));
+}
+
+/// Prints a web page with Chromium, to a PDF file beside it.
+fn print_page(page: &Path) {
+    let mut chromium = Command::new(installed("chromium-headless-shell"));
+    chromium.args([
+        "--no-sandbox",
+        "--no-pdf-header-footer",
+        "--no-proxy-server",
+        "--host-resolver-rules=MAP * ~NOTFOUND",
+    ]);
+    chromium.args(["--user-data-dir=profile", &format!("--print-to-pdf={}", page.with_extension("pdf").display())]);
+    run(chromium.arg(format!("file://{}", page.display())).current_dir(page.parent().expect("a folder")));
+}
+
+fn public_folder() -> PathBuf {
+    PathBuf::from(std::env::var_os("FLEET_PUBLIC_FILES").expect("FLEET_PUBLIC_FILES is set")).join("pdf")
+}
 
 #[test]
 #[ignore = "needs LibreOffice"]

@@ -4,7 +4,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::phrases::{self, KERNING_EM, WORD_GAP_EM, Word};
 use super::rows::Row;
-use super::{bidi, words};
+use super::{Glyph, bidi, words};
 
 /// Texts that are this far apart have independent directions.
 const DIRECTION_GAP_EM: f64 = 1.0;
@@ -18,6 +18,23 @@ pub(super) fn text(row: Row, is_page_right_to_left: bool) -> String {
         cells.reverse();
     }
     normalize(&cells.join(" "))
+}
+
+/// The words of a row, each as one glyph.
+pub(super) fn placed_words(row: Row, is_page_right_to_left: bool) -> Vec<Glyph> {
+    let join = |pieces: &[Word]| {
+        let glyphs = || pieces.iter().flat_map(|piece| &piece.glyphs);
+        let largest = glyphs().max_by(|a, b| a.size.total_cmp(&b.size))?;
+        let (x, end) = (pieces[0].first().x, glyphs().map(Glyph::end).fold(f64::MIN, f64::max));
+        let text = normalize(&bidi::logical_order(&parts(pieces), is_page_right_to_left).concat());
+        (!text.is_empty()).then(|| Glyph { text: text.into(), x, width: end - x, is_letter_spaced: false, ..*largest })
+    };
+    let pieces = words::from_left_to_right(row);
+    let mut words: Vec<_> = pieces.chunk_by(|word, next| !is_apart(word, next)).filter_map(join).collect();
+    if is_page_right_to_left {
+        words.reverse();
+    }
+    words
 }
 
 /// The texts of the glyphs, and the spaces between words.

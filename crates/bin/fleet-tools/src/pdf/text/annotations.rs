@@ -8,6 +8,7 @@ use super::content::Canvas;
 use super::font::clean;
 use super::matrix::Matrix;
 use super::state::State;
+use crate::pdf::layers::Layers;
 use crate::pdf::layout::Glyph;
 use crate::pdf::node::Node;
 use crate::pdf::unreadable::Unreadable;
@@ -27,8 +28,7 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> R
     let printed = Printed::new(&canvas.glyphs, page);
     for annotation in page.get("Annots").items() {
         let Some(rectangle) = annotation.get("Rect").rectangle() else { continue };
-        let flags = annotation.get("F");
-        if flags.has_flag(HIDDEN) || flags.has_flag(NOT_ON_SCREEN) || canvas.layers.hides(annotation.get("OC")) {
+        if !is_shown(annotation, &canvas.layers) {
             continue;
         }
         let (value, count) = (value(annotation), canvas.glyphs.len());
@@ -56,6 +56,11 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> R
         canvas.glyphs.extend(fallback.into_iter().flat_map(|text| place(text, annotation, rectangle)));
     }
     Ok(())
+}
+
+pub(in crate::pdf) fn is_shown(annotation: Node<'_>, layers: &Layers) -> bool {
+    let flags = annotation.get("F");
+    !(flags.has_flag(HIDDEN) || flags.has_flag(NOT_ON_SCREEN) || layers.hides(annotation.get("OC")))
 }
 
 /// The glyphs of the page itself, from bottom to top. Some programs print a value there and also keep its field.
@@ -105,7 +110,7 @@ fn value(field: Node<'_>) -> Option<String> {
 }
 
 /// The buttons of a group share one value, which is the name of a picture of the chosen button.
-fn is_checked(button: Node<'_>) -> bool {
+pub(in crate::pdf) fn is_checked(button: Node<'_>) -> bool {
     let is_on = |state: &[u8]| !matches!(state, b"" | b"Off");
     let (value, pictures) = (button.inherited("V"), button.get("AP").get("N"));
     let value = value.object.as_str().unwrap_or(value.name());
@@ -120,17 +125,23 @@ fn draw_picture(
     rectangle: [f64; 4],
     resources: Node<'_>,
 ) -> Result<(), Unreadable> {
+    let Some((picture, fit)) = picture(annotation, rectangle) else { return Ok(()) };
+    canvas.draw_form(picture, resources, State::new(fit))
+}
+
+/// The stored picture of an annotation, and the transformation with which it fills `rectangle`.
+pub(in crate::pdf) fn picture(annotation: Node<'_>, rectangle: [f64; 4]) -> Option<(Node<'_>, Matrix)> {
     let pictures = annotation.get("AP").get("N");
     let picture =
         if pictures.object.as_stream().is_ok() { pictures } else { pictures.get(annotation.get("AS").name()) };
-    let Some([x1, y1, x2, y2]) = picture.get("BBox").rectangle() else { return Ok(()) };
+    let [x1, y1, x2, y2] = picture.get("BBox").rectangle()?;
     let matrix = picture.get("Matrix").numbers().map(Matrix).unwrap_or_default();
     let corners = [(x1, y1), (x1, y2), (x2, y1), (x2, y2)].map(|(x, y)| matrix.point(x, y));
     let extreme = |pick: fn(f64, f64) -> f64| corners.iter().fold(corners[0], |a, b| (pick(a.0, b.0), pick(a.1, b.1)));
     let (low, high, [left, bottom, right, top]) = (extreme(f64::min), extreme(f64::max), rectangle);
     let scale = Matrix::scale((right - left) / (high.0 - low.0), (top - bottom) / (high.1 - low.1));
     let fit = Matrix::translation(-low.0, -low.1).then(scale).then(Matrix::translation(left, bottom));
-    canvas.draw_form(picture, resources, State::new(fit))
+    Some((picture, fit))
 }
 
 /// One glyph for each line of a value. Spaces keep it apart from a label that touches the field.

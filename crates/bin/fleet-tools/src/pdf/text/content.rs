@@ -1,4 +1,4 @@
-//! Follows the operators of a page and collects the glyphs that they draw. Paths, images and colors are ignored.
+//! Follows the operators of a page and collects the glyphs and lines that they draw. Images and colors are ignored.
 //!
 //! Invisible text counts, because text recognition lays it over a scan. Layers that are switched off do not.
 
@@ -9,6 +9,7 @@ use lopdf::content::Content;
 
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
+use super::paths::Paths;
 use super::state::State;
 use crate::pdf::layers::Layers;
 use crate::pdf::layout::Glyph;
@@ -33,6 +34,7 @@ pub(super) struct Canvas<'a> {
     pub(super) glyphs: Vec<Glyph>,
     /// The reasons for which they may be wrong.
     pub(super) doubts: BTreeSet<&'static str>,
+    pub(super) paths: Paths,
     fonts: &'a mut Fonts,
     pub(super) layers: Layers,
     operation_count: usize,
@@ -58,7 +60,15 @@ struct Span {
 impl<'a> Canvas<'a> {
     pub(super) fn new(fonts: &'a mut Fonts, catalog: Node<'_>) -> Self {
         let layers = Layers::new(catalog);
-        Self { glyphs: Vec::new(), doubts: BTreeSet::new(), fonts, layers, operation_count: 0, depth: 0 }
+        Self {
+            glyphs: Vec::new(),
+            doubts: BTreeSet::new(),
+            paths: Paths::default(),
+            fonts,
+            layers,
+            operation_count: 0,
+            depth: 0,
+        }
     }
 
     pub(super) fn draw_page(&mut self, page: Node<'_>) -> Result<(), Unreadable> {
@@ -130,6 +140,7 @@ impl<'a> Canvas<'a> {
         let resources = scope.resources;
         let resource = |kind: &str, name: &[u8]| resources.get(kind).get(name);
         scope.state.apply(operator, operands).ok_or(MALFORMED)?;
+        self.paths.apply(operator, operands, scope.state.transformation);
         match (operator, operands) {
             ("q", _) => scope.saved.push(scope.state.clone()),
             ("Q", _) => scope.state = scope.saved.pop().unwrap_or_else(|| scope.state.clone()),

@@ -17,6 +17,7 @@ use super::UNKNOWN;
 use crate::pdf::node::Node;
 use composite::Composite;
 use simple::Simple;
+pub(in crate::pdf) use standard::Standard;
 
 const DAMAGED_TABLE: &str = "a font has a damaged table of characters";
 /// The endings with which TeX names the sizes of a mathematical sign.

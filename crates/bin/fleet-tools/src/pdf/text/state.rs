@@ -110,7 +110,7 @@ impl State {
 }
 
 /// The last operands, if they are numbers.
-fn numbers<const COUNT: usize>(operands: &[Object]) -> Option<[f64; COUNT]> {
+pub(super) fn numbers<const COUNT: usize>(operands: &[Object]) -> Option<[f64; COUNT]> {
     let mut numbers = [0.0; COUNT];
     for (slot, operand) in numbers.iter_mut().zip(operands.last_chunk::<COUNT>()?) {
         *slot = number(operand)?;

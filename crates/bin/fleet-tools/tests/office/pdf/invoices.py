@@ -2,13 +2,12 @@
 
 import json
 import random
-import sys
 
 from reportlab.pdfgen.canvas import Canvas
 
 FONTS = ["Helvetica", "Times-Roman", "Courier", "Helvetica-Bold"]
 
-with open(sys.argv[1], encoding="utf-8") as file:
+with open("invoices.json", encoding="utf-8") as file:
     invoices = json.load(file)
 
 for number, invoice in enumerate(invoices):

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use serde::Serialize;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::INVALID;
+use super::{INVALID, print_page, public_folder, python, run};
 use crate::client::installed;
 use crate::office::client;
 use crate::office::libreoffice::LibreOffice;
@@ -89,12 +89,6 @@ fn write_html(folder: &Path, invoice: &Invoice, variant: usize) -> String {
     name
 }
 
-fn run(command: &mut Command) -> String {
-    let output = command.output().expect("it starts");
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).expect("it is UTF-8")
-}
-
 /// The judge's lines, with single spaces and without marks of direction.
 fn judge(path: &Path) -> String {
     let text = run(Command::new(installed("pdftotext")).arg("-layout").arg(path).arg("-"));
@@ -137,12 +131,7 @@ fn assert_read(folder: &Path, invoices: &[Invoice]) {
 fn invoices_from_reportlab_keep_labels_with_values() {
     let (folder, invoices) = (TempDir::new().expect("a folder"), invoices(0..8));
     fs::write(folder.path().join("invoices.json"), json!(invoices).to_string()).expect("it is written");
-    let packages = std::env::var_os("FLEET_OFFICE_DIR").expect("FLEET_OFFICE_DIR is set; run .ci/install");
-    let mut python = Command::new(installed("python3"));
-    run(python
-        .args(["-c", include_str!("invoices.py"), "invoices.json"])
-        .env("PYTHONPATH", packages)
-        .current_dir(&folder));
+    python(folder.path(), include_str!("invoices.py"));
     assert_read(folder.path(), &invoices);
 }
 
@@ -161,22 +150,9 @@ fn invoices_from_libreoffice_keep_labels_with_values() {
 fn invoices_from_chromium_keep_labels_with_values() {
     let (folder, invoices) = (TempDir::new().expect("a folder"), invoices(14..20));
     for (variant, invoice) in invoices.iter().enumerate() {
-        let page = folder.path().join(write_html(folder.path(), invoice, variant));
-        let mut chromium = Command::new(installed("chromium-headless-shell"));
-        chromium.args([
-            "--no-sandbox",
-            "--no-pdf-header-footer",
-            "--no-proxy-server",
-            "--host-resolver-rules=MAP * ~NOTFOUND",
-        ]);
-        chromium.args(["--user-data-dir=profile", &format!("--print-to-pdf={}.pdf", invoice.name)]);
-        run(chromium.arg(format!("file://{}", page.display())).current_dir(&folder));
+        print_page(&folder.path().join(write_html(folder.path(), invoice, variant)));
     }
     assert_read(folder.path(), &invoices);
-}
-
-fn public_folder() -> PathBuf {
-    PathBuf::from(std::env::var_os("FLEET_PUBLIC_FILES").expect("FLEET_PUBLIC_FILES is set")).join("pdf")
 }
 
 #[test]

@@ -43,11 +43,11 @@ static WIDTHS: LazyLock<BTreeMap<&str, Vec<f64>>> = LazyLock::new(|| {
 
 /// The name of a standard font.
 #[derive(Clone, Copy)]
-pub(super) struct Standard(&'static str);
+pub(in crate::pdf) struct Standard(pub(in crate::pdf) &'static str);
 
 impl Standard {
     /// The font with which a viewer replaces the font `name`.
-    pub(super) fn closest_to(name: &str) -> Self {
+    pub(in crate::pdf) fn closest_to(name: &str) -> Self {
         let name = name.split_once('+').map_or(name, |(_subset, name)| name);
         let family = name.split([',', '-']).next().unwrap_or(name);
         Self(match (name.contains("Times"), name.contains("Bold"), name.contains("Italic")) {
@@ -63,7 +63,7 @@ impl Standard {
         })
     }
 
-    pub(super) fn has_own_encoding(self) -> bool {
+    pub(in crate::pdf) fn has_own_encoding(self) -> bool {
         matches!(self.0, "Symbol" | "ZapfDingbats")
     }
 
@@ -74,7 +74,7 @@ impl Standard {
     }
 
     /// The width of a glyph in thousandths of the font size.
-    pub(super) fn width(self, code: u8, text: &str) -> f64 {
+    pub(in crate::pdf) fn width(self, code: u8, text: &str) -> f64 {
         let Some(widths) = WIDTHS.get(self.0) else { return COURIER_WIDTH };
         let width = |code: u8| widths.get(usize::from(code.checked_sub(FIRST_CODE)?)).copied();
         if self.has_own_encoding() {

@@ -1,0 +1,139 @@
+//! Reads and fills forms.
+//!
+//! A [`field`] has a value, and each of its widgets has a picture of that value. Many viewers and all printers show
+//! only the picture. So `fill` checks each [`value`], stores it, and draws its [`picture`] in a [`typeface`] that has
+//! its characters. To [`flatten`] a form, the pictures become content of their pages.
+
+mod field;
+mod flatten;
+mod picture;
+mod typeface;
+mod typeset;
+mod value;
+mod writer;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use fleet_tool_server::Failure;
+use fleet_tool_server::files::disk::refuse;
+use lopdf::Permissions;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::node::Node;
+use super::source::Source;
+use super::{save, with_source};
+use field::{Field, Kind};
+use typeface::Typefaces;
+use value::Entry;
+use writer::Writer;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Fill {
+    /// The PDF file with the form.
+    path: PathBuf,
+    /// The values by the names of their fields, which `pdf.fields` lists. A check box takes true or false.
+    values: BTreeMap<String, Value>,
+    /// The new file.
+    to: PathBuf,
+    /// Whether to print the values onto the pages and remove the fields. Default: false.
+    #[serde(default)]
+    flatten: bool,
+    /// A TrueType or OpenType file for letters outside Western Europe. Default: a common font of the system.
+    font: Option<PathBuf>,
+    /// The password that opens the file. The new file has the same.
+    password: Option<String>,
+}
+
+pub(super) fn describe(source: &Source) -> Result<Value, Failure> {
+    let (mut values, mut described, mut warnings) = (Map::new(), Vec::new(), Vec::new());
+    for field in field::list(source)? {
+        let (name, value) = (&field.name, field.value());
+        if *values.entry(name).or_insert_with(|| value.clone()) != value {
+            warnings.push(format!("several fields are named `{name}` and differ; `values` has the first"));
+        }
+        described.push(field.describe());
+    }
+    let mut result = json!({"values": values, "fields": described});
+    if !warnings.is_empty() {
+        result["warnings"] = warnings.into();
+    }
+    Ok(result)
+}
+
+pub(super) fn fill(Fill { path, values, to, flatten, font, password }: Fill) -> Result<Value, Failure> {
+    // A repeated call would find no form, and report a failure after a success.
+    if flatten && path.canonicalize().is_ok_and(|path| to.canonicalize().is_ok_and(|to| to == path)) {
+        return Err(refuse("fill", &path, "flattening would destroy the form; set `to` to another file"));
+    }
+    let (file, warnings) = with_source(path.clone(), password, move |source| {
+        let fields = field::list(source)?;
+        let typefaces = Typefaces::new(font.as_deref())?;
+        let bytes =
+            write(source, &fields, &values, typefaces, flatten).map_err(|reason| refuse("fill", &path, reason))?;
+        Ok(((bytes, source.pages.len()), warnings(source, &fields, &values)))
+    })?;
+    let mut result = save(&to, file)?;
+    if !warnings.is_empty() {
+        result["warnings"] = warnings.into();
+    }
+    Ok(result)
+}
+
+fn write(
+    source: &Source,
+    fields: &[Field<'_>],
+    values: &BTreeMap<String, Value>,
+    typefaces: Typefaces,
+    flatten: bool,
+) -> Result<Vec<u8>, String> {
+    check_protection(source, fields)?;
+    if let Some(unknown) = values.keys().find(|name| fields.iter().all(|field| field.name != **name)) {
+        let names: Vec<_> = fields.iter().map(|field| format!("`{}`", field.name)).collect();
+        return Err(format!("it has no field `{unknown}`; `pdf.fields` lists them: {:.500}", names.join(", ")));
+    }
+    let mut writer = Writer::new(source, typefaces);
+    for field in fields {
+        let written = match values.get(&field.name) {
+            Some(value) => Entry::check(field, value).and_then(|entry| writer.set(field, &entry)),
+            None => writer.refresh(field),
+        };
+        written.map_err(|reason| format!("the field `{}` {reason}", field.name))?;
+    }
+    writer.finish(flatten.then_some(fields))
+}
+
+fn check_protection(source: &Source, fields: &[Field<'_>]) -> Result<(), String> {
+    if fields.iter().any(|field| field.kind == Kind::Signature && field.node.inherited("V").exists()) {
+        return Err("it is signed, and a change would break the signature; fill the form before it is signed".into());
+    }
+    let allows = |permissions: Permissions| permissions.intersects(Permissions::FILLABLE | Permissions::ANNOTABLE);
+    if source.document.encryption_state.as_ref().is_some_and(|state| !allows(state.permissions())) {
+        return Err("its author does not permit filling it; ask for a copy without this restriction".into());
+    }
+    Ok(())
+}
+
+fn warnings(source: &Source, fields: &[Field<'_>], values: &BTreeMap<String, Value>) -> Vec<&'static str> {
+    let catalog = Node::catalog(&source.document);
+    let has_script = |field: &Field<'_>| {
+        let actions = field.node.inherited("AA");
+        actions.get("C").exists()
+            || values.contains_key(&field.name) && ["F", "V"].iter().any(|key| actions.get(key).exists())
+    };
+    let warnings = [
+        (fields.iter().any(has_script), "the form's scripts were not run; give totals and formatted values yourself"),
+        (
+            catalog.get("AcroForm").get("XFA").exists(),
+            "the XFA copy of the form was removed, because it has the old values",
+        ),
+        (
+            catalog.get("Perms").exists(),
+            "the extended rights for Adobe Reader were removed, because a change voids them",
+        ),
+    ];
+    warnings.into_iter().filter_map(|(applies, warning)| applies.then_some(warning)).collect()
+}

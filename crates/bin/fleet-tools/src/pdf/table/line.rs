@@ -1,0 +1,76 @@
+//! Words at the same height, and the texts that they form in the columns of a table.
+
+use crate::pdf::frame::Bounds;
+use crate::pdf::layout::{Glyph, text_of_words};
+
+/// Words whose middles are closer than this are in one line.
+const LINE_TOLERANCE_EM: f64 = 0.35;
+
+#[derive(Clone)]
+pub(super) struct Word {
+    pub(super) glyph: Glyph,
+    pub(super) bounds: Bounds,
+    /// Whether it runs in the main direction of its page.
+    pub(super) is_upright: bool,
+}
+
+impl Word {
+    pub(super) fn x(&self) -> f64 {
+        self.bounds.left.midpoint(self.bounds.right)
+    }
+
+    pub(super) fn y(&self) -> f64 {
+        self.bounds.top.midpoint(self.bounds.bottom)
+    }
+}
+
+pub(super) struct Line {
+    /// From left to right. It is not empty.
+    pub(super) words: Vec<Word>,
+    pub(super) y: f64,
+    pub(super) size: f64,
+}
+
+/// A line that is divided into columns.
+pub(super) struct Cells {
+    pub(super) texts: Vec<String>,
+    pub(super) y: f64,
+    pub(super) size: f64,
+}
+
+impl Line {
+    /// `starts` has the left edge of each column but the first.
+    pub(super) fn divide(&self, starts: &[f64]) -> Cells {
+        let column = |word: &Word| starts.partition_point(|start| *start <= word.x());
+        let texts = (0..=starts.len()).map(|index| text(self.words.iter().filter(|word| column(word) == index)));
+        Cells { texts: texts.collect(), y: self.y, size: self.size }
+    }
+}
+
+/// The lines from top to bottom.
+pub(super) fn arrange(mut words: Vec<Word>) -> Vec<Line> {
+    words.sort_by(|a, b| a.y().total_cmp(&b.y()));
+    let mut lines = Vec::<Line>::new();
+    for word in words {
+        match lines.last_mut() {
+            Some(line) if word.y() - line.y < LINE_TOLERANCE_EM * line.size.max(word.glyph.size) => {
+                line.size = line.size.max(word.glyph.size);
+                line.words.push(word);
+            }
+            _ => lines.push(Line { y: word.y(), size: word.glyph.size, words: vec![word] }),
+        }
+    }
+    lines.iter_mut().for_each(|line| line.words.sort_by(|a, b| a.bounds.left.total_cmp(&b.bounds.left)));
+    lines
+}
+
+/// The text of a cell, with a space between its lines.
+pub(super) fn text<'a>(words: impl IntoIterator<Item = &'a Word>) -> String {
+    text_of_words(words.into_iter().map(|word| word.glyph.clone())).replace('\n', " ")
+}
+
+/// Whether a text is a number, an amount or a date. It may have a short unit.
+pub(super) fn is_number(text: &str) -> bool {
+    let count = |test: fn(char) -> bool| text.chars().filter(|character| test(*character)).count();
+    count(char::is_numeric) > 0 && count(char::is_alphabetic) <= 3
+}

@@ -1,0 +1,116 @@
+//! A table, or the part of it on one page, and the decision whether the next page continues it.
+
+use std::collections::BTreeSet;
+
+use fleet_tables::unique_names;
+use serde_json::{Value, json};
+
+use super::line::is_number;
+use super::rules::TOLERANCE;
+
+/// The left and right edge of a column.
+pub(super) type Span = (f64, f64);
+
+pub(super) struct Piece {
+    pub(super) pages: Vec<u32>,
+    pub(super) top: f64,
+    pub(super) columns: Vec<Span>,
+    /// There is at least one. Each has a text for every column.
+    pub(super) rows: Vec<Vec<String>>,
+    /// Whether drawn lines divide the columns.
+    pub(super) is_ruled: bool,
+    pub(super) warnings: BTreeSet<String>,
+}
+
+pub(super) fn overlaps(a: Span, b: Span) -> bool {
+    a.0 < b.1 && b.0 < a.1
+}
+
+pub(super) fn has_titles(row: &[String], titles: &[String]) -> bool {
+    titles.iter().all(|title| row.iter().any(|text| text.to_lowercase() == title.trim().to_lowercase()))
+}
+
+impl Piece {
+    /// A single row counts only as the end of a table, or if it has drawn lines.
+    pub(super) fn is_table(&self) -> bool {
+        self.is_ruled
+            || self.rows.iter().filter(|row| row.iter().filter(|text| !text.is_empty()).count() > 1).count() > 1
+    }
+
+    pub(super) fn has_numbers(&self) -> bool {
+        self.rows.len() > 2 && (0..self.columns.len()).any(|column| self.is_numeric(column))
+    }
+
+    fn is_numeric(&self, column: usize) -> bool {
+        let values = || self.rows[1..].iter().map(|row| &row[column]).filter(|text| !text.is_empty());
+        2 * values().filter(|text| is_number(text)).count() > values().count()
+    }
+
+    /// Drops the rows above the one that has the titles.
+    pub(super) fn start_at(&mut self, titles: &[String]) {
+        let start = self.rows.iter().position(|row| has_titles(row, titles));
+        self.rows.drain(..start.unwrap_or(0));
+    }
+
+    /// For each column of `next`, the column of this table at the same place.
+    fn places(&self, next: &Self) -> Option<Vec<usize>> {
+        if self.rows[0] == next.rows[0] {
+            return Some((0..self.columns.len()).collect());
+        }
+        let is_same = |a: Span, b: Span| {
+            if self.is_ruled { (a.0 - b.0).abs().max((a.1 - b.1).abs()) <= TOLERANCE } else { overlaps(a, b) }
+        };
+        let place = |span: &Span| {
+            let mut matches = (0..self.columns.len()).filter(|index| is_same(self.columns[*index], *span));
+            matches.next().filter(|_| matches.next().is_none())
+        };
+        let places: Vec<_> = next.columns.iter().map(place).collect::<Option<_>>()?;
+        (self.is_ruled == next.is_ruled && places.is_sorted_by(|a, b| a < b)).then_some(places)
+    }
+
+    /// A piece continues a table if it repeats its titles, or has the same columns and no titles of its own.
+    pub(super) fn is_continued_by(&self, next: &Self) -> bool {
+        let Some(places) = self.places(next) else { return false };
+        let numeric = || next.rows[0].iter().zip(&places).filter(|(_, place)| self.is_numeric(**place));
+        let has_own_titles = numeric().any(|(text, _)| !text.is_empty() && !is_number(text));
+        let is_row = next.is_table() || places.len() >= self.columns.len().min(3) && numeric().count() > 0;
+        self.rows[0] == next.rows[0] || !has_own_titles && is_row
+    }
+
+    pub(super) fn append(&mut self, mut next: Self) {
+        let (places, page) = (self.places(&next).unwrap_or_default(), next.pages[0]);
+        if self.rows[0] == next.rows[0] {
+            next.rows.remove(0);
+        } else {
+            self.warnings.insert(format!("page {page} is read as its continuation, but does not repeat its titles"));
+        }
+        if self.has_numbers() && next.rows.first().is_some_and(|row| !row.iter().any(|text| is_number(text))) {
+            self.warnings.insert(format!("the first row on page {page} may be the end of the row before it"));
+        }
+        for texts in next.rows {
+            let mut row = vec![String::new(); self.columns.len()];
+            texts.into_iter().zip(&places).for_each(|(text, place)| row[*place] = text);
+            self.rows.push(row);
+        }
+        self.pages.push(page);
+        self.warnings.extend(next.warnings);
+    }
+
+    pub(super) fn describe(mut self, has_header: bool) -> Value {
+        let mut table = json!({"pages": self.pages, "ruled": self.is_ruled});
+        if has_header {
+            let titles = self.rows.remove(0);
+            if titles.iter().any(|title| title.is_empty() || is_number(title)) {
+                self.warnings.insert("its first row may not have the titles; set `columns` or `header`".to_owned());
+            }
+            let names = unique_names(&titles.into_iter().map(Value::from).collect::<Vec<_>>());
+            let record =
+                |row: Vec<String>| Value::Object(names.iter().cloned().zip(row.into_iter().map(Value::from)).collect());
+            (table["rows"], table["columns"]) = (self.rows.into_iter().map(record).collect(), json!(names));
+        } else {
+            table["rows"] = json!(self.rows);
+        }
+        table["warnings"] = json!(self.warnings);
+        table
+    }
+}
