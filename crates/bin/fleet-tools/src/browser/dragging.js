@@ -2,10 +2,20 @@
 
 import { Problem } from "./find.js";
 import { OPERATIONS, chosen, middleOf } from "./operations.js";
-import { isVisible } from "./script/dom.js";
+import { isVisible, lineageOf } from "./script/dom.js";
 
 /** The globals of the isolated world outlast an operation. */
-const dragWorld = /** @type {{dropTarget?: Element, dragEvents?: Map<string, Event>}} */ (globalThis);
+const dragWorld = /** @type {{dropTarget?: Element, dropScrolling?: string, dragEvents?: Map<string, Event>}} */ (globalThis);
+
+/**
+ * The positions of the areas around the target. Its own place would also change when a list makes room for the item.
+ * @type {() => string}
+ */
+const scrollingAroundTarget = () =>
+  lineageOf(dragWorld.dropTarget ?? null)
+    .slice(1)
+    .flatMap((area) => [area.scrollLeft, area.scrollTop].filter(Boolean))
+    .join();
 
 Object.assign(OPERATIONS, {
   keepDropTarget() {
@@ -33,6 +43,11 @@ Object.assign(OPERATIONS, {
     if (!root.elementsFromPoint(x, y).some((element) => target.contains(element))) {
       target.scrollIntoView({ block: "center", inline: "center", behavior: "instant" });
     }
+    dragWorld.dropScrolling = scrollingAroundTarget();
     return middleOf(target);
+  },
+
+  verifyDropPoint() {
+    if (dragWorld.dropScrolling !== scrollingAroundTarget()) throw new Problem("waiting", "the page is still scrolling");
   },
 });

@@ -63,16 +63,19 @@ impl Gesture<'_> {
     fn carry(&mut self, page: &Page, has_target: bool, [right, down]: Point) -> Result<(), Failure> {
         let (place, [x, y]) = (self.place, self.point);
         self.mouse(page, "mousePressed")?;
-        let [end_x, end_y] = if has_target {
-            self.travel(page, [x + THRESHOLD_PIXELS, y], 2)?;
-            page.poll(|| in_tab(page, place, &page.run(&place.scope, "dropPoint", Value::Null)?))?
-        } else {
-            [x, y]
-        };
-        let end = [end_x + right, end_y + down];
-        self.travel(page, end, STEPS)?;
-        // The last step may have entered the target, which learns the position only from a further movement.
-        self.travel(page, end, 1)
+        if !has_target {
+            return self.travel(page, [x + right, y + down], STEPS);
+        }
+        self.travel(page, [x + THRESHOLD_PIXELS, y], 2)?;
+        let mut steps = STEPS;
+        Ok(page.poll(|| {
+            let [x, y] = in_tab(page, place, &page.run(&place.scope, "dropPoint", Value::Null)?)?;
+            self.travel(page, [x + right, y + down], std::mem::replace(&mut steps, 1))?;
+            // The last step may have entered the target, which learns the position only from a further movement.
+            self.travel(page, self.point, 1)?;
+            // Near an edge, the browser or the page scrolls during a drag, and the point is then on something else.
+            page.run(&place.scope, "verifyDropPoint", Value::Null).map(drop)
+        })?)
     }
 
     fn travel(&mut self, page: &Page, [end_x, end_y]: Point, steps: u8) -> Result<(), Failure> {

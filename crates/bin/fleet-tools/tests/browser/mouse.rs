@@ -42,6 +42,9 @@ fn html_drag_reaches_only_a_target_that_accepts_it() {
     let result = browser.call("drag", json!({"text": "Card", "to": "text=Done"}));
     assert_eq!([&result["element"]["name"], &result["target"]["name"]], ["Card", "Done:"]);
     assert_eq!(browser.text("#done"), "Done: card 7");
+    browser.evaluate("addEventListener('dragstart', () => onscroll = () => { onscroll = null; scrollBy(0, -90) })");
+    browser.call("drag", json!({"text": "Card", "to": "#done"}));
+    assert_eq!(browser.text("#done"), "Done: card 7card 7", "the page has scrolled during the drag");
     let inner = browser.site.add_foreign(HTML_DRAG);
     browser.show(&format!("<iframe src={inner} style='margin: 90px'></iframe>"));
     browser.call("drag", json!({"frame": "iframe", "text": "Card", "to": "#done"}));
