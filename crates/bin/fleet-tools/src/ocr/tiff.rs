@@ -1,4 +1,5 @@
-//! Finds the pages of a TIFF file. Its header points to the directory of the first page, and each directory to the next.
+//! Finds the pages of a TIFF file. Its header points to the directory of the first page, and each directory to the
+//! next.
 //!
 //! `tesseract` stops silently at a damaged page. So it gets one page at a time, and the number of pages is known.
 

@@ -69,7 +69,8 @@ impl Typefaces {
         if let Some(character) = characters().find(|character| !stands_alone(*character)) {
             let code = u32::from(character);
             return Err(format!(
-                "cannot show U+{code:04X}; control characters, and scripts that join letters or run from right to left, are not supported"
+                "cannot show U+{code:04X}; control characters, and scripts that join letters or run from \
+                 right to left, are not supported"
             ));
         }
         if !WINDOWS_1252.encode(text).2 {
@@ -126,9 +127,9 @@ impl Typeface<'_> {
     /// The entry for the resources of a picture.
     pub(super) fn resource(&mut self, document: &mut Document) -> Object {
         match self {
-            Self::Standard(Standard(name)) => {
-                dictionary! {"Type" => "Font", "Subtype" => "Type1", "BaseFont" => *name, "Encoding" => "WinAnsiEncoding"}.into()
-            }
+            Self::Standard(Standard(name)) => Object::from(dictionary! {
+                "Type" => "Font", "Subtype" => "Type1", "BaseFont" => *name, "Encoding" => "WinAnsiEncoding",
+            }),
             Self::File(file) => (*file.id.get_or_insert_with(|| document.new_object_id())).into(),
         }
     }
@@ -178,7 +179,9 @@ impl FontFile {
         let text = |text: &str| Object::string_literal(text);
         let mut glyphs = dictionary! {
             "Type" => "Font", "Subtype" => subtype, "BaseFont" => name.clone(), "W" => widths,
-            "CIDSystemInfo" => dictionary! {"Registry" => text("Adobe"), "Ordering" => text("Identity"), "Supplement" => 0},
+            "CIDSystemInfo" => dictionary! {
+                "Registry" => text("Adobe"), "Ordering" => text("Identity"), "Supplement" => 0,
+            },
             "FontDescriptor" => document.add_object(descriptor),
         };
         if is_true_type {

@@ -1,7 +1,8 @@
 //! Stores values and their pictures in a copy of the file.
 //!
-//! The file is written anew, so that it does not keep earlier values. It does not ask viewers to draw the fields, because
-//! they would use the form's font, which may lack the characters. So outdated pictures of other fields are redrawn here.
+//! The file is written anew, so that it does not keep earlier values. It does not ask viewers to draw the fields,
+//! because they would use the form's font, which may lack the characters. So outdated pictures of other fields
+//! are redrawn here.
 
 use lopdf::{Dictionary, Document, Object, ObjectId, dictionary, text_string};
 
