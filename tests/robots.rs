@@ -7,6 +7,7 @@ mod job_user;
 mod loopback;
 mod masking;
 mod own_files;
+mod recorder;
 mod secured;
 mod servers;
 mod sessions;

@@ -23,6 +23,7 @@ mod output;
 mod page;
 mod printing;
 mod reading;
+pub(crate) mod record;
 mod requests;
 mod sandbox;
 mod screenshot;

@@ -10,6 +10,7 @@ use clap_complete::Shell;
 use fleet_tool_server::{Call, Description, Failure, FailureKind, File};
 use serde_json::{Map, Value, json};
 
+use crate::browser::record;
 use crate::email::sign_in;
 use crate::{Offer, SERVERS, http};
 
@@ -18,6 +19,7 @@ Examples:
   fleet-tools list                                  Show the servers that this machine can run
   fleet-tools describe browser                      Show the tools of a server and their arguments
   fleet-tools call files.list '{\"path\": \".\"}'       Try a tool
+  fleet-tools record shop.example/login             Record a workflow in a browser
   fleet-tools http --key-file key.txt               Serve tools over HTTP
 
 Exit codes: 0 success, 1 failure, 2 wrong arguments";
@@ -59,6 +61,8 @@ enum Command {
         #[arg(long, value_name = "FOLDER")]
         save: Option<PathBuf>,
     },
+    /// Open a browser, and write your clicks and typing as a workflow
+    Record(record::Options),
     /// Serve one session over standard input and output, until the input ends
     Stdio {
         /// The server
@@ -103,6 +107,7 @@ fn execute(command: Command) -> Result<(), Failure> {
         Command::List { output } => print(&list(output)),
         Command::Describe { server, output } => print(&describe(server.map_or(SERVERS, std::slice::from_ref), output)),
         Command::Call { tool: (server, tool), arguments, save } => call(server, &tool, arguments, save.as_deref()),
+        Command::Record(options) => record::record(options),
         Command::Stdio { server } => {
             fleet_tool_server::stdio::serve(server.name, (server.start)().as_mut(), io::stdin().lock(), io::stdout())
                 .map_err(|error| Failure::io("exchange messages with the client", &error))

@@ -6,4 +6,5 @@ mod command_line;
 mod desktop;
 mod http;
 mod office;
+mod recorder;
 mod reserved;

@@ -115,6 +115,8 @@ pub(super) struct Model {
     pub(super) origins: BTreeSet<String>,
     /// The latest one-time code, or an empty text.
     pub(super) code: String,
+    /// Present during a recording.
+    pub(super) tap: Option<super::record::Tap>,
     next_response: Option<Dialog>,
     usual_response: Option<Dialog>,
     viewport: Option<Viewport>,
@@ -165,6 +167,9 @@ impl Model {
 
     /// Applies an event, and returns the commands that respond to it.
     pub(super) fn apply(&mut self, session: &str, method: &str, event: &Value) -> Vec<Command> {
+        if let Some(commands) = super::record::Tap::apply(self, session, method, event) {
+            return commands;
+        }
         self.clock += 1;
         match method {
             "Target.attachedToTarget" => return self.attach(session, event),

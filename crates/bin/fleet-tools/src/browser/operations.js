@@ -232,7 +232,7 @@ export const OPERATIONS = {
   },
 
   /** Prepares a field for `value`. Its `state` is `done` if it has the value, `end` if the cursor must move, or `ready`. */
-  prepare({ value, clear }) {
+  prepare({ value, clear, mayMoveOn }) {
     const field = chosen();
     OPERATIONS.focus();
     const before = contentOf(field);
@@ -242,7 +242,7 @@ export const OPERATIONS = {
       const trial = Object.assign(field.cloneNode(), { value });
       if (trial.value !== value.toLowerCase() && trial.value !== value)
         throw problem("invalid", `does not accept this value: its type is \`${field.type}\``);
-    } else if (field.maxLength >= 0 && value.length + (clear ? 0 : field.value.length) > field.maxLength) {
+    } else if (field.maxLength >= (mayMoveOn ? 2 : 0) && value.length + (clear ? 0 : field.value.length) > field.maxLength) {
       throw problem("invalid", `accepts at most ${field.maxLength} characters`);
     }
     if (isPicker) {

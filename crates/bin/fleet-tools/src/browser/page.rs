@@ -56,7 +56,7 @@ const SCRIPT: &str = concat!(
     "})();\n",
     "return run(operation, argument);\n}"
 );
-static LINKED_SCRIPT: LazyLock<String> = LazyLock::new(|| script::link(SCRIPT));
+pub(super) static LINKED_SCRIPT: LazyLock<String> = LazyLock::new(|| script::link(SCRIPT));
 
 pub(super) struct Page<'a> {
     pub(super) connection: &'a Connection,

@@ -71,7 +71,9 @@ pub(super) fn type_text(
     let (place, since, prepared) = page.poll(|| {
         let place = page.find_for_action(&locator, &["control", "field", "visible", "enabled", "writable"])?;
         let since = begin_action(page);
-        let prepared = page.run(&place.scope, "prepare", json!({"value": input.text, "clear": input.is_replacing}))?;
+        // A box for one character passes the next key to its neighbor.
+        let request = json!({"value": input.text, "clear": input.is_replacing, "mayMoveOn": input.is_key_by_key});
+        let prepared = page.run(&place.scope, "prepare", request)?;
         Ok((place, since, prepared))
     })?;
     if prepared["state"] == "end" {

@@ -1,0 +1,45 @@
+//! Turns the texts of pages into names, and addresses into patterns.
+
+/// The most words of a text in a name.
+const WORDS_MAX: usize = 4;
+/// A longer part of a path is probably a token.
+const SEGMENT_BYTES_MAX: usize = 24;
+
+/// The words in lower case. A capital after a small letter begins a word.
+pub(super) fn words(text: &str) -> Vec<String> {
+    let (mut spaced, mut previous) = (String::new(), ' ');
+    for character in text.chars() {
+        spaced.extend((previous.is_lowercase() && character.is_uppercase()).then_some(' '));
+        spaced.extend(character.to_lowercase());
+        previous = character;
+    }
+    spaced.split(|own: char| !own.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_owned).collect()
+}
+
+/// The first words in ASCII, joined by hyphens, or `fallback` if there are none.
+pub(super) fn slug(text: &str, fallback: &str) -> String {
+    let plain = |word: &String| {
+        let letters = unicode_normalization::UnicodeNormalization::nfd(word.as_str());
+        letters.filter(char::is_ascii_alphanumeric).take(14).collect::<String>()
+    };
+    let own: Vec<_> = words(text).iter().map(plain).filter(|word| !word.is_empty()).take(WORDS_MAX).collect();
+    if own.is_empty() { fallback.to_owned() } else { own.join("-") }
+}
+
+/// Whether YAML or a terminal would not show the character as a part of its line.
+pub(super) fn is_unprintable(character: char) -> bool {
+    character.is_control() || matches!(character, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
+}
+
+/// The path of an address and the route in its fragment, with `*` for the parts that may differ in each run.
+pub(super) fn path_pattern(address: &str) -> String {
+    let Ok(url) = url::Url::parse(address) else { return String::new() };
+    let general = |path: &str| {
+        let is_fixed = |part: &str| {
+            part.len() <= SEGMENT_BYTES_MAX && part.chars().all(|own| own.is_ascii_alphabetic() || "-_.".contains(own))
+        };
+        path.split('/').map(|part| if is_fixed(part) { part } else { "*" }).collect::<Vec<_>>().join("/")
+    };
+    let route = url.fragment().filter(|own| own.starts_with('/')).and_then(|own| own.split('?').next());
+    general(url.path()) + &route.map(|route| format!("*#{}", general(route))).unwrap_or_default()
+}

@@ -1,0 +1,24 @@
+// Tells the test where the elements with `data-mark` are on the screen. The recorder does not know that attribute.
+
+let origin = null;
+addEventListener("message", ({ data }) => (origin = data));
+
+const all = (root) => [...root.querySelectorAll("*")].flatMap((own) => [own, ...(own.shadowRoot ? all(own.shadowRoot) : [])]);
+
+function tell() {
+  if (window === top) origin = [screenX + (outerWidth - innerWidth) / 2, screenY + outerHeight - innerHeight];
+  if (!origin) return;
+  const marks = new URLSearchParams();
+  for (const element of all(document)) {
+    const { left, top, width, height } = element.getBoundingClientRect();
+    element.contentWindow?.postMessage([origin[0] + left, origin[1] + top], "*");
+    const name = element.dataset?.mark + (element.matches("select:open") ? "-open" : "");
+    const point = [origin[0] + left + width / 2, origin[1] + top + height / 2].map(Math.round);
+    if (!element.dataset?.mark || !width) continue;
+    marks.set(name, point.join(" "));
+    if (element.matches(":focus")) marks.set(`${name}-focus`, point.join(" "));
+  }
+  new Image().src = `/marks?${marks}&time=${performance.now()}`;
+}
+
+if (!navigator.userAgent.includes("Headless")) setInterval(tell, 80);
