@@ -11,12 +11,15 @@ mod email;
 mod endpoint;
 mod http;
 mod isolate;
+mod joined;
 mod ocr;
 mod pdf;
 mod platform;
 mod program;
 mod sheet;
 mod sql;
+mod transfer;
+mod xml;
 
 use fleet_tool_server::Server;
 
@@ -58,8 +61,16 @@ const SERVERS: &[Offer] = &[
         start: fleet_tool_server::files::server,
         obstacle: || None,
     },
+    Offer { name: "ftp", summary: "File transfer over FTP and FTPS", start: transfer::ftp_server, obstacle: || None },
     Offer { name: "ocr", summary: "Text of scans and photos", start: ocr::server, obstacle: ocr::obstacle },
     Offer { name: "pdf", summary: "Text, tables, forms and pages of PDF files", start: pdf::server, obstacle: || None },
+    Offer {
+        name: "sftp",
+        summary: "File transfer over SSH",
+        start: transfer::sftp_server,
+        obstacle: transfer::sftp_obstacle,
+    },
     Offer { name: "sheet", summary: "Excel and OpenDocument spreadsheets", start: sheet::server, obstacle: || None },
     Offer { name: "sql", summary: "SQLite, PostgreSQL and MySQL", start: sql::server, obstacle: || None },
+    Offer { name: "xml", summary: "XML documents and XPath", start: xml::server, obstacle: || None },
 ];

@@ -11,11 +11,13 @@ mod sheet;
 mod sheet_read;
 mod sql;
 mod sql_tls;
+mod transfer;
 mod workbook_append;
 mod workbook_cells;
 mod workbook_judges;
 mod workbook_results;
 mod xlsx;
+mod xml;
 
 use std::path::Path;
 
