@@ -1,16 +1,30 @@
-//! The server `desktop`: the clipboard and notifications, through the programs of the system.
+//! The server `desktop`. The clipboard and notifications use the programs of each system. All other tools are declared
+//! everywhere, but only `x11` implements them.
+
+// Without X11, the arguments only give the schemas.
+#[cfg_attr(not(all(feature = "x11", target_os = "linux")), allow(dead_code))]
+mod request;
+#[cfg(not(all(feature = "x11", target_os = "linux")))]
+mod unsupported;
+#[cfg(all(feature = "x11", target_os = "linux"))]
+mod x11;
 
 use std::io;
 use std::process::Command;
 use std::time::Duration;
 
-use fleet_tool_server::{Call, Failure, FailureKind, Server, State, Toolset};
+use fleet_tool_server::{Call, Failure, FailureKind, Reply, Server, State, Toolset};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::platform::desktop::{self, Invocation};
+use crate::platform::desktop::{self, Invocation, control_obstacle};
 use crate::program::{self, Ended};
+use request::Request;
+#[cfg(not(all(feature = "x11", target_os = "linux")))]
+use unsupported::Session;
+#[cfg(all(feature = "x11", target_os = "linux"))]
+use x11::Session;
 
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 const CLIPBOARD_BYTES_MAX: usize = 1_000_000;
@@ -19,12 +33,13 @@ const NOTIFICATION_BYTES_MAX: usize = 4_000;
 #[derive(Default)]
 struct Desktop {
     has_copied: bool,
+    session: Session,
 }
 
 impl State for Desktop {
     /// With X11 and Wayland, a child of this process holds the copied text.
     fn is_in_use(&self) -> bool {
-        self.has_copied
+        self.has_copied || self.session.has_display()
     }
 }
 
@@ -54,7 +69,75 @@ pub(crate) fn server() -> Box<dyn Server> {
         .tool("readClipboard", "Returns the `text` of the clipboard, which is empty if it has none.", read_clipboard)
         .tool("writeClipboard", "Copies text to the clipboard.", write_clipboard)
         .tool("notify", "Shows a notification on the desktop.", notify);
-    Box::new(tools)
+    Box::new(with_screen(with_input(with_windows(tools))))
+}
+
+fn with_windows(tools: Toolset<Desktop>) -> Toolset<Desktop> {
+    tools
+        .tool(
+            "start",
+            "Starts a program, and returns its `processId` and `window`. It ends with the session.",
+            control(Request::Start),
+        )
+        .needs(control_obstacle)
+        .tool("stop", "Ends a program that the job has started, without saving.", control(Request::Stop))
+        .needs(control_obstacle)
+        .tool("release", "Ends the job's programs, and frees the display for other jobs.", control(Request::Release))
+        .needs(control_obstacle)
+        .tool("windows", "Returns the open `windows`, and the size of the `screen`.", control(Request::Windows))
+        .needs(control_obstacle)
+        .tool("waitForWindow", "Waits until a window is open or gone, and returns it.", control(Request::WaitForWindow))
+        .needs(control_obstacle)
+        .tool(
+            "activateWindow",
+            "Brings a window to the front, and gives it the focus.",
+            control(Request::ActivateWindow),
+        )
+        .needs(control_obstacle)
+        .tool("moveWindow", "Changes the position or size of a window.", control(Request::MoveWindow))
+        .needs(control_obstacle)
+        .tool("setWindowState", "Minimizes, maximizes or restores a window.", control(Request::SetWindowState))
+        .needs(control_obstacle)
+        .tool("closeWindow", "Closes a window.", control(Request::CloseWindow))
+        .needs(control_obstacle)
+}
+
+fn with_input(tools: Toolset<Desktop>) -> Toolset<Desktop> {
+    tools
+        .tool("type", "Types text into a window.", control(Request::Type))
+        .needs(control_obstacle)
+        .tool("press", "Presses a key or a combination in a window.", control(Request::Press))
+        .needs(control_obstacle)
+        .tool("click", "Clicks a point, an image or a text.", control(Request::Click))
+        .needs(control_obstacle)
+        .tool("moveMouse", "Moves the mouse to a point, an image or a text.", control(Request::MoveMouse))
+        .needs(control_obstacle)
+        .tool("drag", "Drags from a point, an image or a text to another point.", control(Request::Drag))
+        .needs(control_obstacle)
+        .tool("scroll", "Turns the mouse wheel over a window, point, image or text.", control(Request::Scroll))
+        .needs(control_obstacle)
+        .tool("mousePosition", "Returns `x` and `y` of the mouse.", control(Request::MousePosition))
+        .needs(control_obstacle)
+}
+
+fn with_screen(tools: Toolset<Desktop>) -> Toolset<Desktop> {
+    tools
+        .tool("screenshot", "Takes a picture of the screen, a window or an area.", control(Request::Screenshot))
+        .needs(control_obstacle)
+        .tool("find", "Returns the `matches` of an image or a text on the screen.", control(Request::Find))
+        .needs(control_obstacle)
+        .tool(
+            "wait",
+            "Waits until an image or a text is shown or gone, and returns its `matches`.",
+            control(Request::Wait),
+        )
+        .needs(control_obstacle)
+        .tool("readText", "Recognizes the `text` of the screen, a window or an area.", control(Request::ReadText))
+        .needs(|| control_obstacle().or_else(crate::ocr::obstacle))
+}
+
+fn control<A>(request: fn(A) -> Request) -> impl Fn(&mut Desktop, A, &Call) -> Result<Reply, Failure> {
+    move |desktop, arguments, _| desktop.session.perform(request(arguments))
 }
 
 fn read_clipboard(_: &mut Desktop, _: ReadClipboard, _: &Call) -> Result<Value, Failure> {

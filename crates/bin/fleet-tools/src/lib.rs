@@ -50,7 +50,7 @@ const SERVERS: &[Offer] = &[
     },
     Offer {
         name: "desktop",
-        summary: "Clipboard and notifications",
+        summary: "Programs, windows, keyboard, mouse, screen and clipboard",
         start: desktop::server,
         obstacle: platform::desktop::obstacle,
     },

@@ -1,5 +1,8 @@
 //! The server `desktop` and a visible browser, on a virtual display.
 
+#[cfg(feature = "x11")]
+mod x11;
+
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
 use std::process::{Child, Command, Stdio};
@@ -15,6 +18,7 @@ struct Display(Child, String);
 impl Display {
     fn start() -> Self {
         let mut command = Command::new(installed("Xvfb"));
+        command.args(["-screen", "0", "1920x1080x24"]);
         command.args(["-displayfd", "1", "-nolisten", "tcp", "-noreset"]).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut process = command.spawn().expect("it starts");
         let mut number = String::new();
@@ -80,4 +84,13 @@ fn visible_browser_takes_input() {
     browser.call("open", json!({"url": url, "headless": false}));
     let agent = browser.call("click", json!({"text": "Go"}))["title"].to_string();
     assert!(agent.contains("Chrome") && !agent.contains("Headless"), "{agent}");
+}
+
+#[test]
+fn wayland_is_offered_only_clipboard_and_notifications() {
+    let mut client = Client::start_with("desktop", program().env("WAYLAND_DISPLAY", "none").env("DISPLAY", "none"));
+    let tools = client.request("tools/list", json!({}));
+    let names: Vec<_> = tools["tools"].as_array().expect("it is a list").iter().map(|tool| &tool["name"]).collect();
+    assert_eq!(names, ["readClipboard", "writeClipboard", "notify"]);
+    client.fails("click", json!({"x": 1, "y": 1}), "runtime 500", "it needs X11");
 }

@@ -53,6 +53,17 @@ pub(crate) fn obstacle() -> Option<String> {
     is_missing.then(|| "there is no display: neither DISPLAY nor WAYLAND_DISPLAY is set".to_owned())
 }
 
+/// Why this process cannot use programs, windows, keyboard, mouse and screen, if so.
+pub(crate) fn control_obstacle() -> Option<String> {
+    let reason = match system() {
+        _ if !cfg!(target_os = "linux") => "it works only on Linux with X11",
+        System::Wayland => "it needs X11, and WAYLAND_DISPLAY is set; use an X11 session or Xvfb",
+        _ if !cfg!(feature = "x11") => "this program was built without the cargo feature `x11`",
+        _ => return obstacle(),
+    };
+    Some(reason.to_owned())
+}
+
 /// Prints the text of the clipboard as UTF-8.
 pub(crate) fn read_clipboard() -> Invocation {
     match system() {
