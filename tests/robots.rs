@@ -9,6 +9,7 @@ mod loopback;
 mod mail_trigger;
 mod masking;
 mod own_files;
+mod recorder;
 mod secured;
 mod servers;
 mod sessions;
