@@ -10,6 +10,7 @@ mod mail_trigger;
 mod masking;
 mod own_files;
 mod recorder;
+mod scanned_invoice;
 mod secured;
 mod servers;
 mod sessions;

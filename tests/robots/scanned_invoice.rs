@@ -52,7 +52,7 @@ fn sshd(folder: &Path) -> (tokio::process::Child, Value) {
 fn machine_with_stalling_ocr(folder: &Path) -> Machine {
     let (real, home) = (shell(folder, "command -v tesseract"), path_text(folder));
     let script = format!(
-        "#!/bin/sh\ncase \"$*\" in *tsv*) if mkdir {home}/reading 2>/dev/null; then exec sleep 300; fi; esac\nexec {} \"$@\"\n",
+        "#!/bin/sh\ncase \"$*\" in *hocr*) if mkdir {home}/reading 2>/dev/null; then exec sleep 300; fi; esac\nexec {} \"$@\"\n",
         real.trim()
     );
     let program = folder.join("tesseract");
@@ -83,7 +83,10 @@ async fn kill_at(cluster: &mut Cluster, job: &str, sign: PathBuf) {
     let robot = cluster.index_of(&until_assigned(&cluster.client(), job).await);
     cluster.nodes[robot].kill();
     // The partner fetches what has arrived.
-    shell(sign.parent().expect("it has a folder"), "mkdir -p fetched; find inbox -name '*.xml' -exec mv {} fetched ';'");
+    shell(
+        sign.parent().expect("it has a folder"),
+        "mkdir -p fetched; find inbox -name '*.xml' -exec mv {} fetched ';'",
+    );
     cluster.start_node(robot);
     cluster.wait_until_serving(robot).await;
 }
