@@ -115,6 +115,9 @@ fn read(arguments: Read) -> Result<(Vec<Page>, Value), Failure> {
         warnings.extend(image.complaint.map(|complaint| format!("page {number} may be incomplete: {complaint}")));
         let recognized = tesseract::recognize(&image.bytes, &languages, Segmentation::Page, deadline, &action)?;
         let mut page = Page::new(number, &recognized, image.unit);
+        if let Some(area) = area {
+            area.check(number, page.width, page.height).map_err(|reason| refuse("read", &path, reason))?;
+        }
         page.drop_specks(threshold);
         without_text.extend(page.words.is_empty().then_some(number));
         page.words.retain(|word| area.is_none_or(|area| area.holds(word.bounds)));

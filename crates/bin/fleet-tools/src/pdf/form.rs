@@ -22,6 +22,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::layers::Layers;
 use super::node::Node;
 use super::source::Source;
 use super::{save, with_source};
@@ -95,9 +96,12 @@ fn write(
         let names: Vec<_> = fields.iter().map(|field| format!("`{}`", field.name)).collect();
         return Err(format!("it has no field `{unknown}`; `pdf.fields` lists them: {:.500}", names.join(", ")));
     }
-    let mut writer = Writer::new(source, typefaces);
+    let (mut writer, layers) = (Writer::new(source, typefaces), Layers::new(Node::catalog(&source.document)));
     for field in fields {
         let written = match values.get(&field.name) {
+            Some(value) if flatten && !value.is_null() && !field.is_shown(&layers) => {
+                Err("is hidden, so flattening would drop its value; omit it or `flatten`".to_owned())
+            }
             Some(value) => Entry::check(field, value).and_then(|entry| writer.set(field, &entry)),
             None => writer.refresh(field),
         };
@@ -121,7 +125,9 @@ fn warnings(source: &Source, fields: &[Field<'_>], values: &BTreeMap<String, Val
     let catalog = Node::catalog(&source.document);
     let has_script = |field: &Field<'_>| {
         let actions = field.node.inherited("AA");
+        let is_redrawn = field.needs_picture(catalog.get("AcroForm")) && !field.texts().is_empty();
         actions.get("C").exists()
+            || is_redrawn && actions.get("F").exists()
             || values.contains_key(&field.name) && ["F", "V"].iter().any(|key| actions.get(key).exists())
     };
     let warnings = [

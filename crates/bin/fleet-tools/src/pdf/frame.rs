@@ -29,6 +29,20 @@ pub(crate) struct Area {
 }
 
 impl Area {
+    /// Refuses an area that cannot hold a word of a page of this size, because its text would look like an empty one.
+    pub(crate) fn check(self, page: u32, width: f64, height: f64) -> Result<(), String> {
+        if self.width.min(self.height) <= 1.0 {
+            return Err("`area` needs a `width` and a `height` above 1; they are not shares of the page".into());
+        }
+        if self.left >= width || self.top >= height || self.left + self.width <= 0.0 || self.top + self.height <= 0.0 {
+            return Err(format!(
+                "`area` lies outside page {page}, which is {width:.0} wide and {height:.0} high; correct it, or omit \
+                 the page in `pages`"
+            ));
+        }
+        Ok(())
+    }
+
     /// Whether the middle of a word is in the area. A word is never cut, because a part of an amount looks valid.
     pub(crate) fn holds(self, word: Bounds) -> bool {
         (self.left..=self.left + self.width).contains(&word.left.midpoint(word.right))

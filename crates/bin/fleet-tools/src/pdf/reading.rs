@@ -50,7 +50,7 @@ pub(super) struct Tables {
 pub(super) fn text(Text { path, pages, area, password }: Text) -> Result<Value, Failure> {
     with_source(path, password, move |source| {
         let (mut texts, mut listed) = (Vec::new(), Vec::new());
-        let mut result = read_pages(source, pages.as_ref(), |number, page, frame| {
+        let mut result = read_pages(source, pages.as_ref(), area, |number, page, frame| {
             let text = match area {
                 Some(_) => layout::text_of_words(words_in(page.glyphs, frame, area)),
                 None => layout::text(page.glyphs),
@@ -68,7 +68,7 @@ pub(super) fn text(Text { path, pages, area, password }: Text) -> Result<Value, 
 pub(super) fn words(Text { path, pages, area, password }: Text) -> Result<Value, Failure> {
     with_source(path, password, move |source| {
         let (mut described, mut listed) = (Vec::new(), Vec::new());
-        let mut result = read_pages(source, pages.as_ref(), |number, page, frame| {
+        let mut result = read_pages(source, pages.as_ref(), area, |number, page, frame| {
             let words = words_in(page.glyphs, frame, area);
             described.extend(words.iter().map(|word| frame.bounds(word).describe(number, &word.text)));
             let (width, height) = (Bounds::round(frame.width), Bounds::round(frame.height));
@@ -83,7 +83,7 @@ pub(super) fn words(Text { path, pages, area, password }: Text) -> Result<Value,
 pub(super) fn tables(Tables { path, pages, area, columns, header, password }: Tables) -> Result<Value, Failure> {
     with_source(path, password, move |source| {
         let mut collector = Collector::new(&columns);
-        let mut result = read_pages(source, pages.as_ref(), |number, page, frame| {
+        let mut result = read_pages(source, pages.as_ref(), area, |number, page, frame| {
             let added = collector.add_page(number, words_in(page.glyphs, frame, area), &page.strokes);
             added.map_err(|reason| source.refuse(&format!("page {number} {reason}; omit it in `pages`")))
         })?;
@@ -103,6 +103,7 @@ fn words_in(glyphs: Vec<Glyph>, frame: &Frame, area: Option<Area>) -> Vec<Glyph>
 fn read_pages(
     source: &Source,
     selection: Option<&Selection>,
+    area: Option<Area>,
     mut take: impl FnMut(u32, Page, &Frame) -> Result<usize, Failure>,
 ) -> Result<Value, Failure> {
     let numbers = source.select(selection)?;
@@ -116,7 +117,11 @@ fn read_pages(
         with_unknown.extend(page.glyphs.iter().any(|glyph| glyph.text.contains(UNKNOWN)).then_some(number));
         let warn = |doubt| format!("the text of page {number} may be wrong: {doubt}; compare it with the page");
         warnings.extend(page.doubts.iter().map(warn));
-        size += take(number, page, &Frame::of(source, number))?;
+        let frame = Frame::of(source, number);
+        if let Some(area) = area {
+            area.check(number, frame.width, frame.height).map_err(|reason| source.refuse(&reason))?;
+        }
+        size += take(number, page, &frame)?;
         if size > RESULT_BYTES_MAX {
             return Err(too_large(READ_IN_PARTS));
         }

@@ -42,9 +42,10 @@ impl<'a> Collector<'a> {
     pub(super) fn add_page(&mut self, number: u32, words: Vec<Glyph>, strokes: &[Stroke]) -> Result<usize, Unreadable> {
         let mut pieces = self.pieces(words, strokes)?;
         let size = pieces.iter().flat_map(|piece| piece.rows.iter().flatten()).map(String::len).sum();
+        let has_begun = self.tables.iter().any(|table| piece::has_titles(&table.rows[0], self.titles));
         for piece in &mut pieces {
             piece.pages.push(number);
-            piece.start_at(self.titles);
+            piece.start_at(self.titles, has_begun);
         }
         let is_open = |table: &&mut Piece| table.pages.last().is_some_and(|last| last + 1 == number);
         // A letterhead or a footer may lie between the pieces of a table. It then has no numbers in a column.
@@ -60,7 +61,13 @@ impl<'a> Collector<'a> {
                 break;
             }
         }
-        self.tables.extend(pieces.into_iter().filter(Piece::is_table));
+        for piece in pieces {
+            let is_near = |table: &&mut Piece| table.pages.last().is_some_and(|last| last + 1 >= number);
+            if let Some(table) = self.tables.iter_mut().rev().filter(is_near).find(|table| table.may_own(&piece)) {
+                table.warn_about(&piece);
+            }
+            self.tables.extend(Some(piece).filter(Piece::is_table));
+        }
         Ok(size)
     }
 

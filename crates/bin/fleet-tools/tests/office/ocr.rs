@@ -40,6 +40,8 @@ fn turned_scans_keep_labels_with_amounts() {
     assert_total(&ocr.call("words", json!({"path": "photo.jpg"})), 1.0);
     let area = json!({"left": 1330, "top": 400, "width": 200, "height": 80});
     assert_eq!(ocr.call("text", json!({"path": "upright.png", "area": area}))["text"], "418.00");
+    let area = json!({"left": 0, "top": 900, "width": 200, "height": 80});
+    ocr.fails("text", json!({"path": "upright.png", "area": area}), INVALID, "outside page 1");
 }
 
 #[test]

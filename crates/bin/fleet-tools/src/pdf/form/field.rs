@@ -11,9 +11,10 @@ use lopdf::{Object, ObjectId};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use crate::pdf::layers::Layers;
 use crate::pdf::node::{DEPTH_MAX, Node};
 use crate::pdf::source::Source;
-use crate::pdf::text::is_checked;
+use crate::pdf::text::{is_checked, is_shown};
 
 /// Flags of fields.
 pub(super) const READ_ONLY: u32 = 1;
@@ -154,6 +155,19 @@ impl Field<'_> {
 
     pub(super) fn has_flag(&self, bit: u32) -> bool {
         self.get("Ff").has_flag(bit)
+    }
+
+    /// Whether a page shows one of its widgets.
+    pub(super) fn is_shown(&self, layers: &Layers) -> bool {
+        self.widgets.iter().any(|widget| {
+            widget.page.is_some() && widget.node.get("Rect").rectangle().is_some() && is_shown(widget.node, layers)
+        })
+    }
+
+    /// Whether the pictures of its text are missing or outdated. `form` has the settings for all fields.
+    pub(super) fn needs_picture(&self, form: Node<'_>) -> bool {
+        form.get("NeedAppearances").is_true()
+            || self.widgets.iter().any(|widget| widget.node.get("AP").get("N").object.as_stream().is_err())
     }
 
     pub(super) fn max_length(&self) -> Option<usize> {

@@ -5,7 +5,7 @@ use lopdf::{Dictionary, Document, Object, Stream, dictionary};
 use unicode_normalization::UnicodeNormalization;
 
 use super::typeface::Typefaces;
-use super::typeset::{Flow, Space};
+use super::typeset::{Flow, SIZE_MIN, Space};
 use crate::pdf::node::{Node, number};
 
 /// The longest value. No box on a page holds more.
@@ -53,7 +53,12 @@ impl<'a> Picture<'a> {
             1..=CHARACTERS_MAX => space.fit(&text, &|text| typeface.measure(text)),
             _ => None,
         };
-        let (size, runs) = placed.ok_or("is too small for its value, even in a small font; shorten the value")?;
+        let reason = if self.height < SIZE_MIN {
+            "is too low for legible text; omit it, or enlarge it in the form"
+        } else {
+            "is too small for its value, even in a small font; shorten the value"
+        };
+        let (size, runs) = placed.ok_or(reason)?;
         let mut content = format!("/Tx BMC q BT {} /Value {size:.2} Tf\n", style.color);
         for (text, x, y) in runs {
             let codes: Vec<_> = typeface.encode(&text).iter().map(|byte| format!("{byte:02X}")).collect();

@@ -3,7 +3,7 @@
 //! A viewer cuts off what does not fit, so the text shrinks until it does, and is refused if it would be illegible.
 
 /// The smallest size to which a text shrinks, in points.
-const SIZE_MIN: f64 = 6.0;
+pub(super) const SIZE_MIN: f64 = 6.0;
 /// The size with which a field starts that leaves the size to the viewer.
 const SIZE_AUTOMATIC: f64 = 12.0;
 const SIZE_MAX: f64 = 200.0;

@@ -24,7 +24,7 @@ impl Entry {
             (Kind::Text | Kind::Choice, Value::Null) => Ok(Self::Texts(Vec::new())),
             (Kind::CheckBox, Value::Bool(is_on)) => Ok(Self::Button(is_on.then_some(0))),
             (Kind::CheckBox, _) => Err("is a check box; give true or false".into()),
-            (Kind::Radio, _) => find(&field.choices(), &text(value)?).map(|index| Self::Button(Some(index))),
+            (Kind::Radio, _) => choose_button(field, &text(value)?).map(|index| Self::Button(Some(index))),
             (Kind::Text, _) => check_text(field, &text(value)?).map(|text| Self::Texts(vec![text])),
             (Kind::Choice, Value::Array(items)) if field.has_flag(MULTIPLE) => {
                 items.iter().map(|item| choose(field, item)).collect::<Result<_, _>>().map(Self::Texts)
@@ -61,6 +61,22 @@ fn choose(field: &Field<'_>, value: &Value) -> Result<String, String> {
         Err(_) if field.has_flag(EDITABLE) => check_text(field, &text),
         Err(reason) => Err(reason),
     }
+}
+
+/// Buttons with one state are on together, which is intended only if they have the same value and a picture for it.
+fn choose_button(field: &Field<'_>, text: &str) -> Result<usize, String> {
+    let choices = field.choices();
+    let chosen = find(&choices, text)?;
+    let widget = &field.widgets[chosen];
+    let has_picture = widget.node.get("AP").get("N").get(widget.on_state()).exists();
+    let is_confused = |other: usize| {
+        field.widgets[other].on_state() == widget.on_state()
+            && (!has_picture || choices[other].value != choices[chosen].value)
+    };
+    if (0..choices.len()).any(|other| other != chosen && is_confused(other)) {
+        return Err("has buttons that cannot be told apart; omit it, or repair the form".into());
+    }
+    Ok(chosen)
 }
 
 /// The option with this value, or else the only one with this label.

@@ -58,13 +58,9 @@ impl<'a> Writer<'a> {
 
     /// Draws a field that keeps its value, if its pictures are missing or outdated.
     pub(super) fn refresh(&mut self, field: &Field<'_>) -> Result<(), String> {
-        let lacks_picture =
-            field.widgets.iter().any(|widget| widget.node.get("AP").get("N").object.as_stream().is_err());
         match field.kind {
             Kind::CheckBox | Kind::Radio => self.draw_buttons(field, |index| is_checked(field.widgets[index].node)),
-            Kind::Text | Kind::Choice if lacks_picture || self.form.get("NeedAppearances").is_true() => {
-                self.draw_texts(field, &field.texts())
-            }
+            Kind::Text | Kind::Choice if field.needs_picture(self.form) => self.draw_texts(field, &field.texts()),
             _ => Ok(()),
         }
     }

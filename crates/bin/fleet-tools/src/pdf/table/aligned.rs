@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::line::{self, Cells, Line, Word, is_number};
+use super::line::{self, CELL_GAP_EM, Cells, Line, Word, gap_em, is_number};
 use super::piece::{Piece, Span, has_titles, overlaps};
 use super::rows::{self, LEADING_EM};
 use super::rules::Rules;
 
-/// A wider gap divides cells. The space of a typewriter font has 0.6.
-const CELL_GAP_EM: f64 = 0.75;
 /// A gap between known columns divides cells if it is wider than a usual space.
 const NARROW_GAP_EM: f64 = 0.4;
 /// The largest distance between two lines of a table.
@@ -47,10 +45,6 @@ pub(super) fn find(lines: Vec<Line>, rules: &Rules, titles: &[String]) -> Vec<Pi
 
 fn phrases(line: &Line) -> impl Iterator<Item = &[Word]> {
     line.words.chunk_by(|word, next| gap_em(word, next) < CELL_GAP_EM)
-}
-
-fn gap_em(word: &Word, next: &Word) -> f64 {
-    (next.bounds.left - word.bounds.right) / word.glyph.size.min(next.glyph.size)
 }
 
 fn span(words: &[Word]) -> Span {
@@ -169,7 +163,8 @@ impl Block {
                 rows.extend(rows::group(band, &mut self.warnings));
             }
         }
-        let Self { lines, columns, warnings } = self;
+        let Self { lines, columns, mut warnings } = self;
+        warnings.extend(lines.iter().flat_map(phrases).find_map(line::joined_numbers));
         let top = lines[0].y;
         Some(Piece { pages: Vec::new(), top, columns, rows, is_ruled: false, warnings })
     }

@@ -36,6 +36,7 @@ pub(super) fn read(rules: &Rules, words: &mut Vec<Word>) -> Option<Piece> {
     if cells.len() < 2 {
         return None;
     }
+    warnings.extend(cells.values().find_map(|cell| line::joined_numbers(cell.iter().copied())));
     let mut rows = Vec::new();
     for row in 0..ys.len() - 1 {
         let band: Vec<_> = (0..xs.len() - 1).map(|column| cells.remove(&(row, column)).unwrap_or_default()).collect();

@@ -5,6 +5,10 @@ use crate::pdf::layout::{Glyph, text_of_words};
 
 /// Words whose middles are closer than this are in one line.
 const LINE_TOLERANCE_EM: f64 = 0.35;
+/// A wider gap divides cells. The space of a typewriter font has 0.6.
+pub(super) const CELL_GAP_EM: f64 = 0.75;
+/// The mark of a footnote is smaller than this share of its text.
+const MARK_RATIO: f64 = 0.85;
 
 #[derive(Clone)]
 pub(super) struct Word {
@@ -67,6 +71,23 @@ pub(super) fn arrange(mut words: Vec<Word>) -> Vec<Line> {
 /// The text of a cell, with a space between its lines.
 pub(super) fn text<'a>(words: impl IntoIterator<Item = &'a Word>) -> String {
     text_of_words(words.into_iter().map(|word| word.glyph.clone())).replace('\n', " ")
+}
+
+pub(super) fn gap_em(word: &Word, next: &Word) -> f64 {
+    (next.bounds.left - word.bounds.right) / word.glyph.size.min(next.glyph.size)
+}
+
+/// A warning if a cell has two numbers side by side that its text shows like groups of digits: the values of columns
+/// without a line between them, or a value and the mark of its footnote.
+pub(super) fn joined_numbers<'a>(cell: impl IntoIterator<Item = &'a Word>) -> Option<String> {
+    let words: Vec<_> = cell.into_iter().collect();
+    words.iter().zip(words.iter().skip(1)).find_map(|(word, next)| {
+        let (first, second) = (word.glyph.text.trim(), next.glyph.text.trim());
+        let is_beside = (word.bounds.top..word.bounds.bottom).contains(&next.y());
+        let is_apart = gap_em(word, next) >= CELL_GAP_EM || next.glyph.size < MARK_RATIO * word.glyph.size;
+        (is_beside && is_apart && is_number(first) && is_number(second))
+            .then(|| format!("separate numbers share a cell, such as `{first:.30}` and `{second:.30}`"))
+    })
 }
 
 /// Whether a text is a number, an amount or a date. It may have a short unit.

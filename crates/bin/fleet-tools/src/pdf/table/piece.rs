@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use super::line::is_number;
 use super::rules::TOLERANCE;
 
+const ONLY_TITLES: &str = "it has only titles; read rows without lines below them with `area` and `header: false`";
+
 /// The left and right edge of a column.
 pub(super) type Span = (f64, f64);
 
@@ -30,6 +32,10 @@ pub(super) fn has_titles(row: &[String], titles: &[String]) -> bool {
     titles.iter().all(|title| row.iter().any(|text| text.to_lowercase() == title.trim().to_lowercase()))
 }
 
+fn has_number(row: &[String]) -> bool {
+    row.iter().any(|text| is_number(text))
+}
+
 impl Piece {
     /// A single row counts only as the end of a table, or if it has drawn lines.
     pub(super) fn is_table(&self) -> bool {
@@ -46,10 +52,13 @@ impl Piece {
         2 * values().filter(|text| is_number(text)).count() > values().count()
     }
 
-    /// Drops the rows above the one that has the titles.
-    pub(super) fn start_at(&mut self, titles: &[String]) {
+    /// Drops the rows above the one that has the titles. They may be the end of a table that `has_begun` earlier.
+    pub(super) fn start_at(&mut self, titles: &[String], has_begun: bool) {
         let start = self.rows.iter().position(|row| has_titles(row, titles));
-        self.rows.drain(..start.unwrap_or(0));
+        if let Some(row) = self.rows.drain(..start.unwrap_or(0)).find(|row| has_begun && has_number(row)) {
+            let (text, page) = (row.join(" "), self.pages[0]);
+            self.warnings.insert(format!("rows may be missing: `{text:.60}` on page {page} is above the titles"));
+        }
     }
 
     /// For each column of `next`, the column of this table at the same place.
@@ -77,14 +86,36 @@ impl Piece {
         self.rows[0] == next.rows[0] || !has_own_titles && is_row
     }
 
+    /// Whether a later piece starts like a row of this table, as after a gap or the heading of a section.
+    pub(super) fn may_own(&self, next: &Self) -> bool {
+        let has_same_columns = self.columns.len() == next.columns.len() && self.places(next).is_some();
+        if self.is_ruled != next.is_ruled || self.rows[0] == next.rows[0] || self.is_ruled && !has_same_columns {
+            return false;
+        }
+        let numeric: Vec<_> = (0..self.columns.len()).filter(|column| self.is_numeric(*column)).collect();
+        let cells = || next.rows[0].iter().zip(&next.columns).filter(|(text, _)| !text.is_empty());
+        let is_value = |(text, span): (&String, &Span)| {
+            is_number(text) && numeric.iter().any(|column| overlaps(self.columns[*column], *span))
+        };
+        let fits = cells().all(|(_, span)| self.columns.iter().any(|column| overlaps(*column, *span)));
+        if numeric.is_empty() { has_same_columns } else { fits && cells().any(is_value) }
+    }
+
+    pub(super) fn warn_about(&mut self, next: &Self) {
+        let (text, page) = (next.rows[0].join(" "), next.pages[0]);
+        self.warnings.insert(format!("rows may be missing: `{text:.60}` on page {page} fits its columns"));
+    }
+
     pub(super) fn append(&mut self, mut next: Self) {
         let (places, page) = (self.places(&next).unwrap_or_default(), next.pages[0]);
         if self.rows[0] == next.rows[0] {
-            next.rows.remove(0);
+            if has_number(&next.rows.remove(0)) {
+                self.warnings.insert(format!("the first row on page {page} is left out as a repetition of the titles"));
+            }
         } else {
             self.warnings.insert(format!("page {page} is read as its continuation, but does not repeat its titles"));
         }
-        if self.has_numbers() && next.rows.first().is_some_and(|row| !row.iter().any(|text| is_number(text))) {
+        if self.has_numbers() && next.rows.first().is_some_and(|row| !has_number(row)) {
             self.warnings.insert(format!("the first row on page {page} may be the end of the row before it"));
         }
         for texts in next.rows {
@@ -98,6 +129,9 @@ impl Piece {
 
     pub(super) fn describe(mut self, has_header: bool) -> Value {
         let mut table = json!({"pages": self.pages, "ruled": self.is_ruled});
+        if self.rows.len() == 1 && (has_header || !has_number(&self.rows[0])) {
+            self.warnings.insert(ONLY_TITLES.to_owned());
+        }
         if has_header {
             let titles = self.rows.remove(0);
             if titles.iter().any(|title| title.is_empty() || is_number(title)) {

@@ -150,6 +150,38 @@ fn change_form(folder: &Path, change: impl FnOnce(&mut Document, &mut Dictionary
 }
 
 #[test]
+#[ignore = "needs reportlab and the public files"]
+fn values_that_nobody_would_see_are_refused() {
+    let (folder, mut pdf) = form();
+    change_form(folder.path(), |document, form| {
+        let name = form.get(b"Fields").and_then(Object::as_array).unwrap()[0].as_reference().unwrap();
+        document.get_dictionary_mut(name).unwrap().set("F", 2);
+    });
+    let fill = json!({"path": "changed.pdf", "values": {"name": "Zoë"}, "to": "out.pdf"});
+    pdf.fails("fill", with(&fill, json!({"flatten": true})), INVALID, "`name` is hidden");
+    pdf.call("fill", fill.clone());
+    let low = json!({"path": public_folder().join("libreoffice-form.pdf"), "values": {"Last Name": "X"}});
+    pdf.fails("fill", with(&fill, low), INVALID, "too low");
+}
+
+#[test]
+#[ignore = "needs reportlab"]
+fn fields_without_pictures_do_not_change_silently() {
+    let (folder, mut pdf) = form();
+    change_form(folder.path(), |document, _| {
+        for widget in document.objects.values_mut().filter_map(|object| object.as_dict_mut().ok()) {
+            if widget.remove(b"AP").is_some() {
+                widget.set("AS", "Off");
+                widget.set("AA", dictionary! {"F" => dictionary! {}});
+            }
+        }
+    });
+    let fill = json!({"path": "changed.pdf", "values": {}, "to": "out.pdf"});
+    assert!(pdf.call("fill", fill.clone())["warnings"][0].as_str().unwrap().contains("scripts were not run"));
+    pdf.fails("fill", with(&fill, json!({"values": {"size": "Yes"}})), INVALID, "cannot be told apart");
+}
+
+#[test]
 #[ignore = "needs reportlab and qpdf"]
 fn protected_forms_stay_protected_or_are_refused() {
     let (folder, mut pdf) = form();

@@ -106,6 +106,43 @@ fn an_address_is_not_part_of_the_table_below_it() {
     assert_eq!(each(&items["rows"], "Qty"), json!(["2", "1", "12", "1", "", "", ""]));
 }
 
+#[test]
+#[ignore = "needs reportlab"]
+fn lost_rows_and_joined_numbers_cause_warnings() {
+    let folder = TempDir::new().unwrap();
+    python(folder.path(), include_str!("doubts.py"));
+    let mut pdf = client("pdf", folder.path());
+    let cases: [(&str, &[&str]); 10] = [
+        ("boxed.pdf", &["it has only titles; read rows without lines below them with `area` and `header: false`"]),
+        ("groups.pdf", &["rows may be missing: `Lamp 3 30.00` on page 2 is above the titles"]),
+        ("gap.pdf", &["rows may be missing: `Lamp 3 30.00` on page 1 fits its columns"]),
+        ("heading.pdf", &["rows may be missing: `Lamp 3 30.00` on page 1 fits its columns"]),
+        ("last.pdf", &["rows may be missing: `Lamp 30.00` on page 2 fits its columns"]),
+        ("word.pdf", &["rows may be missing: `Lamp some 30.00` on page 2 fits its columns"]),
+        ("other.pdf", &[]),
+        ("shared.pdf", &["separate numbers share a cell, such as `1` and `10.00`"]),
+        ("mark.pdf", &["separate numbers share a cell, such as `10.00` and `7`"]),
+        ("ruled-mark.pdf", &["separate numbers share a cell, such as `10.00` and `7`"]),
+    ];
+    for (path, warnings) in cases {
+        let result = pdf.call("tables", json!({"path": path, "columns": ["Item"]}));
+        assert_eq!(each(&result["tables"], "warnings"), json!([warnings]), "{path}");
+    }
+    let result = pdf.call("tables", json!({"path": "twice.pdf", "header": false}));
+    assert_eq!(result["tables"][0]["warnings"][0], "the first row on page 2 is left out as a repetition of the titles");
+}
+
+#[test]
+#[ignore = "needs the public files"]
+fn an_area_that_cannot_hold_words_is_refused() {
+    let folder = TempDir::new().unwrap();
+    let mut pdf = client("pdf", folder.path());
+    for (top, width, reason) in [(0.0, -50.0, "above 1"), (0.1, 0.5, "above 1"), (1500.0, 200.0, "outside page 1")] {
+        let area = json!({"left": 0, "top": top, "width": width, "height": 100});
+        pdf.fails("text", json!({"path": public_folder().join("pdfkit.pdf"), "area": area}), INVALID, reason);
+    }
+}
+
 /// The judge's words, each with its left, top, right and bottom.
 fn judged_words(path: &Path) -> Vec<(String, [f64; 4])> {
     let html = run(Command::new(installed("pdftotext")).args(["-bbox", "-cropbox", "-l", "1"]).arg(path).arg("-"));
