@@ -13,12 +13,14 @@ mod http;
 mod isolate;
 mod joined;
 mod ocr;
+mod ooxml;
 mod pdf;
 mod platform;
 mod program;
 mod sheet;
 mod sql;
 mod transfer;
+mod word;
 mod xml;
 
 use fleet_tool_server::Server;
@@ -72,5 +74,6 @@ const SERVERS: &[Offer] = &[
     },
     Offer { name: "sheet", summary: "Excel and OpenDocument spreadsheets", start: sheet::server, obstacle: || None },
     Offer { name: "sql", summary: "SQLite, PostgreSQL and MySQL", start: sql::server, obstacle: || None },
+    Offer { name: "word", summary: "Word templates and documents", start: word::server, obstacle: || None },
     Offer { name: "xml", summary: "XML documents and XPath", start: xml::server, obstacle: || None },
 ];

@@ -12,10 +12,13 @@ mod sheet_read;
 mod sql;
 mod sql_tls;
 mod transfer;
+mod word;
 mod workbook_append;
 mod workbook_cells;
+mod workbook_formulas;
 mod workbook_judges;
 mod workbook_results;
+mod workbook_rows;
 mod xlsx;
 mod xml;
 

@@ -141,6 +141,9 @@ fn office_tools_refuse_the_folders_of_the_node() {
     for (server, tool, arguments) in [
         ("sheet", "read", json!({"path": "to-data/book.xlsx"})),
         ("sheet", "write", json!({"path": "to-data/new.xlsx", "cells": {"A1": 1}})),
+        ("sheet", "deleteRows", json!({"path": "to-data/book.xlsx", "row": 1})),
+        ("word", "read", json!({"path": "to-key"})),
+        ("word", "fill", json!({"path": "to-key", "to": "out.docx", "values": {}})),
         ("pdf", "text", json!({"path": "to-key"})),
         ("pdf", "fill", json!({"path": "to-key", "values": {}, "to": "out.pdf"})),
         ("pdf", "merge", json!({"from": ["to-key", "to-key"], "to": "out.pdf"})),

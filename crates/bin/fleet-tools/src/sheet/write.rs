@@ -1,10 +1,12 @@
-//! The tool `write`. It changes the XML that a call affects, copies everything else, and then replaces the file.
+//! The tool `write`, and the base of all tools that change a workbook. They change the XML that a call affects, copy
+//! everything else, and then replace the file.
 //!
 //! There is no model of the whole workbook, so features that this code does not know cannot get lost. Each step reads
 //! the parts that it needs from the package in memory, and puts them back. The file is untouched if a step fails.
 
 mod append;
 mod area_index;
+pub(super) mod calculate;
 mod changes;
 mod columns;
 mod content;
@@ -14,11 +16,11 @@ mod growth;
 mod inputs;
 mod list;
 mod operands;
-mod package;
 mod placement;
 mod reference;
 mod render;
 mod rewrite;
+pub(super) mod rows;
 mod stale;
 mod stretch;
 mod strings;
@@ -27,9 +29,8 @@ mod syntax;
 mod table;
 mod workbook;
 mod worksheet;
-mod xml;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use fleet_tables::BYTES_MAX;
 use fleet_tables::area::{Area, Position};
@@ -41,10 +42,10 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use self::changes::{Changes, Rows};
-use self::package::Package;
 use self::render::Effects;
 use self::workbook::Workbook;
 use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
+use crate::ooxml::package::Package;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -87,10 +88,28 @@ pub(super) fn write(arguments: Write) -> Result<Value, Failure> {
     Ok(result)
 }
 
+/// Replaces an existing workbook with the result of `change`. `verb` is for messages.
+fn change_file(
+    verb: &'static str,
+    path: &Path,
+    change: impl FnOnce(&mut Workbook) -> Result<Value, String> + Send + 'static,
+) -> Result<Value, Failure> {
+    let (old, owned) = (disk::read(path, BYTES_MAX)?, path.to_owned());
+    let (bytes, result) = isolate(&format!("{verb} `{}`", path.display()), DOCUMENT_TIME_MAX, move || {
+        let changed = Package::open(&old, "xlsx").and_then(Workbook::open).and_then(|mut book| {
+            let result = change(&mut book)?;
+            Ok((book.package.finish()?, result))
+        });
+        changed.map_err(|reason| refuse(verb, &owned, reason))
+    })?;
+    disk::write(path, &bytes)?;
+    Ok(result)
+}
+
 /// The new content of the file, and the result of the tool.
 fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value), String> {
     let Write { path, sheet, cells, rows, at, append, columns, header, clear } = arguments;
-    let mut book = existing.map_or_else(Workbook::new, |bytes| Workbook::open(Package::open(bytes)?))?;
+    let mut book = existing.map_or_else(Workbook::new, |bytes| Workbook::open(Package::open(bytes, "xlsx")?))?;
     let sheet = book.select(sheet.as_deref())?;
     let (mut changes, mut effects) = (Changes::default(), Effects::default());
     if clear {
@@ -121,7 +140,7 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
 /// Brings the rest of the workbook in line with a changed sheet.
 fn settle(book: &mut Workbook, sheet: usize, effects: Effects) -> Result<(), String> {
     let changed: Vec<(usize, Area)> = effects.changed.into_iter().map(|area| (sheet, area)).collect();
-    if stale::remove_results(book, changed)? || effects.has_changed_formulas {
+    if stale::remove_results(book, changed, false)? || effects.has_changed_formulas {
         book.request_calculation()?;
     }
     if effects.has_changed_formulas {

@@ -2,16 +2,14 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::json;
 
 use super::client;
 use super::libreoffice::LibreOffice;
-use crate::client::installed;
 
 /// All sheets, with the results of their formulas.
-const AS_TEXT: &str = "csv:Text - txt - csv (StarCalc):59,34,76,1,,0,false,true,false,false,false,-1";
+pub(super) const AS_TEXT: &str = "csv:Text - txt - csv (StarCalc):59,34,76,1,,0,false,true,false,false,false,-1";
 
 #[test]
 #[ignore = "slow: needs FLEET_PUBLIC_FILES, openpyxl and LibreOffice"]
@@ -24,7 +22,7 @@ fn one_cell_changes_in_each_public_workbook() {
 #[ignore = "slow: needs XlsxWriter, openpyxl and LibreOffice"]
 fn one_cell_changes_in_files_of_other_programs() {
     let office = LibreOffice::new();
-    python(&office, &["create", "."]);
+    office.python("workbooks.py", &["create", "."]);
     office.convert(&["report.xlsx"], "xlsx", "saved");
     fs::rename(office.path().join("saved/report.xlsx"), office.path().join("libreoffice.xlsx")).expect("it is saved");
     check_one_cell(&office, office.path());
@@ -34,7 +32,7 @@ fn one_cell_changes_in_files_of_other_programs() {
 #[ignore = "slow: needs XlsxWriter and LibreOffice"]
 fn libreoffice_calculates_the_totals_of_a_grown_table() {
     let office = LibreOffice::new();
-    python(&office, &["create", "."]);
+    office.python("workbooks.py", &["create", "."]);
     let mut sheet = client("sheet", office.path());
     // LibreOffice only calculates the results that a write has removed.
     fs::copy(office.path().join("report.xlsx"), office.path().join("copy.xlsx")).expect("a copy");
@@ -70,21 +68,11 @@ fn check_one_cell(office: &LibreOffice, originals: &Path) {
         texts.push(format!("shown/{name}-{}.csv", result["sheet"].as_str().expect("a name")));
         files.push(path);
     }
-    let judged = python(office, &["judge", originals.to_str().expect("UTF-8"), "changed"]);
+    let judged = office.python("workbooks.py", &["judge", originals.to_str().expect("UTF-8"), "changed"]);
     assert_eq!(judged.trim(), names.len().to_string());
     office.convert(&files.iter().map(String::as_str).collect::<Vec<_>>(), AS_TEXT, "shown");
     for name in texts {
         let text = fs::read_to_string(office.path().join(&name)).unwrap_or_else(|error| panic!("{name}: {error}"));
         assert!(text.ends_with(";robot\n"), "{name}");
     }
-}
-
-/// Runs `workbooks.py` in the folder of `office`, and returns its output.
-fn python(office: &LibreOffice, arguments: &[&str]) -> String {
-    let packages = std::env::var_os("FLEET_OFFICE_DIR").expect("FLEET_OFFICE_DIR is set; run .ci/install");
-    let mut command = Command::new(installed("python3"));
-    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/office/workbooks.py")).args(arguments);
-    let output = command.env("PYTHONPATH", packages).current_dir(office.path()).output().expect("it starts");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).into_owned()
 }

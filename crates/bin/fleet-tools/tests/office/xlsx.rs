@@ -28,7 +28,7 @@ pub(super) struct Xlsx(pub(super) BTreeMap<String, String>);
 /// A workbook in a file, and a server that changes it.
 pub(super) struct Opened {
     folder: TempDir,
-    server: Client,
+    pub(super) server: Client,
 }
 
 impl Xlsx {
@@ -140,16 +140,28 @@ impl Opened {
     /// Calls `write`, and returns the range that it reports and the new file.
     #[track_caller]
     pub(super) fn write(&mut self, arguments: Value) -> (Value, Xlsx) {
-        let mut result = self.server.call("write", with(&json!({"path": "a.xlsx"}), arguments));
-        (result["range"].take(), Xlsx::load(&self.folder.path().join("a.xlsx")))
+        let (mut result, file) = self.change("write", arguments);
+        (result["range"].take(), file)
     }
 
     /// Calls `write`, which must fail with `cause` and leave the file as it is.
     #[track_caller]
     pub(super) fn refuses(&mut self, arguments: Value, cause: &str) {
+        self.tool_refuses("write", arguments, cause);
+    }
+
+    /// Calls a tool that changes the file, and returns its result and the new file.
+    #[track_caller]
+    pub(super) fn change(&mut self, tool: &str, arguments: Value) -> (Value, Xlsx) {
+        let result = self.server.call(tool, with(&json!({"path": "a.xlsx"}), arguments));
+        (result, Xlsx::load(&self.folder.path().join("a.xlsx")))
+    }
+
+    #[track_caller]
+    pub(super) fn tool_refuses(&mut self, tool: &str, arguments: Value, cause: &str) {
         let path = self.folder.path().join("a.xlsx");
         let before = fs::read(&path).expect("a file");
-        self.server.fails("write", with(&json!({"path": path}), arguments), "validation 400", cause);
+        self.server.fails(tool, with(&json!({"path": path}), arguments), "validation 400", cause);
         assert_eq!(fs::read(&path).expect("a file"), before);
     }
 

@@ -15,7 +15,7 @@ use super::strings::Strings;
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{Row, Worksheet, area_of};
-use super::xml::Patch;
+use crate::ooxml::xml::Patch;
 
 struct Appender<'s, 'a> {
     sheet: &'s Worksheet<'a>,

@@ -10,7 +10,7 @@ use super::content::Content;
 use super::reference::{address, bounds, only, top_left};
 use super::styles::FormatSource;
 use super::worksheet::{FormulaKind, Worksheet, area_of};
-use super::xml::Tag;
+use crate::ooxml::xml::Tag;
 
 #[derive(Default)]
 pub(super) struct Changes {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use super::xml::{Element, Patch, Tag};
+use crate::ooxml::xml::{Element, Patch, Tag};
 
 /// The width of a column in characters, unless its sheet has another default.
 const DEFAULT_WIDTH: f64 = 8.43;

@@ -5,6 +5,7 @@ use jiff::civil::{DateTime, Time, date};
 use serde_json::Value;
 
 use super::syntax;
+use crate::ooxml::xml::check_characters;
 
 const TEXT_CHARACTERS_MAX: usize = 32_767;
 
@@ -68,17 +69,9 @@ pub(super) fn serial(time: DateTime, is_1904: bool) -> f64 {
 }
 
 /// Spreadsheet programs reject a whole file for one such cell.
-fn checked(text: String) -> Result<String, String> {
+pub(super) fn checked(text: String) -> Result<String, String> {
     if text.encode_utf16().count() > TEXT_CHARACTERS_MAX {
         return Err(format!("the text has more than {TEXT_CHARACTERS_MAX} characters"));
     }
-    match text
-        .chars()
-        .find(|one| matches!(one, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffe}' | '\u{ffff}'))
-    {
-        Some(control) => {
-            Err(format!("the text contains the control character U+{:04X}; remove it", u32::from(control)))
-        }
-        None => Ok(text),
-    }
+    check_characters(&text).map(|()| text)
 }

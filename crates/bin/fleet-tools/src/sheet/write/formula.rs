@@ -12,7 +12,7 @@ pub(super) struct Token<'a> {
     pub(super) sheet: Option<String>,
     pub(super) kind: Kind<'a>,
     /// Without the sheet.
-    span: Range<usize>,
+    pub(super) span: Range<usize>,
 }
 
 pub(super) enum Kind<'a> {

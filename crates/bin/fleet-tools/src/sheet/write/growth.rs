@@ -15,7 +15,7 @@ use super::strings::Strings;
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{Worksheet, area_of};
-use super::xml::{Element, Patch};
+use crate::ooxml::xml::{Element, Patch};
 
 pub(super) struct Growth<'t> {
     /// Before it grows.

@@ -11,6 +11,8 @@ use super::workbook::Name;
 
 /// Functions whose arguments do not show what they read.
 const OPAQUE: [&str; 5] = ["INDIRECT", "OFFSET", "EVALUATE", "_XLFN.SHEET", "_XLFN.SHEETS"];
+/// Functions whose result depends on the addresses of cells.
+const POSITIONAL: [&str; 3] = ["ROW", "CELL", "_XLFN.FORMULATEXT"];
 /// Functions that give their last range the size of another one.
 const RESIZING: [&str; 3] = ["SUMIF", "AVERAGEIF", "LOOKUP"];
 /// How many names may refer to each other in a row. A recursive function reaches this limit.
@@ -27,12 +29,13 @@ pub(super) struct Resolver {
     /// The inputs of names, by the sheet that uses them.
     resolved: HashMap<(usize, String), Inputs>,
     depth: usize,
+    pub(super) are_rows_moving: bool,
 }
 
 impl Resolver {
     pub(super) fn new(sheets: Vec<String>, tables: Vec<Table>, names: Vec<Name>) -> Self {
         let names = names.into_iter().map(|it| ((it.sheet, it.name.to_lowercase()), it.formula)).collect();
-        Self { sheets, tables, names, resolved: HashMap::new(), depth: 0 }
+        Self { sheets, tables, names, resolved: HashMap::new(), depth: 0, are_rows_moving: false }
     }
 
     /// The inputs of a formula on `sheet`. The formula of a name has no `cell`.
@@ -43,7 +46,7 @@ impl Resolver {
             match token.kind {
                 Kind::Function(name) => {
                     function = name.to_uppercase();
-                    if OPAQUE.contains(&function.as_str()) {
+                    if OPAQUE.contains(&&*function) || self.are_rows_moving && POSITIONAL.contains(&&*function) {
                         return None;
                     }
                     if self.definition(sheet, name).is_some() {
@@ -113,11 +116,7 @@ impl Resolver {
             _ => table.name.to_lowercase() == name.to_lowercase(),
         })?;
         let (names, keywords) = table_items(brackets);
-        let column = |name: &String| {
-            let mut columns = table.area.columns.clone().zip(&table.columns);
-            columns.find(|(_, it)| it.name.to_lowercase() == *name).map(|(number, _)| number)
-        };
-        let numbers = names.iter().map(column).collect::<Option<Vec<_>>>()?;
+        let numbers = names.iter().map(|name| table.column(name)).collect::<Option<Vec<_>>>()?;
         let columns = numbers.iter().min().zip(numbers.iter().max()).map(|(left, right)| *left..=*right);
         let rows = match cell {
             Some(cell) if keywords == ["#this row"] => cell.row..=cell.row,

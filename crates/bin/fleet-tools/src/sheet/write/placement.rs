@@ -17,7 +17,7 @@ use super::strings::Strings;
 use super::styles::FormatSource;
 use super::table::Table;
 use super::worksheet::{Row, Worksheet};
-use super::xml::Element;
+use crate::ooxml::xml::Element;
 
 /// How many rows from the top may be a title above the header.
 const HEADER_ROWS_MAX: usize = 20;

@@ -56,6 +56,11 @@ impl Reference {
         }
     }
 
+    /// The rows of its start and its end as they are written, unless it has whole columns.
+    pub(super) fn corner_rows(self) -> Option<(u32, u32)> {
+        Some((self.start.row?.number, self.last().row?.number))
+    }
+
     pub(super) fn is_range(self) -> bool {
         self.end.is_some()
     }

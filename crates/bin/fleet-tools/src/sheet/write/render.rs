@@ -14,7 +14,7 @@ use super::styles::{FormatSource, Styles};
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{self, Row, Worksheet, area_of};
-use super::xml::{Element, Patch, Tag, escaped};
+use crate::ooxml::xml::{Element, Patch, Tag, escaped};
 
 /// The attributes of a cell that describe its value: the type, and links to dynamic arrays and pictures.
 const VALUE_ATTRIBUTES: [&str; 3] = ["t", "cm", "vm"];
@@ -234,8 +234,7 @@ impl Renderer<'_, '_> {
     }
 
     fn number(&self, number: f64) -> String {
-        let is_short = number == 0.0 || (1e-9..1e21).contains(&number.abs());
-        self.data.new_tag("v").around(&if is_short { number.to_string() } else { format!("{number:E}") })
+        self.data.new_tag("v").around(&number_text(number))
     }
 
     fn date(&self, time: DateTime) -> Result<String, String> {
@@ -244,6 +243,12 @@ impl Renderer<'_, '_> {
             serial => Ok(self.number(serial)),
         }
     }
+}
+
+/// A number as a cell holds it.
+pub(super) fn number_text(number: f64) -> String {
+    let is_short = number == 0.0 || (1e-9..1e21).contains(&number.abs());
+    if is_short { number.to_string() } else { format!("{number:E}") }
 }
 
 /// The element `formula` with its own text.

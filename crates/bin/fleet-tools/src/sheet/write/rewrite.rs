@@ -9,7 +9,7 @@ use super::render::unshared;
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{FormulaKind, Worksheet};
-use super::xml::{Element, Patch};
+use crate::ooxml::xml::{Element, Patch};
 
 /// The place of a formula.
 #[derive(Clone, Copy)]
@@ -144,7 +144,12 @@ pub(super) fn formula_elements<'e, 'a>(
     root.descendants().into_iter().filter(move |(_, element)| is_formula(element) && element.children.is_empty())
 }
 
-fn rewrite_cells(sheet: &Worksheet, index: usize, rewrite: Rewrite, patch: &mut Patch) -> Result<(), String> {
+pub(super) fn rewrite_cells(
+    sheet: &Worksheet,
+    index: usize,
+    rewrite: Rewrite,
+    patch: &mut Patch,
+) -> Result<(), String> {
     let (mut texts, mut broken_groups) = (Vec::new(), HashSet::new());
     for formula in &sheet.formulas {
         let old = sheet.text(formula);

@@ -13,7 +13,7 @@ use super::reference::{only, top_left};
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{Formula, FormulaKind, Worksheet};
-use super::xml::{Element, Patch, escaped};
+use crate::ooxml::xml::{Element, Patch, escaped};
 
 /// A formula in the graph of dependencies.
 struct Node {
@@ -23,14 +23,18 @@ struct Node {
     has_result: bool,
 }
 
-/// Returns whether a formula depends on the `changed` areas of sheets.
-pub(super) fn remove_results(book: &mut Workbook, changed: Vec<(usize, Area)>) -> Result<bool, String> {
+/// Returns whether a formula depends on the `changed` areas of sheets, or on rows that `are_moving`.
+pub(super) fn remove_results(
+    book: &mut Workbook,
+    changed: Vec<(usize, Area)>,
+    are_moving: bool,
+) -> Result<bool, String> {
     if changed.is_empty() {
         return Ok(false);
     }
     let tables = book.grids().into_iter().map(|(index, _)| Table::all_on(book, index));
     let tables = tables.collect::<Result<Vec<_>, _>>()?.concat();
-    let (nodes, sheet_count) = (nodes(book, tables.clone())?, book.sheets.len());
+    let (nodes, sheet_count) = (nodes(book, tables.clone(), are_moving)?, book.sheets.len());
     let mut stale = dependents(&nodes, sheet_count, changed);
     // LibreOffice would calculate the missing results from the placeholders.
     if book.has_placeholders {
@@ -51,8 +55,9 @@ pub(super) fn remove_results(book: &mut Workbook, changed: Vec<(usize, Area)>) -
     Ok(!stale.is_empty())
 }
 
-fn nodes(book: &Workbook, tables: Vec<Table>) -> Result<Vec<Node>, String> {
+fn nodes(book: &Workbook, tables: Vec<Table>, are_moving: bool) -> Result<Vec<Node>, String> {
     let (mut resolver, mut nodes) = (Resolver::new(book.sheet_names(), tables, book.names()?), Vec::new());
+    resolver.are_rows_moving = are_moving;
     for (index, part) in book.grids() {
         let source = book.package.read(&part)?;
         // Most large sheets have no formula, and a search is much faster than a parser.

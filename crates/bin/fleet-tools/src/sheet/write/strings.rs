@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::workbook::Workbook;
 use super::worksheet;
-use super::xml::{Element, Patch};
+use crate::ooxml::xml::{Element, Patch};
 
 pub(super) struct Strings(Vec<String>);
 

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use fleet_tables::book::damaged;
 
-use super::xml::{Element, Patch};
+use crate::ooxml::xml::{Element, Patch};
 
 /// The number format of a cell that has none.
 const GENERAL: u32 = 0;

@@ -15,7 +15,7 @@ use super::rewrite::check_formulas;
 use super::strings::{decoded, encoded};
 use super::workbook::Workbook;
 use super::worksheet::area_of;
-use super::xml::{Element, Patch, Tag, escaped};
+use crate::ooxml::xml::{Element, Patch, Tag, escaped};
 
 const NAME_CHARACTERS_MAX: usize = 255;
 
@@ -85,6 +85,11 @@ impl Table {
     /// The rows between the header and the total row.
     pub(super) fn body(&self) -> RangeInclusive<u32> {
         self.area.rows.start() + u32::from(self.has_header)..=self.area.rows.end() - u32::from(self.has_total)
+    }
+
+    /// The number in the sheet of the column with this `name` in lower case.
+    pub(super) fn column(&self, name: &str) -> Option<u32> {
+        self.area.columns.clone().zip(&self.columns).find(|(_, it)| it.name.to_lowercase() == name).map(|it| it.0)
     }
 
     /// Adds `count` rows to the table and to its filter.

@@ -3,8 +3,8 @@
 use fleet_tables::book::damaged;
 use fleet_tables::find_sheet;
 
-use super::package::{DECLARATION, Package, Relationship, TYPES_PART, resolve};
-use super::xml::Element;
+use crate::ooxml::package::{DECLARATION, Package, Relationship, TYPES_PART, resolve};
+use crate::ooxml::xml::Element;
 
 const NAME_CHARACTERS_MAX: usize = 31;
 const MAIN: &str = "http://schemas.openxmlformats.org/spreadsheetml/2006/main";

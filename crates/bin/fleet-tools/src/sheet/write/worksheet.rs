@@ -9,7 +9,7 @@ use fleet_tables::book::damaged;
 
 use super::formula;
 use super::reference::{Reference, bounds, only, top_left};
-use super::xml::Element;
+use crate::ooxml::xml::Element;
 
 pub(super) struct Worksheet<'a> {
     source: &'a str,

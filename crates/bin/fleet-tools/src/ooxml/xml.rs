@@ -16,17 +16,18 @@ use quick_xml::events::attributes::Attributes;
 const DEPTH_MAX: usize = 256;
 
 /// An element of a document.
-pub(super) struct Element<'a> {
+pub(crate) struct Element<'a> {
     source: &'a str,
     /// With its prefix.
     full_name: &'a str,
-    pub(super) span: Range<usize>,
+    pub(crate) span: Range<usize>,
     content: Range<usize>,
-    pub(super) children: Vec<Element<'a>>,
+    pub(crate) children: Vec<Element<'a>>,
 }
 
 /// The name and the attributes of an element to write.
-pub(super) struct Tag {
+#[derive(Clone, PartialEq)]
+pub(crate) struct Tag {
     name: String,
     /// The values are escaped.
     attributes: Vec<(String, String)>,
@@ -34,26 +35,38 @@ pub(super) struct Tag {
 
 /// Replacements of parts of one document. They must not overlap.
 #[derive(Default)]
-pub(super) struct Patch(Vec<(Range<usize>, String)>);
+pub(crate) struct Patch(Vec<(Range<usize>, String)>);
 
 /// `text` as the content of an element.
-pub(super) fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     partial_escape(text).into_owned()
+}
+
+/// Fails for a character that XML cannot contain.
+pub(crate) fn check_characters(text: &str) -> Result<(), String> {
+    let is_forbidden =
+        |one: &char| matches!(one, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffe}' | '\u{ffff}');
+    match text.chars().find(is_forbidden) {
+        Some(control) => {
+            Err(format!("the text contains the control character U+{:04X}; remove it", u32::from(control)))
+        }
+        None => Ok(()),
+    }
 }
 
 impl<'a> Element<'a> {
     /// The root of a document.
-    pub(super) fn parse(source: &'a str) -> Result<Self, String> {
+    pub(crate) fn parse(source: &'a str) -> Result<Self, String> {
         Self::parse_at(source, 0..source.len())
     }
 
     /// The element in a `span` of a document.
-    pub(super) fn parse_at(source: &'a str, span: Range<usize>) -> Result<Self, String> {
+    pub(crate) fn parse_at(source: &'a str, span: Range<usize>) -> Result<Self, String> {
         Self::read(source, span, "", &mut |_| Ok(()))
     }
 
     /// The root of a document with a long list. Each child of the element `list` goes to `visit` instead of the tree.
-    pub(super) fn stream(
+    pub(crate) fn stream(
         source: &'a str,
         list: &str,
         mut visit: impl FnMut(Self) -> Result<(), String>,
@@ -99,22 +112,27 @@ impl<'a> Element<'a> {
     }
 
     /// The name without its prefix.
-    pub(super) fn name(&self) -> &'a str {
+    pub(crate) fn name(&self) -> &'a str {
         self.full_name.bytes().position(|byte| byte == b':').map_or(self.full_name, |at| &self.full_name[at + 1..])
     }
 
+    /// The prefix of the name, with its colon.
+    pub(crate) fn prefix(&self) -> &'a str {
+        &self.full_name[..self.full_name.len() - self.name().len()]
+    }
+
     /// The element as it is in the document.
-    pub(super) fn xml(&self) -> &'a str {
+    pub(crate) fn xml(&self) -> &'a str {
         &self.source[self.span.clone()]
     }
 
     /// The content as it is in the document.
-    pub(super) fn inner_xml(&self) -> &'a str {
+    pub(crate) fn inner_xml(&self) -> &'a str {
         &self.source[self.content.clone()]
     }
 
     /// The text of an element without children.
-    pub(super) fn text(&self) -> Cow<'a, str> {
+    pub(crate) fn text(&self) -> Cow<'a, str> {
         let inner = self.inner_xml();
         if !inner.contains(['<', '\r']) {
             return unescaped(inner);
@@ -132,48 +150,47 @@ impl<'a> Element<'a> {
         }
     }
 
-    pub(super) fn child(&self, name: &str) -> Option<&Self> {
+    pub(crate) fn child(&self, name: &str) -> Option<&Self> {
         self.children.iter().find(|child| child.name() == name)
     }
 
     /// The children of the child `list`.
-    pub(super) fn items(&self, list: &str) -> &[Self] {
+    pub(crate) fn items(&self, list: &str) -> &[Self] {
         self.child(list).map_or(&[], |list| &list.children)
     }
 
     /// All elements below this one, each with its parent.
-    pub(super) fn descendants(&self) -> Vec<(&Self, &Self)> {
+    pub(crate) fn descendants(&self) -> Vec<(&Self, &Self)> {
         self.children.iter().flat_map(|child| [(self, child)].into_iter().chain(child.descendants())).collect()
     }
 
-    pub(super) fn attribute(&self, name: &str) -> Option<Cow<'a, str>> {
+    pub(crate) fn attribute(&self, name: &str) -> Option<Cow<'a, str>> {
         self.attributes().find(|(key, _)| *key == name).map(|(_, value)| unescaped(value))
     }
 
-    pub(super) fn number<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
+    pub(crate) fn number<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
         self.attribute(name)?.trim().parse().ok()
     }
 
-    pub(super) fn flag(&self, name: &str) -> bool {
+    pub(crate) fn flag(&self, name: &str) -> bool {
         matches!(self.attribute(name).as_deref(), Some("1" | "true"))
     }
 
     /// The attribute `r:id`, with any prefix.
-    pub(super) fn relationship(&self) -> Option<Cow<'a, str>> {
+    pub(crate) fn relationship(&self) -> Option<Cow<'a, str>> {
         let is_id = |key: &str| key.ends_with(":id") && !key.starts_with("xmlns:");
         self.attributes().find(|(key, _)| is_id(key)).map(|(_, value)| unescaped(value))
     }
 
     /// The tag of this element, to change it.
-    pub(super) fn tag(&self) -> Tag {
+    pub(crate) fn tag(&self) -> Tag {
         let attributes = self.attributes().map(|(key, value)| (key.to_owned(), value.replace('"', "&quot;")));
         Tag { name: self.full_name.to_owned(), attributes: attributes.collect() }
     }
 
     /// The tag of a new element with the prefix of this one.
-    pub(super) fn new_tag(&self, name: &str) -> Tag {
-        let prefix = &self.full_name[..self.full_name.len() - self.name().len()];
-        Tag { name: [prefix, name].concat(), attributes: Vec::new() }
+    pub(crate) fn new_tag(&self, name: &str) -> Tag {
+        Tag { name: [self.prefix(), name].concat(), attributes: Vec::new() }
     }
 
     fn attributes(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
@@ -201,7 +218,7 @@ fn unescaped(text: &str) -> Cow<'_, str> {
 }
 
 impl Tag {
-    pub(super) fn with(mut self, name: &str, value: impl Display) -> Self {
+    pub(crate) fn with(mut self, name: &str, value: impl Display) -> Self {
         let value = escape(value.to_string()).into_owned();
         match self.attributes.iter_mut().find(|(key, _)| key == name) {
             Some((_, old)) => *old = value,
@@ -210,17 +227,22 @@ impl Tag {
         self
     }
 
-    pub(super) fn without(mut self, names: &[&str]) -> Self {
+    pub(crate) fn without(mut self, names: &[&str]) -> Self {
         self.attributes.retain(|(key, _)| !names.contains(&key.as_str()));
         self
     }
 
     /// The element with this tag around `xml`.
-    pub(super) fn around(&self, xml: &str) -> String {
+    pub(crate) fn around(&self, xml: &str) -> String {
         match xml {
             "" => format!("<{}/>", self.inside()),
             _ => format!("<{}>{xml}</{}>", self.inside(), self.name),
         }
+    }
+
+    /// The start tag and the end tag.
+    pub(crate) fn ends(&self) -> (String, String) {
+        (format!("<{}>", self.inside()), format!("</{}>", self.name))
     }
 
     fn inside(&self) -> String {
@@ -229,35 +251,42 @@ impl Tag {
 }
 
 impl Patch {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn replace(&mut self, element: &Element, xml: String) {
+    pub(crate) fn replace(&mut self, element: &Element, xml: String) {
         self.0.push((element.span.clone(), xml));
     }
 
-    pub(super) fn insert(&mut self, at: usize, xml: String) {
+    pub(crate) fn insert(&mut self, at: usize, xml: String) {
         self.0.push((at..at, xml));
     }
 
-    pub(super) fn set_tag(&mut self, element: &Element, tag: &Tag) {
+    pub(crate) fn set_tag(&mut self, element: &Element, tag: &Tag) {
         self.0.push((element.tag_span(), tag.inside()));
     }
 
-    pub(super) fn set_text(&mut self, element: &Element, text: &str) {
+    pub(crate) fn set_text(&mut self, element: &Element, text: &str) {
         self.replace(element, element.tag().around(&escaped(text)));
     }
 
     /// Adds `xml` after the last child. Each element takes one such call.
-    pub(super) fn append(&mut self, element: &Element, xml: String) {
+    pub(crate) fn append(&mut self, element: &Element, xml: String) {
         match element.is_self_closing() {
             true => self.0.push((element.tag_span().end..element.span.end, format!(">{xml}</{}>", element.full_name))),
             false => self.insert(element.content.end, xml),
         }
     }
 
-    pub(super) fn apply(mut self, source: &str) -> String {
+    /// The new XML of an element that contains all replacements.
+    pub(crate) fn apply_to(mut self, element: &Element) -> String {
+        let start = element.span.start;
+        self.0.iter_mut().for_each(|(span, _)| *span = span.start - start..span.end - start);
+        self.apply(element.xml())
+    }
+
+    pub(crate) fn apply(mut self, source: &str) -> String {
         self.0.sort_by_key(|(span, _)| (span.start, span.end));
         let size = self.0.iter().fold(source.len(), |size, (span, xml)| size + xml.len() - span.len());
         let (mut result, mut copied) = (String::with_capacity(size), 0);

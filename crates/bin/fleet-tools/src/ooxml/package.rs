@@ -1,4 +1,4 @@
-//! The zip archive of a workbook: its parts, their content types and their relationships.
+//! The zip archive of a document: its parts, their content types and their relationships.
 //!
 //! Only a changed part is compressed again. All others are copied as they are, in their order.
 
@@ -14,11 +14,11 @@ use zip::{CompressionMethod, ZipArchive, ZipWriter};
 use super::xml::{Element, Patch};
 
 const EXPANDED_BYTES_MAX: usize = 512 << 20;
-pub(super) const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"?>\n";
-pub(super) const TYPES_PART: &str = "[Content_Types].xml";
+pub(crate) const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"?>\n";
+pub(crate) const TYPES_PART: &str = "[Content_Types].xml";
 
 #[derive(Default)]
-pub(super) struct Package<'a> {
+pub(crate) struct Package<'a> {
     archive: Option<ZipArchive<Cursor<&'a [u8]>>>,
     /// By [`key`].
     parts: BTreeMap<String, Part>,
@@ -32,19 +32,22 @@ struct Part {
 }
 
 /// A link from one part to another.
-pub(super) struct Relationship {
-    pub(super) id: String,
+pub(crate) struct Relationship {
+    pub(crate) id: String,
     /// The type up to its last slash. It differs in strict workbooks.
-    pub(super) namespace: String,
+    pub(crate) namespace: String,
     /// The rest of the type, such as `worksheet`.
-    pub(super) kind: String,
-    pub(super) part: String,
+    pub(crate) kind: String,
+    pub(crate) part: String,
 }
 
 impl<'a> Package<'a> {
-    pub(super) fn open(bytes: &'a [u8]) -> Result<Self, String> {
+    /// `format` is for messages, such as `xlsx`.
+    pub(crate) fn open(bytes: &'a [u8], format: &str) -> Result<Self, String> {
         if !bytes.starts_with(b"PK") {
-            return Err("it is encrypted or not an xlsx file; save it as xlsx without a password".to_owned());
+            return Err(format!(
+                "it is encrypted or not in the {format} format; save it as {format} without a password"
+            ));
         }
         let mut archive = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
         let (mut parts, mut size) = (BTreeMap::new(), 0_u64);
@@ -62,12 +65,17 @@ impl<'a> Package<'a> {
         Ok(Self { archive: Some(archive), parts })
     }
 
-    pub(super) fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.parts.contains_key(&key(name))
     }
 
+    /// The names of all parts.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.parts.values().map(|part| part.name.as_str())
+    }
+
     /// The current text of a part.
-    pub(super) fn read(&self, name: &str) -> Result<Rc<String>, String> {
+    pub(crate) fn read(&self, name: &str) -> Result<Rc<String>, String> {
         let (index, mut archive) = match (self.parts.get(&key(name)), &self.archive) {
             (Some(Part { changed: Some(text), .. }), _) => return Ok(Rc::clone(text)),
             (Some(Part { index: Some(index), .. }), Some(archive)) => (*index, archive.clone()),
@@ -79,24 +87,25 @@ impl<'a> Package<'a> {
         if entry.take(size + 1).read_to_end(&mut bytes).map_err(damaged)? as u64 != size {
             return Err(damaged(format!("the part `{name}` has a wrong size")));
         }
-        let foreign = |_| format!("its part `{name}` is not UTF-8; save the file with Excel or LibreOffice first");
+        let foreign =
+            |_| format!("its part `{name}` is not UTF-8; save the file with Microsoft Office or LibreOffice first");
         String::from_utf8(bytes).map(Rc::new).map_err(foreign)
     }
 
-    pub(super) fn put(&mut self, name: &str, text: String) {
+    pub(crate) fn put(&mut self, name: &str, text: String) {
         let new = Part { name: name.to_owned(), index: None, changed: None };
         self.parts.entry(key(name)).or_insert(new).changed = Some(Rc::new(text));
     }
 
     /// Changes a part whose current text is `source`.
-    pub(super) fn apply(&mut self, name: &str, source: &str, patch: Patch) {
+    pub(crate) fn apply(&mut self, name: &str, source: &str, patch: Patch) {
         if !patch.is_empty() {
             self.put(name, patch.apply(source));
         }
     }
 
     /// Changes a part that is small enough for a tree of all its elements.
-    pub(super) fn edit(
+    pub(crate) fn edit(
         &mut self,
         name: &str,
         change: impl FnOnce(&Element, &mut Patch) -> Result<(), String>,
@@ -108,7 +117,7 @@ impl<'a> Package<'a> {
     }
 
     /// The links from the part `owner` to other parts. The owner `""` is the package.
-    pub(super) fn relationships(&self, owner: &str) -> Result<Vec<Relationship>, String> {
+    pub(crate) fn relationships(&self, owner: &str) -> Result<Vec<Relationship>, String> {
         if !self.has(&relationships_part(owner)) {
             return Ok(Vec::new());
         }
@@ -123,7 +132,7 @@ impl<'a> Package<'a> {
     }
 
     /// The parts whose content type has one of these `endings`.
-    pub(super) fn parts_of_type(&self, endings: &[&str]) -> Result<Vec<String>, String> {
+    pub(crate) fn parts_of_type(&self, endings: &[&str]) -> Result<Vec<String>, String> {
         let source = self.read(TYPES_PART)?;
         let name = |entry: &Element| {
             entry.attribute("ContentType").filter(|it| endings.iter().any(|ending| it.ends_with(ending)))?;
@@ -132,8 +141,8 @@ impl<'a> Package<'a> {
         Ok(Element::parse(&source)?.children.iter().filter_map(name).collect())
     }
 
-    /// Adds a part at `target`, which is relative to its `owner`.
-    pub(super) fn add(
+    /// Adds a part of a workbook at `target`, which is relative to its `owner`.
+    pub(crate) fn add(
         &mut self,
         owner: &Relationship,
         target: &str,
@@ -161,7 +170,7 @@ impl<'a> Package<'a> {
     }
 
     /// Removes the part at the end of a `link` from `owner`.
-    pub(super) fn remove(&mut self, owner: &str, link: &Relationship) -> Result<(), String> {
+    pub(crate) fn remove(&mut self, owner: &str, link: &Relationship) -> Result<(), String> {
         self.parts.remove(&key(&link.part));
         self.unlink(owner, &BTreeSet::from([link.id.clone()]))?;
         self.edit(TYPES_PART, |root, patch| {
@@ -171,7 +180,7 @@ impl<'a> Package<'a> {
     }
 
     /// Removes the links with these `ids` from `owner`.
-    pub(super) fn unlink(&mut self, owner: &str, ids: &BTreeSet<String>) -> Result<(), String> {
+    pub(crate) fn unlink(&mut self, owner: &str, ids: &BTreeSet<String>) -> Result<(), String> {
         if ids.is_empty() {
             return Ok(());
         }
@@ -183,7 +192,7 @@ impl<'a> Package<'a> {
     }
 
     /// The bytes of the file.
-    pub(super) fn finish(mut self) -> Result<Vec<u8>, String> {
+    pub(crate) fn finish(mut self) -> Result<Vec<u8>, String> {
         let mut parts: Vec<_> = self.parts.into_values().collect();
         parts.sort_by_key(|part| part.index.unwrap_or(usize::MAX));
         let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
@@ -217,7 +226,7 @@ fn relationships_part(owner: &str) -> String {
 }
 
 /// The name of the part that `owner` calls `target`.
-pub(super) fn resolve(owner: &str, target: &str) -> String {
+pub(crate) fn resolve(owner: &str, target: &str) -> String {
     let mut path: Vec<_> = if target.starts_with('/') { Vec::new() } else { owner.split('/').collect() };
     path.pop();
     for segment in target.split(['/', '\\']) {

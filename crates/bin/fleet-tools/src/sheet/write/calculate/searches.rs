@@ -1,0 +1,110 @@
+//! Corrects the lookups and the functions with criteria. The library mistakes empty cells and errors in their ranges.
+
+use super::corrections::{Corrections, TEXT_ORDER};
+
+const UNSORTED: &str = "searches a list that is not sorted, or searches a sorted one for something other than a number";
+const EMPTY_KEY: &str = "searches cells of which some are empty for 0 or an empty value, or returns several cells";
+const UNEQUAL: &str = "applies a criterion with `<>` or a bare `=` to cells of which some are empty or errors";
+const SIZES: &str = "has ranges of different sizes";
+
+impl Corrections {
+    /// The call of a lookup or of a function with criteria; `None` for other functions.
+    pub(super) fn search(&self, name: &str, arguments: &[String]) -> Result<Option<String>, String> {
+        let is_sorted = |mode: &[String]| match mode.first().map(String::as_str) {
+            None | Some("1E0" | "TRUE" | "TRUE()") => Ok(true),
+            Some("" | "0E0" | "FALSE" | "FALSE()") => Ok(false),
+            Some(_) => Err(format!("{name} is supported with 0, 1, FALSE or TRUE as its last argument")),
+        };
+        Ok(Some(match (name, arguments) {
+            ("MATCH", [key, list, mode @ ..]) => self.position(key, list, is_sorted(mode)?),
+            ("LOOKUP", [key, list, results]) => {
+                format!("_xlfn.SINGLE(INDEX({results},{}))", self.position(key, list, true))
+            }
+            ("VLOOKUP" | "HLOOKUP", [key, table, number, mode @ ..]) => {
+                let (first, place) = if name == "VLOOKUP" { ("0,1", "found_,part_") } else { ("1,0", "part_,found_") };
+                // `INDEX` gives one cell as a value, in which the library cannot search.
+                let (list, length) =
+                    (format!("INDEX({table},{first})"), if name == "VLOOKUP" { "ROWS" } else { "COLUMNS" });
+                let list = format!("IF({length}({table})=1,MAP({list},LAMBDA(entry_,entry_)),{list})");
+                let found = self.position(key, &list, is_sorted(mode)?);
+                format!("LET(found_,{found},part_,{number}+0,IF(part_<1,#VALUE!,_xlfn.SINGLE(INDEX({table},{place}))))")
+            }
+            ("XLOOKUP", [key, list, results, rest @ ..]) => {
+                let is_one_of = |at: usize, known: &[&str]| rest.get(at).is_none_or(|it| known.contains(&it.as_str()));
+                if !is_one_of(1, &["", "0E0", "2E0"]) || !is_one_of(2, &["", "1E0", "(-1E0)"]) {
+                    return Err("XLOOKUP is supported with exact matches and wildcards only".to_owned());
+                }
+                let is_vague =
+                    format!(r#"IF(ISBLANK(key_),COUNTIF({list},0),IF(OR(key_=0,key_=""),COUNTBLANK({list}),0))>0"#);
+                let checked = self.guard(&format!("OR({is_vague},{})", differ(list, results)), EMPTY_KEY, "key_");
+                format!("XLOOKUP(LET(key_,{key},{checked}),{})", arguments[1..].join(","))
+            }
+            ("COUNTIF" | "COUNTIFS", pairs) => self.with_criteria(name, arguments, None, pairs),
+            ("SUMIF" | "AVERAGEIF", _) => {
+                self.with_criteria(name, arguments, arguments.get(2).or(arguments.first()), &arguments[..2])
+            }
+            ("SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS", [values, pairs @ ..]) => {
+                self.with_criteria(name, arguments, Some(values), pairs)
+            }
+            _ => return Ok(None),
+        }))
+    }
+
+    /// The position of a key in a list. In a sorted one, it is that of the last number that is not larger.
+    fn position(&self, key: &str, list: &str, is_sorted: bool) -> String {
+        if !is_sorted {
+            return format!("MATCH(LET(key_,{key},IF(ISBLANK(key_),0,key_)),{list},0)");
+        }
+        let sides = format!("MAP({list},LAMBDA(entry_,IF(ISNUMBER(entry_),IF(entry_<=key_,1,2),0)))");
+        let places = "SCAN(0,sides_,LAMBDA(count_,entry_,count_+1))";
+        let is_unclear = "OR(NOT(ISNUMBER(key_)),SUM((sides_=2)*(places_<last_))>0)";
+        let found = self.guard(is_unclear, UNSORTED, "IF(last_=0,NA(),last_)");
+        format!(
+            "LET(key_,{key},sides_,{sides},places_,{places},last_,MAX((sides_=1)*places_),IF(ISERROR(key_),key_,{found}))"
+        )
+    }
+
+    /// `pairs` are the ranges and their criteria, and `values` is the range that the function adds up.
+    fn with_criteria(&self, name: &str, arguments: &[String], values: Option<&String>, pairs: &[String]) -> String {
+        let mut call = format!("{name}({})", arguments.join(","));
+        for pair in pairs.chunks_exact(2) {
+            let (range, criterion) = (&pair[0], &pair[1]);
+            let is_plain = criterion.strip_prefix('"').is_some_and(|text| !text.starts_with(['<', '>', '=']));
+            if !is_plain {
+                // A criterion and its opposite must cover all cells that matter.
+                let (filled, all) = match values {
+                    Some(values) => (format!(r#",{values},"<>""#), format!(r#"COUNTIF({values},"<>")"#)),
+                    None => (String::new(), format!("ROWS({range})*COLUMNS({range})")),
+                };
+                let covered =
+                    format!(r#"COUNTIFS({range},test_{filled})+COUNTIFS({range},"="&MID(test_,3,999){filled})"#);
+                let misses = format!(r#"IF(AND(LEFT(test_,2)="<>",LEN(test_)>2),{covered}<>{all},test_="=")"#);
+                let limit = r#"MID(test_,IF(MID(test_,2,1)="=",3,2),999)"#;
+                let signs = r#"{"%","$","€",",",":"}"#;
+                let is_text =
+                    format!("OR(ISERROR({limit}+0),MAP({signs},LAMBDA(entry_,ISNUMBER(FIND(entry_,test_)))))");
+                let has_limit = format!(r#"AND(OR(LEFT(test_)="<",LEFT(test_)=">"),LEFT(test_,2)<>"<>",{limit}<>"")"#);
+                let checked = match name {
+                    "COUNTIF" => {
+                        let rest = format!(
+                            r#"IF(test_="=",{all}-COUNTIF({range},"<>"),{all}-COUNTIF({range},"="&MID(test_,3,999)))"#
+                        );
+                        format!("IF({misses},{rest},{call})")
+                    }
+                    _ => self.guard(&misses, UNEQUAL, &call),
+                };
+                let checked = self.guard(&format!("IF({has_limit},{is_text})"), TEXT_ORDER, &checked);
+                call = format!(r#"LET(given_,{criterion},test_,IF(ISTEXT(given_),given_,""),{checked})"#);
+            }
+            if let Some(values) = values.or(pairs.first()).filter(|values| *values != range) {
+                call = self.guard(&differ(range, values), SIZES, &call);
+            }
+        }
+        call
+    }
+}
+
+/// The condition that two ranges have different sizes.
+fn differ(one: &str, other: &str) -> String {
+    format!("OR(ROWS({one})<>ROWS({other}),COLUMNS({one})<>COLUMNS({other}))")
+}
