@@ -1,4 +1,4 @@
-//! The tools `insertRows` and `deleteRows`. They move the rows below, and everything that refers to them, as Excel does.
+//! The tools `insertRows` and `deleteRows`. They move the rows below, and all references to them, as Excel does.
 
 mod anchors;
 mod cells;

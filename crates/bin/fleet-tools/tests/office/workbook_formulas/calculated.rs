@@ -78,7 +78,10 @@ fn unsupported_formulas_are_refused_with_their_cell() {
         ("IFERROR(VLOOKUP(A2,A1:A2,1),0)", "it searches a list that is not sorted"),
         ("MATCH(2,{3,1})", "it searches a list that is not sorted"),
         ("COUNTIFS(A1:A3,\"<>x\")", "it applies a criterion with `<>`"),
-        ("COUNTIF(A1:A2,\">x\")", "it needs the alphabetical order"),
+        (
+            "COUNTIF(A1:A2,\">x\")",
+            "it has a criterion with a formatted number such as `10%`, or needs the alphabetical",
+        ),
         ("SUMIF(A1:A2,\"x\",A1)", "it has ranges of different sizes"),
         ("IFERROR(VALUE(A2),0)", "it converts a text"),
         ("SUM(A1:INDEX(A1:A2,2))", "this form of formula"),
@@ -86,6 +89,9 @@ fn unsupported_formulas_are_refused_with_their_cell() {
         ("LEN(A1*1E+30)", "it turns a very large or very small number into text"),
         ("SUBTOTAL(9,B1:B2)+1", "SUBTOTAL inside a larger formula"),
         ("SUBTOTAL(110,A1:A2)", "SUBTOTAL is supported with"),
+        ("COUNTIF(A1:A2,\"10%\")", "it has a criterion with a formatted number"),
+        ("IFERROR(OFFSET(A2,0,0,-1),0)", "it gives OFFSET a negative size"),
+        ("DATEDIF(99,999,\"yd\")", "DATEDIF with the unit"),
         ("Near", "a name with the relative reference A1"),
     ] {
         let book = Xlsx::new(&[&format!("1|={formula}"), "31. März"]).with_name(r#"name="Near""#, "Data!A1");

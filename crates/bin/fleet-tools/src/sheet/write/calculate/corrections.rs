@@ -13,6 +13,7 @@ const IS_EARLY: &str = "AND(day_>=0,day_<61)";
 const EARLY_DATE: &str = "calculates with an empty cell or a day before March 1900 as a date";
 pub(super) const TEXT_ORDER: &str = "needs the alphabetical order of texts";
 const UNREAD: &str = "converts a text that may be a number or a date in an unknown format";
+const BACKWARDS: &str = "gives OFFSET a negative size";
 const EXPONENT: &str = "turns a very large or very small number into text";
 
 pub(super) struct Corrections {
@@ -56,6 +57,12 @@ impl Corrections {
             "MONTH" => date_part("IF(day_<32,1,2)"),
             "DAY" => date_part("INT(day_)-IF(day_<32,0,31)"),
             "WEEKDAY" => date_part(&format!("WEEKDAY(day_+70{rest})")),
+            "HOUR" | "MINUTE" | "SECOND" => format!("{name}({})", whole_seconds(first)),
+            "NETWORKDAYS" | "WORKDAY" => format!("{name}({})", all.trim_end_matches(',')),
+            "OFFSET" => {
+                let sizes: String = arguments.iter().skip(3).map(|size| format!(",{size}+0<0")).collect();
+                self.guard(&format!("OR(FALSE{sizes})"), BACKWARDS, &format!("OFFSET({all})"))
+            }
             "INT" => format!("INT(ROUND({first},400))"),
             "UPPER" => format!(r#"SUBSTITUTE(UPPER(SUBSTITUTE({first},"ß","ẞ")),"ẞ","ß")"#),
             "CONCAT" => joined(r#""""#, "FALSE", &arguments),
@@ -78,15 +85,14 @@ impl Corrections {
 
     /// A call of `TEXT`. `format` starts with its comma.
     fn formatted(&self, value: &str, format: &str) -> String {
-        // The library rounds halves to even digits, and cuts off seconds.
-        let rounded = match format.contains('0') {
-            true => {
-                let decimals = format.split_once('.').map_or(0, |(_, rest)| rest.matches('0').count());
-                format!("ROUND(day_,{})+0", decimals + 2 * usize::from(format.contains('%')))
-            }
-            false => "(ROUND(day_*86400,0)+0.1)/86400".to_owned(),
+        // The library rounds halves to even digits, and can lose the sign.
+        let decimals = format.split_once('.').map_or(0, |(_, rest)| rest.matches('0').count());
+        let rounded = format!("ROUND(day_,{})", decimals + 2 * usize::from(format.contains('%')));
+        let mut text = match format.contains('0') {
+            true => format!(r#"IF({rounded}<0,"-","")&TEXT(ABS({rounded}){format})"#),
+            false => format!("TEXT({}{format})", whole_seconds("day_")),
         };
-        let mut text = format!("TEXT(IF(ISNUMBER(day_),{rounded},day_){format})");
+        text = format!(r#"IF(OR(ISTEXT(day_),ISLOGICAL(day_)),day_&"",{text})"#);
         if format.contains(['y', 'd']) || format.contains('m') && !format.contains(['h', 's']) {
             text = self.guard(IS_EARLY, EARLY_DATE, &text);
         }
@@ -118,6 +124,11 @@ pub(super) fn numbers(array: &str, are_counted: bool) -> String {
 pub(super) fn for_each(array: &str, variable: &str, formula: &str) -> String {
     let (is_one, one) = ("IFERROR(ROWS(list_)*COLUMNS(list_),1)=1", "_xlfn.SINGLE(list_)");
     format!("LET(list_,{array},IF({is_one},LET({variable},{one},{formula}),MAP(list_,LAMBDA({variable},{formula}))))")
+}
+
+/// A time just after its nearest second. The library cuts off fractions, so that 13:00 can become 12:59.
+fn whole_seconds(time: &str) -> String {
+    format!("(ROUND({time}*86400,0)+0.1)/86400")
 }
 
 /// `TEXTJOIN`, which in the library takes no arrays and keeps empty texts.

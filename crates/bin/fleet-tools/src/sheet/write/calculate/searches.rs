@@ -5,6 +5,9 @@ use super::corrections::{Corrections, TEXT_ORDER};
 const UNSORTED: &str = "searches a list that is not sorted, or searches a sorted one for something other than a number";
 const EMPTY_KEY: &str = "searches cells of which some are empty for 0 or an empty value, or returns several cells";
 const UNEQUAL: &str = "applies a criterion with `<>` or a bare `=` to cells of which some are empty or errors";
+const FORMATTED: &str = "has a criterion with a formatted number such as `10%`";
+/// The library reads no number with one of these in a criterion.
+const SIGNS: [char; 6] = ['%', '$', '€', ',', ':', ' '];
 const SIZES: &str = "has ranges of different sizes";
 
 impl Corrections {
@@ -69,7 +72,9 @@ impl Corrections {
         let mut call = format!("{name}({})", arguments.join(","));
         for pair in pairs.chunks_exact(2) {
             let (range, criterion) = (&pair[0], &pair[1]);
-            let is_plain = criterion.strip_prefix('"').is_some_and(|text| !text.starts_with(['<', '>', '=']));
+            let is_plain = criterion
+                .strip_prefix('"')
+                .is_some_and(|text| !text.starts_with(['<', '>', '=']) && !text.contains(SIGNS));
             if !is_plain {
                 // A criterion and its opposite must cover all cells that matter.
                 let (filled, all) = match values {
@@ -79,10 +84,9 @@ impl Corrections {
                 let covered =
                     format!(r#"COUNTIFS({range},test_{filled})+COUNTIFS({range},"="&MID(test_,3,999){filled})"#);
                 let misses = format!(r#"IF(AND(LEFT(test_,2)="<>",LEN(test_)>2),{covered}<>{all},test_="=")"#);
-                let limit = r#"MID(test_,IF(MID(test_,2,1)="=",3,2),999)"#;
-                let signs = r#"{"%","$","€",",",":"}"#;
-                let is_text =
-                    format!("OR(ISERROR({limit}+0),MAP({signs},LAMBDA(entry_,ISNUMBER(FIND(entry_,test_)))))");
+                let limit = r#"MID(test_,1+OR(LEFT(test_)={"<",">","="})+OR(LEFT(test_,2)={"<=",">=","<>"}),999)"#;
+                let signs = SIGNS.map(|sign| format!(r#"ISNUMBER(FIND("{sign}",test_))"#)).join(",");
+                let is_formatted = format!("IF(ISNUMBER({limit}+0),OR({signs}))");
                 let has_limit = format!(r#"AND(OR(LEFT(test_)="<",LEFT(test_)=">"),LEFT(test_,2)<>"<>",{limit}<>"")"#);
                 let checked = match name {
                     "COUNTIF" => {
@@ -93,7 +97,8 @@ impl Corrections {
                     }
                     _ => self.guard(&misses, UNEQUAL, &call),
                 };
-                let checked = self.guard(&format!("IF({has_limit},{is_text})"), TEXT_ORDER, &checked);
+                let checked = self.guard(&is_formatted, FORMATTED, &checked);
+                let checked = self.guard(&format!("IF({has_limit},ISERROR({limit}+0))"), TEXT_ORDER, &checked);
                 call = format!(r#"LET(given_,{criterion},test_,IF(ISTEXT(given_),given_,""),{checked})"#);
             }
             if let Some(values) = values.or(pairs.first()).filter(|values| *values != range) {

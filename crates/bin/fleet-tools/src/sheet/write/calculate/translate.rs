@@ -207,6 +207,8 @@ impl Translator<'_> {
                 return Err(format!("{name} of a range needs SUMPRODUCT or an array formula here"));
             }
             ("TEXT", [_, Node::StringKind(format)]) if is_known_format(format) => {}
+            ("DATEDIF", [_, _, Node::StringKind(unit)]) if ["d", "m", "y", "ym"].contains(&&*unit.to_lowercase()) => {}
+            ("DATEDIF", _) => return Err(format!("DATEDIF with the unit {} is not supported", arguments[2])),
             ("TEXT", _) => return Err(format!("TEXT with the format {} is not supported", arguments[1])),
             // The library's variances include hidden rows.
             ("SUBTOTAL", [Node::NumberKind(kind), ranges @ ..]) if kind % 100.0 < 10.0 => {
