@@ -49,6 +49,15 @@ impl Corrections {
         for date in &mut arguments[..dates] {
             *date = format!("LET(day_,{date}+0,{})", self.guard(IS_EARLY, EARLY_DATE, "day_"));
         }
+        // The library takes an omitted argument for 0.
+        for position in 0..arguments.len() {
+            arguments[position] = match (name, position, arguments[position].as_str()) {
+                ("OFFSET", 3, "") => format!("ROWS({})", arguments[0]),
+                ("OFFSET", 4, "") => format!("COLUMNS({})", arguments[0]),
+                ("CEILING.MATH" | "FLOOR.MATH", 1, "") => "1".to_owned(),
+                _ => continue,
+            };
+        }
         let (all, first) = (arguments.join(","), arguments.first().map_or("", String::as_str));
         let rest = &all[first.len()..];
         let date_part = |early: &str| format!("LET(day_,{first}+0,IF({IS_EARLY},{early},{name}(day_{rest})))");
