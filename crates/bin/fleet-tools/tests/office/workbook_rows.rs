@@ -78,6 +78,9 @@ fn shared_formulas_survive_the_loss_of_their_first_cell() {
         .with_cell("B3", "", r#"<f t="shared" si="0"/><v>6</v>"#);
     delete(&book, 1, 1).assert_has(SHEET, &[r#""B1"><f>A1*2</f><v>4"#, r#""B2"><f>A2*2</f><v>6"#]);
     insert(&book, 2, 1).assert_has(SHEET, &[r#""B1"><f>A1*2</f>"#, r#""B4"><f>A4*2</f>"#]);
+    // These cells move although their texts stay.
+    let foreign = book.replace(SHEET, ">A1*2<", ">[1]Data!A1<");
+    delete(&foreign, 1, 1).assert_has(SHEET, &[r#""B1"><f>[1]Data!A2</f>"#, r#""B2"><f>[1]Data!A3</f>"#]);
 }
 
 #[test]
