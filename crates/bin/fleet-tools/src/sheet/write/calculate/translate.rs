@@ -213,9 +213,8 @@ impl Translator<'_> {
             // The library's variances include hidden rows.
             ("SUBTOTAL", [Node::NumberKind(kind), ranges @ ..]) if kind % 100.0 < 10.0 => {
                 // On a filtered sheet, Excel leaves out all hidden rows.
-                if *kind < 100.0 && ranges.iter().any(|range| self.is_filtered(range)) {
-                    arguments[0] = (kind + 100.0).to_string();
-                }
+                let is_filtered = *kind < 100.0 && ranges.iter().any(|range| self.is_filtered(range));
+                arguments[0] = (if is_filtered { kind + 100.0 } else { *kind }).to_string();
             }
             ("SUBTOTAL", _) => return Err("SUBTOTAL is supported with the numbers 1 to 9 and 101 to 109".to_owned()),
             _ => {}
