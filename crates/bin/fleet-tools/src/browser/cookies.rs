@@ -44,7 +44,7 @@ pub(super) struct Cookie {
     partition_key: Option<Value>,
 }
 
-#[derive(Clone, Copy, Deserialize, Serialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Deserialize, Serialize, JsonSchema)]
 enum SameSite {
     Strict,
     Lax,
@@ -63,6 +63,8 @@ impl Cookie {
     fn is_stored_as(&self, other: &Self) -> bool {
         (&self.name, &self.value, &self.path) == (&other.name, &other.value, &other.path)
             && self.host().eq_ignore_ascii_case(other.host())
+            && (self.secure, self.http_only, self.same_site) == (other.secure, other.http_only, other.same_site)
+            && self.partition_key.is_some() == other.partition_key.is_some()
     }
 
     fn matches(&self, CookieFilter { name, domain, .. }: &CookieFilter) -> bool {
@@ -90,6 +92,7 @@ pub(super) fn set(page: &Page, SetCookies { mut cookies, .. }: SetCookies) -> Re
     let address = ::url::Url::parse(&text(&tabs::describe(page, &page.tab()?)?["url"])).ok();
     let host = address.as_ref().and_then(::url::Url::host_str);
     for cookie in &mut cookies {
+        check_domain(cookie.domain.as_deref())?;
         let missing = || Failure::invalid(format!("the cookie `{}` needs a `domain` or an open page", cookie.name));
         cookie.domain = Some(cookie.domain.take().or(host.map(str::to_owned)).ok_or_else(missing)?);
         cookie.path.get_or_insert_with(|| "/".to_owned());
@@ -141,7 +144,16 @@ pub(super) fn store<'a>(page: &Page, cookies: &'a [Cookie]) -> Result<Vec<&'a Co
 }
 
 fn matching(page: &Page, filter: &CookieFilter) -> Result<Vec<Cookie>, Failure> {
+    check_domain(filter.domain.as_deref())?;
     Ok(all(page)?.into_iter().filter(|cookie| cookie.matches(filter)).collect())
+}
+
+/// A URL or a port would match no cookie. Only an IPv6 address, which ends with `]`, has colons.
+fn check_domain(domain: Option<&str>) -> Result<(), Failure> {
+    if domain.is_some_and(|domain| domain.contains('/') || domain.contains(':') && !domain.ends_with(']')) {
+        return Err(Failure::invalid("`domain` must be only a host, such as `shop.example`, without scheme or port"));
+    }
+    Ok(())
 }
 
 fn now_seconds() -> f64 {

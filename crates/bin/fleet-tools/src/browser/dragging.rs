@@ -67,9 +67,9 @@ impl Gesture<'_> {
             return self.travel(page, [x + right, y + down], STEPS);
         }
         self.travel(page, [x + THRESHOLD_PIXELS, y], 2)?;
-        let mut steps = STEPS;
+        let (mut steps, options) = (STEPS, json!({"isShifted": right != 0.0 || down != 0.0}));
         Ok(page.poll(|| {
-            let [x, y] = in_tab(page, place, &page.run(&place.scope, "dropPoint", Value::Null)?)?;
+            let [x, y] = in_tab(page, place, &page.run(&place.scope, "dropPoint", options.clone())?)?;
             self.travel(page, [x + right, y + down], std::mem::replace(&mut steps, 1))?;
             // The last step may have entered the target, which learns the position only from a further movement.
             self.travel(page, self.point, 1)?;

@@ -6,7 +6,7 @@ mod totp;
 
 use std::time::Duration;
 
-use fleet_tool_server::Failure;
+use fleet_tool_server::{Failure, FailureKind};
 use serde_json::{Value, json};
 
 use super::arguments::{Readiness, TypeCode};
@@ -20,6 +20,8 @@ use totp::{Generator, Settings};
 
 /// The time for a page to show the digits that it has received.
 const SETTLING_LIMIT: Duration = Duration::from_secs(1);
+/// The time for a page to enable a field again after it has checked the code.
+const CHECK_LIMIT: Duration = Duration::from_secs(2);
 /// The most characters between two digits of a code that a page shows in groups or boxes.
 const GAP_MAX: usize = 3;
 
@@ -45,17 +47,36 @@ pub(super) fn type_code(
     page.connection.model(|model| model.code.clone_from(&code));
     let since = begin_action(page);
     enter(page, &place, &code)?;
-    let has_left = follow(page, &place, since, Readiness::Load)?;
-    if let Some(last_key) = last_key.filter(|_| !has_left) {
-        match page.run(&place.scope, "focusLastCodeField", Value::Null) {
-            Ok(_) => press_keys(page, &place, last_key)?,
-            // The page has taken the code, and the key would reach something else.
-            Err(Problem::Pending(_)) => {}
-            Err(Problem::Final(failure)) => return Err(failure),
-        }
-        follow(page, &place, since, Readiness::Load)?;
+    if follow(page, &place, since, Readiness::Load)? {
+        return Ok(json!({}));
     }
-    Ok(json!({}))
+    verify_last_digit(page, &place, &code)?;
+    let Some(last_key) = last_key else { return Ok(json!({})) };
+    let obstacle = match page.within(CHECK_LIMIT).poll(|| page.run(&place.scope, "focusLastCodeField", Value::Null)) {
+        Ok(reason) => reason.as_str().map(str::to_owned),
+        Err(Problem::Pending(failure)) => Some(failure.message),
+        Err(Problem::Final(failure)) => return Err(failure),
+    };
+    let page = &page.renewed();
+    if obstacle.is_none() {
+        press_keys(page, &place, last_key)?;
+    }
+    let has_left = follow(page, &place, since, Readiness::Load)?;
+    Ok(match obstacle.filter(|_| !has_left) {
+        Some(reason) => json!({"warnings": [format!("the key in `press` was left out: {reason}")]}),
+        None => json!({}),
+    })
+}
+
+/// A page that has taken the code may clear or remove its fields, so only the lack of one digit is a failure.
+fn verify_last_digit(page: &Page, place: &Place, code: &str) -> Result<(), Failure> {
+    Ok(page.within(SETTLING_LIMIT).poll(|| match page.run(&place.scope, "countCodeDigits", Value::Null) {
+        Ok(count) if count == code.len() - 1 => {
+            Err(Problem::pending(FailureKind::Invalid, "the page has not kept the last digit of the code"))
+        }
+        Ok(_) | Err(Problem::Pending(_)) => Ok(()),
+        Err(problem) => Err(problem),
+    })?)
 }
 
 fn enter(page: &Page, place: &Place, code: &str) -> Result<(), Failure> {

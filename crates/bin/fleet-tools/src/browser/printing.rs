@@ -20,7 +20,8 @@ const MEDIA_TYPE: &str = "application/pdf";
 
 pub(super) fn print(page: &Page, arguments: Pdf) -> Result<Reply, Failure> {
     let options = options(&arguments)?;
-    let mut destination = Destination::new(arguments.path, arguments.file_name, "page.pdf");
+    let with_ending = |name: String| if media_type(Path::new(&name)) == MEDIA_TYPE { name } else { name + ".pdf" };
+    let destination = Destination::new(arguments.path, arguments.file_name.map(with_ending), "page.pdf");
     let keep = arguments.keep.unwrap_or(destination.path().is_none());
     match destination.path() {
         None if !keep => return Err(Failure::invalid("`keep: false` needs a `path`")),
@@ -28,9 +29,6 @@ pub(super) fn print(page: &Page, arguments: Pdf) -> Result<Reply, Failure> {
             return Err(Failure::invalid(format!("cannot write a PDF to `{}`; end it with `.pdf`", path.display())));
         }
         _ => {}
-    }
-    if media_type(Path::new(&destination.name)) != MEDIA_TYPE {
-        destination.name.push_str(".pdf");
     }
     page.poll(|| check_arrival(page, None, Readiness::Load))?;
     let response = page.command(&page.tab()?.session, "Page.printToPDF", options).map_err(|problem| match problem {

@@ -1,7 +1,8 @@
 // The operation of `scrolling.rs`.
 
+import { Problem } from "./find.js";
 import { OPERATIONS, chosen } from "./operations.js";
-import { lineageOf } from "./script/dom.js";
+import { is, lineageOf } from "./script/dom.js";
 import { elementAt } from "./script/layers.js";
 
 /** @typedef {"top" | "bottom" | "left" | "right"} Edge */
@@ -12,11 +13,20 @@ const EDGES = { top: [0, -FAR], bottom: [0, FAR], left: [-FAR, 0], right: [FAR, 
 
 const pageArea = () => document.scrollingElement ?? document.documentElement;
 
+/** The style of the body applies to the page, unless the root has one of its own. */
+const pageStyleOwner = () =>
+  (getComputedStyle(document.documentElement).overflow === "visible" && document.body) || document.documentElement;
+
+/** @type {(element: Element, isSideways: boolean) => boolean} */
+const hasExcess = (element, isSideways) =>
+  (isSideways ? element.scrollWidth - element.clientWidth : element.scrollHeight - element.clientHeight) > 1;
+
 /** @type {(element: Element, isSideways: boolean) => boolean} */
 function canScroll(element, isSideways) {
-  const { overflowX, overflowY } = getComputedStyle(element);
-  const excess = isSideways ? element.scrollWidth - element.clientWidth : element.scrollHeight - element.clientHeight;
-  return excess > 1 && (element === pageArea() || ["auto", "scroll"].includes(isSideways ? overflowX : overflowY));
+  const isPage = element === pageArea();
+  const { overflowX, overflowY } = getComputedStyle(isPage ? pageStyleOwner() : element);
+  const scrolling = ["auto", "scroll", ...(isPage ? ["visible"] : [])];
+  return hasExcess(element, isSideways) && scrolling.includes(isSideways ? overflowX : overflowY);
 }
 
 /**
@@ -24,20 +34,39 @@ function canScroll(element, isSideways) {
  * @type {(element: Element | null, directions: boolean[]) => Element}
  */
 function areaAround(element, directions) {
-  // The style of the body applies to the page, unless the root has one of its own.
-  const isPage = (/** @type {Element} */ own) =>
-    own === document.body && getComputedStyle(document.documentElement).overflow === "visible";
-  const isArea = (/** @type {Element} */ own) => !isPage(own) && directions.some((one) => canScroll(own, one));
+  const isArea = (/** @type {Element} */ own) =>
+    own !== pageStyleOwner() && directions.some((one) => canScroll(own, one));
   return lineageOf(element).find(isArea) ?? pageArea();
 }
 
+/**
+ * The area that a call means. Without an element, it is the page, unless that is fixed or behind a dialog.
+ * @type {(element: Element | null, directions: boolean[]) => Element}
+ */
+function areaToScroll(element, directions) {
+  const scrolls = (/** @type {Element} */ own) => directions.some((one) => canScroll(own, one));
+  const start = element ?? elementAt(innerWidth / 2, innerHeight / 2);
+  const isInDialog = lineageOf(start).some((own) => is(own, ":modal, [aria-modal=true]"));
+  if (!element && !isInDialog && scrolls(pageArea())) return pageArea();
+  const area = areaAround(start, directions);
+  if (start && is(start, "iframe, frame") && (element || !scrolls(area))) {
+    throw new Problem("invalid", "the content is in a frame; name it in `frame`");
+  }
+  if (!scrolls(area) && directions.some((one) => hasExcess(area, one))) {
+    throw new Problem("waiting", "the page does not allow scrolling; close its dialog, or choose an area that scrolls");
+  }
+  return area;
+}
+
 /** @type {(area: Element, moved: boolean) => object} */
-const positionOf = ({ scrollLeft, scrollTop, scrollHeight, clientHeight }, moved) => ({
-  x: Math.round(scrollLeft),
-  y: Math.round(scrollTop),
-  moved,
-  atBottom: scrollTop + clientHeight >= scrollHeight - 1,
-});
+function positionOf(area, moved) {
+  const { scrollLeft, scrollTop, scrollHeight, clientHeight } = area;
+  const { display, flexDirection } = getComputedStyle(area);
+  // A reversed list, such as a chat, counts from its bottom.
+  const isReversed = area !== pageArea() && display.endsWith("flex") && flexDirection === "column-reverse";
+  const bottom = isReversed ? 0 : scrollHeight - clientHeight;
+  return { x: Math.round(scrollLeft), y: Math.round(scrollTop), moved, atBottom: scrollTop >= bottom - 1 };
+}
 
 /** @param {Element} element */
 function reveal(element) {
@@ -53,9 +82,7 @@ Object.assign(OPERATIONS, {
     if (to === null && byX === null && byY === null) return reveal(chosen());
     const [left, top] = to ? EDGES[to] : [byX ?? 0, byY ?? 0];
     const directions = [...(left ? [true] : []), ...(top ? [false] : [])];
-    const pageScrolls = directions.some((one) => canScroll(pageArea(), one));
-    const start = hasElement ? chosen() : pageScrolls ? null : elementAt(innerWidth / 2, innerHeight / 2);
-    const area = areaAround(start, directions);
+    const area = areaToScroll(hasElement ? chosen() : null, directions);
     const { scrollLeft, scrollTop } = area;
     area.scrollBy({ left, top, behavior: "instant" });
     return positionOf(area, area.scrollLeft !== scrollLeft || area.scrollTop !== scrollTop);

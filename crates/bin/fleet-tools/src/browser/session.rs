@@ -23,6 +23,8 @@ pub(super) struct Session {
     browser: Option<Browser>,
     /// The file with which the browser was started, and whether it had a sign-in.
     sign_in: Option<(SignInFile, bool)>,
+    /// The warnings of the start, until a result of `open` has had them.
+    warnings: Vec<String>,
 }
 
 impl State for Session {
@@ -37,7 +39,9 @@ impl Session {
         // A new browser has an empty tab.
         let wants_tab = self.browser.is_some() && arguments.new_tab == Some(true);
         let file = SignInFile::of(&arguments)?;
-        let warnings = if self.browser.is_none() { self.start(&arguments, file.as_ref())? } else { Vec::new() };
+        if self.browser.is_none() {
+            self.warnings = self.start(&arguments, file.as_ref())?;
+        }
         let is_restored = match (file, &self.sign_in) {
             (None, _) => None,
             (Some(file), Some((own, is_restored))) if file == *own => Some(*is_restored),
@@ -48,7 +52,8 @@ impl Session {
                 )));
             }
         };
-        self.run(limit, |page| {
+        let warnings = self.warnings.clone();
+        let reply = self.run(limit, |page| {
             let mut result = navigation::open(page, address.as_deref(), wants_tab, &arguments)?;
             if let Some(is_restored) = is_restored {
                 result["restored"] = is_restored.into();
@@ -57,7 +62,9 @@ impl Session {
                 result["warnings"] = warnings.into();
             }
             Ok(result.into())
-        })
+        })?;
+        self.warnings.clear();
+        Ok(reply)
     }
 
     /// Returns warnings. After a failure there is no browser, so that no call continues with half of a sign-in.

@@ -6,7 +6,7 @@ import { isShown } from "./choose.js";
 import { OPERATIONS, TEXT_FIELD, chosen, isChecked, isEnabled } from "./operations.js";
 import { attribute, byCss, childrenOf, is } from "./script/dom.js";
 import { TICKED_FIELD, labelsOf } from "./script/labels.js";
-import { adjacentNameOf, namesOf, roleOf, rowTextOf } from "./script/names.js";
+import { adjacentNameOf, hasFieldText, namesOf, roleOf, rowTextOf } from "./script/names.js";
 import { normalized, textOf } from "./script/text.js";
 
 /** Roles that only structure text. */
@@ -24,9 +24,6 @@ const NAME_CHARACTERS_MAX = 300;
  */
 const treeOf = (element) => [element, ...childrenOf(element).flatMap(treeOf)];
 
-/** @type {(element: Element) => boolean} */
-const isEditor = (element) => element instanceof HTMLElement && element.isContentEditable;
-
 /** @type {(element: Element) => Candidate[]} */
 function candidateOf(element) {
   const role = roleOf(element);
@@ -37,7 +34,7 @@ function candidateOf(element) {
 
 /** @type {(candidate: Candidate) => string | undefined} */
 function listedNameOf({ element, role, names }) {
-  const hidesContent = CONTAINER.test(role) || role === "textbox" || isEditor(element);
+  const hidesContent = CONTAINER.test(role) || role === "textbox" || hasFieldText(element);
   const isContent = hidesContent && !labelsOf(element).length && names.at(-1) === normalized(textOf(element));
   const name = isContent ? normalized(adjacentNameOf(element)) : names[0];
   return name?.length <= NAME_CHARACTERS_MAX ? name : undefined;

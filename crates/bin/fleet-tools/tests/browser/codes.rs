@@ -99,3 +99,30 @@ fn code_reaches_boxes_and_no_result() {
     let failure = browser.fails("click", json!({"css": "a", "timeoutSeconds": 0}), "runtime 404", r#"text: "***""#);
     assert_eq!(failure.files[0].1, b"***");
 }
+
+#[test]
+#[ignore = "needs chromium"]
+fn code_spares_other_fields_and_reports_a_missing_key() {
+    let mut browser = Browser::start();
+    let arguments = json!({"css": "#code", "secret": KEY, "period": 3_600, "press": "Enter"});
+    browser.show(&format!("{}<input id=code size=4 maxlength=6>", "<input size=4 value=x>".repeat(5)));
+    browser.call("typeCode", arguments.clone());
+    let lengths = browser.evaluate("[...document.querySelectorAll('input')].map((field) => field.value.length)");
+    assert_eq!(lengths, json!([1, 1, 1, 1, 1, 6]));
+
+    let page = |reaction: &str| {
+        format!(
+            "<input id=code oninput='if (value.length == 6) {{ {reaction} }}' onkeydown='document.title = event.key'>"
+        )
+    };
+    browser.show(&page("disabled = true; setTimeout(() => disabled = false, 500)"));
+    let result = browser.call("typeCode", arguments.clone());
+    assert_eq!([&result["title"], &result["warnings"]], [&json!("Enter"), &Value::Null]);
+    for (reaction, reason) in [("disabled = true", "is disabled"), ("value = null", "is empty again")] {
+        browser.show(&page(reaction));
+        let result = browser.call("typeCode", arguments.clone());
+        assert!(result["title"] != "Enter" && result["warnings"].to_string().contains(reason), "{result}");
+    }
+    browser.show(&page("value = value.slice(0, 5)"));
+    browser.fails("typeCode", arguments, INVALID, "has not kept the last digit");
+}

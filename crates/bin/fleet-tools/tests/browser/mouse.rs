@@ -30,6 +30,26 @@ fn page_and_its_areas_scroll() {
     browser.show(&area.replace("100px", "480px"));
     assert_eq!(browser.call("scroll", json!({"to": "bottom"}))["title"], "20");
     browser.fails("scroll", json!({"to": "top", "byY": 1}), "validation 400", "not both");
+
+    let long = "<div style='height: 3000px'></div>";
+    let locked = format!("<!doctype html><body style='overflow: hidden'>{long}");
+    let list = "id=list style='position: fixed; inset: 20%; overflow: auto'";
+    for page in [format!("{locked}<div {list}>{long}</div>"), format!("{long}<div aria-modal=true {list}>{long}</div>")]
+    {
+        browser.show(&page);
+        browser.call("scroll", json!({"byY": 70}));
+        assert_eq!(browser.evaluate("[scrollY, list.scrollTop]"), json!([0, 70]), "{page}");
+    }
+    browser.show(&locked);
+    browser.fails("scroll", json!({"to": "bottom", "timeoutSeconds": 0}), "timeout 408", "does not allow scrolling");
+    browser.show("<iframe style='width: 90vw; height: 90vh'></iframe>");
+    browser.fails("scroll", json!({"to": "bottom"}), "validation 400", "name it in `frame`");
+    browser.show(&format!(
+        "<main style='height: 99px; overflow: auto; display: flex; flex-direction: column-reverse'><div>{long}</div>"
+    ));
+    for (edge, expected) in [("top", false), ("bottom", true)] {
+        assert_eq!(browser.call("scroll", json!({"css": "main", "to": edge}))["atBottom"], expected);
+    }
 }
 
 #[test]
@@ -45,6 +65,10 @@ fn html_drag_reaches_only_a_target_that_accepts_it() {
     browser.evaluate("addEventListener('dragstart', () => onscroll = () => { onscroll = null; scrollBy(0, -90) })");
     browser.call("drag", json!({"text": "Card", "to": "#done"}));
     assert_eq!(browser.text("#done"), "Done: card 7card 7", "the page has scrolled during the drag");
+    let panel = "<aside ondragover='return false' style='position: fixed; inset: 50px 0 0'>Trash</aside>";
+    browser.show(&format!("{HTML_DRAG}{panel}"));
+    let covered = json!({"text": "Card", "to": "#done", "timeoutSeconds": 2});
+    browser.fails("drag", covered, "timeout 408", r#"covered by aside "Trash""#);
     let inner = browser.site.add_foreign(HTML_DRAG);
     browser.show(&format!("<iframe src={inner} style='margin: 90px'></iframe>"));
     browser.call("drag", json!({"frame": "iframe", "text": "Card", "to": "#done"}));

@@ -25,6 +25,8 @@ fn printed_page_has_its_text_and_paper() {
     let kept = browser.outcome("pdf", json!({"fileName": "invoice"}));
     assert!(kept.files[0].0 == "invoice.pdf" && kept.files[0].1.starts_with(b"%PDF"));
     assert!(browser.outcome("pdf", json!({"path": "out/"})).files.is_empty());
+    let named = browser.call("pdf", json!({"path": "out/", "fileName": "invoice"}));
+    assert!(named["name"] == "invoice.pdf" && file.with_file_name("invoice.pdf").exists(), "{named}");
     assert_eq!(output("pdftotext", &file, &["-"]), "Rechnung für März Second Total: 12,50 €");
     let info = output("pdfinfo", &file, &[]);
     assert!(info.contains("Pages: 3") && info.contains("(A4)"), "{info}");

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use aws_lc_rs::{aead, digest, pbkdf2};
 use serde_json::{Value, json};
 
 use super::Browser;
@@ -160,11 +161,37 @@ fn cookies_are_set_listed_and_deleted() {
     assert_eq!(browser.call("cookies", json!({"domain": "shop.example"}))["cookies"][0]["domain"], ".shop.example");
     for (cookie, part) in [
         (json!({"name": "c", "value": "1", "sameSite": "None"}), "rejected the cookie `c`"),
+        (json!({"name": "b", "value": "2", "sameSite": "None"}), "rejected the cookie `b`"),
+        (json!({"name": "c", "value": "1", "domain": "127.0.0.1:8080"}), "only a host"),
         (json!({"name": "c", "value": "1;2"}), "rejected the cookie `c`"),
         (json!({"name": "c", "value": "1", "expires": 3_600}), "seconds since 1970"),
     ] {
         browser.fails("setCookies", json!({"cookies": [cookie]}), INVALID, part);
     }
+    browser.fails("deleteCookies", json!({"domain": "https://shop.example/"}), INVALID, "only a host");
     assert_eq!(browser.call("deleteCookies", json!({"name": "a"}))["count"], 2);
     assert_eq!(sent_cookies(&mut browser), "b=2");
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn warning_of_a_restore_outlasts_a_failed_open() {
+    // No browser saves a cookie that it would reject, so the test writes the file.
+    let cookie = json!({"name": "c", "value": "1;2", "domain": "shop.example", "path": "/", "expires": -1});
+    let mut content = json!({"cookies": [cookie], "origins": {}}).to_string().into_bytes();
+    let (signature, salt, mut key) = (&b"fleet sign-in 1\n"[..], [7; 16], [0; 32]);
+    pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, 600_000.try_into().unwrap(), &salt, KEY.as_bytes(), &mut key);
+    let cipher = aead::LessSafeKey::new(aead::UnboundKey::new(&aead::AES_256_GCM, &key).unwrap());
+    let nonce = aead::Nonce::assume_unique_for_key([0; 12]);
+    cipher.seal_in_place_append_tag(nonce, aead::Aad::from(signature), &mut content).unwrap();
+    let sealed = [signature, &salt, &content].concat();
+    let mut browser = Browser::start();
+    let (file, page) = (browser.folder.path().join("shop"), browser.site.add(""));
+    fs::write(&file, [&sealed, digest::digest(&digest::SHA256, &sealed).as_ref()].concat()).unwrap();
+
+    let missing = opening(&file, &browser.site.url("/missing"));
+    browser.fails("open", missing, "runtime 404", "404");
+    let warnings = browser.call("open", opening(&file, &page))["warnings"].take();
+    assert_eq!(warnings, json!(["the browser has not restored the cookie `c` of shop.example"]));
+    assert_eq!(browser.call("open", opening(&file, &page))["warnings"], Value::Null);
 }

@@ -43,4 +43,12 @@ fn each_entry_finds_its_element_and_has_no_content() {
     assert_eq!(json!([3, 7, 12, 13, 17].map(|number| &entries[number])), expected);
     let part = browser.call("snapshot", json!({"css": "table", "offset": 1, "limit": 1}));
     assert_eq!([&part["elements"], &part["count"], &part["more"]], [&json!([entries[2]]), &json!(3), &json!(true)]);
+
+    let editor = "<div contenteditable>hunter2</div>";
+    browser.show(&format!(
+        "<table><tr><td>Key <i hidden>old</i><td>{editor}<td><button>Copy</button></table>
+        <div role=combobox>{editor}</div><p role=spinbutton>hunter2</p>"
+    ));
+    let snapshot = browser.call("snapshot", json!({}));
+    assert!(snapshot["elements"][2]["row"] == "Key Copy" && !snapshot.to_string().contains("hunter2"), "{snapshot}");
 }

@@ -14,8 +14,24 @@ const codeWorld = /** @type {{code: {group: Element, length: number}}} */ (/** @
 const codeFieldsIn = (group) =>
   /** @type {HTMLInputElement[]} */ (is(group, TEXT_FIELD) ? [group] : byCss(group, TEXT_FIELD).filter(isVisible));
 
-/** @type {(field: HTMLInputElement) => boolean} */
-const isDigitBox = (field) => field.maxLength === 1 || field.offsetWidth <= BOX_PIXELS_MAX;
+/**
+ * Fields that take more than one character must be alike and in one line, unlike the narrow fields of a compact form.
+ * @param {HTMLInputElement[]} fields
+ */
+function areDigitBoxes(fields) {
+  const longer = fields.filter((field) => field.maxLength !== 1);
+  if (!longer.length) return true;
+  const first = longer[0].getBoundingClientRect();
+  const isAlike = (/** @type {DOMRect} */ { width, top }) =>
+    width <= BOX_PIXELS_MAX && Math.abs(width / first.width - 1) < 0.2 && Math.abs(top - first.top) < first.height / 2;
+  return (
+    longer.every((field) => field.maxLength === longer[0].maxLength) &&
+    fields.every((field) => isAlike(field.getBoundingClientRect()))
+  );
+}
+
+/** @type {(fields: HTMLInputElement[]) => string[]} */
+const digitsIn = (fields) => fields.flatMap((field) => field.value.match(/[\d•●*]/g) ?? []);
 
 /**
  * The element around the fields of a code, and the number of digits for each of them.
@@ -26,7 +42,7 @@ function layoutOfCode(element, digits) {
   // A box may allow a whole code, so that users can paste one. So the test for boxes comes first.
   for (const group of groups) {
     const boxes = codeFieldsIn(group);
-    if (boxes.length === digits && boxes.every(isDigitBox)) return { group, length: 1 };
+    if (boxes.length === digits && areDigitBoxes(boxes)) return { group, length: 1 };
   }
   for (const group of groups) {
     const parts = codeFieldsIn(group);
@@ -74,14 +90,21 @@ Object.assign(OPERATIONS, {
     const { group, length } = codeWorld.code;
     // The last box may still have a digit of an earlier code.
     const fields = codeFieldsIn(group).slice(0, Math.ceil(typed.length / length));
-    const shown = fields.flatMap((field) => field.value.match(/[\d•●*]/g) ?? []);
+    const shown = digitsIn(fields);
     const isKept = shown.every((own, position) => own === typed[position] || !/\d/.test(own));
     if (!isKept || shown.length !== typed.length) throw problem("waiting", "has not kept the digits of the code");
   },
 
+  countCodeDigits() {
+    return digitsIn(codeFieldsIn(codeWorld.code.group)).length;
+  },
+
+  /** Returns why a key has no field, if waiting would not help. */
   focusLastCodeField() {
     const field = codeFieldsIn(codeWorld.code.group).at(-1);
-    if (field && !field.value) throw problem("waiting", "is empty again");
+    if (!field?.isConnected || !isVisible(field)) return "the field has disappeared";
+    if (!field.value) return "the field is empty again";
     focusCodeField(field);
+    return null;
   },
 });

@@ -1,6 +1,6 @@
 // The roles and accessible names of elements, and their descriptions in results and messages.
 
-import { attribute, is, lineageOf } from "./dom.js";
+import { attribute, byCss, drawnNodesOf, is, isVisible, lineageOf } from "./dom.js";
 import { FORM_FIELD, adjacentLabelOf, labelsOf } from "./labels.js";
 import { ROW } from "./records.js";
 import { normalized, textOf } from "./text.js";
@@ -41,6 +41,9 @@ const ROLES = {
   status: "output",
 };
 const DESCRIPTION_CHARACTERS_MAX = 80;
+/** Fields whose content is a part of the page's text. */
+const FIELD_WITH_TEXT =
+  "[contenteditable]:not([contenteditable=false]), [role=textbox], [role=searchbox], [role=spinbutton]";
 
 /** @type {(element: Element) => string | undefined} */
 export const roleOf = (element) =>
@@ -101,13 +104,28 @@ function excerptOf(text) {
   return `${whole.slice(0, DESCRIPTION_CHARACTERS_MAX).replace(/[!-~]+$|[\ud800-\udbff]$/, "")}…`;
 }
 
+/** @type {(element: Element) => boolean} */
+const isInField = (element) => lineageOf(element).some((own) => is(own, FIELD_WITH_TEXT));
+
+/** @type {(element: Element) => boolean} */
+export const hasFieldText = (element) =>
+  isInField(element) || byCss(element, FIELD_WITH_TEXT).some((field) => normalized(textOf(field)));
+
+/** @type {(node: Node) => string} */
+function textOutsideFields(node) {
+  if (!(node instanceof Element)) return node instanceof Text ? node.data : "";
+  if (!hasFieldText(node)) return textOf(node);
+  const shown = drawnNodesOf(node).filter((own) => !(own instanceof Element) || isVisible(own));
+  return isInField(node) ? "" : shown.map(textOutsideFields).join(" ");
+}
+
 /**
- * The text of the table row or list item around the element.
+ * The text of the table row or list item around the element, without the content of fields.
  * @param {Element} element
  */
 export function rowTextOf(element) {
   const row = lineageOf(element).find((own) => own !== element && is(own, ROW));
-  return row && excerptOf(textOf(row));
+  return row && excerptOf(textOutsideFields(row));
 }
 
 /**
