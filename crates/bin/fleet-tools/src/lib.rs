@@ -17,6 +17,7 @@ mod ooxml;
 mod pdf;
 mod platform;
 mod program;
+mod sealed;
 mod sheet;
 mod sql;
 mod transfer;

@@ -3,7 +3,6 @@
 //! Only `saveSignIn` writes the file, and it replaces the whole file at once. So a failed job changes nothing, and
 //! concurrent jobs need no lock. The browser uses a private context, which holds its data only in memory.
 
-mod sealed;
 mod storage;
 
 use std::collections::BTreeMap;
@@ -20,7 +19,7 @@ use super::cookies::{self, Cookie};
 use super::model::{ORIGINS_MAX, text};
 use super::page::Page;
 use super::tabs;
-use sealed::{Refusal, Salt};
+use crate::sealed::{Refusal, SIGN_IN};
 use storage::Storage;
 
 const FILE_BYTES_MAX: usize = 32 << 20;
@@ -62,7 +61,7 @@ impl SignInFile {
         if !self.path.try_exists().map_err(disk::cannot("read", &self.path))? {
             return Ok(None);
         }
-        let content = sealed::open(&disk::read(&self.path, FILE_BYTES_MAX)?, &self.key);
+        let content = SIGN_IN.open(&disk::read(&self.path, FILE_BYTES_MAX)?, &self.key);
         let sign_in = content.and_then(|content| serde_json::from_slice(&content).map_err(|_| Refusal::OtherFormat));
         sign_in.map(Some).map_err(|refusal| {
             let (kind, reason) = match refusal {
@@ -88,9 +87,8 @@ impl SignInFile {
         }
         let storage::Collection { origins, with_databases } = storage::collect(page, &visited)?;
         let sign_in = SignIn { cookies: cookies::all(&page.renewed())?, origins };
-        let mut salt = Salt::default();
-        let file = aws_lc_rs::rand::fill(&mut salt)
-            .and_then(|()| sealed::seal(json!(sign_in).to_string().into_bytes(), &self.key, &salt))
+        let file = SIGN_IN
+            .seal(json!(sign_in).to_string().into_bytes(), &self.key)
             .map_err(|_| Failure::new(FailureKind::Failed, "cannot encrypt the sign-in"))?;
         if file.len() > FILE_BYTES_MAX {
             return Err(refuse(format!("it has more than {FILE_BYTES_MAX} bytes; use one file for each site")));

@@ -9,12 +9,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use aws_lc_rs::aead::{AES_256_GCM, Aad, NONCE_LEN, Nonce, RandomizedNonceKey};
 use aws_lc_rs::digest::{self, SHA256};
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk;
 use fleet_tool_server::files::reserved::{self, Extent};
 use serde::{Deserialize, Serialize};
+
+use crate::sealed::TOKENS;
 
 const FILE_BYTES_MAX: usize = 1 << 20;
 /// Most grants whose tokens stay in this process.
@@ -35,7 +36,7 @@ pub(super) struct Kept {
 /// The place of one grant. It holds the lock of its file until it is dropped.
 pub(super) struct Store {
     name: String,
-    key: RandomizedNonceKey,
+    key: String,
     file: Option<(PathBuf, File)>,
 }
 
@@ -53,9 +54,7 @@ impl Store {
     /// The place of the grant with this `identity`, which includes its credential.
     pub(super) async fn open(identity: &[&str], folder: Option<&Path>) -> Result<Self, Failure> {
         let name = digest(&[&["name"], identity].concat());
-        let key = digest::digest(&SHA256, [&["key"], identity].concat().join("\0").as_bytes());
-        let key = RandomizedNonceKey::new(&AES_256_GCM, key.as_ref());
-        let key = key.map_err(|_| Failure::invalid("cannot derive the key for tokens"))?;
+        let key = digest(&[&["key"], identity].concat());
         let file = match folder {
             Some(folder) => {
                 let path = folder.join(format!("{name}.token"));
@@ -72,11 +71,8 @@ impl Store {
         if !path.try_exists().map_err(disk::cannot("read", path))? {
             return Ok(None);
         }
-        let mut bytes = disk::read(path, FILE_BYTES_MAX)?;
-        let kept = bytes.split_at_mut_checked(NONCE_LEN).and_then(|(nonce, sealed)| {
-            let plain = self.key.open_in_place(Nonce::try_assume_unique_for_key(nonce).ok()?, Aad::empty(), sealed);
-            serde_json::from_slice(plain.ok()?).ok()
-        });
+        let plain = TOKENS.open(&disk::read(path, FILE_BYTES_MAX)?, &self.key).ok();
+        let kept = plain.and_then(|plain| serde_json::from_slice(&plain).ok());
         kept.map(Some).ok_or_else(|| disk::refuse("read", path, "the tokens are damaged; delete the file"))
     }
 
@@ -89,10 +85,8 @@ impl Store {
             memory.insert(self.name.clone(), kept);
             return Ok(());
         };
-        let mut bytes = serde_json::json!(kept).to_string().into_bytes();
-        let nonce = self.key.seal_in_place_append_tag(Aad::empty(), &mut bytes);
-        let nonce = nonce.map_err(|_| disk::refuse("write", path, "the tokens cannot be encrypted"))?;
-        disk::write(path, &[nonce.as_ref().as_slice(), &bytes].concat())
+        let sealed = TOKENS.seal(serde_json::json!(kept).to_string().into_bytes(), &self.key);
+        disk::write(path, &sealed.map_err(|_| disk::refuse("write", path, "the tokens cannot be encrypted"))?)
     }
 }
 
