@@ -17,6 +17,8 @@ use serde_json::Value;
 
 /// Most levels of elements in JSON. Each takes a list and an object, and readers of JSON stop at 128 levels.
 const DEPTH_MAX: usize = 50;
+/// Up to here, floating point has every integer.
+const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
 pub(crate) fn server() -> Box<dyn Server> {
     let tools = Toolset::new(())

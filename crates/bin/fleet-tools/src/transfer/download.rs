@@ -1,6 +1,6 @@
 //! The tool `download`. The local file appears only when it has the size that the server has named before and after.
 
-use std::io::Write;
+use std::io::{self, Seek, Write};
 use std::path::{Path, PathBuf, is_separator};
 
 use fleet_tool_server::files::disk::{self, Replacement, cannot};
@@ -50,15 +50,17 @@ impl Task for Download {
         }
         let mut save = |chunk: &[u8]| replacement.file().write_all(chunk).map_err(cannot("write", &to));
         let content = fetch(remote, &from, size, &mut save).await?;
-        // Some servers remove a file once it has been fetched.
-        if remote.entry(&from).await?.is_some_and(|after| after != before) {
-            return Err(changed(&from));
-        }
+        // Some servers remove a file once it has been fetched. A failure must not discard the only copy then.
+        let after = match remote.entry(&from).await {
+            Ok(Some(after)) if after != before => return Err(changed(&from)),
+            Ok(after) => after,
+            Err(failure) => return Err(keep(replacement, &to, &content, failure)),
+        };
         let is_new = self.overwrite || !to.exists();
         if is_new {
             replacement.finish()?;
         } else if Fingerprint::of(&mut disk::open(&to)?, &to)? != content {
-            return Err(occupied());
+            return Err(if after.is_some() { occupied() } else { keep(replacement, &to, &content, occupied()) });
         }
         Ok(json!({"path": to, "size": size, "downloaded": is_new}))
     }
@@ -75,6 +77,19 @@ impl Download {
         }
         Ok(self.to.join(from.name()))
     }
+}
+
+/// Saves a download that cannot become `to` beside it, and adds its place to `failure`.
+fn keep(mut download: Replacement, to: &Path, content: &Fingerprint, mut failure: Failure) -> Failure {
+    let path = to.with_file_name(format!(".fleet-{}.kept", content.digits()));
+    let saved = Replacement::begin(&path).and_then(|mut copy| {
+        download.file().rewind().map_err(cannot("write", &path))?;
+        io::copy(download.file(), copy.file()).map_err(cannot("write", &path))?;
+        copy.finish()
+    });
+    let outcome = saved.map_or_else(|lost| lost.message, |()| format!("it is kept as `{}`", path.display()));
+    failure.message += &format!("; the server may have removed the fetched file; {outcome}");
+    failure
 }
 
 /// Reads a file that must have `size` bytes.

@@ -71,9 +71,10 @@ impl Task for Delete {
         // This comes first, because it also removes a link to a folder or to nothing.
         let Err(failure) = remote.remove_file(&path).await else { return result(true) };
         match remote.entry(&path).await? {
-            None => return result(false),
-            Some(entry) if !entry.is_folder() => return Err(failure),
-            Some(_) => {}
+            // After a denial, the file may be hidden, or a link to nothing.
+            None if failure.kind != FailureKind::Denied => return result(false),
+            Some(entry) if entry.is_folder() => {}
+            _ => return Err(failure),
         }
         if self.recursive {
             let siblings = children(remote, &path.parent().unwrap_or_default()).await?;
@@ -101,7 +102,7 @@ pub(super) async fn is_folder(remote: &mut impl Remote, path: &RemotePath) -> Re
 }
 
 /// Creates a folder and those above it. Returns whether it was missing.
-pub(super) async fn make_all(remote: &mut impl Remote, folder: &RemotePath) -> Result<bool, Failure> {
+async fn make_all(remote: &mut impl Remote, folder: &RemotePath) -> Result<bool, Failure> {
     let mut absent = Vec::new();
     for path in std::iter::successors(Some(folder.clone()), RemotePath::parent) {
         match remote.entry(&path).await? {
@@ -121,13 +122,22 @@ pub(super) async fn make_all(remote: &mut impl Remote, folder: &RemotePath) -> R
     Ok(!absent.is_empty())
 }
 
-/// Ensures that the folder of `path` exists. Nobody would look for a delivery in a mistyped folder.
+/// Ensures that the folder of `path`, which is the argument `to`, exists.
 pub(super) async fn require_parent(remote: &mut impl Remote, path: &RemotePath, make: bool) -> Result<(), Failure> {
-    let folder = path.parent().unwrap_or_default();
+    require_folder(remote, &path.parent().unwrap_or_default(), "to", make).await
+}
+
+/// Ensures that the `folder` from `argument` exists. Nobody would look for a delivery in a mistyped folder.
+pub(super) async fn require_folder(
+    remote: &mut impl Remote,
+    folder: &RemotePath,
+    argument: &str,
+    make: bool,
+) -> Result<(), Failure> {
     if make {
-        make_all(remote, &folder).await?;
-    } else if !is_folder(remote, &folder).await? {
-        let message = format!("the server has no folder `{folder}`; correct `to`, or set `makeFolders: true`");
+        make_all(remote, folder).await?;
+    } else if !is_folder(remote, folder).await? {
+        let message = format!("the server has no folder `{folder}`; correct `{argument}`, or set `makeFolders: true`");
         return Err(Failure::new(FailureKind::NotFound, message));
     }
     Ok(())

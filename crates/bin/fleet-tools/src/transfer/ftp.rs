@@ -116,6 +116,10 @@ impl<'a> Session<'a> {
         if reply.text.contains("failed to open directory") {
             return Err(Failure { kind: FailureKind::Denied, ..self.control.refused(&action, &reply) });
         }
+        // So does Pure-FTPd when it ends a listing after 10,000 entries.
+        if reply.text.contains("Output truncated") {
+            return Err(refuse("list", folder, format!("the server lists only a part: {}", reply.text.trim())));
+        }
         listing::parse(&String::from_utf8_lossy(&bytes), self.has_mlsd)
             .map_err(|line| refuse("list", folder, format!("the server uses an unknown format: {line:?}")))
     }
@@ -132,19 +136,20 @@ impl Remote for Session<'_> {
             return Ok(Some(Entry { kind: Kind::File, size: Some(size), modified: self.modified(path).await? }));
         }
         // FTP has the same code for missing and for forbidden paths. Only the folder above tells them apart.
-        let forbidden = |session: &Self| Failure {
-            kind: FailureKind::Denied,
-            ..session.control.refused(&format!("examine `{path}`"), &reply)
-        };
-        let Some(folder) = path.parent() else { return Err(forbidden(self)) };
+        let refusal = self.control.refused(&format!("examine `{path}`"), &reply);
+        let is_denied = refusal.kind == FailureKind::Denied;
+        let forbidden = Failure { kind: FailureKind::Denied, ..refusal };
+        let Some(folder) = path.parent() else { return Err(forbidden) };
         if !self.can_enter(&folder).await? {
             let is_folder = Box::pin(self.entry(&folder)).await?.is_some_and(Entry::is_folder);
-            return if is_folder { Err(forbidden(self)) } else { Ok(None) };
+            return if is_folder { Err(forbidden) } else { Ok(None) };
         }
         match self.list(&folder).await {
             Ok(entries) => Ok(entries.into_iter().find(|(name, _)| name == path.name()).map(|(_, entry)| entry)),
+            Err(failure) if failure.kind == FailureKind::Unreachable => Err(failure),
+            Err(_) if is_denied => Err(forbidden),
             // A folder for deliveries often cannot be listed.
-            Err(failure) if reply.code == 550 && failure.kind != FailureKind::Unreachable => Ok(None),
+            Err(_) if reply.code == 550 => Ok(None),
             Err(failure) => Err(failure),
         }
     }
@@ -184,12 +189,19 @@ impl Remote for Session<'_> {
         }
         // Closing a socket with unread data, such as a TLS ticket, would discard the end of the file.
         // The reply and the size of the file tell whether that end has arrived.
-        if data.shutdown().await.is_ok() {
-            drop(tokio::io::copy(&mut data, &mut tokio::io::sink()).await);
-        }
-        drop(data);
-        // The reply knows the cause of a broken transfer, such as a full disk.
-        self.control.end_transfer(&action).await?;
+        let close = async move {
+            if data.shutdown().await.is_ok() {
+                drop(tokio::io::copy(&mut data, &mut tokio::io::sink()).await);
+            }
+            drop(data);
+            std::future::pending().await
+        };
+        // The reply knows the cause of a broken transfer, such as a full disk. Some servers reply and never close.
+        tokio::select! {
+            biased;
+            never = close => never,
+            reply = self.control.end_transfer(&action) => reply,
+        }?;
         sent?.map_err(|error| self.control.broken(&error))
     }
 

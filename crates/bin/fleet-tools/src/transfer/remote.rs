@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use super::path::RemotePath;
 
-/// Most entries in one listing or deletion.
+/// Most entries in one listing.
 pub(super) const ENTRIES_MAX: usize = 100_000;
 /// The size of one piece of a file. Every SFTP server must accept it.
 pub(super) const CHUNK_BYTES: usize = 32 << 10;

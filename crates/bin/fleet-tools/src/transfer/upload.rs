@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::Task;
 use super::download::fetch;
 use super::fingerprint::Fingerprint;
-use super::folders::{is_folder, make_all, rename, require_parent};
+use super::folders::{is_folder, rename, require_folder, require_parent};
 use super::path::RemotePath;
 use super::remote::{Kind, Remote, refuse};
 
@@ -34,7 +34,7 @@ pub(super) struct Upload {
     /// Whether to replace a file that has other content.
     #[serde(default)]
     overwrite: bool,
-    /// Whether to create the folder on the server if it is missing.
+    /// Whether to create missing folders on the server.
     #[serde(default)]
     make_folders: bool,
     /// The folder on the server for the file while it is incomplete. Default: the folder of the target.
@@ -57,8 +57,20 @@ struct Delivery<'a> {
 
 impl Task for Upload {
     async fn run(self, remote: &mut impl Remote) -> Result<Value, Failure> {
+        // After the contents A, B and A, the receipt of A would leave B on the server.
+        if self.overwrite && self.receipt_folder.is_some() {
+            return Err(Failure::invalid(
+                "`receiptFolder` sends a content only once, so `overwrite` could not restore it; remove one of them",
+            ));
+        }
         let target = self.target(remote).await?;
         let mut delivery = self.delivery(target)?;
+        let folders = [("temporaryFolder", &self.temporary_folder), ("receiptFolder", &self.receipt_folder)];
+        for (argument, folder) in folders {
+            if let Some(folder) = folder {
+                require_folder(remote, &RemotePath::new(folder)?, argument, self.make_folders).await?;
+            }
+        }
         let has_receipt = delivery.has_receipt(remote).await?;
         let uploaded = if has_receipt && remote.entry(&delivery.temporary).await?.is_none() {
             false
@@ -138,7 +150,6 @@ impl Delivery<'_> {
             }
         }
         if let Some(receipt) = self.receipt.as_ref().filter(|_| !has_receipt) {
-            make_all(remote, &receipt.parent().unwrap_or_default()).await?;
             remote.write(receipt, &mut || Ok(Vec::new())).await?;
         }
         if !is_there {
@@ -157,11 +168,14 @@ impl Delivery<'_> {
             failure.message += "; the target exists, and was read to compare it with the upload";
             failure
         })?;
-        if found == self.content { Ok(true) } else { Err(self.occupied()) }
+        if found != self.content {
+            return Err(self.occupied());
+        }
+        // Some servers remove a file once it has been fetched.
+        Ok(remote.entry(&self.target).await?.is_some())
     }
 
     async fn send(&mut self, remote: &mut impl Remote) -> Result<(), Failure> {
-        make_all(remote, &self.temporary.parent().unwrap_or_default()).await?;
         let mut sent = Fingerprint::new();
         remote.write(&self.temporary, &mut || sent.read_chunk(&mut self.reader, self.origin)).await?;
         if sent != self.content {

@@ -9,12 +9,10 @@ use super::prefixes::{declarations, declaring_name};
 use super::source::{self, Input, Source};
 use super::syntax::{Place, element_name, escape, start_tag_length};
 use super::xpath::{Item, Outcome, XPath};
-use super::{bounded, check_size};
+use super::{EXACT_MAX, bounded, check_size};
 use crate::joined::Joined;
 
 const ADVICE: &str = "select less, for example with `[position() <= 1000]`";
-/// Up to here, floating point has every integer.
-const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
 #[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -1,6 +1,6 @@
 //! The tool `read`. Its arguments decide which elements are lists and which are texts, never the data.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use fleet_tool_server::Failure;
 use roxmltree::Node;
@@ -26,19 +26,41 @@ pub(super) struct Shape {
 struct Reader<'a> {
     shape: &'a Shape,
     prefixes: &'a Prefixes<'a>,
+    /// The keys of the elements that have not become lists.
+    singles: BTreeSet<String>,
+    /// The keys of the others.
+    listed: BTreeSet<String>,
 }
 
 pub(super) fn read(Joined(source, shape): Joined<Source, Shape>) -> Result<Value, Failure> {
     let result = source.open("read", move |input| {
-        let (reader, root) = (Reader { shape: &shape, prefixes: &input.prefixes }, input.document.root_element());
+        let (prefixes, root) = (&input.prefixes, input.document.root_element());
+        let mut reader = Reader { shape: &shape, prefixes, singles: BTreeSet::new(), listed: BTreeSet::new() };
         let key = reader.key(element_name(root), root.tag_name().namespace())?;
-        Ok(json!({"value": {&key: reader.element(root, 1)?}, "root": key}))
+        let value = reader.element(root, 1)?;
+        reader.check_lists()?;
+        Ok(json!({"value": {&key: value}, "root": key}))
     });
     bounded(result?, "find the values with `query`")
 }
 
 impl<'a> Reader<'a> {
-    fn element(&self, element: Node<'a, 'a>, depth: usize) -> Result<Value, String> {
+    /// Refuses a name in `lists` that has missed its element only because its prefix is absent or unknown.
+    fn check_lists(&self) -> Result<(), String> {
+        for name in self.shape.lists.iter().flatten().filter(|name| !self.listed.contains(*name)) {
+            let local = match name.split_once(':') {
+                Some((prefix, _)) if self.prefixes.uri(prefix).is_ok() => continue,
+                Some((_, local)) => local,
+                None => name.as_str(),
+            };
+            if let Some(key) = self.singles.iter().find(|key| key.rsplit(':').next() == Some(local)) {
+                return Err(format!("`lists` has `{name}`, but the key of the element is `{key}`; write that"));
+            }
+        }
+        Ok(())
+    }
+
+    fn element(&mut self, element: Node<'a, 'a>, depth: usize) -> Result<Value, String> {
         if depth > DEPTH_MAX {
             return Err(format!("it has more than {DEPTH_MAX} levels of elements; find the values with `query`"));
         }
@@ -60,6 +82,8 @@ impl<'a> Reader<'a> {
                 return Err(format!("`{key}` has two namespaces {}; give them prefixes in `namespaces`", place(child)));
             }
             let is_list = self.shape.lists.as_ref().is_none_or(|lists| lists.contains(&key));
+            let keys = if is_list { &mut self.listed } else { &mut self.singles };
+            keys.insert(key.clone());
             match members.get_mut(&key) {
                 Some(Value::Array(items)) => items.push(value),
                 Some(_) => return Err(format!("`{key}` is repeated {}; add it to `lists`", place(child))),

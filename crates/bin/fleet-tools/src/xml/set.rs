@@ -70,9 +70,11 @@ impl Set {
 }
 
 fn edit(item: Item<'_>, value: &Value, input: &Input<'_>) -> Result<Edit, String> {
+    // The next reader may go by the declaration, also if the file has another encoding.
+    let declared = encoding::declared(input.document.input_text().as_bytes());
     let markup = |place| -> Result<String, String> {
         let markup = escape(&scalar(value)?, place)?;
-        if encoding::is_unicode(&input.encoding) {
+        if encoding::is_unicode(&input.encoding) && declared.is_none_or(encoding::is_unicode) {
             return Ok(markup);
         }
         Ok(markup.chars().map(|one| if one.is_ascii() { one.to_string() } else { reference(one) }).collect())

@@ -58,7 +58,10 @@ fn document(value: &Map<String, Value>, indents: bool) -> Result<String, String>
     // After a failure, `open` leads to its place.
     writer.element(name, root, indents).map_err(|reason| format!("at `{}`: {reason}", writer.open.join("/")))?;
     writer.markup.push('\n');
-    source::parse(&writer.markup).map_err(|reason| format!("{reason}; declare each prefix with `@xmlns:PREFIX`"))?;
+    source::parse(&writer.markup).map_err(|reason| {
+        let is_prefix = reason.contains("unknown namespace prefix");
+        if is_prefix { format!("{reason}; declare each prefix with `@xmlns:PREFIX`") } else { reason }
+    })?;
     Ok(writer.markup)
 }
 

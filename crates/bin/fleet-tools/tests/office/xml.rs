@@ -103,6 +103,41 @@ fn namespaces_never_silently_match_nothing() {
 }
 
 #[test]
+fn list_with_a_wrong_prefix_is_refused() {
+    let (mut xml, _folder) = start();
+    let read = |name| json!({"content": "<a xmlns:p='urn:p'><p:line/><link/><p:link/></a>", "lists": [name]});
+    for name in ["line", "q:line"] {
+        xml.fails("read", read(name), INVALID, "the key of the element is `p:line`");
+    }
+    assert_eq!(xml.call("read", read("link"))["value"]["a"]["link"], json!([{"#text": ""}]));
+}
+
+#[test]
+fn long_number_never_finds_its_neighbor() {
+    let (mut xml, _folder) = start();
+    let query = |id| json!({"content": "<a id='9007199254740992'/>", "xpath": "a[@id = $id]", "variables": {"id": id}});
+    xml.fails("query", query(json!(9_007_199_254_740_993_u64)), INVALID, "give it as a text");
+    assert_eq!(xml.call("query", query(json!("9007199254740993")))["count"], 0);
+}
+
+#[test]
+fn new_text_fits_the_declared_encoding() {
+    let (mut xml, folder) = start();
+    let file = folder.path().join("a.xml");
+    fs::write(&file, "<?xml version='1.0' encoding='ISO-8859-1'?><a/>").unwrap();
+    xml.call("set", json!({"path": file, "to": file, "encoding": "utf-8", "values": {"a": "Müller"}}));
+    assert_eq!(xml.call("query", json!({"path": file, "xpath": "a"}))["value"], "Müller");
+}
+
+#[test]
+fn only_an_unknown_prefix_gets_its_advice() {
+    let (mut xml, _folder) = start();
+    xml.fails("write", json!({"value": {"p:a": 1}}), INVALID, "declare each prefix");
+    let failure = xml.fails("write", json!({"value": {"a": {"@xmlns:xml": "urn:a"}}}), INVALID, "not well-formed");
+    assert!(!failure.message.contains("declare each prefix"), "{}", failure.message);
+}
+
+#[test]
 fn nothing_outside_the_document_is_loaded() {
     let (mut xml, folder) = start();
     fs::write(folder.path().join("private.txt"), "private").unwrap();

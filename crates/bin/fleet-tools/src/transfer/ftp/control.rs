@@ -21,6 +21,9 @@ use crate::transfer::remote::{CHUNK_BYTES, Sink};
 pub(super) const IMPLICIT: &str = "ftps";
 const REPLY_BYTES_MAX: u64 = 64 << 10;
 const GOODBYE_TIME_MAX: Duration = Duration::from_millis(200);
+/// How servers say that something is forbidden. A single word could be the name of a file, which replies repeat.
+const DENIALS: [&str; 6] =
+    ["permission denied", "access denied", "access is denied", "no permission", "not permitted", "enough privileges"];
 
 pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin {}
 
@@ -142,7 +145,7 @@ impl<'a> Control<'a> {
     }
 
     pub(super) fn refused(&self, action: &str, Reply { code, text }: &Reply) -> Failure {
-        let is_forbidden = ["denied", "permission", "privilege"].iter().any(|word| text.to_lowercase().contains(word));
+        let is_forbidden = DENIALS.iter().any(|words| text.to_lowercase().contains(words));
         let kind = match code {
             421 | 425 | 426 => FailureKind::Unreachable,
             530 | 532 | 534 => FailureKind::Denied,

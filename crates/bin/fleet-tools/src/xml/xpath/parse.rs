@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 use super::expression::{Axis, Expression, Step, Test};
 use super::functions;
 use super::outcome::Outcome;
+use crate::xml::EXACT_MAX;
 use crate::xml::prefixes::Prefixes;
 use crate::xml::syntax::{is_name_character, is_name_start, is_space};
 
@@ -109,6 +110,9 @@ impl<'a> Parser<'a> {
         let name = self.name().ok_or_else(|| self.expected("the name of a variable"))?;
         match self.variables.get(name) {
             Some(Value::String(text)) => Ok(Outcome::Text(text.clone())),
+            Some(Value::Number(number)) if number.as_f64().is_some_and(|number| number.abs() >= EXACT_MAX) => {
+                Err(format!("`${name}` has too many digits for a number, and would equal others; give it as a text"))
+            }
             Some(Value::Number(number)) => Ok(Outcome::Number(number.as_f64().unwrap_or(f64::NAN))),
             Some(Value::Bool(value)) => Ok(Outcome::Boolean(*value)),
             _ => Err(format!("`${name}` needs a text, number or boolean in `variables`")),

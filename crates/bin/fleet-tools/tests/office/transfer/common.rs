@@ -42,7 +42,12 @@ pub(super) fn check_transfers(partner: &mut Partner) {
     assert_eq!(partner.call("download", download)["downloaded"], false);
     assert_eq!(fs::read(partner.local("got/a.bin")).expect("it exists"), b"one");
     partner.fails("download", json!({"from": "in/none", "to": "got/"}), NOT_FOUND, "does not exist");
-    partner.call("upload", json!({"content": "", "to": "in/new/empty", "temporaryFolder": "in/work"}));
+    let empty = json!({"content": "", "to": "in/new/empty"});
+    for argument in ["temporaryFolder", "receiptFolder"] {
+        partner.fails("upload", with(&empty, json!({argument: "in/work"})), NOT_FOUND, argument);
+    }
+    partner.fails("upload", with(&empty, json!({"receiptFolder": "in", "overwrite": true})), INVALID, "only once");
+    partner.call("upload", with(&empty, json!({"temporaryFolder": "in/work", "makeFolders": true})));
     partner.call("download", json!({"from": "in/new/empty", "to": "got"}));
     assert_eq!(names(&partner.remote("in/new")), ["a.bin", "empty"]);
     assert_eq!(names(&partner.local("got")), ["a.bin", "empty"]);

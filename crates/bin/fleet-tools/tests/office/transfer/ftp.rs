@@ -65,6 +65,48 @@ fn file_that_loses_bytes_never_gets_its_name() {
     assert_eq!(fs::read_dir(partner.local("got")).unwrap().count(), 0);
 }
 
+/// The reply is that of Pure-FTPd.
+#[test]
+#[ignore = "needs python3-pyftpdlib"]
+fn truncated_listing_fails() {
+    let mut partner = Partner::python("ftp", "truncated");
+    partner.fails("list", json!({}), INVALID, "lists only a part");
+    assert_eq!(partner.call("upload", json!({"content": "x", "to": "a"}))["uploaded"], true);
+}
+
+/// The server of rclone behaves like this.
+#[test]
+#[ignore = "needs python3-pyftpdlib"]
+fn upload_ends_while_the_server_keeps_its_socket() {
+    let mut partner = Partner::python("ftp", "open");
+    partner.call("upload", json!({"content": "x", "to": "a"}));
+    assert_eq!(fs::read(partner.remote("a")).unwrap(), b"x");
+}
+
+#[test]
+#[ignore = "needs python3-pyftpdlib"]
+fn file_that_the_server_hands_out_once_is_not_lost() {
+    let mut partner = Partner::python("ftp", "mailbox");
+    for _ in 0..2 {
+        partner.call("upload", json!({"content": "new", "to": "a"}));
+        assert_eq!(names(&partner.remote("")), ["a"]);
+    }
+    partner.daemon.write("a", "old");
+    let message = partner.fails("download", json!({"from": "a", "to": "a"}), INVALID, "it is kept as");
+    assert_eq!(fs::read(partner.local(message.rsplit('`').nth(1).unwrap())).unwrap(), b"new");
+    assert_eq!(fs::read(partner.local("a")).unwrap(), b"old");
+}
+
+#[test]
+#[ignore = "needs vsftpd"]
+fn forbidden_file_does_not_count_as_missing() {
+    for (commands, tool) in [("SIZE,LIST", "info"), ("SIZE,DELE", "delete")] {
+        let mut partner = vsftpd(&format!("cmds_denied={commands} hide_file=a"));
+        partner.daemon.write("files/a", "x");
+        partner.fails(tool, json!({"path": "a"}), DENIED, "Permission denied");
+    }
+}
+
 #[test]
 #[ignore = "needs vsftpd"]
 fn interrupted_upload_is_delivered_once() {

@@ -10,16 +10,34 @@ PASSWORD = "sesame ö"
 
 def serve_ftp():
     from pyftpdlib.authorizers import DummyAuthorizer
-    from pyftpdlib.handlers import FTPHandler
+    from pyftpdlib.handlers import DTPHandler, FTPHandler
     from pyftpdlib.servers import FTPServer
 
+    kept_open = []
+
+    class Data(DTPHandler):
+        def close(self):
+            if "open" in OPTIONS and self.receive and not self._closed:
+                kept_open.append(self.socket.dup())
+            super().close()
+
     class Handler(FTPHandler):
+        dtp_handler = Data
         authorizer = DummyAuthorizer()
         auth_failed_timeout = 0.001
 
         def on_file_received(self, file):
             if "lossy" in OPTIONS:
                 os.truncate(file, 1)
+
+        def on_file_sent(self, file):
+            if "mailbox" in OPTIONS:
+                os.remove(file)
+
+        def respond(self, resp, *rest, **named):
+            if "truncated" in OPTIONS and resp.startswith("226"):
+                resp = "226 Output truncated to 10000 matches"
+            super().respond(resp, *rest, **named)
 
         def ftp_RETR(self, file):
             if "lossy" in OPTIONS:
