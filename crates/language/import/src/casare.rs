@@ -31,9 +31,11 @@ mod regions;
 mod report;
 mod scope;
 mod settings;
+mod source;
 mod step;
 mod task;
 mod types;
+mod unsupported;
 mod wiring;
 
 use fleet_workflow::Problem;
@@ -45,6 +47,8 @@ use self::plan::Plan;
 use self::regions::Regions;
 use self::report::{Place, Report};
 use self::settings::Settings;
+use self::source::Source;
+pub(crate) use self::source::is_template;
 pub use self::types::node_types;
 use crate::Converted;
 
@@ -58,24 +62,21 @@ pub(crate) fn convert(tree: &Tree) -> Result<Converted, Vec<Problem>> {
     }
 }
 
-/// The error for a file of CasareRPA that contains a workflow but is none, if `root` is such a file.
-pub(crate) fn refuse_wrapper(root: &Node) -> Option<Vec<Problem>> {
-    let wrappers = [
-        ("base_workflow", "a project template", "create a project from it there, and use the workflow of its scenario"),
-        ("workflow", "a scenario", "save the value of `workflow` as a file of its own"),
-    ];
-    wrappers.into_iter().find_map(|(key, kind, advice)| {
-        let inner = root.get(key).filter(|inner| key == "base_workflow" || inner.get("nodes").is_some())?;
-        let (mut report, place) = (Report::default(), Place::root(root).child(key, inner));
-        report.error(&place, "NOT_A_WORKFLOW", format!("the file is {kind} of CasareRPA, not a workflow; {advice}"));
-        Some(report.finish().0)
-    })
+/// The error for a scenario, if `root` is one. It contains a workflow, but its variables are in other files.
+pub(crate) fn refuse_scenario(root: &Node) -> Option<Vec<Problem>> {
+    let inner = root.get("workflow").filter(|inner| inner.get("nodes").is_some())?;
+    let (mut report, place) = (Report::default(), Place::root(root).child("workflow", inner));
+    let message =
+        "the file is a scenario of CasareRPA, not a workflow; save the value of `workflow` as a file of its own";
+    report.error(&place, "NOT_A_WORKFLOW", message);
+    Some(report.finish().0)
 }
 
 /// `None` after an error that prevents further checks.
 fn workflow(tree: &Tree, report: &mut Report) -> Option<Value> {
-    let settings = Settings::read(&tree.root, report);
-    let mut graph = read::graph(tree, report)?;
+    let source = Source::of(&tree.root);
+    let settings = Settings::read(&source, report);
+    let mut graph = read::graph(&source, &tree.errors, report)?;
     settings.connect_inputs(&mut graph);
     let order = graph.order(0..graph.vertices.len(), report)?;
     pairs::find(&mut graph, &order, report);

@@ -60,10 +60,10 @@ fn import(file: &[u8]) -> Option<Result<(Converted, Parsed), Vec<Problem>>> {
     let has = |key| tree.root.get(key).is_some();
     let converted = if has("document") || has("do") {
         return None;
-    } else if has("nodes") || has("connections") {
+    } else if has("nodes") || has("connections") || casare::is_template(&tree.root) {
         casare::convert(&tree)
     } else if !has("states") {
-        Err(casare::refuse_wrapper(&tree.root)?)
+        Err(casare::refuse_scenario(&tree.root)?)
     } else if tree.errors.is_empty() {
         demon::convert(&tree.root)
     } else {

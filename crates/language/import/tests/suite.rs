@@ -6,6 +6,8 @@ mod casare;
 mod data;
 #[path = "suite/demon.rs"]
 mod demon;
+#[path = "suite/desktop.rs"]
+mod desktop;
 #[path = "suite/downloads.rs"]
 mod downloads;
 #[path = "suite/driver.rs"]
@@ -22,15 +24,23 @@ mod flow;
 mod habits;
 #[path = "suite/ignored.rs"]
 mod ignored;
+#[path = "suite/mail_trigger.rs"]
+mod mail_trigger;
 #[path = "suite/nodes.rs"]
 mod nodes;
+#[path = "suite/real.rs"]
+mod real;
 #[path = "suite/released.rs"]
 mod released;
 #[path = "suite/safety.rs"]
 mod safety;
+#[path = "suite/templates.rs"]
+mod templates;
 #[path = "suite/tools.rs"]
 mod tools;
 #[path = "suite/validation.rs"]
 mod validation;
+#[path = "suite/web.rs"]
+mod web;
 #[path = "suite/workbooks.rs"]
 mod workbooks;

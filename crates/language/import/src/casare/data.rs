@@ -5,6 +5,7 @@
 
 mod conversion;
 mod dict;
+mod extraction;
 mod list;
 mod number;
 mod random;
@@ -21,6 +22,7 @@ use super::step::{NodeType, Outcome};
 pub(super) const TABLES: &[&[NodeType]] = &[
     conversion::TYPES,
     dict::TYPES,
+    extraction::TYPES,
     list::TYPES,
     number::TYPES,
     random::TYPES,
@@ -34,6 +36,7 @@ pub(super) const FUNCTIONS: &str = concat!(
     include_str!("data/number.jq"),
     include_str!("data/text.jq"),
     include_str!("data/collection.jq"),
+    include_str!("data/extraction.jq"),
     include_str!("data/format.jq"),
     include_str!("data/time.jq"),
     include_str!("data/random.jq"),

@@ -51,7 +51,11 @@ impl Plan {
                 Conversion::Control(convert) => convert(&node),
             };
             let converted = action.and_then(|action| match &action {
-                Action::Step(step) if step.can_retry() => Ok((action, node.retries()?)),
+                Action::Step(step) if step.can_retry() => {
+                    let (count, usual_seconds) = node.retries()?;
+                    let delay_seconds = step.retry_delay_seconds.unwrap_or(usual_seconds);
+                    Ok((action, (count, delay_seconds)))
+                }
                 _ => Ok((action, (None, 0.0))),
             });
             budget.check(&vertex.place, report)?;

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-const FILES: [&str; 2] = [include_str!("prelude.jq"), super::data::FUNCTIONS];
+const FILES: [&str; 3] = [include_str!("prelude.jq"), super::data::FUNCTIONS, super::nodes::FUNCTIONS];
 
 /// The name and the code of each function.
 static DEFINITIONS: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {

@@ -4,13 +4,14 @@ mod connections;
 
 use std::collections::BTreeMap;
 
-use fleet_workflow::source::{Content, Node, Tree};
+use fleet_workflow::source::{Content, Node, SyntaxError};
 use serde_json::Value;
 
 use super::graph::{Graph, Vertex};
-use super::ignored;
 use super::report::{Place, Report};
+use super::source::Source;
 use super::types::{self, Role};
+use super::{ignored, unsupported};
 
 const NODES_MAX: usize = 1_000;
 const ID_CHARACTERS_MAX: usize = 256;
@@ -35,15 +36,16 @@ const FORBIDDEN: [&str; 11] = [
     "__globals__",
 ];
 
-pub(super) fn graph(tree: &Tree, report: &mut Report) -> Option<Graph> {
-    for error in &tree.errors {
-        let is_node = error.pointer.starts_with("/nodes") && error.pointer.matches('/').count() <= 2;
+pub(super) fn graph(source: &Source<'_>, errors: &[SyntaxError], report: &mut Report) -> Option<Graph> {
+    let root = &source.place;
+    for error in errors {
+        let pointer = error.pointer.strip_prefix(&root.pointer).unwrap_or_default();
+        let is_node = pointer.starts_with("/nodes") && pointer.matches('/').count() <= 2;
         let place = Place { pointer: error.pointer.clone(), position: error.position };
         report.error(&place, if is_node { "DUPLICATE_NODE_ID" } else { "INVALID_TYPE" }, &error.message);
     }
-    let root = Place::root(&tree.root);
-    let Some(nodes) = tree.root.get("nodes") else {
-        report.error(&root, "MISSING_REQUIRED_KEY", "the file has no `nodes`");
+    let Some(nodes) = source.workflow.get("nodes") else {
+        report.error(root, "MISSING_REQUIRED_KEY", "the file has no `nodes`");
         return None;
     };
     let mut graph = Graph { place: root.child("nodes", nodes), vertices: Vec::new(), by_id: BTreeMap::new() };
@@ -68,10 +70,11 @@ pub(super) fn graph(tree: &Tree, report: &mut Report) -> Option<Graph> {
     if let Some(first) = unsupported.values().flatten().min() {
         let named = unsupported.iter().map(|(name, nodes)| format!("{name} ({})", graph.ids(nodes.iter().copied())));
         let named = named.collect::<Vec<_>>().join(", ");
-        let message = format!("Fleet cannot run these nodes: {named}; replace or disable them");
+        let reasons = unsupported::reasons(unsupported.keys().copied());
+        let message = format!("Fleet cannot run these nodes: {named}; replace or disable them{reasons}");
         report.error(&graph.vertices[*first].place, "UNKNOWN_NODE_TYPE", message);
     }
-    connections::read(&tree.root, &mut graph, report);
+    connections::read(source, &mut graph, report);
     Some(graph)
 }
 

@@ -8,12 +8,18 @@ use super::graph::Graph;
 use super::ignored;
 use super::read::text;
 use super::report::{Place, Report};
+use super::source::Source;
 
 const NAME_CHARACTERS_MAX: usize = 255;
 
 /// The members of a file that Fleet reads, or that only describe or draw it.
 const FILE_KEYS: &str = "metadata nodes connections variables settings inputs outputs parameters id name description \
     version schema_version $schema_version $schema author category tags created_at modified_at updated_at frames bounds";
+
+/// The same for a project template. Its credentials only declare the names that its nodes use.
+const TEMPLATE_KEYS: &str = "base_workflow default_variables default_settings default_credentials id name description \
+    version $schema_version author category tags icon color difficulty estimated_nodes is_builtin is_public created_at \
+    modified_at";
 
 /// An input or output of a subflow.
 #[derive(Debug)]
@@ -43,20 +49,15 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn read(root: &Node, report: &mut Report) -> Self {
-        let mut settings = Self::default();
-        let mut section = |key: &str| {
-            let node = root.get(key).filter(|node| node.content != Content::Null)?;
-            let place = Place::root(root).child(key, node);
-            if let Content::Object(_) = node.content {
-                return Some((node, place));
-            }
-            report.error(&place, "INVALID_TYPE", format!("`{key}` must be an object, not {}", node.kind()));
-            None
-        };
-        let (metadata, variables, options) = (section("metadata"), section("variables"), section("settings"));
-        settings.describe(root, metadata, report);
-        ignored::report_members(root, FILE_KEYS, "the file", &Place::root(root), report);
+    pub(super) fn read(source: &Source<'_>, report: &mut Report) -> Self {
+        let (mut settings, root) = (Self::default(), source.workflow);
+        let [metadata, variables, options] =
+            ["metadata", "variables", "settings"].map(|key| section(root, &source.place, key, report));
+        match source.template {
+            Some(template) => settings.read_template(template, report),
+            None => settings.describe(root, metadata, report),
+        }
+        ignored::report_members(root, FILE_KEYS, "the file", &source.place, report);
         if let Some((Value::Object(variables), place)) = variables.map(|(node, place)| (node.to_value(), place)) {
             for (name, definition) in &variables {
                 settings.declare(name, definition);
@@ -65,7 +66,8 @@ impl Settings {
             }
         }
         if let Some((options, place)) = options {
-            settings.configure(options, &place, report);
+            ignored::report_members(options, "stop_on_error timeout retry_count", "`settings`", &place, report);
+            settings.configure(options, "timeout", &place, report);
         }
         let list = |key: &str| root.get(key).and_then(|list| list.to_value().as_array().cloned()).unwrap_or_default();
         for input in list("inputs").iter().chain(&list("parameters")) {
@@ -77,6 +79,35 @@ impl Settings {
         }
         settings.outputs = list("outputs").iter().filter_map(port).collect();
         settings
+    }
+
+    /// Reads the name and the defaults of a template. The variables and settings of its workflow replace those defaults.
+    fn read_template(&mut self, template: &Node, report: &mut Report) {
+        let (root, find) = (Place::root(template), |key| text(template, &[key]).map(str::to_owned));
+        (self.title, self.summary, self.version) = (find("name"), find("description"), find("version"));
+        self.name = self.title.clone().or_else(|| find("id")).unwrap_or_default();
+        ignored::report_members(template, TEMPLATE_KEYS, "the template", &root, report);
+        if let Some((options, place)) = section(template, &root, "default_settings", report) {
+            let browser = if text(options, &["default_browser"]) == Some("chromium") { "default_browser" } else { "" };
+            let known = format!("stop_on_error timeout_seconds retry_count {browser}");
+            ignored::report_members(options, &known, "`default_settings`", &place, report);
+            self.configure(options, "timeout_seconds", &place, report);
+        }
+        let Some(list) = template.get("default_variables").filter(|list| list.content != Content::Null) else { return };
+        let variables = list.to_value();
+        let named =
+            variables.as_array().and_then(|all| all.iter().map(port).collect::<Option<Vec<_>>>().zip(Some(all)));
+        let Some((inputs, variables)) = named else {
+            let message = "`default_variables` must be an array of objects with a `name`";
+            return report.error(&root.child("default_variables", list), "INVALID_TYPE", message);
+        };
+        for (input, variable) in inputs.into_iter().zip(variables) {
+            let default = variable.get("default_value").cloned().unwrap_or_else(|| "".into());
+            // An empty default asks the user of the template for a value.
+            let is_required = variable["required"] == true && (default.is_null() || default == "");
+            self.declare(&input.name, &json!({"type": variable["data_type"], "default_value": default}));
+            self.inputs.push(Port { is_required, ..input });
+        }
     }
 
     fn describe(&mut self, root: &Node, metadata: Option<(&Node, Place)>, report: &mut Report) {
@@ -124,8 +155,7 @@ impl Settings {
         }
     }
 
-    fn configure(&mut self, options: &Node, place: &Place, report: &mut Report) {
-        ignored::report_members(options, "stop_on_error timeout retry_count", "`settings`", place, report);
+    fn configure(&mut self, options: &Node, timeout_key: &str, place: &Place, report: &mut Report) {
         let mut read = |key: &str, expected: &str, convert: fn(Expr) -> Expr| {
             let node = options.get(key).filter(|node| node.content != Content::Null)?;
             let value = convert(node.to_value().into()).constant().cloned();
@@ -135,11 +165,15 @@ impl Settings {
             }
             value
         };
-        self.ignores_errors = read("stop_on_error", "true or false", Expr::flag) == Some(json!(false));
-        let timeout = read("timeout", "a number of seconds", Expr::number);
-        self.timeout_seconds = timeout.and_then(|value| value.as_f64()).filter(|seconds| *seconds > 0.0);
-        let count = read("retry_count", "a whole number of at least 0", Expr::integer);
-        self.retry_count = count.and_then(|value| value.as_u64()).unwrap_or(0);
+        if let Some(stops) = read("stop_on_error", "true or false", Expr::flag) {
+            self.ignores_errors = stops == false;
+        }
+        if let Some(timeout) = read(timeout_key, "a number of seconds", Expr::number) {
+            self.timeout_seconds = timeout.as_f64().filter(|seconds| *seconds > 0.0);
+        }
+        if let Some(count) = read("retry_count", "a whole number of at least 0", Expr::integer) {
+            self.retry_count = count.as_u64().unwrap_or(0);
+        }
     }
 
     /// Lets the nodes of a subflow read its inputs.
@@ -152,6 +186,17 @@ impl Settings {
             }
         }
     }
+}
+
+/// A member that must be an object if it has a value.
+fn section<'a>(parent: &'a Node, place: &Place, key: &str, report: &mut Report) -> Option<(&'a Node, Place)> {
+    let node = parent.get(key).filter(|node| node.content != Content::Null)?;
+    let place = place.child(key, node);
+    if let Content::Object(_) = node.content {
+        return Some((node, place));
+    }
+    report.error(&place, "INVALID_TYPE", format!("`{key}` must be an object, not {}", node.kind()));
+    None
 }
 
 /// `None` for a control port.

@@ -28,6 +28,8 @@ pub(crate) struct Step {
     pub(super) aliases: Vec<(&'static str, &'static str)>,
     /// Variables, each with the port that has its new value.
     pub(super) variables: Vec<(String, &'static str)>,
+    /// The seconds between retries, for a type whose `retry_interval` has a unit or a default of its own.
+    pub(super) retry_delay_seconds: Option<f64>,
 }
 
 impl Step {
@@ -83,6 +85,11 @@ impl Step {
     pub(crate) fn store(mut self, variable: Option<String>, port: &'static str) -> Self {
         self.variables.extend(variable.map(|name| (name, port)));
         self
+    }
+
+    /// Sets the seconds between the node's retries.
+    pub(crate) fn retry_delay(self, seconds: f64) -> Self {
+        Self { retry_delay_seconds: Some(seconds), ..self }
     }
 
     /// Whether the step calls something outside of the job, so that another attempt may succeed.

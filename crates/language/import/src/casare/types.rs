@@ -57,9 +57,14 @@ pub fn node_types() -> Vec<Vec<&'static str>> {
 
 /// The type of this name. Files differ in case, in the suffix `Node`, and in the prefix `Visual` of the editor.
 pub(super) fn find(name: &str) -> Option<(&'static str, Role, Conversion)> {
-    let stem = name.trim_start_matches("Visual").trim_end_matches("Node");
+    let stem = stem(name);
     let is_named = |names: &str| names.split(' ').any(|own| own.trim_end_matches("Node").eq_ignore_ascii_case(stem));
     all()
         .find(|(names, ..)| is_named(names))
         .map(|(names, role, conversion)| (names.split(' ').next().unwrap_or(names), role, conversion))
+}
+
+/// The name of a type without its prefix and suffix.
+pub(super) fn stem(name: &str) -> &str {
+    name.trim_start_matches("Visual").trim_end_matches("Node")
 }

@@ -96,3 +96,12 @@ pub(crate) fn check(cases: &Value) {
         }
     }
 }
+
+/// Runs Python code that computes `result` from `data`.
+pub(crate) fn python(code: &str, data: &Value) -> Value {
+    let program = format!("import json, sys\ndata = json.loads(sys.argv[1])\n{code}\nprint(json.dumps(result))");
+    let output =
+        std::process::Command::new("python3").args(["-c", &program, &data.to_string()]).output().expect("Python");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}

@@ -4,6 +4,8 @@
 mod conversion;
 #[path = "data/dict.rs"]
 mod dict;
+#[path = "data/extraction.rs"]
+mod extraction;
 #[path = "data/graphs.rs"]
 mod graphs;
 #[path = "data/list.rs"]

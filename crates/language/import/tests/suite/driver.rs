@@ -12,7 +12,7 @@ use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::{Effect, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource};
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
-use fleet_workflow::machine::{CompiledWorkflow, JobContext, Machine};
+use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine};
 use serde_json::{Value, json};
 
 /// The time at which every job starts: 2023-11-14T22:13:20Z, a Tuesday.
@@ -83,7 +83,22 @@ pub(crate) fn run_with(
     events: &[CloudEvent],
     script: impl FnMut(&Effect) -> Option<Outcome>,
 ) -> Run {
-    let workflow = compile(file);
+    run_compiled(compile(file), input, events, script)
+}
+
+/// Runs a file with the newest interpreter, as a new site does. Its expressions can take large data.
+pub(crate) fn run_newest(file: &str, script: impl FnMut(&Effect) -> Option<Outcome>) -> Run {
+    let mut workflow = fleet_workflow::Workflow::clone(compile(file).workflow());
+    workflow.pin(INTERPRETER_VERSION);
+    run_compiled(Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).expect("it compiles")), &json!({}), &[], script)
+}
+
+fn run_compiled(
+    workflow: Arc<CompiledWorkflow>,
+    input: &Value,
+    events: &[CloudEvent],
+    script: impl FnMut(&Effect) -> Option<Outcome>,
+) -> Run {
     let context = JobContext { job_id: "0199-job".to_owned(), runtime_version: "0.1.0".to_owned() };
     let mut machine = Machine::start(Arc::clone(&workflow), context.clone(), input);
     let mut site =

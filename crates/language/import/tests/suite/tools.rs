@@ -136,3 +136,20 @@ fn statements_use_their_connection_and_its_secret() {
     assert_eq!(calls[2][1]["url"], "postgres://db.example:5432/d");
     assert_eq!(driver::compile(&file.to_string()).workflow().components.secrets, ["main-db"]);
 }
+
+#[test]
+fn ftp_nodes_use_the_last_connection() {
+    let connect =
+        |host: &str, password: &str| json!(["FTPConnect", {"host": host, "username": "{{x}}", "password": password}]);
+    let file = |first: &str, second: &str| {
+        let size = json!(["FTPGetSize", {"remote_path": "a"}]);
+        graph(json!({"size": size, "b": connect("b.example", second), "a": connect("a.example", first)}), "a b size")
+            .to_string()
+    };
+    let (run, calls) = serve(&file("one", "two"), &Outcome::Ok(json!({})));
+    let account = ["server", "user", "password", "tls"].map(|name| &calls[2][1][name]);
+    assert_eq!(json!(account), json!(["ftp://b.example:21", "a'b", "two", false]));
+    assert_eq!(run.output(), json!({"x": "a'b", "n": 1}));
+    assert_eq!(driver::compile(&file("{{env.KEY}}", "{{env.KEY}}")).workflow().components.secrets, ["key"]);
+    assert!(driver::refusal(&file("{{env.KEY}}", "two"))[0].contains("different secrets for `password`"));
+}

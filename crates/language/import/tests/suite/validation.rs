@@ -114,11 +114,11 @@ fn every_warning_begins_with_its_code() {
 
 #[test]
 fn one_problem_names_all_unsupported_nodes() {
-    let file = graph(json!({"a": ["Log"], "b": ["MoveMouse"], "c": ["LLMChat"], "d": ["MoveMouse"]}), "a b c d");
+    let file = graph(json!({"a": ["Log"], "b": ["SelectTab"], "c": ["LLMChat"], "d": ["SelectTab"]}), "a b c d");
     let text = serde_json::to_string_pretty(&file).expect("JSON");
     let problems = fleet_import::parse(text.as_bytes()).expect_err("unsupported nodes");
     assert_eq!((problems.len(), problems[0].pointer.as_str()), (1, "/nodes/b"));
-    assert!(problems[0].message.contains("LLMChatNode (`c`), MoveMouseNode (`b`, `d`)"), "{problems:?}");
+    assert!(problems[0].message.contains("LLMChatNode (`c`), SelectTabNode (`b`, `d`)"), "{problems:?}");
     assert_eq!(text.lines().nth(problems[0].line as usize - 1), Some(r#"    "b": {"#));
 }
 
@@ -136,12 +136,26 @@ fn variant_of_the_manual_gives_the_same_workflow() {
 }
 
 #[test]
-fn templates_and_scenarios_are_refused_as_such() {
-    for (key, kind) in [("base_workflow", "a project template"), ("workflow", "a scenario")] {
-        let messages = driver::refusal(&json!({"name": "Test", key: valid()}).to_string());
-        let expected = format!("NOT_A_WORKFLOW: the file is {kind} of CasareRPA");
-        assert!(messages.len() == 1 && messages[0].starts_with(&expected), "{messages:?}");
-    }
+fn scenario_is_refused_as_such() {
+    let messages = driver::refusal(&json!({"name": "Test", "workflow": valid()}).to_string());
+    let expected = "NOT_A_WORKFLOW: the file is a scenario of CasareRPA";
+    assert!(messages.len() == 1 && messages[0].starts_with(expected), "{messages:?}");
+}
+
+#[test]
+fn refusal_of_a_type_names_the_reason_and_an_alternative() {
+    let nodes = json!({"a": ["FindElement"], "b": ["GetElementText"], "c": ["WordReplaceText"], "d": ["Magic"]});
+    let message = driver::refusal(&graph(nodes, "a b c d").to_string()).remove(0);
+    let sentences: Vec<&str> = message.split(". ").collect();
+    assert!(sentences.len() == 3 && sentences[0].contains("MagicNode (`d`)"), "{message}");
+    assert!(
+        sentences[1].starts_with("FindElementNode, GetElementTextNode: Fleet cannot use the elements"),
+        "{message}"
+    );
+    assert!(
+        sentences[2].starts_with("WordReplaceTextNode: ") && sentences[2].ends_with("use `word.fill`"),
+        "{message}"
+    );
 }
 
 #[test]

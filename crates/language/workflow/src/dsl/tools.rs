@@ -14,7 +14,8 @@ use crate::source::Content;
 pub const TOOLS_SINCE: u32 = 7;
 
 /// The servers of `fleet-tools`. A workflow can call them without declaring them.
-pub const STANDARD_SERVERS: [&str; 7] = ["browser", "desktop", "email", "files", "pdf", "sheet", "sql"];
+pub const STANDARD_SERVERS: [&str; 12] =
+    ["browser", "desktop", "email", "files", "ftp", "ocr", "pdf", "sftp", "sheet", "sql", "word", "xml"];
 
 /// The prefix of the capability to use a tool server of the robot: `tool:NAME`.
 pub const TOOL_WORD: &str = "tool:";

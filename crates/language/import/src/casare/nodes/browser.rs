@@ -58,7 +58,7 @@ fn element<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, Strin
     page(node, tool).need("selector", "selector")
 }
 
-fn finish(tool: Tool<'_>, ports: &[(&str, &str)]) -> Step {
+pub(super) fn finish(tool: Tool<'_>, ports: &[(&str, &str)]) -> Step {
     Step::task(tool.task()).ports(ports)
 }
 

@@ -22,7 +22,7 @@ pub(super) const TYPES: &[NodeType] = &[
 ];
 
 /// The messages of a result, with the members that they have in CasareRPA.
-const EMAILS: &str = r#".messages | map({uid: (.uid | tostring), message_id: .messageId, subject, from, date,
+pub(super) const EMAILS: &str = r#".messages | map({uid: (.uid | tostring), message_id: .messageId, subject, from, date,
   to: (.to | join(", ")), cc: (.cc | join(", ")), body_text: .text, body_html: (.html // ""),
   has_attachments: (.attachments != []), attachments: (.attachments | map({filename: .name, size}))})"#;
 

@@ -54,7 +54,7 @@ fn by_action(node: &Node<'_>) -> Outcome {
 }
 
 /// A call for one file. Without an encoding, the tools detect it or write UTF-8.
-fn on_file<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
+pub(super) fn on_file<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
     let is_default = |encoding: &Expr| ["utf-8", "utf8"].iter().any(|name| *encoding == (*name).into());
     let encoding = node.given("encoding").filter(|encoding| !is_default(encoding));
     Ok(Tool::new(node, tool).need("path", FILE)?.maybe("encoding", encoding))

@@ -21,7 +21,7 @@ pub(super) const TYPES: &[NodeType] = &[
 
 const METHODS: [&str; 7] = ["get", "post", "put", "patch", "delete", "head", "options"];
 
-const RESPONSE_PORTS: [(&str, &str); 6] = [
+pub(super) const RESPONSE_PORTS: [(&str, &str); 6] = [
     ("status_code", ".statusCode"),
     ("response_headers", ".headers"),
     ("response_body", r#".content | if . == null then "" else tostring end"#),
@@ -31,7 +31,7 @@ const RESPONSE_PORTS: [(&str, &str); 6] = [
 ];
 
 /// The arguments of `call: http` without a body.
-fn arguments(node: &Node<'_>, method: &Expr, url: &str) -> Result<Value, String> {
+pub(super) fn arguments(node: &Node<'_>, method: &Expr, url: &str) -> Result<Value, String> {
     let url = with_escaped_values(node, url, false).map_or_else(|| node.required(url), Ok)?.text();
     // Braces in a constant would be a URI template.
     let endpoint = match url.constant().and_then(Value::as_str) {
@@ -79,20 +79,29 @@ fn with_escaped_values(node: &Node<'_>, names: &str, mut is_query: bool) -> Opti
     has_values.then(|| reference::join(&pieces))
 }
 
-/// The call inside a `try` that turns an error status into a response.
 fn send(node: &Node<'_>, with: Value) -> Outcome {
+    let call = json!({"call": "http", "with": with, "timeout": node.timeout("timeout", 30.0)});
+    Ok(Step::task(with_retries(node, with_any_status(call))?).ports(&RESPONSE_PORTS))
+}
+
+/// The call inside a `try` that turns an error status into a response.
+pub(super) fn with_any_status(call: Value) -> Value {
     let response = "{statusCode: $error.status, headers: $error.response.headers, \
                     content: ($error.response.content // $error.detail)}";
-    let mut catch =
+    let catch =
         json!({"when": "${ $error.response != null }", "do": [{"response": {"set": Expr::jq(response).field()}}]});
+    json!({"try": [{"request": call}], "catch": catch})
+}
+
+/// Lets that `try` repeat the call after a status that may pass.
+fn with_retries(node: &Node<'_>, mut task: Value) -> Result<Value, String> {
     let (own, delay_seconds) = node.retries()?;
     let count = own.unwrap_or(node.scope.settings.retry_count);
     if count > 0 {
-        catch["retry"] = task::retry(count, delay_seconds);
-        catch["retry"]["when"] = "${ $error.status >= 500 or $error.status == 429 }".into();
+        task["catch"]["retry"] = task::retry(count, delay_seconds);
+        task["catch"]["retry"]["when"] = "${ $error.status >= 500 or $error.status == 429 }".into();
     }
-    let call = json!({"call": "http", "with": with, "timeout": node.timeout("timeout", 30.0)});
-    Ok(Step::task(json!({"try": [{"request": call}], "catch": catch})).ports(&RESPONSE_PORTS))
+    Ok(task)
 }
 
 fn request(node: &Node<'_>) -> Outcome {

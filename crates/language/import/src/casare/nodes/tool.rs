@@ -11,6 +11,9 @@ use crate::casare::step::Step;
 /// The time limit of a call if neither the node nor the file has one.
 pub(super) const TIMEOUT_SECONDS: f64 = 120.0;
 
+/// The arguments for an account, each with its parameter.
+pub(super) const LOGIN: [(&str, &str); 2] = [("user", "username"), ("password", "password")];
+
 pub(super) struct Tool<'a> {
     node: &'a Node<'a>,
     name: &'static str,
@@ -48,18 +51,10 @@ impl<'a> Tool<'a> {
         self.maybe(argument, value)
     }
 
-    /// Sets `user` and `password` from the parameters of `account`. Its `credential_name` is a secret of the robot with
-    /// the members `username` and `password`, and `{{env.NAME}}` is the secret `name`.
+    /// Sets `user` and `password` from the parameters or [secrets](secret) of `account`.
     pub(super) fn login(mut self, account: &Node<'_>) -> Self {
-        for (argument, name) in [("user", "username"), ("password", "password")] {
-            let variable = || account.name(name)?.strip_prefix("env.").map(workflow_name);
-            let value = match account.name("credential_name") {
-                Some(secret) => Some(account.scope.secret(&workflow_name(&secret), Some(name))),
-                None => variable()
-                    .map(|secret| account.scope.secret(&secret, None))
-                    .or_else(|| account.given(name).map(Expr::text)),
-            };
-            self = self.maybe(argument, value);
+        for (argument, name) in LOGIN {
+            self = self.maybe(argument, secret(account, name).or_else(|| account.given(name).map(Expr::text)));
         }
         self
     }
@@ -76,6 +71,15 @@ impl<'a> Tool<'a> {
         task["timeout"] = timeout;
         Step::task(task).ports(ports)
     }
+}
+
+/// The secret of the robot that has the value of a parameter. `credential_name` names a secret with a member for each
+/// parameter, and `{{env.NAME}}` is the secret `name`.
+pub(super) fn secret(account: &Node<'_>, name: &str) -> Option<Expr> {
+    if let Some(secret) = account.name("credential_name") {
+        return Some(account.scope.secret(&workflow_name(&secret), Some(name)));
+    }
+    Some(account.scope.secret(&workflow_name(account.name(name)?.strip_prefix("env.")?), None))
 }
 
 /// A number for which 0 means that there is no limit.

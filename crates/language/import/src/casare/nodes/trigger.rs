@@ -22,15 +22,17 @@ pub(super) const TYPES: &[NodeType] = &[
     }),
 ];
 
+/// A jq program for the data of the first event, or else the job's input.
+pub(super) const DATA: &str = r#"$workflow.input | (if type == "array" then .[0].data end) | objects // {}"#;
+
 /// `ports` is a jq program that derives further ports from the data.
 fn entry(node: &Node<'_>, command: &str, ports: &str) -> Outcome {
     node.warn(format!("a trigger node does not start jobs; use `{command}`"));
-    let data = r#"$workflow.input | (if type == "array" then .[0].data end) | objects // {}"#;
-    Ok(Step::object(format!("{data} | {ports} + .")).open())
+    Ok(Step::object(format!("{DATA} | {ports} + .")).open())
 }
 
 /// A parameter as text for a message.
-fn shown(node: &Node<'_>, names: &str, default: &str) -> String {
+pub(super) fn shown(node: &Node<'_>, names: &str, default: &str) -> String {
     match node.raw(names) {
         Some(Value::String(text)) if !text.is_empty() => text.clone(),
         Some(Value::Number(number)) => number.to_string(),

@@ -6,7 +6,8 @@ use fleet_workflow::source::{Content, Node};
 
 use super::super::graph::{Exit, Graph};
 use super::super::parameters::Input;
-use super::super::report::{Place, Report};
+use super::super::report::Report;
+use super::super::source::Source;
 use super::super::types::Role;
 use super::text;
 
@@ -15,9 +16,9 @@ const CONNECTIONS_MAX: usize = 5_000;
 /// A node and one of its ports.
 type End<'a> = (usize, &'a str);
 
-pub(super) fn read(root: &Node, graph: &mut Graph, report: &mut Report) {
-    let Some(list) = root.get("connections") else { return };
-    let place = Place::root(root).child("connections", list);
+pub(super) fn read(file: &Source<'_>, graph: &mut Graph, report: &mut Report) {
+    let Some(list) = file.workflow.get("connections") else { return };
+    let place = file.place.child("connections", list);
     let Content::Array(items) = &list.content else {
         return report.error(&place, "INVALID_TYPE", format!("`connections` must be an array, not {}", list.kind()));
     };
@@ -29,6 +30,7 @@ pub(super) fn read(root: &Node, graph: &mut Graph, report: &mut Report) {
     for (index, item) in items.iter().enumerate() {
         let place = place.child(&index.to_string(), item);
         let ends = [["source", "from", "exec_out"], ["target", "to", "exec_in"]].map(|side| end(item, side, graph));
+        let ends = ends.map(|end| end.map(|end| if file.template.is_some() { usual_port(end, graph) } else { end }));
         match ends {
             [Err((code, message)), _] | [_, Err((code, message))] => report.error(&place, code, message),
             [Ok(source), Ok(target)] if source.0 == target.0 => {
@@ -67,6 +69,17 @@ fn end<'a>(item: &'a Node, side: [&'static str; 3], graph: &Graph) -> Result<End
     match graph.by_id.get(id) {
         Some(index) => Ok((*index, port)),
         None => Err(("ORPHANED_CONNECTION", format!("the {side} `{id}` is not a node of the file"))),
+    }
+}
+
+/// Templates have names of their own for control ports.
+fn usual_port<'a>((node, port): End<'a>, graph: &Graph) -> End<'a> {
+    match (graph.vertices[node].role, port) {
+        (Role::Reroute, _) => (node, port),
+        (_, "in") => (node, "exec_in"),
+        (_, "out") => (node, "exec_out"),
+        (Role::Loop, "loop") => (node, "body"),
+        _ => (node, port),
     }
 }
 

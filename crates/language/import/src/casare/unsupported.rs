@@ -1,0 +1,53 @@
+//! Explains why Fleet cannot run a node type, and what can replace it.
+
+use super::types;
+
+/// Types without `Node`, and the explanation. `*` at the end of a name stands for any rest.
+const FAMILIES: &[(&str, &str)] = &[
+    (
+        "FindElement Desktop* GetElement* VerifyElement* SelectFromDropdown CheckCheckbox SelectRadioButton SelectTab \
+         ExpandTreeItem ScrollElement CaptureElementImage",
+        "Fleet cannot use the elements of Windows UI Automation; on X11, use `SendKeys` and `MouseClick`, or find an \
+         image or a text with `desktop.click`",
+    ),
+    (
+        "ImageClick YOLOFindElement CompareImages",
+        "Fleet has no tool for similar images; use a selector on a web page, and `desktop.find` for an exact image on \
+         the screen",
+    ),
+    ("WordReplaceText", "Fleet replaces only placeholders such as `{{name}}`; use `word.fill`"),
+    ("Outlook*", "Fleet cannot operate Outlook; use `SendEmail` and `ReadEmails` with the mail server"),
+    (
+        "ClassifyDocument ExtractInvoice ExtractForm ExtractTable",
+        "Fleet has no language model that reads documents; use `ocr.text`, `pdf.tables` or `pdf.fields`",
+    ),
+    (
+        "LLM* AI* Embedding Vector* RAG PromptTemplate ListTemplates GetTemplateInfo SmartSelector* RefineSelector",
+        "Fleet has no language model; call the API of one with `HttpRequest`",
+    ),
+    ("DetectCaptcha SolveCaptcha*", "Fleet does not solve CAPTCHAs; use the site's API, or a saved sign-in"),
+    (
+        "OAuth2CallbackServer",
+        "a job cannot listen on a port; use `OAuth2TokenExchange` with the grant `client_credentials` or `refresh_token`",
+    ),
+    (
+        "Google* Gmail* Sheets* Drive* Docs* Calendar* Telegram* WhatsApp*",
+        "Fleet has no client for this service; call its API with `HttpRequest` or `call: openapi`",
+    ),
+    ("PDFToImages ImageConvert", "Fleet has no tool that converts images; start a program with `RunCommand`"),
+];
+
+/// One sentence for each family among these types. Each begins with the period that ends the text before it.
+pub(super) fn reasons<'a>(names: impl Iterator<Item = &'a str> + Clone) -> String {
+    let explain = |(patterns, reason): &(&str, &str)| {
+        let members: Vec<&str> = names.clone().filter(|name| is_among(types::stem(name), patterns)).collect();
+        (!members.is_empty()).then(|| format!(". {}: {reason}", members.join(", ")))
+    };
+    FAMILIES.iter().filter_map(explain).collect()
+}
+
+fn is_among(stem: &str, patterns: &str) -> bool {
+    patterns
+        .split(' ')
+        .any(|pattern| pattern.strip_suffix('*').map_or(pattern == stem, |start| stem.starts_with(start)))
+}
