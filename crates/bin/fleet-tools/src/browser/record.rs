@@ -146,6 +146,8 @@ fn observe(connection: &Connection, address: &str, is_stopped: &AtomicBool) -> R
     for command in tap::setup(&tab.session) {
         connection.request(command, Instant::now() + SETUP_LIMIT)?;
     }
+    // A new window gives the keys to its address bar, which would send a password to a search engine.
+    connection.request(Command::new(&tab.session, "Page.bringToFront", json!({})), Instant::now() + SETUP_LIMIT)?;
     note("Recording. Work in the browser window. To finish, close it or press Ctrl-C here.");
     connection.send(Command::new(&tab.session, "Page.navigate", json!({"url": address})));
     let mut observer = Observer::new(connection, &tab.session, &tab.id);
@@ -194,7 +196,7 @@ fn summarize(recording: &Recording, workflow: &Workflow, path: &Path) {
         note(&format!("Warnings: {warnings}. Read the lines with WARNING in the file before you run it."));
     }
     if !workflow.secrets.is_empty() {
-        note("The file contains no passwords. Put them into these environment variables:");
+        note("The file has only the names of these secrets. Put their values into environment variables:");
     }
     for name in &workflow.secrets {
         let variable = name.to_uppercase().replace('-', "_");

@@ -61,7 +61,8 @@ fn recorded_fields_replay_and_keep_their_secrets() {
             text.contains("WARNING: Not recorded: a click on a canvas") && text.contains("valid only once"),
             "{text}"
         );
-        assert_eq!(text.matches("WARNING:").count(), 3, "{text}");
+        assert!(text.contains("WARNING: A text in this step equals a secret"), "{text}");
+        assert_eq!(text.matches("WARNING:").count(), 4, "{text}");
     }
     assert!(
         terminal.contains("FLEET_SECRET_RECORDING_KEY") && terminal.contains("fleetctl run recording.yaml"),
@@ -74,4 +75,54 @@ fn recorded_fields_replay_and_keep_their_secrets() {
     assert_eq!(selectors, [r#"role=group[name="Email"] >> label="Yes""#, pay], "{workflow}");
     replay(&user, &[("key", "hunter2x"), ("verification-code", "864209"), ("b1", "7531")]);
     assert_eq!(user.saved(), [expected]);
+}
+
+/// The page notes each action, and stays until the end.
+const RECORDS: &str = r#"<form method=post action=/save><input type=hidden name=log>
+<p><input aria-label=Name autofocus data-mark=name onchange="note(value)">
+<input aria-label=Password type=password id=word data-mark=word>
+<button type=button data-mark=add onclick="note(word.value); word.value = ''">Add</button>
+<p><select aria-label=Groups multiple ondblclick="note(value)"
+  onkeydown="if (event.key === 'Enter') { event.preventDefault(); note('enter') }">
+<option>Sales<option data-mark=group>Support</select>
+<table><tr><td><input type=checkbox aria-label=Mark data-mark=box><td>42<td>Open
+<td><a href=# data-mark=delete onclick="note('delete'); return false">Delete</a></table>
+<div contenteditable aria-label=Letter data-mark=letter><b>Regards</b></div><button data-mark=save>Save</button></form>
+<script>function note(text) { document.forms[0].log.value += text + ';' }</script>"#;
+
+#[test]
+#[ignore = "needs Xvfb, openbox, xdotool, chromium and PyYAML"]
+fn lists_rows_and_reused_fields_replay_or_warn() {
+    // The address contains `/save`, as that of the next page does.
+    let mut user = start(&[("save-9f8e7d6c5b4a39281706", RECORDS)]);
+    user.find("name-focus");
+    user.write("Ada");
+    for password in ["first-word", "second-word"] {
+        user.fill("word", password);
+        user.click("add");
+    }
+    user.point_at("group");
+    user.xdotool(&["click", "--repeat", "2", "--delay", "20", "1"]);
+    user.press("Return");
+    user.click("box");
+    user.click("delete");
+    user.fill("letter", "!");
+    user.click("save");
+    let expected = ["log=Ada;first-word;second-word;Support;enter;delete;"];
+    assert_eq!(user.saved(), expected);
+    user.until_shown("Wait for the page /save");
+    let workflow = user.finish(interrupt);
+    let row = r#"tr:has(:text-is("42") ~ :text-is("Open")) >> "#;
+    let parts: [&str; 5] = [
+        &format!(r#"{row}label="Mark""#),
+        &format!(r#"{row}role=link[name="Delete"]"#),
+        "WARNING: The address has a long code",
+        "WARNING: This step replaces the editor's content",
+        "WARNING: The address of the previous page matches too",
+    ];
+    assert_eq!(parts.iter().find(|part| !workflow.contains(**part)), None, "{workflow}");
+    assert_eq!(workflow.matches("WARNING:").count(), 3, "{workflow}");
+    assert!(!user.read("terminal").contains("9f8e7d"));
+    replay(&user, &[("password", "first-word"), ("password-2", "second-word")]);
+    assert_eq!(user.saved(), expected);
 }

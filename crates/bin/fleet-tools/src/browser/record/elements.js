@@ -95,6 +95,9 @@ export const enteredIn = (field) =>
     .map((box) => (box instanceof HTMLInputElement || box instanceof HTMLTextAreaElement ? box.value : textOf(box)))
     .join("");
 
+/** Whether an editor has more than lines of text. @type {(field: Element) => boolean} */
+export const hasFormatting = (field) => Boolean(field.querySelector(":not(p, div, br, span), span[style]"));
+
 /** @type {(field: Element) => string[]} */
 const identifiersOf = (field) => [
   ...labelsOf(field),

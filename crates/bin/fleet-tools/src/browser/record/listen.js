@@ -5,7 +5,7 @@
 import { byCss, is, lineageOf } from "../script/dom.js";
 import { normalized, textOf } from "../script/text.js";
 import { NATIVE_BOX, STEPPED, boxesOf, controlAround, enteredIn, hasOtherMiddle, hintsOf } from "./elements.js";
-import { hoveredAround, isMasked, isTyped, noteMasked } from "./elements.js";
+import { hasFormatting, hoveredAround, isMasked, isTyped, noteMasked } from "./elements.js";
 import { locate, subjectOf } from "./locate.js";
 
 /** @typedef {{element: number, subject: string, target: import("./locate.js").Target | null}} Description */
@@ -73,7 +73,8 @@ function reportText(isInput = false) {
   Object.assign(typing, { value, isEdited: true, hasInput: typing.hasInput || isInput });
   const isCode = boxesOf(field).length > 1;
   const keyByKey = isCode || !typing.hasInput;
-  act(description, { kind: "type", value, keyByKey, isCode, isMasked: isMasked(field), hints: hintsOf(field) });
+  const traits = { isMasked: isMasked(field), hasFormatting: hasFormatting(field), hints: hintsOf(field) };
+  act(description, { kind: "type", value, keyByKey, isCode, ...traits });
 }
 
 function decide() {
@@ -157,7 +158,7 @@ function onKeyDown(event, origin) {
   const isChoosing = /^Arrow(Up|Down)$/.test(key) && is(origin, "input") && !is(origin, `${STEPPED}, ${NATIVE_BOX}`);
   const isActivating = name === "Space" && !isField && !isPage && !is(origin, `${NATIVE_BOX}, select`);
   const isLeaving = key === "Tab" && typing?.field === origin && typing.isEdited && !is(origin, STEPPED);
-  if (["Enter", "Escape"].includes(name) && is(origin, "select")) return;
+  if (["Enter", "Escape"].includes(name) && is(origin, "select")) return ifHandled(event, prepare());
   if (["Enter", "Escape"].includes(name) || isChoosing || isActivating || isLeaving) return prepare()();
   if (isField && !(isShortcut && /^[^acvxyz]$/i.test(name)) && !/^F\d+$/.test(name)) return watch(origin);
   if (is(origin, `${STEPPED}, ${NATIVE_BOX}`) && !isField) return;
@@ -207,6 +208,12 @@ function onClick(_, origin) {
   act(describe(origin, ["control"]), { kind: "check", checked: origin.checked });
 }
 
+/** Single clicks in a list only select, so they are no steps. @type {(event: Event, origin: Element) => void} */
+function onDoubleClick(_, origin) {
+  if (is(origin, "select option")) act(describe(origin, []), { kind: "doubleClick" });
+  else if (pressed?.description) act(pressed.description, { kind: "double" });
+}
+
 /** @type {(event: Event, origin: Element) => void} */
 function onContextMenu(event, origin) {
   const description = describe(controlAround(origin) ?? origin, []);
@@ -227,7 +234,7 @@ const HANDLERS = {
   pointerup: onRelease,
   dragstart: onRelease,
   click: onClick,
-  dblclick: () => pressed?.description && act(pressed.description, { kind: "double" }),
+  dblclick: onDoubleClick,
   contextmenu: onContextMenu,
   keydown: onKeyDown,
   keyup: () => reportText(),

@@ -17,6 +17,7 @@ const NAME_CHARACTERS_MAX = 80;
 /** The number of texts of a container that may identify it. */
 const KEYS_MAX = 3;
 const CONTAINERS_MAX = 8;
+const TABLE_ROW = "tr, [role=row]";
 const TEST_IDS = ["data-testid", "data-test-id", "data-test", "data-cy", "data-qa"];
 const NO_CONDITION = { css: null, xpath: null, role: null, name: null, text: null, label: null, has: [], index: null };
 
@@ -53,10 +54,14 @@ const rolePart = (role, whole) => ({
   ],
 });
 
-/** @type {(css: string, whole: string) => Part} */
-const holderPart = (css, whole) => ({
-  text: `${css}:has(:text-is(${quoted(whole)}))`,
-  step: { ...NO_CONDITION, css, has: [{ ...NO_CONDITION, css: ":scope *", text: { whole } }] },
+/** Several texts are those of siblings, such as cells. @type {(css: string, texts: string[]) => Part} */
+const holderPart = (css, texts) => ({
+  text: `${css}:has(${texts.map((whole) => `:text-is(${quoted(whole)})`).join(" ~ ")})`,
+  step: {
+    ...NO_CONDITION,
+    css,
+    has: texts.map((whole, index) => ({ ...NO_CONDITION, css: index ? ":scope ~ *" : ":scope *", text: { whole } })),
+  },
 });
 
 /** @type {(element: Element) => string} */
@@ -102,14 +107,18 @@ function ownParts(element) {
 }
 
 /**
- * The first texts in a container. A short number may be the position of a row.
- * @type {(container: Element, element: Element) => string[]}
+ * The sets of texts that may identify a container. A short number at the start of a row may be its position or its id,
+ * so it supports a text without digits, such as a status, and stands alone only as the last choice.
+ * @type {(container: Element, element: Element) => string[][]}
  */
 function keysOf(container, element) {
   const isKey = (/** @type {Element} */ own) =>
     !childrenOf(own).length && !lineageOf(own).includes(element) && !is(own, FORM_FIELD) && isVisible(own);
   const texts = usable(byCss(container, "*").slice(0, 200).filter(isKey).map(textOf));
-  return texts.filter((text) => /\p{L}|\d{4}/u.test(text)).slice(0, KEYS_MAX);
+  const number = is(container, TABLE_ROW) ? texts.slice(0, 1).filter((text) => /^#?\d{1,3}$/.test(text)) : [];
+  const keys = texts.filter((text) => /\p{L}|\d{4}/u.test(text)).slice(0, KEYS_MAX);
+  const supported = keys.map((key) => (/\d/.test(key) ? [key] : [...number, key]));
+  return number.length ? [...supported, number] : supported;
 }
 
 /** @type {(container: Element, element: Element) => Part[]} */
@@ -122,8 +131,18 @@ function containerParts(container, element) {
     ...(role ? names.map((name) => rolePart(role, name)) : []),
     ...attributeParts(container, [...TEST_IDS, "name"]),
     ...(is(container, "nav, main, header, footer, aside, dialog") ? [cssPart(css)] : []),
-    ...keysOf(container, element).map((key) => holderPart(css, key)),
+    ...keysOf(container, element).map((texts) => holderPart(css, texts)),
   ];
+}
+
+/**
+ * Whether the element acts on the record in its row. A link that begins the row names that record itself.
+ * @type {(element: Element, row: Element) => boolean}
+ */
+function actsOnRow(element, row) {
+  const [role, text] = [roleOf(element) ?? "", normalized(textOf(element))];
+  if (role === "link") return !text || !normalized(textOf(row)).startsWith(text);
+  return ["button", "checkbox", "radio", "switch"].includes(role);
 }
 
 /** @type {(element: Element) => Generator<Proposal>} */
@@ -131,8 +150,9 @@ function* proposalsFor(element) {
   const own = ownParts(element);
   const containers = lineageOf(element).filter((outer) => outer !== element && !is(outer, "html, body, slot"));
   // The only button of today's table must not act on another record tomorrow.
-  const row = roleOf(element) === "button" && containers.find((outer) => is(outer, "tr, [role=row]"));
-  for (const outer of row && own.length ? containerParts(row, element) : []) yield { parts: [outer, own[0]] };
+  const row = containers.find((outer) => is(outer, TABLE_ROW));
+  const rowParts = row && own.length && actsOnRow(element, row) ? containerParts(row, element) : [];
+  for (const outer of rowParts) yield { parts: [outer, own[0]] };
   for (const part of own) yield { parts: [part] };
   const type = attributeParts(element, ["type"]);
   const kind = is(element, "input") && type.length ? type[0] : cssPart(tagOf(element));

@@ -16,6 +16,10 @@ const SUGGESTIONS: &str =
 const ONLY_NAMES: &str = "The browser did not tell the folder of the file. Complete the path.";
 const NO_OUTCOME: &str = "This step starts a request in the background, and the workflow does not wait for it. \
                           Add `browser.wait` with a text that shows success.";
+const FORMATTING: &str = "This step replaces the editor's content with plain text. Links and formatting are lost.";
+const SAME_TEXT: &str = "A text in this step equals a secret, so the step uses that secret. \
+                         If that is a coincidence, write the text again and change the secret.";
+const OPAQUE: &str = "The address has a long code. If that grants access, replace it with a secret.";
 
 /// The frames around an element.
 #[derive(Clone, Default)]
@@ -51,9 +55,16 @@ impl Recording {
     pub(super) fn input(&mut self, document: usize, frames: Option<Frames>, input: Input) {
         let Input { element, subject, target, action } = input;
         let element = (document, element);
+        let shown = match action {
+            Action::Type(_) => self.pop_replaced(element, "type"),
+            Action::Select { .. } => self.pop_replaced(element, "select"),
+            Action::Check { .. } => self.pop_replaced(element, "check"),
+            _ => Vec::new(),
+        };
         let step = match action {
             Action::Retract => return drop(self.pop_if(element, |last| matches!(last.tool, "click" | "press"))),
             Action::Double => return self.double_click(element),
+            Action::DoubleClick => Step::new("click", format!("Double-click \"{subject}\".")).with("count", 2),
             Action::Hover => Step::new("hover", format!("Move the mouse to \"{subject}\".")),
             Action::Click { button, is_field } => {
                 let mut step = Step::new("click", format!("Click \"{subject}\"."));
@@ -83,16 +94,14 @@ impl Recording {
             Action::Check { checked: true } => Step::new("check", format!("Check \"{subject}\".")),
             Action::Check { checked } => Step::new("check", format!("Uncheck \"{subject}\".")).with("checked", checked),
         };
-        let mut step = Step { subject, element: Some(element), ..step };
-        if matches!(step.tool, "type" | "select" | "check") {
-            let (tool, is_open) = (step.tool, |last: &Step| last.argument("press").is_none_or(|key| key == "Tab"));
-            let is_replaced =
-                |last: &Step| last.tool == "click" && last.is_tentative || last.tool == tool && is_open(last);
-            while let Some(replaced) = self.pop_if(element, is_replaced) {
-                step.shown.extend(replaced.shown);
-            }
-        }
-        self.push(aimed(step, target, frames));
+        self.push(aimed(Step { subject, element: Some(element), shown, ..step }, target, frames));
+    }
+
+    /// Removes the steps that a new value of a field makes unnecessary, and returns their lines in the terminal.
+    fn pop_replaced(&mut self, element: Element, tool: &str) -> Vec<String> {
+        let is_open = |last: &Step| last.argument("press").is_none_or(|key| key == "Tab");
+        let is_replaced = |last: &Step| last.tool == "click" && last.is_tentative || last.tool == tool && is_open(last);
+        std::iter::from_fn(|| self.pop_if(element, is_replaced)).flat_map(|step| step.shown).collect()
     }
 
     /// Removes the last step if it has this element, passes a test, and has opened no dialog.
@@ -113,17 +122,26 @@ impl Recording {
     }
 
     fn typing(&mut self, element: Element, subject: &str, entry: Entry) -> Step {
-        let Entry { value, key_by_key, is_code, is_masked, hints } = entry;
+        let Entry { value, key_by_key, is_code, is_masked, has_formatting, hints } = entry;
         let kind = if is_code { Some(Kind::Code) } else { secrets::kind_of(&hints, &value) };
         let known = self
             .secret_fields
             .iter()
-            .find(|(own, name, _)| *own == element && name == subject)
+            .rfind(|(own, name, _)| *own == element && name == subject)
             .map(|(.., index)| *index);
         let mut step = if value.is_empty() {
             Step::new("type", format!("Clear \"{subject}\".")).with("value", "")
         } else if kind.is_some() || is_masked || known.is_some() {
-            let index = known.unwrap_or_else(|| self.add_secret_field(element, subject, &value));
+            let index = match known {
+                None => self.add_secret_field(element, subject, &value),
+                // An earlier step keeps its own secret, such as the password of another new user.
+                Some(index) if self.steps.iter().any(|step| step.secret == Some(("value", index))) => {
+                    let index = self.secrets.add(subject, &value);
+                    self.secret_fields.push((element, subject.to_owned(), index));
+                    index
+                }
+                Some(index) => index,
+            };
             self.secrets.change(index, &value);
             let mut step = Step::new("type", format!("Type a secret into \"{subject}\"."));
             step.warnings.extend((kind == Some(Kind::Code)).then_some(ONE_TIME));
@@ -131,6 +149,7 @@ impl Recording {
         } else {
             Step::new("type", format!("Type into \"{subject}\".")).with("value", value)
         };
+        step.warnings.extend(has_formatting.then_some(FORMATTING));
         step.arguments.extend(key_by_key.then_some(("keyByKey", true.into())));
         step
     }
@@ -208,6 +227,14 @@ impl Recording {
         if let Some(last) = self.steps.last_mut() {
             last.is_tentative = false;
             last.warnings.extend((self.has_request && last.element.is_some()).then_some(NO_OUTCOME));
+        }
+        for step in &mut self.steps {
+            let values = step.target.iter().map(|(_, own)| own).chain(step.arguments.iter().map(|(_, own)| own));
+            let values = values.flat_map(|own| own.as_array().map_or(std::slice::from_ref(own), Vec::as_slice));
+            let has_copy = values.filter_map(Value::as_str).any(|text| self.secrets.has_copy(text));
+            let address = step.argument("url").and_then(Value::as_str).map(|own| self.secrets.hidden(own));
+            let has_code = address.is_some_and(|own| own.split(['/', '?', '#', '&', '=', ';']).any(secrets::is_opaque));
+            step.warnings.extend(has_copy.then_some(SAME_TEXT).into_iter().chain(has_code.then_some(OPAQUE)));
         }
     }
 

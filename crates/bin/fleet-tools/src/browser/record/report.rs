@@ -46,6 +46,8 @@ pub(super) enum Action {
     },
     /// The last two clicks were a double click.
     Double,
+    /// A double click whose single clicks were not reported.
+    DoubleClick,
     /// The last click began a drag, or the last key began a new line.
     Retract,
     Hover,
@@ -72,6 +74,8 @@ pub(super) struct Entry {
     pub(super) is_code: bool,
     /// Whether the field hides its text, or has done so earlier.
     pub(super) is_masked: bool,
+    /// Whether the field is an editor with links, pictures or styled text.
+    pub(super) has_formatting: bool,
     /// The labels and attributes of the field.
     pub(super) hints: Vec<String>,
 }

@@ -1,12 +1,26 @@
 //! Decides which texts are secret, names them, and finds them in other texts. It does no I/O.
 
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use url::form_urlencoded::byte_serialize;
 
 use super::words::{slug, words};
 
 /// A shorter secret would be found in unrelated texts.
 const SEARCHED_CHARACTERS_MIN: usize = 4;
+/// A shorter value of a parameter such as `key` or `code` probably names a record.
+const KEY_BYTES_MIN: usize = 16;
+const OPAQUE_BYTES_MIN: usize = 20;
+/// The characters that JavaScript's `encodeURIComponent` encodes.
+const COMPONENT: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'_')
+    .remove(b'.')
+    .remove(b'!')
+    .remove(b'~')
+    .remove(b'*')
+    .remove(b'\'')
+    .remove(b'(')
+    .remove(b')');
 
 /// Words, and pairs of words without their space, that name a password.
 const PASSWORD_WORDS: &[&str] = &[
@@ -22,7 +36,14 @@ const PASSWORD_WORDS: &[&str] = &[
     "apikey",
     "cvv",
     "cvc",
+    "cvv2",
+    "cvc2",
     "ccnumber",
+    "cardnumber",
+    "cardno",
+    "creditcard",
+    "kartennummer",
+    "kreditkartennummer",
     "cccsc",
     "contraseña",
     "senha",
@@ -31,6 +52,9 @@ const PASSWORD_WORDS: &[&str] = &[
     "пароль",
 ];
 const PASSWORD_PARTS: &[&str] = &["password", "passwort", "kennwort", "密码", "パスワード"];
+/// Words that name a credential only in the parameters of an address.
+const KEY_WORDS: &[&str] =
+    &["key", "sig", "signature", "auth", "session", "sessionid", "sid", "jwt", "code", "ticket", "credential"];
 const CODE_WORDS: &[&str] = &[
     "otp",
     "totp",
@@ -78,10 +102,21 @@ pub(super) fn kind_of(hints: &[String], value: &str) -> Option<Kind> {
     (has(PASSWORD_WORDS) || has_part).then_some(Kind::Password)
 }
 
+/// Whether a part of an address looks like a token: it is long, and changes often between letters and digits.
+pub(super) fn is_opaque(part: &str) -> bool {
+    let changes = part.as_bytes().windows(2).filter(|pair| pair[0].is_ascii_digit() && pair[1].is_ascii_alphabetic());
+    part.len() >= OPAQUE_BYTES_MIN && changes.count() >= 2
+}
+
 /// A part of a text.
 pub(super) enum Piece<'a> {
     Plain(&'a str),
-    Secret { index: usize, is_encoded: bool },
+    /// `is_named` tells that an address marks it as a secret, as with `token=`.
+    Secret {
+        index: usize,
+        is_encoded: bool,
+        is_named: bool,
+    },
 }
 
 /// A way in which a text can contain a secret.
@@ -128,7 +163,9 @@ impl Secrets {
             .password()
             .map(|spelling| ("password", format!("//{}:", url.username()), spelling, spelling.to_owned()));
         for (name, lead, spelling, encoded) in parameters.chain(password) {
-            if !spelling.is_empty() && kind_of(&[name.to_owned()], spelling).is_some() {
+            let is_key =
+                spelling.len() >= KEY_BYTES_MIN && words(name).iter().any(|own| KEY_WORDS.contains(&own.as_str()));
+            if is_key || !spelling.is_empty() && kind_of(&[name.to_owned()], spelling).is_some() {
                 let index = self.add(name, &percent_decode_str(&encoded).decode_utf8_lossy());
                 self.spellings.push(Form {
                     text: format!("{lead}{spelling}"),
@@ -159,6 +196,7 @@ impl Secrets {
                 let encoded = [
                     byte_serialize(value.as_bytes()).collect(),
                     utf8_percent_encode(value, NON_ALPHANUMERIC).to_string(),
+                    utf8_percent_encode(value, COMPONENT).to_string(),
                 ];
                 forms.push(Form { text: value.clone(), lead: 0, index, is_encoded: false });
                 forms.extend(encoded.map(|text| Form { text, lead: 0, index, is_encoded: true }));
@@ -173,9 +211,14 @@ impl Secrets {
                 return pieces;
             };
             pieces.push(Piece::Plain(&text[..start + form.lead]));
-            pieces.push(Piece::Secret { index: form.index, is_encoded: form.is_encoded });
+            pieces.push(Piece::Secret { index: form.index, is_encoded: form.is_encoded, is_named: form.lead > 0 });
             text = &text[start + form.text.len()..];
         }
+    }
+
+    /// Whether a part of the text equals a secret, which may be a coincidence.
+    pub(super) fn has_copy(&self, text: &str) -> bool {
+        self.split(text).iter().any(|piece| matches!(piece, Piece::Secret { is_named: false, .. }))
     }
 
     /// The text for a comment or a terminal: one line without secrets and control characters.
@@ -198,9 +241,22 @@ mod tests {
     }
 
     #[test]
+    fn long_keys_and_encoded_passwords_are_hidden() {
+        let (address, mut secrets) =
+            ("https://a.example/?key=AB-1&X-Amz-Signature=0123456789abcdef", Secrets::default());
+        secrets.add_from_address(address);
+        assert_eq!(secrets.hidden(address), "https://a.example/?key=AB-1&X-Amz-Signature=***");
+        assert!(!secrets.has_copy(address));
+        secrets.add("Password", "Secret!@1");
+        assert_eq!(secrets.hidden("?p=Secret!%401"), "?p=***");
+    }
+
+    #[test]
     fn names_of_fields_tell_secrets_from_other_codes() {
         let kind = |hint: &str| kind_of(&[hint.to_owned()], "123456");
-        for hint in ["newPassword", "user_pwd", "API key", "Ihr Passwort:", "PIN"] {
+        for hint in
+            ["newPassword", "user_pwd", "API key", "Ihr Passwort:", "PIN", "Card number", "Kartennummer", "cvv2"]
+        {
             assert_eq!(kind(hint), Some(Kind::Password), "{hint}");
         }
         for hint in ["one-time-code", "Verification code", "otpInput", "Code", "2FA"] {

@@ -4,11 +4,14 @@
 //! address bar, the history, and the buttons for tabs.
 
 use super::recording::Recording;
+use super::secrets::is_opaque;
 use super::step::Step;
 use super::words::path_pattern;
 use crate::browser::url;
 
 const UNKNOWN_MOVE: &str = "This step replaces a move in the history, so the page loses its earlier input.";
+const WEAK_WAIT: &str = "The address of the previous page matches too, so this step also passes if the site rejects \
+                         the input. Add a `text` that shows success.";
 
 #[derive(Default)]
 pub(super) struct Tabs {
@@ -18,6 +21,8 @@ pub(super) struct Tabs {
     current: Option<String>,
     /// Whether the next tab is the result of a click with the middle button.
     expects_tab: bool,
+    /// The address at which the action before the last `wait` took place.
+    departure: String,
 }
 
 #[derive(Default)]
@@ -145,7 +150,7 @@ impl Tabs {
             recording.push(Step::gap(&format!("{}, which the browser could not open.", short(&wanted))));
         } else if is_by_page && !previous.is_empty() {
             if self.current.as_deref() == Some(id) && path_pattern(&previous) != path_pattern(&address) {
-                wait_for(&address, recording);
+                self.wait_for(previous, &address, recording);
             }
         } else if kind.starts_with("reload") && !previous.is_empty() {
             self.enter(id, recording);
@@ -191,20 +196,26 @@ impl Tabs {
         }
         recording.push(step);
     }
-}
 
-/// Makes the workflow check that it has reached the same page. Of several redirections, the last counts.
-fn wait_for(address: &str, recording: &mut Recording) {
-    recording.steps.pop_if(|last| last.tool == "wait");
-    let pattern = path_pattern(address);
-    // Every address contains a pattern without letters.
-    if pattern.contains(char::is_alphabetic) && address.starts_with("http") {
-        let step = Step::new("wait", format!("Wait for the page {pattern}.")).with("url", pattern.as_str());
-        recording.push(Step { subject: pattern, ..step });
+    /// Makes the workflow check that it has reached the same page. Of several redirections, the last counts.
+    fn wait_for(&mut self, previous: String, address: &str, recording: &mut Recording) {
+        if recording.steps.pop_if(|last| last.tool == "wait").is_none() {
+            self.departure = previous;
+        }
+        let pattern = path_pattern(address);
+        // Every address contains a pattern without letters.
+        if pattern.contains(char::is_alphabetic) && address.starts_with("http") {
+            let mut step = Step::new("wait", format!("Wait for the page {pattern}.")).with("url", pattern.as_str());
+            step.warnings.extend(url::contains(&self.departure, &pattern).then_some(WEAK_WAIT));
+            recording.push(Step { subject: pattern, ..step });
+        }
     }
 }
 
 /// The address without the parts that may be secret.
 fn short(address: &str) -> String {
-    url::without_credentials(address).split(['?', '#', ',']).next().unwrap_or_default().to_owned()
+    let address = url::without_credentials(address);
+    let parts = address.split(['?', '#', ',']).next().unwrap_or_default().split('/').enumerate();
+    // The third part is the host.
+    parts.map(|(index, part)| if index > 2 && is_opaque(part) { "***" } else { part }).collect::<Vec<_>>().join("/")
 }

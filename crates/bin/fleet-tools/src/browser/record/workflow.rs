@@ -72,7 +72,7 @@ impl Writer<'_> {
             Value::String(text) => {
                 let pieces = self.secrets.split(text).into_iter().map(|piece| match piece {
                     Piece::Plain(plain) => literal(plain),
-                    Piece::Secret { index, is_encoded } => self.reference(index, is_encoded),
+                    Piece::Secret { index, is_encoded, .. } => self.reference(index, is_encoded),
                 });
                 scalar(&pieces.collect::<String>())
             }
