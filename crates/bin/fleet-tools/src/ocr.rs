@@ -24,7 +24,9 @@ use crate::pdf::{Area, Bounds, READ_IN_PARTS, Selection};
 pub(crate) use hocr::Word;
 use page::{Page, Placed};
 use scan::Scan;
-pub(crate) use tesseract::{Segmentation, obstacle, words};
+#[cfg(all(feature = "x11", target_os = "linux"))]
+pub(crate) use tesseract::words;
+pub(crate) use tesseract::{Segmentation, obstacle};
 
 /// Clean scans reach 90. Text that is mirrored, blurred or in another script stays below this.
 const CONFIDENCE_DEFAULT: f64 = 70.0;

@@ -4,13 +4,11 @@
 //! whose format has been checked.
 
 use std::io;
-use std::path::Path;
 use std::process::Command;
 
-use fleet_tool_server::files::disk;
 use fleet_tool_server::{Failure, FailureKind};
 
-use super::hocr::{self, Recognized, Word};
+use super::hocr::{self, Recognized};
 use crate::deadline::Deadline;
 use crate::platform::{find_program, private_folder};
 use crate::program::{self, Ended};
@@ -21,6 +19,7 @@ const REPORT_BYTES_MAX: usize = 32 << 20;
 const ORIENTATION_DATA: &str = "osd";
 /// The program's numbers for its ways to find text.
 const PAGE_MODE: &str = "1";
+#[cfg(all(feature = "x11", target_os = "linux"))]
 const SPARSE_MODE: &str = "11";
 const TURNED_SPARSE_MODE: &str = "12";
 pub(super) const UNKNOWN_FORMAT: &str = "it is not an image in the format PNG, JPEG, TIFF, BMP or WebP";
@@ -31,6 +30,7 @@ pub(crate) enum Segmentation {
     /// Paragraphs and tables. The page may be turned.
     Page,
     /// Single upright words anywhere, as on a screen.
+    #[cfg(all(feature = "x11", target_os = "linux"))]
     Sparse,
 }
 
@@ -42,14 +42,16 @@ pub(crate) fn obstacle() -> Option<String> {
 /// The words of an image file with one page, line by line. Without `languages`, the text is English.
 ///
 /// Uncertain words are included. Letters should be at least 20 pixels high, so enlarge a screenshot first.
+#[cfg(all(feature = "x11", target_os = "linux"))]
 pub(crate) fn words(
-    image: &Path,
+    image: &std::path::Path,
     languages: &[String],
     segmentation: Segmentation,
     deadline: Deadline,
-) -> Result<Vec<Word>, Failure> {
+) -> Result<Vec<hocr::Word>, Failure> {
     let action = format!("recognize the text of `{}`", image.display());
-    Ok(recognize(&disk::read(image, IMAGE_BYTES_MAX)?, languages, segmentation, deadline, &action)?.words)
+    let bytes = fleet_tool_server::files::disk::read(image, IMAGE_BYTES_MAX)?;
+    Ok(recognize(&bytes, languages, segmentation, deadline, &action)?.words)
 }
 
 /// `action` is for messages, such as "read page 2 of `a.tif`".
@@ -89,6 +91,7 @@ pub(super) fn recognize(
     match segmentation {
         // The first mode overlooks some short columns, and the second some single digits.
         Segmentation::Page => Ok(read(PAGE_MODE)?.completed_with(read(TURNED_SPARSE_MODE)?)),
+        #[cfg(all(feature = "x11", target_os = "linux"))]
         Segmentation::Sparse => read(SPARSE_MODE),
     }
 }

@@ -1,5 +1,6 @@
 //! The X11 tools of `desktop`. Real programs receive the input, and the X11 utilities judge the windows.
 
+mod form;
 mod keyboard;
 mod mouse;
 mod screen;

@@ -45,6 +45,25 @@ pub(super) fn activate(seat: &mut Seat, scope: &Scope) -> Step<Value> {
     Ok(json!(window))
 }
 
+/// Activates the window that a call names for its input.
+pub(super) fn prepare_input(display: &Display, scope: &Scope, deadline: Deadline) -> Step<Window> {
+    let window = display.choose(scope, deadline)?;
+    poll(soon(deadline), || check_no_dialog(display, &window))?;
+    bring_forward(display, &window, deadline)
+}
+
+/// A program may drop the input of a window that has a dialog, or pass it to the dialog. Tk does not declare which of
+/// its dialogs do so. So each counts, apart from palettes.
+pub(super) fn check_no_dialog(display: &Display, window: &Window) -> Step<()> {
+    let palettes = [display.atoms._NET_WM_WINDOW_TYPE_TOOLBAR, display.atoms._NET_WM_WINDOW_TYPE_UTILITY];
+    for dialog in display.windows()?.iter().filter(|other| other.owner == Some(window.id) && other.id != window.id) {
+        if !display.numbers(dialog.id, display.atoms._NET_WM_WINDOW_TYPE)?.iter().any(|kind| palettes.contains(kind)) {
+            return Err(Problem::Pending(format!("{window} has the open dialog {dialog}; close that first")));
+        }
+    }
+    Ok(())
+}
+
 /// Shows and raises a window, and gives it the focus if it accepts one.
 pub(super) fn bring_forward(display: &Display, window: &Window, deadline: Deadline) -> Step<Window> {
     let (connection, id) = (&display.connection, window.id);
@@ -156,7 +175,8 @@ pub(super) fn close(seat: &mut Seat, CloseWindow { force, scope }: &CloseWindow)
     } else if !display.ask_program(window.id, display.atoms.WM_DELETE_WINDOW, CURRENT_TIME)? {
         return Err(Problem::failed(format!("{window} takes no request to close; set `force: true`")));
     }
-    poll(soon(deadline), || {
+    // The program may save its work first.
+    poll(deadline, || {
         let mut open = display.windows()?;
         if open.iter().all(|other| other.id != window.id) {
             return Ok(json!({}));

@@ -9,6 +9,8 @@ use super::picture::{PIXEL_BYTES, Picture};
 const SHADE_STEP_MAX: u8 = 3;
 /// The most pixels of a letter in each direction.
 const LETTER_SIZE_MAX: usize = 48;
+/// The width of the highlight or shadow inside a button.
+const EDGE_PIXELS: usize = 2;
 /// Larger pictures are enlarged less, because the time of recognition grows with the pixels.
 const SMALL_PIXELS_MAX: usize = 1_000_000;
 
@@ -20,15 +22,29 @@ pub(super) fn page(picture: &Picture) -> (Vec<u8>, usize) {
     let is_background = backgrounds(&shades, width, height);
     for (row, is_background) in shades.chunks_exact_mut(width).zip(is_background.chunks_exact(width)) {
         let mut paper = row[is_background.iter().position(|own| *own).unwrap_or(0)];
-        for (shade, is_background) in row.iter_mut().zip(is_background) {
-            paper = if *is_background { *shade } else { paper };
-            *shade = u8::MAX - shade.abs_diff(paper);
+        let mut start = 0;
+        for stretch in is_background.chunk_by(bool::eq) {
+            paper = band(&row[start..], stretch.len()).unwrap_or(paper);
+            for shade in &mut row[start..][..stretch.len()] {
+                paper = if stretch[0] { *shade } else { paper };
+                *shade = u8::MAX - shade.abs_diff(paper);
+            }
+            start += stretch.len();
         }
     }
     let scale = if width * height <= SMALL_PIXELS_MAX { 3 } else { 2 };
     let mut file = format!("P5\n{} {}\n255\n", width * scale, height * scale).into_bytes();
     file.extend(enlarged(&shades, width, height, scale));
     (file, scale)
+}
+
+/// The shade at both ends of the first `length` pixels, if these are too many for a letter.
+///
+/// In a steep gradient, each row is an area of its own, and the label of a button cuts it into short pieces.
+fn band(row: &[u8], length: usize) -> Option<u8> {
+    let shade = *row.get(EDGE_PIXELS).filter(|_| length >= LETTER_SIZE_MAX)?;
+    let mut ends = [length - 1 - EDGE_PIXELS, length].into_iter().filter_map(|at| row.get(at));
+    ends.any(|end| end.abs_diff(shade) <= SHADE_STEP_MAX).then_some(shade)
 }
 
 fn backgrounds(shades: &[u8], width: usize, height: usize) -> Vec<bool> {

@@ -80,11 +80,7 @@ fn send(seat: &mut Seat, scope: &Scope, any_window: Option<bool>, strokes: &Stro
         return Err(Problem::invalid("give either a window or `anyWindow`"));
     }
     let deadline = seat.reserve(scope)?;
-    let window = if is_free {
-        seat.display.windows()?.into_iter().find(|window| window.active)
-    } else {
-        Some(receiver(seat, scope, deadline)?)
-    };
+    let window = if is_free { free_receiver(&seat.display)? } else { Some(receiver(seat, scope, deadline)?) };
     let mut sent = 0;
     match strike_all(seat, window.as_ref(), is_free, strokes, deadline, &mut sent) {
         Err(Problem::Final(kind, reason)) => {
@@ -94,11 +90,18 @@ fn send(seat: &mut Seat, scope: &Scope, any_window: Option<bool>, strokes: &Stro
     }
 }
 
+/// The window with the focus, unless the menu of another program takes its keys.
+fn free_receiver(display: &Display) -> Step<Option<Window>> {
+    let Some(window) = display.windows()?.into_iter().find(|window| window.active) else { return Ok(None) };
+    let is_diverted = display.is_keyboard_grabbed()? && !display.has_open_menu(window.id)?;
+    Ok((!is_diverted).then_some(window))
+}
+
 /// The window that the call names, or else the job's current window or its dialog.
 fn receiver(seat: &mut Seat, scope: &Scope, deadline: Deadline) -> Step<Window> {
     let display = &seat.display;
     if choice::names_window(scope) {
-        let window = arrange::bring_forward(display, &display.choose(scope, deadline)?, deadline)?;
+        let window = arrange::prepare_input(display, scope, deadline)?;
         seat.remember(&window)?;
         return Ok(window);
     }
@@ -106,16 +109,21 @@ fn receiver(seat: &mut Seat, scope: &Scope, deadline: Deadline) -> Step<Window> 
         return Err(Problem::invalid("the job has not used a window yet; give `window`, or set `anyWindow: true`"));
     };
     // The server gives the ids of a program that has ended to the next one.
-    let belongs = |window: &Window| {
-        let is_dialog = window.owner.is_some() && display.is_same_program(window.id, current.id);
+    let belongs = |windows: &[Window], window: &Window| {
+        // The owner of a dialog may be a hidden window that stands for the whole program.
+        let main = choice::main_window(windows, window);
+        let is_dialog = main.id == current.id || main.owner.is_some() && display.is_same_program(main.id, current.id);
         window.process_id == current.process_id && (window.id == current.id || is_dialog)
     };
-    poll(soon(deadline), || match display.windows()?.into_iter().find(|window| window.active && belongs(window)) {
-        Some(window) => Ok(window),
-        None => Err(Problem::Pending(format!(
-            "{} has the focus instead of {current}; give `window`",
-            display.name_focus()?
-        ))),
+    poll(soon(deadline), || {
+        let windows = display.windows()?;
+        match windows.iter().find(|window| window.active && belongs(&windows, window)) {
+            Some(window) => Ok(window.clone()),
+            None => Err(Problem::Pending(format!(
+                "{} has the focus instead of {current}; give `window`",
+                display.name_focus()?
+            ))),
+        }
     })
 }
 
@@ -141,7 +149,9 @@ fn strike_all(
             }
             let chord = layout.chord(&[held.as_slice(), &[symbol]].concat())?;
             let strike = || {
-                window.filter(|_| !is_free).map_or(Ok(()), |window| check_focus(display, window))?;
+                window
+                    .filter(|_| !is_free)
+                    .map_or_else(|| check_unlocked(display), |window| check_focus(display, window))?;
                 strike(display, &chord)
             };
             poll(soon(Deadline::after(patience)), || display.exclusively(strike))?;
@@ -161,6 +171,13 @@ fn strike_all(
         Ok(_) | Err(Problem::Final(FailureKind::Timeout, _)) => Ok(()),
         Err(problem) => Err(problem),
     }
+}
+
+fn check_unlocked(display: &Display) -> Step<()> {
+    if display.is_keyboard_grabbed()? && !display.has_any_menu()? {
+        return Err(Problem::Pending("a screen lock or another program without a window has the keyboard".to_owned()));
+    }
+    Ok(())
 }
 
 fn check_focus(display: &Display, window: &Window) -> Step<()> {

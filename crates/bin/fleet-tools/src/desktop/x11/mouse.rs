@@ -124,7 +124,7 @@ fn aim(seat: &mut Seat, place: &Place, sought: &Sought, scope: &Scope) -> Step<A
         return Err(Problem::invalid("`index` and `area` need `image` or `text`"));
     }
     let (deadline, display) = (seat.reserve(scope)?, &seat.display);
-    let named = || arrange::bring_forward(display, &display.choose(scope, deadline)?, deadline);
+    let named = || arrange::prepare_input(display, scope, deadline);
     let mut window = choice::names_window(scope).then(named).transpose()?;
     let point = match (search, offset, &mut window) {
         (Some(mut search), _, window) => poll(deadline, || {
@@ -159,7 +159,7 @@ impl Aim {
             let layer = self.check_cover(display, self.point)?;
             let hit = self.window.clone().or(display.windows()?.into_iter().find(|window| window.frame == layer));
             let receiver = hit.as_ref().map_or(layer, |window| window.id);
-            if display.is_pointer_grabbed()? && !display.has_open_menu(receiver)? {
+            if display.is_pointer_grabbed()? && !(display.has_open_menu(receiver)? && display.has_any_menu()?) {
                 return Err(Problem::Pending("a screen lock or a menu of another program has the mouse".to_owned()));
             }
             display.move_pointer(self.point)?;
@@ -179,6 +179,7 @@ impl Aim {
         if display.area(window.id)? != window.area {
             return Err(Problem::failed(format!("{window} has moved meanwhile")));
         }
+        arrange::check_no_dialog(display, window)?;
         let is_own_menu = || display.layers().map(|all| all.iter().any(|own| own.id == layer && own.is_popup));
         if layer == window.frame || display.is_same_program(layer, window.id) && is_own_menu()? {
             return Ok(layer);

@@ -14,6 +14,12 @@ pub(super) struct Word {
     pub(super) area: Area,
 }
 
+pub(super) struct Match {
+    pub(super) area: Area,
+    /// Whether it is a part of a longer label, as `Save` is of `Don't Save`.
+    pub(super) is_part: bool,
+}
+
 pub(super) fn text(words: Vec<Word>) -> String {
     let line = |row: Vec<Word>| row.into_iter().map(|word| word.text).collect::<Vec<_>>().join(" ");
     rows(words, |word| word.area).into_iter().map(line).collect::<Vec<_>>().join("\n")
@@ -25,29 +31,44 @@ pub(super) fn comparable(phrase: &str) -> String {
 }
 
 fn appended(mut phrase: String, word: &str) -> String {
-    let word = word.trim_matches(PUNCTUATION);
+    let word = without_punctuation(word);
     if phrase.ends_with(char::is_numeric) && word.starts_with(char::is_numeric) {
         phrase.push(' ');
     }
     phrase + &word.to_lowercase()
 }
 
+/// Keeps the marks that change a number: `.5` is not 5, and accountants write -5 as `(5)`.
+fn without_punctuation(word: &str) -> &str {
+    let (start, bare) = (word.len() - word.trim_start_matches(PUNCTUATION).len(), word.trim_matches(PUNCTUATION));
+    let (before, after) = (&word[..start], &word[start + bare.len()..]);
+    let is_marked = before.ends_with(['.', ',']) || before.ends_with('(') && after.starts_with(')');
+    if is_marked && bare.starts_with(char::is_numeric) { &word[start - 1..start + bare.len()] } else { bare }
+}
+
+/// Whether only a space lies between two words. The entries of a menu bar are further apart.
+fn is_one_label(left: &Word, right: &Word) -> bool {
+    let height = i32::from(left.area.height.max(right.area.height));
+    !left.text.ends_with(':') && 4 * (right.area.x - left.area.right()) < 3 * height
+}
+
 /// The places of `phrase`, which is [`comparable`].
-pub(super) fn find(mut words: Vec<Word>, phrase: &str) -> Vec<Area> {
+pub(super) fn find(mut words: Vec<Word>, phrase: &str) -> Vec<Match> {
     words.retain(|word| !comparable(&word.text).is_empty());
-    let starting = |words: &[Word]| {
-        let (mut read, mut area) = (String::new(), words.first()?.area);
-        for word in words {
+    let starting = |row: &[Word], first: usize| {
+        let continues = |at: usize| (1..row.len()).contains(&at) && is_one_label(&row[at - 1], &row[at]);
+        let (mut read, mut area) = (String::new(), row[first].area);
+        for (at, word) in row.iter().enumerate().skip(first) {
             let is_near = word.area.x - area.right() <= GAP_MAX * i32::from(area.height.max(word.area.height));
             (read, area) = (appended(read, &word.text), area.joined(word.area));
             if !is_near || !phrase.starts_with(&read) {
                 return None;
             } else if read == phrase {
-                return Some(area);
+                return Some(Match { area, is_part: continues(first) || continues(at + 1) });
             }
         }
         None
     };
     let rows = rows(words, |word| word.area);
-    rows.iter().flat_map(|row| (0..row.len()).filter_map(|first| starting(&row[first..]))).collect()
+    rows.iter().flat_map(|row| (0..row.len()).filter_map(|first| starting(row, first))).collect()
 }

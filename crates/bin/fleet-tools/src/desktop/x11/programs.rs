@@ -42,7 +42,9 @@ pub(super) fn start(seat: &mut Seat, start: Start) -> Step<Value> {
         return Err(Problem::invalid("`window` has no effect with `wait: false`; remove one of them"));
     }
     let deadline = seat.reserve(&scope)?;
-    let before = poll(deadline, || choice::matching(&seat.display.windows()?, &scope))?;
+    let before = poll(deadline, || seat.display.windows())?;
+    // An empty title is refused before the program runs.
+    choice::matching(&before, &scope)?;
     seat.programs.0.retain_mut(Program::is_running);
     if seat.programs.0.len() >= PROGRAMS_MAX {
         return Err(Problem::failed(format!("the job runs {PROGRAMS_MAX} programs; end one with `desktop.stop`")));

@@ -11,7 +11,7 @@ use super::choice::{self, Window};
 use super::display::Display;
 use super::ink;
 use super::matching::{MATCHES_MAX, Pattern};
-use super::phrases::{self, Word};
+use super::phrases::{self, Match, Word};
 use super::picture::Picture;
 use super::problem::{Problem, Step, poll, soon};
 use crate::deadline::Deadline;
@@ -41,7 +41,7 @@ pub(super) struct Search {
     subject: Subject,
     area: Option<Area>,
     /// The last view and its matches. An unchanged screen is not searched again.
-    last: Option<(View, Vec<Area>)>,
+    last: Option<(View, Vec<Match>)>,
 }
 
 pub(super) fn screenshot(display: &Display, Screenshot { area, path, file_name, scope }: Screenshot) -> Step<Reply> {
@@ -77,8 +77,15 @@ pub(super) fn find(display: &Display, Find { sought, scope }: &Find) -> Step<Val
 
 pub(super) fn wait(display: &Display, Wait { sought, gone, scope }: &Wait) -> Step<Value> {
     let (mut search, deadline) = (Search::required(sought)?, Deadline::new(scope.timeout_seconds)?);
+    let mut seen = scope.window_id;
     poll(deadline, || {
-        let window = choice::names_window(scope).then(|| choice::one(&display.windows()?, scope)).transpose()?;
+        let windows = choice::names_window(scope).then(|| display.windows()).transpose()?;
+        let has_closed = |id| windows.iter().flatten().all(|window| window.id != id);
+        if *gone == Some(true) && seen.is_some_and(has_closed) {
+            return Ok(result(&[]));
+        }
+        let window = windows.map(|windows| choice::one(&windows, scope)).transpose()?;
+        seen = window.as_ref().map(|window| window.id);
         let matches = search.matches(look(display, window.as_ref(), sought.area)?, deadline)?;
         match (matches.is_empty(), *gone == Some(true)) {
             (true, false) => Err(search.missing()),
@@ -186,7 +193,10 @@ impl Search {
     fn matches(&mut self, view: View, deadline: Deadline) -> Step<Vec<Area>> {
         let found = match (self.last.take(), &self.subject) {
             (Some((last, found)), _) if last.picture == view.picture => found,
-            (_, Subject::Image(pattern)) => rows(pattern.find(&view.picture)?, |area| *area).concat(),
+            (_, Subject::Image(pattern)) => {
+                let areas = rows(pattern.find(&view.picture)?, |area| *area).concat();
+                areas.into_iter().map(|area| Match { area, is_part: false }).collect()
+            }
             (_, Subject::Text { phrase, language }) => {
                 phrases::find(recognize(&view.picture, language, deadline)?, phrase)
             }
@@ -194,7 +204,7 @@ impl Search {
         if found.len() > MATCHES_MAX {
             return Err(Problem::failed(format!("more than {MATCHES_MAX} places match; give `area`")));
         }
-        let matches = found.iter().map(|area| area.shifted(view.offset)).collect();
+        let matches = found.iter().map(|found| found.area.shifted(view.offset)).collect();
         self.last = Some((view, found));
         Ok(matches)
     }
@@ -215,12 +225,17 @@ impl Search {
         deadline: Deadline,
     ) -> Step<Point> {
         let matches = self.matches(look(display, window, self.area)?, deadline)?;
-        let (count, index) = (matches.len(), index.or((matches.len() == 1).then_some(0)));
+        let count = matches.len();
         let (Some((view, found)), 1..) = (&self.last, count) else { return Err(self.missing()) };
         let places = centers(&matches);
-        let index =
-            index.ok_or_else(|| Problem::failed(format!("{count} places match: {places}; give `index` or `area`")))?;
-        let area = found
+        if index.is_none() && found.iter().all(|found| found.is_part) {
+            let advice = "give the whole label, or `index`";
+            return Err(Problem::Pending(format!("the text is only a part of a longer label, at {places}; {advice}")));
+        }
+        let index = index
+            .or((count == 1).then_some(0))
+            .ok_or_else(|| Problem::failed(format!("{count} places match: {places}; give `index` or `area`")))?;
+        let Match { area, .. } = found
             .get(index)
             .ok_or_else(|| Problem::Pending(format!("`index` is {index}, and only these places match: {places}")))?;
         // The search takes time, in which the target may have moved.

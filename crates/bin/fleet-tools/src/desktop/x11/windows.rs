@@ -1,6 +1,8 @@
 //! Reads the windows of a display: from the window manager (EWMH), or without one from the root window.
 
 use x11rb::NONE;
+use x11rb::connection::RequestConnection;
+use x11rb::protocol::res::{self, ClientIdMask, ClientIdSpec, ConnectionExt as _};
 use x11rb::protocol::xproto::{AtomEnum, ConnectionExt as _, EventMask, MapState, WindowClass};
 
 use super::area::Point;
@@ -73,7 +75,7 @@ impl Display {
             id,
             title,
             class: self.text(id, AtomEnum::WM_CLASS)?.split('\0').nth(1).unwrap_or_default().to_owned(),
-            process_id: self.numbers(id, self.atoms._NET_WM_PID)?.first().copied(),
+            process_id: self.process(id)?,
             area: self.area(id)?,
             active: focus.contains(&id),
             minimized: states.contains(&self.atoms._NET_WM_STATE_HIDDEN),
@@ -83,11 +85,23 @@ impl Display {
         })
     }
 
+    /// Tk and older toolkits do not name their process. The server knows it if it runs on the same machine.
+    fn process(&self, id: u32) -> Step<Option<u32>> {
+        let named = self.numbers(id, self.atoms._NET_WM_PID)?.first().copied();
+        if named.is_some() || self.connection.extension_information(res::X11_EXTENSION_NAME)?.is_none() {
+            return Ok(named);
+        }
+        let question = ClientIdSpec { client: id, mask: ClientIdMask::LOCAL_CLIENT_PID };
+        let answers = self.connection.res_query_client_ids(&[question])?.reply()?.ids;
+        Ok(answers.first().and_then(|answer| answer.value.first().copied()))
+    }
+
     /// The content of a window, in the coordinates of the screen.
     pub(super) fn area(&self, id: u32) -> Step<Area> {
         let size = self.connection.get_geometry(id)?;
-        let corner = self.connection.translate_coordinates(id, self.root, 0, 0)?.reply()?;
-        let size = size.reply()?;
+        let corner = self.connection.translate_coordinates(id, self.root, 0, 0)?.reply();
+        // Both replies must be read. If the window has closed, an unread one would fail a later step.
+        let (size, corner) = (size.reply()?, corner?);
         Ok(Area { x: corner.dst_x.into(), y: corner.dst_y.into(), width: size.width, height: size.height })
     }
 
@@ -138,6 +152,17 @@ impl Display {
     pub(super) fn has_open_menu(&self, window: u32) -> Step<bool> {
         let popup = self.layers()?.into_iter().find(|layer| layer.is_popup);
         Ok(popup.is_some_and(|popup| self.is_same_program(popup.id, window)))
+    }
+
+    /// Whether the topmost popup belongs to the window manager or a program with a window. That of a screen lock does not.
+    pub(super) fn has_any_menu(&self) -> Step<bool> {
+        let windows = self.windows()?;
+        // The menus of a window manager need not be marked as popups.
+        let is_loose = |layer: &Layer| windows.iter().all(|window| window.frame != layer.id);
+        let Some(popup) = self.layers()?.into_iter().find(is_loose) else { return Ok(false) };
+        let mut owners = self.numbers(self.root, self.atoms._NET_SUPPORTING_WM_CHECK)?;
+        owners.extend(windows.iter().map(|window| window.id));
+        Ok(owners.into_iter().any(|owner| self.is_same_program(popup.id, owner)))
     }
 
     /// Names a child of the root in a message.

@@ -29,7 +29,7 @@ fn editor_saves_any_text_on_any_layout() {
     client.fails("closeWindow", json!({"windowId": editor["id"], "timeoutSeconds": 0.5}), TIMEOUT, "it stays open");
     client.call("activateWindow", json!({"window": "Save Changes"}));
     let blocked = json!({"windowId": editor["id"], "text": "x", "timeoutSeconds": 0.5});
-    client.fails("type", blocked, TIMEOUT, "does not become active");
+    client.fails("type", blocked, TIMEOUT, "has the open dialog `Save Changes`");
     client.call("press", json!({"key": "Escape"}));
     client.call("waitForWindow", json!({"window": "Save Changes", "gone": true}));
     client.call("click", json!({"windowId": editor["id"], "text": "File"}));
@@ -85,7 +85,7 @@ fn keys_never_reach_another_window() {
     client.call("click", json!({"x": 1500, "y": 900, "button": "right"}));
     client.call("wait", json!({"text": "Exit", "area": {"x": 1400, "y": 700, "width": 500, "height": 380}}));
     client.fails("type", json!({"window": "other", "text": "x", "timeoutSeconds": 0.5}), TIMEOUT, "has the keyboard");
-    client.call("press", json!({"key": "Escape", "anyWindow": true}));
+    assert_eq!(client.call("press", json!({"key": "Escape", "anyWindow": true})), json!({"window": null}));
     client.call("type", json!({"window": "other", "text": "only this\n"}));
     desk.await_file("other", "only this\n");
 }
