@@ -2,6 +2,8 @@
 
 pub(crate) mod browser;
 pub(crate) mod desktop;
+#[cfg(all(feature = "x11", target_os = "linux"))]
+pub(crate) mod group;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -42,6 +44,19 @@ pub(crate) fn stop_request() -> io::Result<impl Future<Output = Option<()>>> {
     Ok(async move {
         tokio::select! { got = interrupt.recv() => got, got = close.recv() => got }
     })
+}
+
+/// Listens for the closing of the terminal.
+#[cfg(unix)]
+pub(crate) fn hangup() -> io::Result<impl Future<Output = Option<()>>> {
+    let mut hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup())?;
+    Ok(async move { hangup.recv().await })
+}
+
+/// Never completes, because [`stop_request`] covers the closing of the console.
+#[cfg(windows)]
+pub(crate) fn hangup() -> io::Result<impl Future<Output = Option<()>>> {
+    Ok(std::future::pending())
 }
 
 /// A temporary folder that other users cannot read.

@@ -118,19 +118,15 @@ fn save(path: &Path, text: &str) -> io::Result<()> {
 fn watch_for_stop() -> io::Result<Arc<AtomicBool>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let is_stopped = Arc::new(AtomicBool::new(false));
-    let request = {
+    let (request, hangup) = {
         let _context = runtime.enter();
-        #[cfg(unix)]
-        {
-            use tokio::signal::unix::{SignalKind, signal};
-            let (mut hangup, flag) = (signal(SignalKind::hangup())?, Arc::clone(&is_stopped));
-            runtime.spawn(async move { hangup.recv().await.map(|()| flag.store(true, Ordering::Relaxed)) });
-        }
-        platform::stop_request()?
+        (platform::stop_request()?, platform::hangup()?)
     };
     let flag = Arc::clone(&is_stopped);
     std::thread::spawn(move || {
-        runtime.block_on(request);
+        runtime.block_on(async {
+            tokio::select! { _ = request => {}, _ = hangup => {} }
+        });
         flag.store(true, Ordering::Relaxed);
     });
     Ok(is_stopped)

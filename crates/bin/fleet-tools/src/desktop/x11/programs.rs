@@ -1,7 +1,6 @@
 //! The programs that a job has started. Each leads a process group, which ends with the session.
 
 use std::io::Read;
-use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStderr, Command, Stdio};
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
@@ -9,9 +8,6 @@ use std::time::Duration;
 use fleet_tool_server::FailureKind;
 use fleet_tool_server::files::disk;
 use fleet_tool_server::files::reserved::{self, Extent};
-use rustix::process::{
-    Pid, Signal, WaitId, WaitIdOptions, getpgid, kill_process_group, test_kill_process_group, waitid,
-};
 use serde_json::{Value, json};
 
 use super::choice::{self, Window};
@@ -20,6 +16,7 @@ use super::{Seat, arrange};
 use crate::KEY_VARIABLE;
 use crate::deadline::Deadline;
 use crate::desktop::request::{Scope, Start};
+use crate::platform::group;
 
 const PROGRAMS_MAX: usize = 32;
 const ERROR_BYTES_MAX: usize = 500;
@@ -45,11 +42,11 @@ pub(super) fn start(seat: &mut Seat, start: Start) -> Step<Value> {
     let before = poll(deadline, || seat.display.windows())?;
     // An empty title is refused before the program runs.
     choice::matching(&before, &scope)?;
-    seat.programs.0.retain_mut(Program::is_running);
+    seat.programs.0.retain_mut(|program| group::is_running(&mut program.child));
     if seat.programs.0.len() >= PROGRAMS_MAX {
         return Err(Problem::failed(format!("the job runs {PROGRAMS_MAX} programs; end one with `desktop.stop`")));
     }
-    let mut child = command.spawn().map_err(disk::cannot("start", &start.program))?;
+    let mut child = group::start(&mut command).map_err(disk::cannot("start", &start.program))?;
     let program = Program { errors: last_errors(child.stderr.take()), child };
     let mut window = None;
     if waits {
@@ -81,7 +78,7 @@ fn command(Start { program, arguments, folder, .. }: &Start) -> Step<Command> {
         folder.read_dir().map_err(disk::cannot("work in", folder))?;
         command.current_dir(folder);
     }
-    command.args(arguments.iter().flatten()).env_remove(KEY_VARIABLE).process_group(0);
+    command.args(arguments.iter().flatten()).env_remove(KEY_VARIABLE);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     Ok(command)
 }
@@ -113,32 +110,15 @@ impl Programs {
 }
 
 impl Program {
-    fn group(&self) -> Pid {
-        Pid::from_child(&self.child)
-    }
-
-    /// Whether the program or one of its children runs.
-    fn is_running(&mut self) -> bool {
-        matches!(self.child.try_wait(), Ok(None)) || test_kill_process_group(self.group()).is_ok()
-    }
-
-    /// How the program has failed, if so. It stays a zombie, so that no other process gets its id.
-    fn failure(&self) -> Option<String> {
-        let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
-        let status = waitid(WaitId::Pid(self.group()), options).ok()??;
-        let code = status.exit_status().filter(|code| *code != 0).map(|code| format!("the exit code {code}"));
-        code.or(status.terminating_signal().map(|signal| format!("the signal {signal}")))
-    }
-
     /// Without a title, a new window counts unless it names a process outside the group.
     fn choose_window(&self, new: &[Window], scope: &Scope) -> Step<Window> {
-        let is_in_group = |id: u32| Pid::from_raw(id as i32).is_some_and(|id| getpgid(Some(id)) == Ok(self.group()));
+        let is_in_group = |id: u32| group::contains(&self.child, id);
         let mut own = choice::matching(new, scope)?;
         own.retain(|window| scope.window.is_some() || window.process_id.is_none_or(is_in_group));
         if !own.is_empty() {
             return choice::one(&own, scope);
         }
-        if let Some(cause) = self.failure() {
+        if let Some(cause) = group::failure(&self.child) {
             let errors = self.errors.recv_timeout(EXIT_TIME).unwrap_or_default();
             return Err(Problem::failed(format!("it has ended with {cause}: {errors}")));
         }
@@ -152,12 +132,11 @@ impl Program {
 
 impl Drop for Program {
     fn drop(&mut self) {
-        // The signals fail only if the group has ended.
-        let _ended = kill_process_group(self.group(), Signal::TERM);
-        let has_ended = || if self.is_running() { Err(Problem::Pending(String::new())) } else { Ok(()) };
+        group::terminate(&self.child);
+        let has_ended =
+            || if group::is_running(&mut self.child) { Err(Problem::Pending(String::new())) } else { Ok(()) };
         if poll(Deadline::after(EXIT_TIME), has_ended).is_err() {
-            let _ended = kill_process_group(self.group(), Signal::KILL);
-            let _ended = self.child.kill().and_then(|()| self.child.wait());
+            group::kill(&mut self.child);
         }
     }
 }
