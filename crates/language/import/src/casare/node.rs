@@ -82,6 +82,13 @@ impl<'a> Node<'a> {
         self.given(names).ok_or_else(|| format!("`{}` is missing", first(names)))
     }
 
+    /// As [`Self::required`], as text. A reference or a port that turns out to be empty fails the node.
+    pub(crate) fn filled(&self, names: &str) -> Result<Expr, String> {
+        let text = self.required(names)?.text();
+        let check = format!(r#"if . == "" then error("`{}` is empty") end"#, first(names));
+        Ok(if text.constant().is_some() { text } else { text.pipe(check) })
+    }
+
     /// A parameter of any type.
     pub(crate) fn any(&self, names: &str, default: impl Into<Value>) -> Expr {
         self.get(names).unwrap_or_else(|| default.into().into())

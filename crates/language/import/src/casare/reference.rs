@@ -83,6 +83,11 @@ pub(super) fn at_start(text: &str, scope: &Scope<'_>) -> Option<(Expr, usize)> {
     let (open, close) = [("{{", "}}"), ("${", "}"), ("%", "%")].into_iter().find(|(open, _)| text.starts_with(open))?;
     let rest = &text[open.len()..];
     let path = &rest[..rest.find(['{', '}', '%', '\n'])?];
+    if open == "{{" && path.split_once('|').is_some_and(|(start, _)| segments(start.trim()).is_some()) {
+        scope.warn(
+            "a reference with a filter, such as `{{items|length}}`, stays text; write `@{len(items)}`".to_owned(),
+        );
+    }
     let name = segments(path.trim()).filter(|_| rest[path.len()..].starts_with(close))?.into_iter().next()?;
     let is_reference = open == "{{" || (path == path.trim() && scope.has_variable(name.as_str()?));
     is_reference.then(|| (scope.variable(path.trim()), open.len() + path.len() + close.len()))

@@ -66,7 +66,10 @@ impl<'a> Scope<'a> {
     }
 
     pub(super) fn warn(&self, message: String) {
-        self.notes.borrow_mut().warnings.push(message);
+        let warnings = &mut self.notes.borrow_mut().warnings;
+        if !warnings.contains(&message) {
+            warnings.push(message);
+        }
     }
 
     pub(super) fn refuse(&self, message: String) {

@@ -61,6 +61,9 @@ impl Settings {
         if let Some((Value::Object(variables), place)) = variables.map(|(node, place)| (node.to_value(), place)) {
             for (name, definition) in &variables {
                 settings.declare(name, definition);
+                if settings.variables.get(name).is_some_and(|value| !is_empty(value)) {
+                    settings.inputs.retain(|input| input.name != *name);
+                }
                 let readonly = (definition["readonly"] == true).then_some("readonly");
                 ignored::report_names(readonly.into_iter(), &format!("variable `{name}`"), &place, report);
             }
@@ -104,7 +107,7 @@ impl Settings {
         for (input, variable) in inputs.into_iter().zip(variables) {
             let default = variable.get("default_value").cloned().unwrap_or_else(|| "".into());
             // An empty default asks the user of the template for a value.
-            let is_required = variable["required"] == true && (default.is_null() || default == "");
+            let is_required = variable["required"] == true && is_empty(&default);
             self.declare(&input.name, &json!({"type": variable["data_type"], "default_value": default}));
             self.inputs.push(Port { is_required, ..input });
         }
@@ -186,6 +189,10 @@ impl Settings {
             }
         }
     }
+}
+
+fn is_empty(default: &Value) -> bool {
+    default.is_null() || default == ""
 }
 
 /// A member that must be an object if it has a value.

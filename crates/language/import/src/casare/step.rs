@@ -30,6 +30,8 @@ pub(crate) struct Step {
     pub(super) variables: Vec<(String, &'static str)>,
     /// The seconds between retries, for a type whose `retry_interval` has a unit or a default of its own.
     pub(super) retry_delay_seconds: Option<f64>,
+    /// Whether an error counts although the file ignores errors.
+    pub(super) is_essential: bool,
 }
 
 impl Step {
@@ -90,6 +92,11 @@ impl Step {
     /// Sets the seconds between the node's retries.
     pub(crate) fn retry_delay(self, seconds: f64) -> Self {
         Self { retry_delay_seconds: Some(seconds), ..self }
+    }
+
+    /// Lets an error count although the file ignores errors.
+    pub(crate) fn essential(self) -> Self {
+        Self { is_essential: true, ..self }
     }
 
     /// Whether the step calls something outside of the job, so that another attempt may succeed.

@@ -12,7 +12,10 @@ fn receive(mut config: Value, input: &Value, is_unread: bool) -> (Run, Vec<Value
     config["server"] = "mail.example".into();
     let mut calls = Vec::new();
     let file = single("EmailTriggerNode", &config, &["sender", "body", "attachments", "received_at"]);
-    let run = driver::run_with(&file, input, &[], |effect| {
+    // Even a file that ignores errors must not go on without its message.
+    let mut file: Value = serde_json::from_str(&file).expect("JSON");
+    file["settings"]["stop_on_error"] = false.into();
+    let run = driver::run_with(&file.to_string(), input, &[], |effect| {
         let Effect::Tool(request) = effect else { return None };
         let arguments = request.arguments.public();
         calls.push(json!([request.tool, arguments]));
@@ -42,9 +45,7 @@ fn mail_trigger_reads_saves_and_marks_its_message() {
 
 #[test]
 fn filtered_message_ends_the_job_and_stays_unchanged() {
-    for (config, is_unread) in
-        [(json!({"filter_subject": "Order"}), true), (json!({"filter_from": "@bank"}), true), (json!({}), false)]
-    {
+    for (config, is_unread) in [(json!({"filter_subject": "Order"}), true), (json!({"filter_from": "@bank"}), false)] {
         let (run, calls) = receive(config, &event(), is_unread);
         assert_eq!((run.output(), calls.len(), run.log().len()), (json!({}), 1, 1));
     }
@@ -54,4 +55,11 @@ fn filtered_message_ends_the_job_and_stays_unchanged() {
 fn job_without_a_message_reads_no_other_one() {
     let (run, calls) = receive(json!({}), &json!({}), true);
     assert!(calls.is_empty() && run.error().contains("names no message"), "{run:?}");
+}
+
+#[test]
+fn retried_job_does_not_complete_without_its_work() {
+    let (run, calls) = receive(json!({}), &event(), false);
+    assert!(calls.len() == 1 && run.error().contains("already read"), "{run:?}");
+    assert_eq!(receive(json!({"unread_only": false}), &event(), false).0.output()["body"], "Hi");
 }

@@ -74,3 +74,22 @@ fn problems_of_a_template_have_their_place_in_it() {
         assert!(problems[0].message.starts_with(code) && problems[0].pointer == place, "{problems:?}");
     }
 }
+
+#[test]
+fn value_in_the_workflow_satisfies_a_required_variable() {
+    let mut file = template();
+    file["base_workflow"]["variables"] = json!({"word": "Hey"});
+    assert_eq!(run(&file, &json!({})).0, ["info: Hey Ada", "info: Hey Bob"]);
+    file["base_workflow"]["variables"] = json!({"word": ""});
+    assert!(driver::run(&file.to_string(), &json!({})).error().contains("word"));
+}
+
+#[test]
+fn reference_with_a_filter_is_named_in_a_warning() {
+    let mut file = template();
+    file["base_workflow"]["nodes"][2]["config"]["message"] = "{{names|length}} {{ word | upper }}".into();
+    let warnings = driver::warnings(&file.to_string());
+    assert!(warnings.len() == 1 && warnings[0].contains("a reference with a filter"), "{warnings:?}");
+    file["base_workflow"]["nodes"][2]["config"]["message"] = "@{len(names)}".into();
+    assert_eq!(run(&file, &json!({"word": "Hi"})).0, ["info: 2", "info: 2"]);
+}

@@ -58,9 +58,12 @@ fn token_exchange_sends_the_fields_of_its_grant() {
 #[test]
 fn response_without_a_token_fails_the_exchange() {
     let config = json!({"token_url": URL, "client_id": "app", "code": "c"});
-    for (content, cause) in
-        [(json!({"error": "invalid_grant"}), ": invalid_grant"), (json!("<html>"), "`access_token`")]
-    {
+    for (content, cause) in [
+        (json!({"error": "invalid_grant"}), ": invalid_grant"),
+        (json!("<html>"), "`access_token`"),
+        (json!({"access_token": null}), "`access_token`"),
+        (json!({"access_token": ""}), "`access_token`"),
+    ] {
         let (run, _) = request("OAuth2TokenExchangeNode", &config, &[], &response(&content));
         assert!(run.error().contains(cause), "{run:?}");
     }
@@ -143,4 +146,17 @@ fn upload_sends_the_bytes_and_removes_its_temporary_file() {
             Outcome::Err(_) => assert_eq!(run.error(), "ConnectionError: refused"),
         }
     }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn required_value_that_turns_out_empty_fails_its_node() {
+    check(&json!([
+        ["OAuth2AuthorizeNode", {"auth_url": URL, "client_id": "{{unset}}"}, "`client_id` is empty"],
+        ["OAuth2AuthorizeNode", {"auth_url": "{{unset}}", "client_id": "app"}, "`auth_url` is empty"],
+        ["OAuth2TokenExchangeNode", {"token_url": URL, "client_id": "app", "code": "{{unset}}"}, "`code` is empty"],
+        ["OAuth2TokenValidateNode", {"introspection_url": URL, "token": "{{unset}}"}, "`token` is empty"],
+        ["CookieManagementNode", {"operation": "delete", "cookie_name": "{{unset}}"}, "`cookie_name` is empty"],
+        ["CookieManagementNode", {"operation": "set", "cookie_name": "{{unset}}"}, "`cookie_name` is empty"],
+    ]));
 }

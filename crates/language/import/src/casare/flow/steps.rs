@@ -83,7 +83,8 @@ impl Writer<'_> {
         }
         let is_protected =
             |region| self.regions.is_body(region, Role::Try) || self.regions.is_body(region, Role::Retry);
-        if has_error_port || (policy.ignores_errors && !self.regions.around(region).any(is_protected)) {
+        let is_ignored = policy.ignores_errors && !step.is_essential;
+        if has_error_port || (is_ignored && !self.regions.around(region).any(is_protected)) {
             let mut log = self.log_error(node);
             if !read.is_empty() {
                 let ports = "{has_failed: true, success: false, error: ($error | error_message)}";

@@ -44,13 +44,16 @@ fn dialog(node: &Node<'_>) -> Outcome {
 fn cookies(node: &Node<'_>) -> Outcome {
     let all = || page(node, "browser.cookies");
     let (tool, list) = match node.choice("operation", "get")?.as_str() {
-        "get" => (all().pass("name", "cookie_name", Expr::text), Expr::jq(".cookies")),
+        "get" => {
+            let name = node.given("cookie_name").map(|name| name.text().pipe(r#"if . == "" then null end"#));
+            (all().maybe("name", name), Expr::jq(".cookies"))
+        }
         "export" => (all(), Expr::jq(".cookies")),
         "set" | "import" => {
             let list = new_cookies(node)?;
             (page(node, "browser.setCookies").set("cookies", list.clone()), list)
         }
-        "delete" => (page(node, "browser.deleteCookies").need("name", "cookie_name")?, json!([]).into()),
+        "delete" => (page(node, "browser.deleteCookies").set("name", node.filled("cookie_name")?), json!([]).into()),
         "delete_all" => (page(node, "browser.deleteCookies"), json!([]).into()),
         other => {
             return Err(format!("`operation` must be get, set, delete, delete_all, export or import, not `{other}`"));
@@ -66,7 +69,7 @@ fn new_cookies(node: &Node<'_>) -> Result<Expr, String> {
         return Ok(given.pipe(r#"parsed_json | if type == "object" then [.] end"#));
     }
     let members = [
-        ("name", node.required("cookie_name")?.text()),
+        ("name", node.filled("cookie_name")?),
         ("value", node.text("cookie_value", "")),
         ("domain", node.given("domain").map_or(Value::Null.into(), Expr::text)),
         ("path", node.text("path", "/")),

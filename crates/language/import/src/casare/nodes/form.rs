@@ -30,6 +30,7 @@ fn field(node: &Node<'_>) -> Outcome {
 }
 
 /// The fields with `selector`, `value` and `clear_first`: those of a chain of field nodes, or else those of the mapping.
+/// Adding 0 turns a whole number into an integer, so that a phone number from a workbook is typed without `.0`.
 fn fields(node: &Node<'_>) -> Result<Expr, String> {
     if !node.vertex.parameters.has("fields_in field_mapping") {
         return Err("`field_mapping` is missing".to_owned());
@@ -38,7 +39,7 @@ fn fields(node: &Node<'_>) -> Result<Expr, String> {
     let complete = format!("{{clear_first: {}}} + .", node.flag("clear_first", true));
     Ok(node.list("fields_in").pipe(format!(
         r#"if . == [] then {mapped} end | if . == [] then error("the form has no fields to fill") end
-  | map(select(.selector | trim != "") | {complete})"#
+  | map(select(.selector | trim != "") | {complete} | .value |= if type == "number" then . + 0 end)"#
     )))
 }
 

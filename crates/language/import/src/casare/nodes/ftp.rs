@@ -128,9 +128,13 @@ fn make_folder(node: &Node<'_>) -> Outcome {
     Ok(call(node, "ftp.makeFolder")?.need("path", "remote_path")?.step(&[("created", "true")]))
 }
 
+/// The tool takes a missing source and an existing target for its own earlier work, so the node first checks the source.
 fn rename(node: &Node<'_>) -> Outcome {
-    let tool = call(node, "ftp.move")?.need("from", "old_path")?.need("to", "new_path")?;
-    Ok(tool.set("overwrite", true).step(&[("renamed", ".moved")]))
+    let path = node.required("old_path")?.text();
+    let checked = Expr::jq(format!(r#"if .exists then {path} else error({path} + " does not exist") end"#));
+    let inspect = call(node, "ftp.info")?.set("path", path).task();
+    let rename = call(node, "ftp.move")?.set("from", checked).need("to", "new_path")?.set("overwrite", true).task();
+    Ok(Step::task(json!({"do": [{"fetch": inspect}, {"request": rename}]})).ports(&[("renamed", "true")]))
 }
 
 fn size(node: &Node<'_>) -> Outcome {

@@ -1,6 +1,7 @@
 //! The trigger node for mail. The event of Fleet's trigger only names a message, so the node reads it with its own account.
 //!
 //! Fleet's trigger starts a job for every message. The node ends the job if CasareRPA's filters would not have started it.
+//! A message that is read may have been unread when it arrived, as in a retried job. So `unread_only` fails the node instead.
 
 use serde_json::{Value, json};
 
@@ -17,6 +18,9 @@ pub(super) const TYPES: &[NodeType] = &[("EmailTriggerNode", receive)];
 /// The sender as the header `From` has it.
 const FROM: &str = r#"if (.fromName // "") == "" then .from // "" else "\(.fromName) <\(.from)>" end"#;
 
+const ALREADY_READ: &str =
+    "the message is already read; to process it, mark it as unread and retry the job, or set `unread_only` to false";
+
 /// A call for the message of the event.
 fn on_message<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
     let scheme = if node.is_set("use_ssl", true)? { "imaps://" } else { "imap://" };
@@ -32,10 +36,11 @@ fn on_message<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, St
 
 /// A jq condition for a message that passes the node's filters.
 fn is_wanted(node: &Node<'_>) -> String {
-    let mut conditions = vec![format!("(.unread or ({} | not))", node.flag("unread_only", true))];
+    let mut conditions = Vec::new();
     for (name, text) in [("filter_subject", r#".subject // """#), ("filter_from", FROM)] {
         conditions.extend(node.given(name).map(|pattern| format!(r#"({text} | test({}; "i"))"#, pattern.text())));
     }
+    conditions.push(format!(r#"(.unread or ({} | not) or error("{ALREADY_READ}"))"#, node.flag("unread_only", true)));
     conditions.join(" and ")
 }
 
@@ -56,7 +61,7 @@ fn receive(node: &Node<'_>) -> Outcome {
         "with": {"message": "the message does not pass the filters of the trigger node", "level": "info"},
         "then": "end",
     });
-    // A first task named `fetch` would allow retries. One after the mark would skip the message as already read.
+    // A first task named `fetch` would allow retries. One after the mark would find the message already read.
     let mut tasks: Vec<Value> = vec![json!({"read": read()?.task()}), json!({"skip": skip})];
     if node.is_set("download_attachments", false)? {
         let folder = node.given("attachment_dir").map_or("Downloads".into(), Expr::text);
@@ -71,6 +76,7 @@ fn receive(node: &Node<'_>) -> Outcome {
         r#"({EMAILS})[0] as $email | .messages[0] | {{email: $email, subject, sender: .from, body: .text,
   html_body: $email.body_html, attachments: [.attachments[].path | values], received_at: (({DATA}).receivedAt // .date)}}"#
     );
-    let step = Step::task(json!({"do": tasks})).output(ports);
+    // Without its message, the other nodes would work on empty values.
+    let step = Step::task(json!({"do": tasks})).output(ports).essential();
     Ok(step.members("email subject sender body html_body attachments received_at"))
 }

@@ -25,10 +25,10 @@ fn object(fields: &Fields) -> Expr {
 
 /// A script draws the random values, because those of expressions can be computed from the id of the job.
 fn authorize(node: &Node<'_>) -> Outcome {
-    let (url, response_type) = (node.required("auth_url")?.text(), node.choice("response_type", "code")?);
+    let (url, response_type) = (node.filled("auth_url")?, node.choice("response_type", "code")?);
     let has_challenge = node.is_set("pkce_enabled", true)? && response_type == "code";
     let mut fields = vec![
-        ("client_id", node.required("client_id")?),
+        ("client_id", node.filled("client_id")?),
         ("response_type", response_type.into()),
         ("redirect_uri", node.text("redirect_uri", REDIRECT_URI)),
         ("state", Expr::jq(".state")),
@@ -70,7 +70,7 @@ fn exchange(node: &Node<'_>) -> Outcome {
         if node.name(name).is_some_and(|name| name.starts_with("env.")) {
             return Err(format!("`{name}` cannot be a secret; convert the file and use `authentication`"));
         }
-        fields.push((name, node.required(name)?));
+        fields.push((name, node.filled(name)?));
     }
     if grant == "authorization_code" {
         fields.push(("redirect_uri", node.text("redirect_uri", REDIRECT_URI)));
@@ -84,7 +84,7 @@ fn exchange(node: &Node<'_>) -> Outcome {
 }
 
 fn validate(node: &Node<'_>) -> Outcome {
-    let mut fields = vec![("token", node.required("token")?)];
+    let mut fields = vec![("token", node.filled("token")?)];
     let client = node.given("client_id").map(Expr::text);
     let password = || secret(node, "client_secret").or_else(|| node.given("client_secret").map(Expr::text));
     let login = client.clone().and_then(|client| Some((client, password()?)));
@@ -94,7 +94,7 @@ fn validate(node: &Node<'_>) -> Outcome {
     Ok(step.ports(&[("active", ".active"), ("expires_at", ".exp // 0")]))
 }
 
-/// Sends a form. The output is the JSON of the response, which must have the member `expected`.
+/// Sends a form. The output is the JSON of the response, which must have a value for `expected`.
 fn post(node: &Node<'_>, url: &str, fields: &Fields, login: Option<(Expr, Expr)>, expected: &str) -> Outcome {
     let mut with = http::arguments(node, &"post".into(), url)?;
     let own = json!({"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"});
@@ -108,7 +108,7 @@ fn post(node: &Node<'_>, url: &str, fields: &Fields, login: Option<(Expr, Expr)>
     let call = json!({"call": "http", "with": with, "timeout": node.timeout("timeout", 30.0)});
     let cause = r#"[.content | objects | .error, .error_description | strings | ": " + .] | add // """#;
     let check = format!(
-        r#"if .statusCode < 300 and (.content | type == "object" and has("{expected}")) then .content
+        r#"if .statusCode < 300 and (.content | type == "object" and (.{expected} | . != null and . != "")) then .content
   else error("the OAuth server responded with status \(.statusCode) and without `{expected}`" + ({cause})) end"#
     );
     let tasks = json!([{"fetch": http::with_any_status(call)}, {"check": {"set": prelude::expression(&check)}}]);

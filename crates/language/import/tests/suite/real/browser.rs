@@ -17,8 +17,7 @@ fn open() -> Value {
 #[test]
 #[ignore = "needs fleet-tools and Chromium"]
 fn form_is_filled_and_submitted() {
-    let mapping =
-        json!({"[name=size]": "Large", "[name=gift]": "yes", "[value=cash]": true, "[name=key]": 42, " ": "x"});
+    let mapping = json!({"[name=size]": "Large", "[name=gift]": "yes", "[value=cash]": true, "[name=key]": 40_716_543_298.0, " ": "x"});
     let nodes = json!({
         "open": open(),
         "name": ["FormField", {"selector": "[name=name]", "value": "Ada", "clear_first": false}],
@@ -27,7 +26,7 @@ fn form_is_filled_and_submitted() {
         "rest": ["FormFiller", {"field_mapping": mapping.to_string(), "auto_submit": true, "wait_between_fields": 5}],
         "sent": ["BrowserEvaluate", {"script": "document.title"}],
     });
-    let sent = "name=Ms.Ada&id=7&key=42&size=l&gift=on&pay=cash";
+    let sent = "name=Ms.Ada&id=7&key=40716543298&size=l&gift=on&pay=cash";
     check(nodes, &json!({"first.form_data": {"[name=name]": "Ada"}, "rest.fields_filled": 4, "sent.result": sent}));
     let missing = json!(["FormFiller", {"field_mapping": {"#none": "x"}, "timeout": 100, "auto_submit": true}]);
     assert!(run(json!({"open": open(), "fill": missing}), "").error().contains("#none"));
@@ -81,7 +80,8 @@ fn cookies_are_exported_deleted_and_imported() {
         "clear": ["CookieManagement", {"operation": "delete_all"}],
         "import": ["CookieManagement", {"operation": "import", "cookies_json": "{{export.cookies}}"}],
         "delete": ["CookieManagement", {"operation": "delete", "cookie_name": "a"}],
-        "get": ["CookieManagement"],
+        "empty": ["SetVariable", {"variable_name": "none", "value": ""}],
+        "get": ["CookieManagement", {"cookie_name": "{{none}}"}],
     });
     check(
         nodes,

@@ -130,3 +130,12 @@ fn word_nodes_read_a_document() {
     check(nodes, &json!({"get.text": "Dear Ada\nThank you", "get.word_count": 4}));
     assert!(run(json!({"open": open("missing.docx")}), "").result.is_err());
 }
+
+#[test]
+#[ignore = "needs fleet-tools"]
+fn tail_ends_at_a_comment_and_empty_xml_fails() {
+    let parse = json!(["ParseXML", {"xml_string": "<r><a/>x<!--c-->y</r>"}]);
+    check(json!({"parse": parse, "find": ["XPathQuery", {"xpath": "a"}]}), &json!({"find.results[0].tail": "x"}));
+    let find = json!(["XPathQuery", {"xpath": "a", "xml_string": "{{parse.root_text}}"}]);
+    assert!(run(json!({"parse": parse, "find": find}), "").result.is_err());
+}

@@ -53,7 +53,9 @@ fn ftp_nodes_transfer_and_arrange_files() {
 result = {'top.items': ftp.nlst('.'), 'in.items': ftp.nlst('in'), 'old.items': ftp.nlst('old')}";
     let nodes = json!({"connect": connect, "top": ["FTPList"], "in": on("FTPList", "in"), "old": on("FTPList", "old")});
     check(nodes, &python(judge, &json!(port)));
+    let rename = json!(["FTPRename", {"old_path": "in/a", "new_path": "in/c"}]);
     for (nodes, cause) in [
+        (json!({"connect": connect, "rename": rename}), "in/a does not exist"),
         (json!({"connect": connect, "remove": on("FTPRemoveDir", "in/c")}), "in/c is not a folder"),
         (json!({"connect": connect, "delete": on("FTPDelete", "old")}), "old is not a file"),
         (json!({"connect": connect, "end": ["FTPDisconnect"], "list": ["FTPList"]}), "there is no FTP connection"),
