@@ -62,7 +62,11 @@ fn fill(Fill { path, to, values }: Fill) -> Result<Value, Failure> {
     let bytes = with_document("fill", &path, move |mut document| {
         document.declare_as(&extension)?;
         let (values, mut renderer) = (Value::Object(values), Renderer::default());
-        for (part, nodes) in document.templates()? {
+        let templates = document.templates()?;
+        if templates.is_empty() {
+            return Err("it has no placeholders; write them as `{{name}}`".to_owned());
+        }
+        for (part, nodes) in templates {
             document.package.put(&part, renderer.part(&nodes, &values)?);
         }
         document.package.finish()

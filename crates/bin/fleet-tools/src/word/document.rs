@@ -1,11 +1,15 @@
 //! The parts of a Word document, and which of them can have placeholders.
 
+use std::rc::Rc;
+
 use percent_encoding::percent_decode_str;
 
 use super::template::{self, Node};
 use crate::ooxml::package::{Package, TYPES_PART};
 use crate::ooxml::xml::Element;
 
+/// A part becomes a tree in memory, which is many times larger.
+pub(super) const PART_BYTES_MAX: usize = 64 << 20;
 const DOCX: &str = "application/vnd.openxmlformats-officedocument.wordprocessingml.document.main+xml";
 const DOTX: &str = "application/vnd.openxmlformats-officedocument.wordprocessingml.template.main+xml";
 const DOCM: &str = "application/vnd.ms-word.document.macroEnabled.main+xml";
@@ -40,6 +44,14 @@ impl<'a> Document<'a> {
         Ok(document)
     }
 
+    pub(super) fn read(&self, part: &str) -> Result<Rc<String>, String> {
+        let source = self.package.read(part)?;
+        if source.len() > PART_BYTES_MAX {
+            return Err(format!("its part `{part}` has more than {PART_BYTES_MAX} bytes; split the document"));
+        }
+        Ok(source)
+    }
+
     /// The parts of these `kinds`, such as `header`.
     pub(super) fn parts(&self, kinds: &[&str]) -> Result<Vec<String>, String> {
         let links = self.package.relationships(&self.main)?.into_iter();
@@ -54,7 +66,7 @@ impl<'a> Document<'a> {
         self.require_fillable()?;
         let mut templates = Vec::new();
         for part in [vec![self.main.clone()], self.parts(&["header", "footer", "footnotes", "endnotes"])?].concat() {
-            let nodes = template::compile(&Element::parse(&self.package.read(&part)?)?)?;
+            let nodes = template::compile(&Element::parse(&self.read(&part)?)?)?;
             templates.extend(nodes.map(|nodes| (part, nodes)));
         }
         Ok(templates)
@@ -79,7 +91,7 @@ impl<'a> Document<'a> {
     fn require_fillable(&self) -> Result<(), String> {
         for (content_type, place) in UNFILLED {
             for part in self.package.parts_of_type(&[content_type])? {
-                let source = self.package.read(&part)?;
+                let source = self.read(&part)?;
                 let root = Element::parse(&source)?;
                 let leaves = root.descendants().into_iter().map(|it| it.1).filter(|it| it.children.is_empty());
                 template::require_plain(&leaves.map(Element::text).collect::<String>(), place)?;

@@ -1,5 +1,6 @@
 //! Collects the text and the tables of a document, as they are with all tracked changes accepted.
 
+use fleet_tables::CELLS_MAX;
 use fleet_tables::book::damaged;
 use serde_json::{Value, json};
 
@@ -8,6 +9,7 @@ use crate::ooxml::xml::Element;
 
 /// Word allows 63.
 const COLUMNS_MAX: usize = 1000;
+const WRONG_COLUMNS: &str = "a table has a wrong number of columns";
 /// Formats, removed text, phonetic guides, equations, and the copy of a drawing for older programs.
 const SKIPPED: [&str; 7] = ["pPr", "rPr", "del", "moveFrom", "rt", "oMath", "Fallback"];
 
@@ -16,15 +18,16 @@ struct Reader {
     tables: Vec<Vec<Vec<String>>>,
     /// The start of a paragraph whose end is deleted.
     unfinished: String,
+    cell_count: usize,
 }
 
 pub(super) fn content(document: &Document) -> Result<Value, String> {
-    let (source, mut reader) = (document.package.read(&document.main)?, Reader::default());
+    let (source, mut reader) = (document.read(&document.main)?, Reader::default());
     let text = reader.text(&Element::parse(&source)?)?;
     let texts = |kinds: &[&str]| {
         let mut texts = Vec::new();
         for part in document.parts(kinds)? {
-            let source = document.package.read(&part)?;
+            let source = document.read(&part)?;
             let root = Element::parse(&source)?;
             let items = if root.name().ends_with("notes") { &root.children[..] } else { std::slice::from_ref(&root) };
             for item in items {
@@ -81,8 +84,15 @@ impl Reader {
             let end = cells.len() + column_count(cell, "tcPr", "gridSpan")?.max(1);
             cells.push(self.text(cell)?);
             cells.resize(end, String::new());
+            if cells.len() > COLUMNS_MAX {
+                return Err(damaged(WRONG_COLUMNS));
+            }
         }
         cells.resize(cells.len() + column_count(row, "trPr", "gridAfter")?, String::new());
+        self.cell_count += cells.len();
+        if self.cell_count > CELLS_MAX {
+            return Err(format!("its tables have more than {CELLS_MAX} cells; split the document"));
+        }
         Ok(cells)
     }
 }
@@ -116,5 +126,5 @@ fn is_removed(format: &Element) -> bool {
 fn column_count(element: &Element, format: &str, setting: &str) -> Result<usize, String> {
     let Some(setting) = element.child(format).and_then(|format| format.child(setting)) else { return Ok(0) };
     let count = setting.number(&[setting.prefix(), "val"].concat());
-    count.filter(|count| *count <= COLUMNS_MAX).ok_or_else(|| damaged("a table has a wrong number of columns"))
+    count.filter(|count| *count <= COLUMNS_MAX).ok_or_else(|| damaged(WRONG_COLUMNS))
 }

@@ -4,13 +4,13 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 
+use super::document::PART_BYTES_MAX;
 use super::marks::{Kind, Mark};
 use super::scope::{Item, Scope};
 use super::template::Node;
 use crate::ooxml::package::DECLARATION;
 use crate::ooxml::xml::{check_characters, escaped};
 
-const PART_BYTES_MAX: usize = 64 << 20;
 /// Nested sections multiply, also if they write nothing.
 const REPETITIONS_MAX: usize = 5_000_000;
 /// Copies of drawings are numbered downwards from here. Word's own numbers are small or random.

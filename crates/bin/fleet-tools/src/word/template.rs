@@ -12,6 +12,8 @@ use crate::ooxml::xml::{Element, Tag, escaped};
 
 /// Elements that stand for another part or for an entry in one. Word needs exactly one of each.
 const ANCHORS: [&str; 4] = ["footnoteReference", "endnoteReference", "commentReference", "chart"];
+/// Tracked changes of content. Those of formats have names such as `rPrChange`.
+const REVISIONS: [&str; 7] = ["ins", "del", "moveFrom", "moveTo", "cellIns", "cellDel", "cellMerge"];
 
 pub(super) enum Node {
     Xml(String),
@@ -54,7 +56,7 @@ pub(super) fn compile(root: &Element) -> Result<Option<Vec<Node>>, String> {
     for (_, element) in root.descendants() {
         match compiler.name(element) {
             "p" => compiler.find_marks(element)?,
-            "ins" | "del" | "moveFrom" | "moveTo" => {
+            name if REVISIONS.contains(&name) || name.ends_with("Change") => {
                 return Err("it has tracked changes; accept or reject them in Word".to_owned());
             }
             "t" => {}
@@ -63,10 +65,13 @@ pub(super) fn compile(root: &Element) -> Result<Option<Vec<Node>>, String> {
         }
         for attribute in ["instr", "string", "descr"] {
             let value = element.attribute(attribute).or(element.attribute(&[compiler.prefix, attribute].concat()));
-            require_plain(&value.unwrap_or_default(), "a field code, a watermark or the description of a picture")?;
+            let value = value.unwrap_or_default();
+            require_plain(&value, "a field code, a watermark or the description of a picture")?;
+            require_no_merge_field(&value)?;
         }
     }
     require_plain(&other_text, "a field code or an equation")?;
+    require_no_merge_field(&other_text)?;
     if compiler.segments.is_empty() {
         return Ok(None);
     }
@@ -78,6 +83,15 @@ pub(super) fn require_plain(text: &str, place: &str) -> Result<(), String> {
     let Some(rest) = text.find("{{").map(|at| &text[at..]) else { return Ok(()) };
     let placeholder = excerpt(rest.split_inclusive("}}").next().unwrap_or(rest));
     Err(format!("`{placeholder}` is in {place}, which cannot be filled; remove it there"))
+}
+
+/// A mail merge field would keep its old text, which may be the name of another person.
+fn require_no_merge_field(codes: &str) -> Result<(), String> {
+    let Some(at) = codes.to_ascii_uppercase().find("MERGEFIELD") else { return Ok(()) };
+    Err(format!(
+        "the mail merge field `{}` cannot be filled; replace it by `{{{{name}}}}`",
+        excerpt(codes[at..].trim())
+    ))
 }
 
 /// Adds the placeholders that are not yet `found`.
@@ -130,11 +144,11 @@ impl<'a> Compiler<'a> {
         if let Some(piece) = self.leaf(element) {
             return Ok(piece);
         }
-        let is_bound = name == "sdt" && element.child("sdtPr").is_some_and(|it| it.child("dataBinding").is_some());
-        if is_bound {
+        let has = |setting| name == "sdt" && element.child("sdtPr").is_some_and(|it| it.child(setting).is_some());
+        if has("dataBinding") || has("showingPlcHdr") {
             let text: String =
                 element.descendants().iter().filter(|it| it.1.name() == "t").map(|it| it.1.text()).collect();
-            require_plain(&text, "a content control that is bound to data")?;
+            require_plain(&text, "a content control that is bound to data or shows its prompt")?;
         }
         let mut pieces = Vec::new();
         for child in &element.children {
@@ -155,6 +169,10 @@ impl<'a> Compiler<'a> {
         let is_closed = matches!(name, "body" | "tbl" | "txbxContent" | "hdr" | "ftr" | "footnote" | "endnote");
         if let Some(mark) = piece.marks.first().filter(|_| is_closed) {
             return Err(format!("{mark} has no partner in the same text or table; a section needs a start and an end"));
+        }
+        // Formats can have elements of other namespaces, such as `w14:ligatures`.
+        if matches!(name, "pPr" | "rPr" | "tcPr" | "trPr" | "tblPrEx" | "sdtPr") {
+            piece.has_content = element.child("sectPr").is_some();
         }
         piece.has_content |= name == "sectPr";
         piece.nodes = match name {

@@ -31,8 +31,9 @@ struct Template {
 impl Template {
     /// A template with `body`, whose elements get Word's prefix.
     fn new(body: &str) -> Self {
-        let body = body.replace('<', "<w:").replace("<w:/", "</w:").replace("w:wp:", "wp:");
-        let spaces = r#"xmlns:w="http://schemas.openxmlformats.org/wordprocessingml/2006/main" xmlns:wp="wp""#;
+        let body = body.replace('<', "<w:").replace("<w:/", "</w:").replace("w:wp:", "wp:").replace("w:w14:", "w14:");
+        let spaces =
+            r#"xmlns:w="http://schemas.openxmlformats.org/wordprocessingml/2006/main" xmlns:wp="wp" xmlns:w14="w14""#;
         let content_type = "application/vnd.openxmlformats-officedocument.wordprocessingml.template.main+xml";
         let link = format!(r#"<Relationship Id="a" Type="{LINKS}/officeDocument" Target="{BODY}"/>"#);
         let parts = BTreeMap::from([
@@ -128,6 +129,26 @@ fn removed_and_copied_elements_leave_a_valid_document() {
 }
 
 #[test]
+fn formats_of_newer_versions_are_no_content() {
+    let body =
+        paragraphs(&["{{#a}}", "{{.}}", "{{/a}}"]) + &table(&[&["{{#a}}", ""], &["-", "{{.}}"], &["{{/a}}", ""]]);
+    let body = body.replace("<p>", "<p><pPr><rPr><w14:ligatures/></rPr></pPr>");
+    assert_eq!(Template::new(&body).fill(json!({"a": [1, 2]})).0, "1\n2\n-\t1\n-\t2");
+}
+
+#[test]
+fn documents_that_need_too_much_memory_are_refused() {
+    let cell = r#"<tc><tcPr><gridSpan w:val="1000"/></tcPr></tc>"#;
+    for (body, cause) in [
+        (format!("<tbl><tr>{cell}{cell}</tr></tbl>"), "wrong number of columns"),
+        (format!("<tbl>{}</tbl>", format!("<tr>{cell}</tr>").repeat(5001)), "more than 5000000 cells"),
+        (" ".repeat(64 << 20), "has more than 67108864 bytes"),
+    ] {
+        Template::new(&body).server.fails("read", json!({"path": "in.docx"}), INVALID, cause);
+    }
+}
+
+#[test]
 fn wrong_values_are_refused() {
     let mut template = Template::new(&paragraphs(&["{{#rows}}{{name}}{{/rows}}"]));
     template.refuses(json!({}), "`{{#rows}}` has no value");
@@ -158,7 +179,15 @@ fn wrong_templates_are_refused() {
         (table(&[&["{{#a}}x", "{{/a}}", "{{#a}}", "{{/a}}"]]), "another section ends"),
         ("<p><ins><r><t>{{a}}</t></r></ins></p>".to_owned(), "tracked changes"),
         ("<p><r><instrText>HYPERLINK {{a}}</instrText></r></p>".to_owned(), "`{{a}}` is in a field code"),
+        ("<p><r><rPr><rPrChange/></rPr><t>{{a}}</t></r></p>".to_owned(), "tracked changes"),
         (note, "has a footnote"),
+        (paragraphs(&["{a} ${a}"]), "it has no placeholders"),
+        (paragraphs(&["{{a}}"]) + r#"<p><fldSimple w:instr=" MERGEFIELD b "/></p>"#, "field `MERGEFIELD b`"),
+        ("<p><r><instrText>merge</instrText><instrText>field b</instrText></r></p>".to_owned(), "field `mergefield b`"),
+        (
+            format!("<sdt><sdtPr><showingPlcHdr/></sdtPr><sdtContent>{}</sdtContent></sdt>", paragraphs(&["{{a}}"])),
+            "shows its prompt",
+        ),
     ] {
         Template::new(&body).refuses(json!({"a": 1, "b": 1}), cause);
     }
