@@ -12,6 +12,7 @@ fn source(path: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the cargo feature `formulas`"]
 fn read_gives_the_results_after_a_write() {
     let book = Xlsx::new(&["2|=A1*3|=\"a<\"&B1|=B1>5|=1/(A1-4)|=\"\""]).with_other_sheet(&["=Data!B1+1"]);
     let mut book = book.open();
@@ -27,6 +28,7 @@ fn read_gives_the_results_after_a_write() {
 }
 
 #[test]
+#[ignore = "needs the cargo feature `formulas`"]
 fn placeholders_of_libraries_become_valid_results() {
     let mut book = Xlsx::new(&["2|=A1*3"]).replace(WORKBOOK, "<calcPr", r#"<calcPr fullCalcOnLoad="1""#).open();
     book.assert_uncalculated("A1:B1");
@@ -35,6 +37,7 @@ fn placeholders_of_libraries_become_valid_results() {
 }
 
 #[test]
+#[ignore = "needs the cargo feature `formulas`"]
 fn shared_array_and_table_formulas_are_calculated() {
     let columns = r#"<tableColumn id="1" name="Qty"/><tableColumn id="2" name="Double"/>"#;
     let book = Xlsx::new(&["Qty|Double", "1|=Sales[[#This Row],[Qty]]*2|0|0|0|=A2:A3+1", "2|=[Qty]*2|0|||=A2:A3+1"])
@@ -49,6 +52,33 @@ fn shared_array_and_table_formulas_are_calculated() {
 }
 
 #[test]
+#[ignore = "needs the cargo feature `formulas`"]
+fn wildcards_match_line_breaks() {
+    let formulas = [
+        r#"=COUNTIF(A1:A2,"*two*")"#,
+        r#"=VLOOKUP("one?t*",A1:A2,1,0)"#,
+        r#"=SEARCH("e*t",A1)"#,
+        r#"=SUBSTITUTE(A1,CHAR(10),"-")"#,
+        "=A1=\"one\ntwo\"",
+        "=_xlfn.UNICODE(MID(A1,4,1))",
+        "=CLEAN(A1)",
+    ];
+    let mut book = Xlsx::new(&[&format!("one\ntwo|{}", formulas.join("|")), r#"="a"&CHAR(10)&"two""#]).open();
+    book.change("calculate", json!({}));
+    assert_eq!(book.read("Data", "B1:H1"), json!([[2, "one\ntwo", 3, "one-two", true, 10, "onetwo"]]));
+}
+
+#[test]
+#[ignore = "needs the cargo feature `formulas`"]
+fn whole_columns_reach_the_end_of_each_of_their_sheets() {
+    let formulas = r#"1|=SUMIFS('P&L''s'!A:A,A:A,"")|=SUMIF(A:A,1,'P&L''s'!A:A)|=MATCH(9,'P&L''s'!A:A)"#;
+    let mut book = Xlsx::new(&[formulas]).with_other_sheet(&["1", "2", "4", "8"]).open();
+    book.change("calculate", json!({}));
+    assert_eq!(book.read("Data", "B1:D1"), json!([[14, 1, 4]]));
+}
+
+#[test]
+#[ignore = "needs the cargo feature `formulas`"]
 fn long_chain_of_formulas_is_calculated() {
     let rows: Vec<_> = (2..=5000).map(|next| format!("=A{next}+1")).collect();
     let mut book = Xlsx::new(&rows.iter().map(String::as_str).collect::<Vec<_>>()).open();
@@ -57,6 +87,7 @@ fn long_chain_of_formulas_is_calculated() {
 }
 
 #[test]
+#[ignore = "needs the cargo feature `formulas`"]
 fn unsupported_formulas_are_refused_with_their_cell() {
     for (formula, cause) in [
         ("IFERROR(_xlfn.WEBSERVICE(A1),0)", "the function WEBSERVICE is not supported"),
@@ -108,6 +139,7 @@ fn unsupported_formulas_are_refused_with_their_cell() {
 }
 
 #[test]
+#[ignore = "needs the cargo feature `formulas`"]
 fn each_supported_function_has_a_case_and_is_documented() {
     let (cases, code) = (source("tests/office/formulas.txt"), source("src/sheet/write/calculate/functions.rs"));
     let page = source("../../../docs/reference/tools/sheet.md");

@@ -73,6 +73,8 @@ impl Corrections {
                 self.guard(&format!("OR(FALSE{sizes})"), BACKWARDS, &format!("OFFSET({all})"))
             }
             "INT" => format!("INT(ROUND({first},400))"),
+            "CHAR" | "UNICHAR" => format!("{name}({})", swapped_code(first)),
+            "UNICODE" => swapped_code(&format!("UNICODE({first})")),
             "UPPER" => format!(r#"SUBSTITUTE(UPPER(SUBSTITUTE({first},"ß","ẞ")),"ẞ","ß")"#),
             "CONCAT" => joined(r#""""#, "FALSE", &arguments),
             "TEXTJOIN" => joined(first, &arguments[1], &arguments[2..]),
@@ -113,6 +115,22 @@ impl Corrections {
         self.guards.borrow_mut().insert(cause);
         format!("IF({condition},{},{otherwise})", self.cell)
     }
+}
+
+/// Exchanges line breaks and the control character 31, in each text that enters or leaves the library. Its wildcards
+/// match every character except a line break.
+pub(super) fn swap_breaks(text: &str) -> String {
+    let swap = |character| match character {
+        '\n' => '\u{1f}',
+        '\u{1f}' => '\n',
+        other => other,
+    };
+    text.chars().map(swap).collect()
+}
+
+/// [`swap_breaks`] for the number of a character.
+fn swapped_code(code: &str) -> String {
+    format!("LET(code_,INT({code}+0),IF(OR(code_=10,code_=31),41-code_,code_))")
 }
 
 /// Excel turns the rounding error of a last sum or difference into 0.

@@ -11,7 +11,7 @@ use ironcalc_base::expressions::token::{Error, get_error_by_english_name};
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, Row, SpillValue};
 
-use super::corrections::Corrections;
+use super::corrections::{Corrections, swap_breaks};
 use super::expand::Expander;
 use super::results::{Cells, Saved};
 use super::translate::{Mode, Shape, Translator, is_subtotal};
@@ -49,7 +49,7 @@ struct Engine<'b> {
     expander: Expander,
     strings: Strings,
     filtered: Vec<bool>,
-    last_row: u32,
+    last_rows: Vec<u32>,
     now: f64,
     outputs: Vec<Output>,
     /// The ranges in formulas with `SUBTOTAL`.
@@ -97,12 +97,12 @@ impl<'b> Engine<'b> {
         model.rename_sheet_by_index(0, "_0")?;
         names.iter().skip(1).try_for_each(|name| model.add_sheet(name))?;
         let mut filtered = vec![false; names.len()];
-        let mut last_row = 1;
+        let mut last_rows = vec![1; names.len()];
         for (index, part) in book.grids() {
             let source = book.package.read(&part)?;
             let sheet = Worksheet::parse(&source)?;
             let areas = sheet.formulas.iter().filter_map(Formula::array).chain(&sheet.extent);
-            last_row = areas.map(|area| *area.rows.end()).fold(last_row, u32::max);
+            last_rows[index] = areas.map(|area| *area.rows.end()).fold(1, u32::max);
             let tables = book.package.relationships(&part)?.into_iter().filter(|link| link.kind == "table");
             for part in tables.map(|link| link.part).chain([part]) {
                 let source = book.package.read(&part)?;
@@ -122,7 +122,7 @@ impl<'b> Engine<'b> {
             expander: Expander::new(book)?,
             strings: Strings::load(book)?,
             filtered,
-            last_row,
+            last_rows,
             now: serial(jiff::Zoned::now().datetime(), false),
             outputs: Vec::new(),
             subtotal_ranges: Vec::new(),
@@ -174,8 +174,8 @@ impl<'b> Engine<'b> {
         let (sheet, wrong) =
             (&mut self.model.workbook.worksheets[index], || format!("the value `{text}` is not supported"));
         match cell.attribute("t").as_deref() {
-            Some("s" | "inlineStr") => self.model.update_cell_with_text(index as u32, row, column, &text),
-            Some("str") => self.model.update_cell_with_text(index as u32, row, column, &decoded(&text)),
+            Some("s" | "inlineStr") => self.model.update_cell_with_text(index as u32, row, column, &swap_breaks(&text)),
+            Some("str") => self.model.update_cell_with_text(index as u32, row, column, &swap_breaks(&decoded(&text))),
             _ if text.is_empty() => Ok(()),
             Some("b") => sheet.set_cell_with_boolean(row, column, text == "1" || text == "true", 0),
             Some("e") => sheet.set_cell_with_error(row, column, get_error_by_english_name(&text).ok_or_else(wrong)?, 0),
@@ -205,7 +205,7 @@ impl<'b> Engine<'b> {
             cell: origin,
             corrections: Corrections::new(at),
             filtered: &self.filtered,
-            last_row: self.last_row,
+            last_rows: &self.last_rows,
             is_1904: self.book.is_1904,
             now: self.now,
         };
@@ -275,7 +275,7 @@ impl<'b> Engine<'b> {
         Ok(match value {
             FormulaValue::Boolean(flag) => Some(Saved::Bool(flag)),
             FormulaValue::Number(number) => number.is_finite().then_some(Saved::Number(number)),
-            FormulaValue::Text(text) => Some(Saved::text(text)?),
+            FormulaValue::Text(text) => Some(Saved::text(swap_breaks(&text))?),
             FormulaValue::Error { ei, .. } => Some(trusted(&ei, output)?),
             FormulaValue::Unevaluated => None,
         })

@@ -10,7 +10,7 @@ use ironcalc_base::expressions::token::{OpCompare, OpUnary};
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::language::get_default_language;
 
-use super::corrections::{Corrections, for_each, last_sum, numbers};
+use super::corrections::{Corrections, for_each, last_sum, numbers, swap_breaks};
 use super::functions::{self, Function, Parameter, is_known_format};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,8 +39,8 @@ pub(super) struct Translator<'t> {
     /// For each sheet, whether a filter hides rows.
     pub(super) filtered: &'t [bool],
     pub(super) corrections: Corrections,
-    /// No sheet has a cell below it.
-    pub(super) last_row: u32,
+    /// For each sheet, a row below which it has no cell.
+    pub(super) last_rows: &'t [u32],
     pub(super) is_1904: bool,
     /// The current time as a cell holds it.
     pub(super) now: f64,
@@ -68,7 +68,7 @@ impl Translator<'_> {
     }
 
     fn node(&self, node: &Node, mode: Mode) -> Translated {
-        let leaf = |shape| Ok((to_english_string(node, &self.cell), shape));
+        let leaf = |shape| Ok((swap_breaks(&to_english_string(node, &self.cell)), shape));
         let binary = |left: Translated, sign: &dyn std::fmt::Display, right: Translated| {
             let ((left, one), (right, other)) = (left?, right?);
             Ok((format!("({left}{sign}{right})"), computed(one.max(other))))
@@ -132,8 +132,8 @@ impl Translator<'_> {
             return Err(format!("{name} is not supported in a workbook whose dates start in 1904"));
         }
         let (mut arguments, mut shape, mut mapped) = (Vec::new(), Shape::Single, None);
-        for (node, parameter) in nodes.iter().zip(function.parameters(nodes.len())?) {
-            let (mut text, own) = self.argument(name, &self.shortened(name, node), parameter, mode)?;
+        for (node, parameter) in self.shortened(name, nodes).iter().zip(function.parameters(nodes.len())?) {
+            let (mut text, own) = self.argument(name, node, parameter, mode)?;
             match (parameter, own) {
                 (Parameter::Passed, _) => shape = shape.max(own),
                 (_, Shape::Single) | (Parameter::Range, Shape::Range) => {}
@@ -185,16 +185,27 @@ impl Translator<'_> {
         }
     }
 
-    /// An argument of a lookup without the empty end of whole columns, which the library would read cell by cell.
-    fn shortened(&self, name: &str, node: &Node) -> Node {
-        let mut node = node.clone();
-        if let Node::RangeKind { absolute_row1: true, absolute_row2: true, row1: 1, row2, .. } = &mut node
-            && *row2 == ROWS_MAX as i32
-            && ["LOOKUP", "MATCH", "VLOOKUP", "XLOOKUP"].contains(&name)
-        {
-            *row2 = (self.last_row + 1).min(ROWS_MAX) as i32;
+    /// The arguments of a search without the empty end of whole columns. A lookup would read it cell by cell, and a
+    /// function with criteria would measure the whole sheet in each call.
+    fn shortened(&self, name: &str, nodes: &[Node]) -> Vec<Node> {
+        // Ranges that belong together must keep the same size.
+        let are_whole = |first: usize| {
+            nodes.iter().take(1).chain(nodes.iter().skip(first).step_by(2)).all(|it| whole_columns(it).is_some())
+        };
+        let ignores_end = match name {
+            "LOOKUP" | "MATCH" | "VLOOKUP" | "XLOOKUP" => true,
+            "SUMIF" | "AVERAGEIF" => are_whole(2),
+            "SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS" => are_whole(1),
+            _ => false,
+        };
+        let last_row = nodes.iter().filter_map(whole_columns).map(|sheet| self.last_rows[sheet]).fold(1, u32::max);
+        let mut nodes = nodes.to_vec();
+        for node in nodes.iter_mut().filter(|node| ignores_end && whole_columns(node).is_some()) {
+            if let Node::RangeKind { row2, .. } = node {
+                *row2 = (last_row + 1).min(ROWS_MAX) as i32;
+            }
         }
-        node
+        nodes
     }
 
     /// The call of a function, with the changes that it needs.
@@ -245,6 +256,16 @@ impl Translator<'_> {
             Node::FunctionKind { args, .. } => args.first().is_some_and(|first| self.is_filtered(first)),
             _ => false,
         }
+    }
+}
+
+/// The sheet of a range such as `A:C`.
+fn whole_columns(node: &Node) -> Option<usize> {
+    match node {
+        Node::RangeKind { sheet_index, absolute_row1: true, absolute_row2: true, row1: 1, row2, .. } => {
+            (*row2 == ROWS_MAX as i32).then_some(*sheet_index as usize)
+        }
+        _ => None,
     }
 }
 
