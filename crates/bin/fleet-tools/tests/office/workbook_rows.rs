@@ -68,6 +68,19 @@ fn lost_reference_needs_permission() {
     assert_eq!(book.read("Data", "A2:A2"), json!([[{"formula": "=#REF!+1"}]]));
     let mut named = Xlsx::new(&LIST).with_name(r#"name="Rate""#, "Data!$A$2").open();
     named.tool_refuses("deleteRows", json!({"row": 2}), "the name `Rate`");
+    let mut hidden = Xlsx::new(&LIST).with_name(r#"name="Rate" hidden="1""#, "Data!$A$2").open();
+    hidden.tool_refuses("deleteRows", json!({"row": 2}), "the name `Rate`");
+    let mut total = sales().with_other_sheet(&["=sales[[#Totals],[Double]]"]).open();
+    total.tool_refuses("deleteRows", json!({"row": 4}), "`sales[[#Totals],[Double]]` needs the deleted cells");
+    total.change("deleteRows", json!({"row": 4, "breakReferences": true}));
+}
+
+#[test]
+fn result_is_removed_if_a_range_means_another_row() {
+    let book = Xlsx::new(&["1", "=Price*2", "3", "4"]).with_other_sheet(&["1", "2", "3", "=Data!A3:A4"]);
+    let mut after = insert(&book.with_name(r#"name="Price""#, "'P&amp;L''s'!$A$1:$A$3"), 2, 1).open();
+    assert_eq!(after.read("Data", "A3:A3"), json!([[{"formula": "=Price*2"}]]));
+    assert_eq!(after.read("P&L's", "A4:A4"), json!([[{"formula": "=Data!A4:A5"}]]));
 }
 
 #[test]

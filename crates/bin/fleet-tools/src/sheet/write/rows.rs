@@ -78,8 +78,12 @@ fn run(arguments: Delete, is_insertion: bool, call: &Call) -> Result<Value, Fail
         if identity.map_or(Ok(true), |identity| receipt::add(book, &identity))? {
             // The rows of a table do not take the format of its header.
             let is_below_header = |table: &Table| table.header().is_some() && *table.body().start() == row;
-            let model = if Table::all_on(book, sheet)?.iter().any(is_below_header) { row } else { row - 1 };
-            apply(book, &Shift { sheets, sheet, row, count, is_insertion, model, break_references })?;
+            let tables = Table::all_on(book, sheet)?;
+            let model = if tables.iter().any(is_below_header) { row } else { row - 1 };
+            let loses_total =
+                |table: &&Table| !is_insertion && table.has_total && (row..row + count).contains(table.area.rows.end());
+            let lost_totals = tables.iter().filter(loses_total).map(|table| table.name.to_lowercase()).collect();
+            apply(book, &Shift { sheets, sheet, row, count, is_insertion, model, break_references, lost_totals })?;
         }
         Ok(json!({"path": path, "sheet": book.sheets[sheet].name, "row": row, "count": count}))
     })

@@ -34,7 +34,11 @@ pub(super) fn remove_results(
     }
     let tables = book.grids().into_iter().map(|(index, _)| Table::all_on(book, index));
     let tables = tables.collect::<Result<Vec<_>, _>>()?.concat();
-    let (nodes, sheet_count) = (nodes(book, tables.clone(), are_moving)?, book.sheets.len());
+    let (mut nodes, sheet_count) = (nodes(book, tables.clone(), are_moving)?, book.sheets.len());
+    for (sheet, area) in changed.iter().filter(|_| are_moving) {
+        let slipping = nodes.iter_mut().filter(|node| may_slip(node, *sheet, *area.rows.start()));
+        slipping.filter_map(|node| node.inputs.as_mut()).for_each(|inputs| inputs.push((*sheet, area.clone())));
+    }
     let mut stale = dependents(&nodes, sheet_count, changed);
     // LibreOffice would calculate the missing results from the placeholders.
     if book.has_placeholders {
@@ -73,6 +77,14 @@ fn nodes(book: &Workbook, tables: Vec<Table>, are_moving: bool) -> Result<Vec<No
         }
     }
     Ok(nodes)
+}
+
+/// A range can mean its cell in the row of the formula. That is another cell if only one of their two sheets moves.
+fn may_slip(node: &Node, moving_sheet: usize, first_row: u32) -> bool {
+    let moves_apart = |(sheet, area): &(usize, Area)| {
+        area.rows.start() < area.rows.end() && (*sheet == moving_sheet) != (node.sheet == moving_sheet)
+    };
+    *node.output.rows.start() >= first_row && node.inputs.iter().flatten().any(moves_apart)
 }
 
 /// The formulas that read the `changed` areas, directly or through other formulas.

@@ -62,8 +62,8 @@ pub(super) fn with_links(element: &Element, mut tag: Tag, own: Option<usize>, sh
 fn follow_names(root: &Element, shift: &Shift, patch: &mut Patch) -> Result<(), String> {
     for element in root.items("definedNames") {
         let (name, old) = (element.attribute("name").unwrap_or_default(), element.text());
-        // Excel keeps print areas and the ranges of filters, also of former ones, as names.
-        let is_built_in = name.starts_with("_xlnm.") || element.flag("hidden");
+        // Excel keeps print areas and the ranges of filters, also of former ones and of custom views, as names.
+        let is_built_in = name.starts_with("_xlnm.") || name.ends_with("_FilterDatabase") || name.contains(".wvu.");
         let new = shift.name(&old).and_then(|new| if is_built_in { Ok(new) } else { shift.checked(&old, new) });
         let new = new.map_err(|reason| format!("the name `{name}`: {reason}"))?;
         if new != old {

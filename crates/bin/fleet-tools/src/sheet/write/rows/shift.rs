@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use fleet_tables::area::{Area, Position, ROWS_MAX};
 
-use crate::sheet::write::formula::{copied, named_sheets, with_references};
+use crate::sheet::write::formula::{Kind, copied, named_sheets, table_items, tokens, with_references};
 use crate::sheet::write::reference::Reference;
 
 pub(super) struct Shift {
@@ -17,6 +17,8 @@ pub(super) struct Shift {
     /// The row whose formats and rules the new rows get, by its old number; 0 for none.
     pub(super) model: u32,
     pub(super) break_references: bool,
+    /// The tables whose total row is deleted, in lower case.
+    pub(super) lost_totals: Vec<String>,
 }
 
 impl Shift {
@@ -123,10 +125,19 @@ impl Shift {
     /// Returns `new`, unless it has lost a reference that the caller wants to keep.
     pub(super) fn checked(&self, old: &str, new: String) -> Result<String, String> {
         match self.is_insertion {
-            _ if lost(&new) <= lost(old) || self.break_references => Ok(new),
+            _ if self.break_references || lost(&new) <= lost(old) && !self.reads_lost_total(old) => Ok(new),
             true => Err(format!("`{old}` refers to cells that would leave the sheet; change it first")),
             false => Err(format!("`{old}` needs the deleted cells; change it first, or set `breakReferences`")),
         }
+    }
+
+    fn reads_lost_total(&self, text: &str) -> bool {
+        self.lost_totals.iter().any(|table| {
+            tokens(text).any(|token| {
+                matches!(token.kind, Kind::Table(name, brackets)
+                    if (name.is_empty() || name.to_lowercase() == *table) && table_items(brackets).1 == ["#totals"])
+            })
+        })
     }
 
     fn rewrite(
