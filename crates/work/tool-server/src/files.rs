@@ -14,6 +14,7 @@ mod unpack;
 use serde_json::Value;
 
 pub use content::media_type;
+pub use folders::matcher;
 
 use crate::{Call, Failure, Server, Toolset};
 

@@ -2,7 +2,7 @@
 
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::bounded;
-use globset::{GlobBuilder, GlobMatcher};
+use fleet_tool_server::files::matcher;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -106,14 +106,6 @@ pub(super) async fn children(
         Ok((folder.join(&name), entry))
     };
     entries.map(child).collect()
-}
-
-fn matcher(pattern: &str) -> Result<GlobMatcher, Failure> {
-    let anywhere = if pattern.contains('/') { pattern.to_owned() } else { format!("**/{pattern}") };
-    match GlobBuilder::new(&anywhere).case_insensitive(true).literal_separator(true).build() {
-        Ok(glob) => Ok(glob.compile_matcher()),
-        Err(error) => Err(Failure::invalid(format!("wrong pattern `{pattern}`: {}", error.kind()))),
-    }
 }
 
 async fn describe(remote: &mut impl Remote, path: &RemotePath, entry: Entry) -> Result<Value, Failure> {

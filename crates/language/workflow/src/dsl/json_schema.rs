@@ -42,7 +42,7 @@ pub fn workflow(functions: Vec<Function>) -> Value {
     let task = task(&mut explorer, &spot, &standard_tools().chain(functions).collect::<Vec<_>>());
     let mut definitions = explorer.into_definitions();
     definitions.insert(TASK.to_owned(), task);
-    definitions.insert(EXPRESSION.to_owned(), json!({ "type": "string", "pattern": r"\$\{" }));
+    definitions.insert(EXPRESSION.to_owned(), text_with_expression());
     let mut schema = json!({ "$schema": "http://json-schema.org/draft-07/schema#", "title": "Fleet workflow" });
     for (key, value) in body.as_object().into_iter().flatten() {
         schema[key] = value.clone();
@@ -124,4 +124,15 @@ fn arguments_of(name: &str, with: Value, is_required: bool) -> Value {
 /// The schema of a text with `${ }`.
 fn expression() -> Value {
     reference(EXPRESSION)
+}
+
+fn text_with_expression() -> Value {
+    json!({ "type": "string", "pattern": r"\$\{" })
+}
+
+/// The schema of one evaluated argument as that of its value in a file, where each part may be an expression.
+pub(crate) fn with_expressions(argument: &Value) -> Value {
+    let mut schema = json!({ "allOf": [arguments::or_expression(argument)] });
+    schema["definitions"][EXPRESSION] = text_with_expression();
+    schema
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::dsl::call::Call;
 use crate::dsl::call::tool::ToolCall;
+use crate::dsl::json_schema::with_expressions;
 use crate::dsl::reader::Reader;
 use crate::dsl::task::TaskKind;
 use crate::dsl::tools::{STANDARD_SERVERS, StandardTool, standard};
@@ -16,8 +17,8 @@ use crate::dsl::{EvaluateMode, Workflow};
 use crate::problem::Severity;
 use crate::source::{Content, Member, Node, pointer_join};
 
-/// The compiled schemas of the arguments that were checked, by server, tool and name.
-type Validators<'a> = BTreeMap<(&'a str, &'a str, &'a str), Option<Validator>>;
+/// The compiled schemas of the arguments that were checked, by server, tool, name, and whether they allow expressions.
+type Validators<'a> = BTreeMap<(&'a str, &'a str, &'a str, bool), Option<Validator>>;
 
 /// Checks the calls of the servers that the workflow does not define itself.
 pub(super) fn check(root: &Node, workflow: &Workflow, reader: &mut Reader) {
@@ -66,17 +67,24 @@ fn mistake<'a>(
         return Some(format!("`{}` has no argument `{name}`; {}", tool.call(), hint(name, &names, reader)));
     };
     let value = argument.value.to_value();
-    if value.is_null() || mode == EvaluateMode::Loose || value.to_string().contains("${") {
+    let is_expression = value.as_str().is_some_and(|text| text.contains("${"));
+    if value.is_null() || mode == EvaluateMode::Loose || is_expression {
         return None;
     }
-    let validator = validators.entry((&tool.server, &tool.name, name));
-    let validator = validator.or_insert_with(|| jsonschema::options().offline().build(schema).ok()).as_ref()?;
+    let has_expressions = value.to_string().contains("${");
+    let build = || {
+        let schema = if has_expressions { with_expressions(schema) } else { schema.clone() };
+        jsonschema::options().offline().build(&schema).ok()
+    };
+    let validator =
+        validators.entry((&tool.server, &tool.name, name, has_expressions)).or_insert_with(build).as_ref()?;
     let error = validator.validate(&value).err()?;
     let why = match schema["enum"].as_array() {
         Some(words) => {
             let words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
             hint(value.as_str().unwrap_or_default(), &words, reader)
         }
+        None if has_expressions => "it has another form; see `fleet-tools describe`".to_owned(),
         None => error.masked().to_string(),
     };
     Some(format!("`{}` refuses this value of `{name}`: {why}", tool.call()))

@@ -73,16 +73,23 @@ pub(super) struct Delete {
     recursive: bool,
 }
 
+/// The matcher of the argument `pattern` for paths below a folder. A pattern without `/` matches names at any depth.
+///
+/// # Errors
+/// If the pattern is wrong.
+pub fn matcher(pattern: &str) -> Result<GlobMatcher, Failure> {
+    let anywhere = if pattern.contains('/') { pattern.to_owned() } else { format!("**/{pattern}") };
+    let glob = GlobBuilder::new(&anywhere).case_insensitive(true).literal_separator(true).build();
+    let glob = glob.map_err(|error| Failure::invalid(format!("wrong pattern `{pattern}`: {}", error.kind())))?;
+    Ok(glob.compile_matcher())
+}
+
 /// Selects entries by a pattern.
 pub(super) struct Filter(Option<GlobMatcher>);
 
 impl Filter {
     pub(super) fn new(pattern: Option<&str>) -> Result<Self, Failure> {
-        let Some(pattern) = pattern else { return Ok(Self(None)) };
-        let anywhere = if pattern.contains('/') { pattern.to_owned() } else { format!("**/{pattern}") };
-        let glob = GlobBuilder::new(&anywhere).case_insensitive(true).literal_separator(true).build();
-        let glob = glob.map_err(|error| Failure::invalid(format!("wrong pattern `{pattern}`: {}", error.kind())))?;
-        Ok(Self(Some(glob.compile_matcher())))
+        pattern.map(matcher).transpose().map(Self)
     }
 
     pub(super) fn accepts(&self, entry: &Entry) -> bool {

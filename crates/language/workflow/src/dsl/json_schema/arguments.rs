@@ -14,7 +14,7 @@ pub(super) fn as_written(arguments: &Value, description: &str) -> Value {
 }
 
 /// `schema`, or an expression.
-fn or_expression(schema: &Value) -> Value {
+pub(super) fn or_expression(schema: &Value) -> Value {
     let Some(keywords) = schema.as_object() else { return schema.clone() };
     let mut either = json!({ "anyOf": [inside(schema), expression()] });
     if let Some(description) = keywords.get("description") {
