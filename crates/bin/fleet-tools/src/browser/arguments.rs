@@ -240,6 +240,8 @@ pub(super) struct Wait {
     pub(super) state: Option<ElementState>,
     /// Text that the page's URL must contain; `*` stands for any characters.
     pub(super) url: Option<String>,
+    /// A whole path that the page must have left, such as `/orders/new`; `*` stands for an id.
+    pub(super) not_path: Option<String>,
     /// The wanted stage of loading. Default without an element: `load`.
     pub(super) wait_until: Option<Readiness>,
     /// Whether to return `found: false` at the time limit instead of failing. Default: false.

@@ -62,7 +62,7 @@ function byXpath(root, xpath) {
 
 /** CSS that begins with `:scope` may also describe the root itself or its siblings, which only its parent can find. */
 function byRelativeCss(root, css) {
-  if (root === document || !/^:scope(\s*[+~]|[.#:[])/.test(css)) return byCss(root, css);
+  if (root === document || !/^:scope(\s*[+~]|[.#:[]|$)/.test(css)) return byCss(root, css);
   if (!root.parentElement) return [root, ...byCss(root, css)].filter((element) => element !== root || is(root, css));
   const position = [...root.parentElement.children].indexOf(root) + 1;
   return [...root.parentElement.querySelectorAll(css.replace(":scope", `:scope > :nth-child(${position})`))];

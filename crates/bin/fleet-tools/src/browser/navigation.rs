@@ -159,6 +159,14 @@ pub(super) fn check_arrival(page: &Page, pattern: Option<&str>, readiness: Readi
     }
 }
 
+/// Succeeds if the current tab is not at `path`.
+pub(super) fn check_departure(page: &Page, path: &str) -> Result<(), Problem> {
+    match url::has_path(&text(&tabs::describe(page, &page.tab()?)?["url"]), path) {
+        true => Err(Problem::pending(FailureKind::Timeout, format!("the page is still at `{path}`"))),
+        false => Ok(()),
+    }
+}
+
 fn is_ready(frame: &Frame, readiness: Readiness) -> bool {
     frame.navigation != Navigation::Started && frame.stage >= readiness
 }

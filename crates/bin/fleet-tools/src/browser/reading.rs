@@ -7,7 +7,7 @@ use super::arguments::{ElementState, Evaluate, Limit, Property, Read, Readiness,
 use super::connection::Problem;
 use super::message::without_lone_surrogates;
 use super::model::{Command, text};
-use super::navigation::{check_arrival, follow, now};
+use super::navigation::{check_arrival, check_departure, follow, now};
 use super::page::{Page, Place, exception};
 use super::selector::{self, Locator};
 use super::{output, url};
@@ -16,14 +16,21 @@ const FRAME_DEPTH_MAX: usize = 5;
 /// The objects of one `evaluate`, which are released together.
 const OBJECT_GROUP: &str = "evaluate";
 
-pub(super) fn wait(page: &Page, Wait { target, state, url, wait_until, optional }: Wait) -> Result<Value, Failure> {
+pub(super) fn wait(page: &Page, arguments: Wait) -> Result<Value, Failure> {
+    let Wait { target, state, url, not_path, wait_until, optional } = arguments;
+    if not_path.as_ref().is_some_and(|path| !path.starts_with('/') || path.contains('?')) {
+        return Err(Failure::invalid("`notPath` must begin with `/` and have no query, such as `/orders/new`"));
+    }
     let locator = Locator::new(&target)?;
     if state.is_some() && locator.element.is_none() {
         return Err(Failure::invalid("`state` needs an element; choose one with `selector` or `text`"));
     }
     let readiness = wait_until.or(locator.element.is_none().then_some(Readiness::Load));
     let outcome = page.poll(|| {
-        if url.is_some() || readiness.is_some() {
+        if let Some(path) = &not_path {
+            check_departure(page, path)?;
+        }
+        if url.is_some() || not_path.is_some() || readiness.is_some() {
             check_arrival(page, url.as_deref(), readiness.unwrap_or(Readiness::Commit))?;
         }
         match locator.element {

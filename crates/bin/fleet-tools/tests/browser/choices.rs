@@ -116,11 +116,17 @@ fn text_is_matches_the_whole_text_anywhere_in_css() {
         (r#"tr:has(td:has-text("INV-100")):has(button) button:text-is("Pay")"#, "INV-100"),
         (r#":text-is("a) :text-is(")"#, "inner"),
         (r#"p:has-text("a)").a"#, "odd"),
+        (r#"tr:has(:text-is("Pay")):has(:text-is("INV-10")) button"#, "INV-10"),
+        (r#"tr:has(:text-is("inv-10")):has(:text-is("Pay")) >> text=Pay"#, "inv-10"),
+        (r#"tr:has-text("Pay"):has-text("INV-100") button"#, "INV-100"),
+        (r#"p:has(i):has-text("a)"):has-text("text-is")"#, "odd"),
     ];
     for (selector, id) in cases {
         assert_eq!(id_of(&mut browser, json!({"selector": selector})), id, "{selector}");
     }
     browser.fails("read", json!({"selector": "td:text-is('INV')", "timeoutSeconds": 0}), MISSING, "no element");
+    let both = "tr:has(:text-is('INV-10')):has(:text-is('INV-100'))";
+    browser.fails("read", json!({"selector": both, "timeoutSeconds": 0}), MISSING, "no element");
     let nested = format!("{}:text-is('a'){}", ":has(".repeat(1_000), ")".repeat(1_000));
     for selector in ["td:text-is(a)", "td:text-is('a'", "td:text-is('a'), p", "td:not(:text-is('a'))", &nested] {
         browser.fails("read", json!({"selector": selector}), INVALID, "not a valid selector");

@@ -268,3 +268,29 @@ fn screenshot_has_the_format_of_its_ending_or_fails() {
         assert!(outcome.value["name"] == name && outcome.files[0].1.starts_with(start), "{}", outcome.message);
     }
 }
+
+#[test]
+#[ignore = "needs chromium"]
+fn wait_fails_on_the_path_that_it_must_leave() {
+    let mut browser = Browser::start();
+    let page =
+        browser.site.add("<input><button onclick=\"history.pushState(0, '', this.previousSibling.value)\">Go</button>");
+    browser.call("open", json!({"url": page}));
+    let cases = [
+        ("/orders/new/?error=1", "/orders/new", false),
+        ("/orders/123", "/orders/new", true),
+        ("/orders/new/done", "/orders/new", true),
+        ("/orders/7/edit", "/orders/*/edit", false),
+        ("/orders/list", "/orders/*", true),
+        ("/orders/ändern", "/orders/ändern", false),
+        ("/app?a=1#/orders/new", "/app#/orders/new", false),
+        ("/app#/orders/5", "/app#/orders/new", true),
+    ];
+    for (address, path, has_left) in cases {
+        browser.call("type", json!({"css": "input", "value": address}));
+        browser.call("click", json!({"text": "Go"}));
+        let wait = json!({"url": "/orders/*", "notPath": path, "optional": true, "timeoutSeconds": 0});
+        assert_eq!(browser.call("wait", wait)["found"], has_left, "{address}");
+    }
+    browser.fails("wait", json!({"notPath": "orders/new"}), "validation 400", "must begin with `/`");
+}

@@ -1,8 +1,11 @@
 //! Fields, secrets and selectors on one page.
 
+use std::path::Path;
+
 use serde_json::json;
 
-use super::{calls, interrupt, replay, start};
+use super::{FLEET_TOOLS, calls, interrupt, replay, start};
+use crate::client::Client;
 
 const FORM: &str = r#"<form method=post action=/save>
 <p><input name=user placeholder=User data-mark=user> <input name=other aria-label=Other data-mark=other>
@@ -113,16 +116,22 @@ fn lists_rows_and_reused_fields_replay_or_warn() {
     user.until_shown("Wait for the page /save");
     let workflow = user.finish(interrupt);
     let row = r#"tr:has(:text-is("42") ~ :text-is("Open")) >> "#;
-    let parts: [&str; 5] = [
+    let parts: [&str; 4] = [
         &format!(r#"{row}label="Mark""#),
         &format!(r#"{row}role=link[name="Delete"]"#),
         "WARNING: The address has a long code",
         "WARNING: This step replaces the editor's content",
-        "WARNING: The address of the previous page matches too",
     ];
     assert_eq!(parts.iter().find(|part| !workflow.contains(**part)), None, "{workflow}");
-    assert_eq!(workflow.matches("WARNING:").count(), 3, "{workflow}");
+    assert_eq!(workflow.matches("WARNING:").count(), 2, "{workflow}");
     assert!(!user.read("terminal").contains("9f8e7d"));
     replay(&user, &[("password", "first-word"), ("password-2", "second-word")]);
     assert_eq!(user.saved(), expected);
+    // A rejected form stays on its page.
+    let mut browser = Client::start_with("browser", &mut user.command(Path::new(FLEET_TOOLS)));
+    let mut calls = calls(&user);
+    browser.call("open", calls.remove(0).1);
+    let (tool, mut arguments) = calls.pop().expect("it has a last step");
+    arguments["timeoutSeconds"] = 0.into();
+    browser.fails(&tool, arguments, "timeout 408", "the page is still at");
 }

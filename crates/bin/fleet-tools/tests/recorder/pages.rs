@@ -1,5 +1,7 @@
 //! Frames, shadow trees, tabs, the browser's own controls, files and dialogs.
 
+use std::path::Path;
+
 use super::user::User;
 use super::{calls, interrupt, replay, start};
 
@@ -87,7 +89,7 @@ fn frames_tabs_and_typed_addresses_replay() {
 }
 
 #[test]
-#[ignore = "needs Xvfb, openbox, xdotool, chromium and PyYAML"]
+#[ignore = "needs Xvfb, openbox, xdotool, xclip, chromium and PyYAML"]
 fn uploads_downloads_and_dialogs_replay() {
     let mut user = start(&[("files", &format!("{NOTE}{FILES}")), ("end", END)]);
     let scan = user.folder.path().join("scan.txt");
@@ -102,11 +104,14 @@ fn uploads_downloads_and_dialogs_replay() {
     });
     user.click("rename");
     user.until_shown("Click \"Rename\"");
-    // No event tells when the dialog begins to accept keys.
+    // No event tells when the dialog begins to accept keys, but the display knows the selected text.
     user.until("the answer", || {
-        user.xdotool(&["key", "--delay", "150", "ctrl+a", "o", "k", "Return", "sleep", "0.5"]);
-        user.read("terminal").contains("Accept the dialog").then_some(())
+        user.xdotool(&["key", "--delay", "150", "ctrl+a", "o", "k", "ctrl+a"]);
+        let selection = user.command(Path::new("xclip")).arg("-out").output().expect("xclip is installed");
+        (selection.stdout == b"ok").then_some(())
     });
+    user.press("Return");
+    user.until_shown("Accept the dialog");
     user.click("report");
     user.until_shown("Keep the download");
     user.click("next");

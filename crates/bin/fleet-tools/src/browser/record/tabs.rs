@@ -10,8 +10,7 @@ use super::words::path_pattern;
 use crate::browser::url;
 
 const UNKNOWN_MOVE: &str = "This step replaces a move in the history, so the page loses its earlier input.";
-const WEAK_WAIT: &str = "The address of the previous page matches too, so this step also passes if the site rejects \
-                         the input. Add a `text` that shows success.";
+const SAME_PAGE: &str = "The site returns to the same page, so add a `text` that shows success.";
 
 #[derive(Default)]
 pub(super) struct Tabs {
@@ -206,7 +205,14 @@ impl Tabs {
         // Every address contains a pattern without letters.
         if pattern.contains(char::is_alphabetic) && address.starts_with("http") {
             let mut step = Step::new("wait", format!("Wait for the page {pattern}.")).with("url", pattern.as_str());
-            step.warnings.extend(url::contains(&self.departure, &pattern).then_some(WEAK_WAIT));
+            // A rejected form stays at its address, which must not count as the next page.
+            if self.departure.starts_with("http") && url::contains(&self.departure, &pattern) {
+                let left = path_pattern(&self.departure).replace("*#", "#");
+                match url::has_path(address, &left) {
+                    true => step.warnings.push(SAME_PAGE),
+                    false => step = step.with("notPath", left),
+                }
+            }
             recording.push(Step { subject: pattern, ..step });
         }
     }

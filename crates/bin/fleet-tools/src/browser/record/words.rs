@@ -1,9 +1,9 @@
 //! Turns the texts of pages into names, and addresses into patterns.
 
+use crate::browser::url::{is_id, path_and_route};
+
 /// The most words of a text in a name.
 const WORDS_MAX: usize = 4;
-/// A longer part of a path is probably a token.
-const SEGMENT_BYTES_MAX: usize = 24;
 
 /// The words in lower case. A capital after a small letter begins a word.
 pub(super) fn words(text: &str) -> Vec<String> {
@@ -33,13 +33,8 @@ pub(super) fn is_unprintable(character: char) -> bool {
 
 /// The path of an address and the route in its fragment, with `*` for the parts that may differ in each run.
 pub(super) fn path_pattern(address: &str) -> String {
-    let Ok(url) = url::Url::parse(address) else { return String::new() };
-    let general = |path: &str| {
-        let is_fixed = |part: &str| {
-            part.len() <= SEGMENT_BYTES_MAX && part.chars().all(|own| own.is_ascii_alphabetic() || "-_.".contains(own))
-        };
-        path.split('/').map(|part| if is_fixed(part) { part } else { "*" }).collect::<Vec<_>>().join("/")
-    };
-    let route = url.fragment().filter(|own| own.starts_with('/')).and_then(|own| own.split('?').next());
-    general(url.path()) + &route.map(|route| format!("*#{}", general(route))).unwrap_or_default()
+    let Some((path, route)) = path_and_route(address) else { return String::new() };
+    let general =
+        |path: &str| path.split('/').map(|part| if is_id(part) { "*" } else { part }).collect::<Vec<_>>().join("/");
+    general(&path) + &route.map(|route| format!("*#{}", general(&route))).unwrap_or_default()
 }
