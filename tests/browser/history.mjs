@@ -81,6 +81,11 @@ await scenario('a failed job continues with a corrected version and input', {}, 
   await person.open(`/jobs/${one}`);
   await person.click('link', 'Continue with version 1.0.1');
   await person.sees('shop/settle:1.0.1', person.find('dialog'));
+  const start = person.find('combobox', 'Start');
+  await start.selectOption('/');
+  await person.click('button', 'Run the job again');
+  await person.sees('Check the new preview');
+  await start.selectOption('failed-task');
   await person.find('textbox', 'Input').fill(JSON.stringify({ ...input, amount: 20 }));
   await person.click('button', 'Update the preview');
   await person.find('radio', /^Keep/).check();

@@ -167,7 +167,9 @@ impl<'a> World<'a> {
             .all(|(pointer, other)| *other != name && !(task.starts_with(&format!("{pointer}/")) && is_loop(pointer)));
         // An approval without a form has no result.
         let is_plain = matches!(request, Effect::Approval(question) if question.form.is_none());
-        let result = recorded.result(name, request, is_alone).cloned().or(is_plain.then_some(Value::Null));
+        let varying =
+            self.workflow.task_definition(task).filter(|_| is_alone && recorded::varies(&self.workflow.source));
+        let result = recorded.result(name, request, varying).cloned().or(is_plain.then_some(Value::Null));
         self.unanswered.extend(result.is_none().then(|| task.to_owned()));
         result.map(Outcome::Ok)
     }

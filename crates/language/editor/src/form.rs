@@ -174,6 +174,10 @@ fn shown(layout: &Layout<'_>, parent: Option<&Node>, key: &str, control: &Contro
     }
 }
 
+/// Optional arguments of tools that most calls need.
+const USUAL_ARGUMENTS: [&str; 10] =
+    ["path", "content", "from", "to", "subject", "user", "password", "privateKey", "hostKey", "window"];
+
 /// A field for each argument, if `task` calls a standard tool and has no other arguments, which such fields would hide.
 fn tool_fields(layout: &Layout<'_>, task: &Node) -> Option<Vec<Field>> {
     let call = task.get("call")?.to_value();
@@ -196,7 +200,8 @@ fn tool_fields(layout: &Layout<'_>, task: &Node) -> Option<Vec<Field>> {
         };
         let value = shown(layout, with, argument.name, &control);
         let field = Field::of_task(task, &format!("/with/{}", argument.name), control, value);
-        Field { is_required: argument.is_required, hint: &argument.hint, ..field }
+        let is_usual = field.is_usual || USUAL_ARGUMENTS.contains(&argument.name);
+        Field { is_required: argument.is_required, is_usual, hint: &argument.hint, ..field }
     };
     with.is_none_or(fits).then(|| tool.arguments.iter().map(field).collect())
 }

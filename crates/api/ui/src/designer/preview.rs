@@ -374,6 +374,14 @@ do:
     }
 
     #[test]
+    fn changed_request_has_no_result() {
+        for more in ["", "\n  - stamp: {set: '${ now }'}"] {
+            let changed = preview(FILE.replace("example.com/'", "example.com/other'") + more, "/do/1/each", 1);
+            assert_eq!(changed.unknown.as_deref(), Some("fetch"), "{more}");
+        }
+    }
+
+    #[test]
     fn task_never_runs_alone_with_the_data_of_an_old_text() {
         let pay = "/do/1/each/do/1/pay";
         assert_eq!(preview(FILE.to_owned(), pay, 3).input_for_trial(), Ok(&json!({ "account": "second" })));

@@ -23,7 +23,12 @@ use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
 fn state_of(trigger: &Trigger) -> &'static str {
-    if trigger.enabled { "active" } else { "disabled" }
+    match (trigger.enabled, &trigger.error) {
+        (false, _) => "disabled",
+        // The error of a webhook may be that of one wrong caller.
+        (true, Some(_)) if trigger.webhook.is_none() => "degraded",
+        (true, _) => "active",
+    }
 }
 
 fn switch(visit: &Visit, trigger: &Trigger, look: Look) -> Markup {

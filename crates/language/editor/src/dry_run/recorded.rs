@@ -20,8 +20,20 @@ type Exchange = (Effect, Value);
 pub struct Recorded {
     /// By the name of the task, oldest first.
     calls: BTreeMap<String, Vec<Exchange>>,
-    /// The result of each task that the latest job with it has run once, outside of any loop.
-    only: BTreeMap<String, Value>,
+    /// The call and the result of each task that the latest job with it has run once, outside of any loop.
+    only: BTreeMap<String, (Value, Value)>,
+}
+
+/// The fields of a `task` that determine its request.
+fn call_of(task: Option<&Value>) -> Value {
+    ["call", "with", "run"].into_iter().map(|key| task.and_then(|task| task.get(key)).cloned()).collect()
+}
+
+/// Whether the requests of the workflow in `definition` may differ between two jobs with the same data.
+pub(super) fn varies(definition: &Value) -> bool {
+    let text = definition.to_string();
+    let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric());
+    text.contains("$workflow.id") || words.any(|word| ["now", "startedAt", "uuid"].contains(&word))
 }
 
 fn unsealed(effect: Effect) -> Effect {
@@ -58,7 +70,9 @@ impl Recorded {
             let is_alone = tasks.iter().filter(|other| other.name == task.name).count() == 1
                 && trace.runs().all(|run| run.task != task.pointer || run.iterations.is_empty());
             match &exchanges[..] {
-                [(_, result)] if is_alone => self.only.insert(task.name.clone(), result.clone()),
+                [(_, result)] if is_alone => {
+                    self.only.insert(task.name.clone(), (call_of(definition.pointer(&task.pointer)), result.clone()))
+                }
                 _ => self.only.remove(&task.name),
             };
             self.calls.entry(task.name.clone()).or_default().extend(exchanges);
@@ -66,10 +80,11 @@ impl Recorded {
         Some(trace)
     }
 
-    /// The result of this `request` of the task `name`. If the task `is_alone`, with its name and outside of loops, its only result
+    /// The result of this `request` of the task `name`. If the task is given as `varying`, and its call is unchanged, its only result
     /// also stands for another request: that may have the time in it.
-    pub(super) fn result(&self, name: &str, request: &Effect, is_alone: bool) -> Option<&Value> {
+    pub(super) fn result(&self, name: &str, request: &Effect, varying: Option<&Value>) -> Option<&Value> {
         let same = self.calls.get(name)?.iter().rfind(|(effect, _)| effect == request).map(|(_, result)| result);
-        same.or(self.only.get(name).filter(|_| is_alone))
+        let only = self.only.get(name).filter(|(call, _)| varying.is_some() && *call == call_of(varying));
+        same.or(only.map(|(_, result)| result))
     }
 }

@@ -26,6 +26,8 @@ pub(in crate::pages) const FAILED_TASK: &str = "failed-task";
 pub(super) const BEGINNING: &str = "/";
 /// The beginning of the name of a field with a choice.
 const CHOICE: &str = "choice:";
+/// The field with the start and the version that the preview describes.
+const PLANNED: &str = "planned";
 
 fn address(visit: &Visit, job: &Job) -> Address {
     jobs::address(visit, job).below("retry")
@@ -54,6 +56,10 @@ pub(super) fn button(visit: &Visit, job: &Job, label: &str, from: &str, look: Lo
 
 fn field<'a>(filled: &'a Filled, name: &str) -> &'a str {
     filled.get(name).map_or("", String::as_str)
+}
+
+fn start_and_version(filled: &Filled) -> String {
+    format!("{} {}", field(filled, "version"), field(filled, "from"))
 }
 
 /// The ids of the choices in the form, each with its answer.
@@ -109,6 +115,13 @@ pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
         Err(error) => return respond(&visit, Err(error)).await,
     };
     let run = async {
+        if filled.get(PLANNED).is_some_and(|planned| *planned != start_and_version(&filled)) {
+            let error = Error::new(
+                ErrorKind::FailedPrecondition,
+                "nothing has run, because the start or the version has changed",
+            );
+            return Err(error.with_next_step("Check the new preview, and run the job again."));
+        }
         visit.call(retries::RETRY, Retry { job: job.id().to_owned(), options: options(&job, &filled)? }).await
     };
     let refused = match if filled.contains_key("run") { Some(Box::pin(run).await) } else { None } {
@@ -148,6 +161,7 @@ async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>
                 label for="retry-input" { "Input" }
                 textarea.code #retry-input name="input" rows="6" spellcheck="false" { (input) }
             }
+            input type="hidden" name=(PLANNED) value=(start_and_version(filled));
             (described(&plan))
             (choices(&plan, filled))
             div.buttons {
