@@ -82,6 +82,7 @@ await scenario('a failed job continues with a corrected version and input', {}, 
   await person.click('link', 'Continue with version 1.0.1');
   await person.sees('shop/settle:1.0.1', person.find('dialog'));
   const start = person.find('combobox', 'Start');
+  person.expectedStatuses.add(409);
   await start.selectOption('/');
   await person.click('button', 'Run the job again');
   await person.sees('Check the new preview');
