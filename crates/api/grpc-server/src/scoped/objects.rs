@@ -132,7 +132,8 @@ impl Call {
         if self.scope.has_whole_sites() {
             return Ok(self.pass(&self.message).await);
         }
-        let (mut request, refusal) = (self.request::<v1::GetReportRequest>()?, || self.scope.refusal("report.get"));
+        let (mut request, refusal) =
+            (self.request::<v1::GetReportRequest>()?, || self.scope.refusal("the report for namespace `*`"));
         if !request.jobs_only || !self.scope.queues.is_empty() {
             return Err(refusal());
         }
