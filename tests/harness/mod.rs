@@ -3,6 +3,7 @@
 //!
 //! The harness does not link the daemon: it starts the built binary and uses its public protocols.
 
+pub(crate) mod clock;
 pub(crate) mod cluster;
 pub(crate) mod engine;
 pub(crate) mod history;

@@ -6,6 +6,7 @@ use std::process::{self, Command, Stdio};
 
 use serde_json::Value;
 
+use super::clock::WallClock;
 use super::cluster::{Cluster, START_BOUND};
 use super::node::binary;
 use super::raw::{http_get, http_response, local_request, tcp};
@@ -41,22 +42,28 @@ pub(crate) struct Operator {
     endpoint: String,
     credential: Option<PathBuf>,
     key: Option<String>,
+    clock: Option<WallClock>,
 }
 
 impl Operator {
     /// An operator at the node with this endpoint, or at the first one that responds of several separated by commas.
     pub(crate) fn at(endpoint: String) -> Self {
-        Self { endpoint, credential: None, key: None }
+        Self { endpoint, credential: None, key: None, clock: None }
     }
 
     /// The same operator with the credential in `file`.
     pub(crate) fn with_credential(&self, file: PathBuf) -> Self {
-        Self { endpoint: self.endpoint.clone(), credential: Some(file), key: None }
+        Self { credential: Some(file), key: None, ..self.clone() }
     }
 
     /// The same operator with an API key.
     pub(crate) fn with_key(&self, key: &str) -> Self {
-        Self { endpoint: self.endpoint.clone(), credential: None, key: Some(key.to_owned()) }
+        Self { credential: None, key: Some(key.to_owned()), ..self.clone() }
+    }
+
+    /// The same operator on a machine with `clock`.
+    pub(crate) fn with_clock(&self, clock: &WallClock) -> Self {
+        Self { clock: Some(clock.clone()), ..self.clone() }
     }
 
     /// Creates an API key with these flags, and returns it.
@@ -74,6 +81,7 @@ impl Operator {
         command.args(arguments);
         command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default()).stdin(Stdio::null());
         command.envs(self.key.iter().map(|key| ("FLEET_API_KEY", key)));
+        command.envs(self.clock.iter().flat_map(WallClock::environment));
         command.current_dir(env!("CARGO_MANIFEST_DIR"));
         command
     }
