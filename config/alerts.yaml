@@ -70,7 +70,26 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The clock of node {{ $labels.node }} has jumped by {{ $value | humanizeDuration }}"
-          description: "Running jobs continue. Schedules, deadlines and silences follow the leader's clock. Check the time service."
+          description: "Running jobs continue. Check the time service, and run `fleetctl site time`."
+      - alert: ClockNotBelieved
+        expr: abs(fleet_clock_error_seconds) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of node {{ $labels.node }} differs from the site's time by {{ $value | humanizeDuration }}"
+          description: "The site keeps its own time. Set the clock, or run `fleetctl site confirm-time` if it is the leader's and right."
+      - alert: ClockOnProbation
+        expr: max(fleet_clock_probation) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Timers and schedules wait, because nothing has confirmed the leader's clock"
+          description: "They continue after some minutes. If the clock is wrong, set it now. `fleetctl site time` shows it."
+      - alert: LeasesLost
+        expr: fleet_robot_leases_lost >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "The robot of node {{ $labels.node }} has lost {{ $value }} leases within 15 minutes"
+          description: "Its jobs start again each time. If machines or links are slow, run `fleetctl site patience 5`."
 
   - name: jobs
     rules:
@@ -100,6 +119,12 @@ groups:
         annotations:
           summary: "{{ $value }} jobs wait for a robot"
           description: "Run `fleetctl queue list`."
+      - alert: TooManyDeadLetters
+        expr: max(fleet_jobs{state="dead_lettered"}) >= 80000
+        labels: { severity: critical }
+        annotations:
+          summary: "The site has {{ $value }} dead letters"
+          description: "Beyond 100,000, the oldest are deleted without a decision. Run `fleetctl deadletter list`."
       - alert: StreamLag
         expr: fleet_stream_lag > 1000
         for: 10m

@@ -202,8 +202,14 @@ store:
   # Memory for cached pages, in bytes.
   cache-bytes: 67108864
 
+clock:
+  # After a start with a clock more than 15 minutes ahead of the site's log, timers and schedules wait this long, unless other
+  # voters or the system's time synchronization confirm the time. The leader's value applies. See docs/operations/clocks.md.
+  probation-seconds: 300
+
 jobs:
-  # Days to keep an ended job with its result, logs and idempotency key; at least 30. The leader's value applies.
+  # Days to keep an ended job with its result, logs and idempotency key; at least 30. Only time in which the site runs counts.
+  # The leader's value applies.
   keep-days: 30
   # Most ended jobs to keep. Beyond this number, the oldest are deleted before `keep-days`, but not in their first hour. A
   # request with the idempotency key of a deleted job starts a new job. Default: no limit. The leader's value applies.

@@ -40,6 +40,23 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Node {{ $labels.instance }} uses {{ $value }} % of its processors" }
+      - alert: ClockNotBelieved
+        expr: abs(fleet_clock_error_seconds) > 0
+        labels: { severity: warning }
+        annotations: { summary: "The site does not believe the clock of node {{ $labels.instance }}" }
+      - alert: ClockOnProbation
+        expr: fleet_clock_probation == 1 and on (instance) fleet_leader == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Timers and schedules wait, because nothing has confirmed the leader's clock" }
+      - alert: LeasesLost
+        expr: fleet_robot_leases_lost >= 3
+        labels: { severity: warning }
+        annotations: { summary: "The robot of node {{ $labels.instance }} loses its leases; see `fleetctl site patience`" }
+      - alert: TooManyDeadLetters
+        expr: fleet_jobs{state="dead_lettered"} >= 80000 and on (instance) fleet_leader == 1
+        labels: { severity: critical }
+        annotations: { summary: "The site has {{ $value }} dead letters" }
       - alert: HighMemoryUsage
         expr: memory_usage_percent{job="fleet"} > 90
         for: 3m

@@ -31,6 +31,16 @@ tests:
       - { series: 'casare_disk_usage_percent{instance="b"}', values: 90x70 }
       - { series: 'fleet_certificate_expiry_seconds{instance="a"}', values: 259199x70 }
       - { series: 'fleet_certificate_expiry_seconds{instance="b"}', values: 259200x70 }
+      - { series: 'fleet_clock_error_seconds{instance="a"}', values: -31x70 }
+      - { series: 'fleet_clock_error_seconds{instance="b"}', values: 0x70 }
+      - { series: 'fleet_clock_probation{instance="a"}', values: 1x70 }
+      - { series: 'fleet_clock_probation{instance="b"}', values: 0x70 }
+      - { series: 'fleet_clock_probation{instance="c"}', values: 1x70 }
+      - { series: 'fleet_robot_leases_lost{instance="a"}', values: 3x70 }
+      - { series: 'fleet_robot_leases_lost{instance="b"}', values: 2x70 }
+      - { series: 'fleet_jobs{instance="a",state="dead_lettered"}', values: 80000x70 }
+      - { series: 'fleet_jobs{instance="b",state="dead_lettered"}', values: 79999x70 }
+      - { series: 'fleet_jobs{instance="c",state="dead_lettered"}', values: 80000x70 }
       - { series: 'error_rate{instance="a"}', values: 11x70 }
       - { series: 'error_rate{instance="b"}', values: 10x70 }
       - { series: 'error_rate{instance="c"}', values: 11x70 }
@@ -187,3 +197,23 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, service: shop/web }
             exp_annotations: { summary: "6 % of the requests to service shop/web fail" }
+      - alertname: ClockNotBelieved
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "The site does not believe the clock of node a" }
+      - alertname: ClockOnProbation
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "Timers and schedules wait, because nothing has confirmed the leader's clock" }
+      - alertname: LeasesLost
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "The robot of node a loses its leases; see `fleetctl site patience`" }
+      - alertname: TooManyDeadLetters
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, state: dead_lettered }
+            exp_annotations: { summary: "The site has 80000 dead letters" }

@@ -289,14 +289,18 @@ async fn jobs_continue_with_a_warning_when_the_clock_jumps() {
     let running = submit(&client, calls(&recorder.url(), "step", 3, 700)).await;
     until("a call", START_BOUND, || async { recorder.requests().pop().ok_or_else(String::new) }).await;
     std::fs::write(jump, "").expect("it is written");
-    let list = until_alert(&operator, "ClockJump", "firing").await;
+    until_alert(&operator, "ClockJump", "firing").await;
+    let list = until_alert(&operator, "ClockNotBelieved", "firing").await;
     let firing: Vec<_> =
         list["alerts"].as_array().expect("a list").iter().filter(|one| one["state"] == "firing").collect();
-    assert!(firing.len() == 1 && text(&firing[0]["summary"]).ends_with("jumped by 24 h"), "{list}");
+    let has_summary = |part: &str| firing.iter().any(|alert| text(&alert["summary"]).contains(part));
+    assert!(firing.len() == 2 && has_summary("jumped by 24 h") && has_summary("from the site's time by 2"), "{list}");
     until_state(&client, &running, "completed").await;
     until_state(&client, &submit(&client, set_only()).await, "completed").await;
     assert_eq!(recorder.requests().len(), 3, "no call is repeated");
-    // Its deadline is a time of day, which has passed.
+    // Its deadline is a time of day, which has passed only if the clock is right.
+    assert_eq!(operator.json(&["incident", "show", "1"]).await["escalations"], 0);
+    operator.must(&["site", "confirm-time", "--yes"]).await;
     until("the escalation", START_BOUND, || async {
         let incident = operator.json(&["incident", "show", "1"]).await;
         if incident["escalations"] == 1 { Ok(()) } else { Err(incident.to_string()) }

@@ -252,6 +252,8 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::ReplicasOpenReplicaSecrets => peer::OpenReplicaSecretsRequest { replica: 1 }.encode_to_vec(),
         Method::SecretValuesOpenSecret => peer::OpenSecretRequest { name: text("noise"), job: id() }.encode_to_vec(),
         Method::MaintenanceGetPause | Method::MaintenanceEndPause | Method::MaintenanceGetCommandVersions => Vec::new(),
+        Method::MaintenanceGetSiteTiming | Method::MaintenanceConfirmTime => Vec::new(),
+        Method::MaintenanceSetPatience => v1::SetPatienceRequest { factor: 1 }.encode_to_vec(),
         // Without an end, so that no damaged request pauses the site for long.
         Method::MaintenanceStartPause => v1::StartPauseRequest { reason: job, ..Default::default() }.encode_to_vec(),
         Method::MaintenanceGetNodeProcess

@@ -37,6 +37,7 @@ const CLOSED: &str = "
     BackupPutBackupPlan BackupDeleteBackupPlan
     DiagnosticsGetConfig DiagnosticsGetConfigDiff DiagnosticsReloadConfig DiagnosticsGetNodeDiagnostics
     LogsListNodeLogs LogsArchiveLogs MaintenanceStartPause MaintenanceEndPause MaintenanceRestartNode MaintenanceStopNode
+    MaintenanceConfirmTime MaintenanceSetPatience
     MaintenanceIsolateNode MonitorGetSecurityReport MonitorGetPerformance MonitorListStreams
     MonitorListRunEvents SchemasPublishContract SchemasDeleteContract
     SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
@@ -258,6 +259,7 @@ fn about_the_fleet(method: Method) -> Option<Vec<Row>> {
         | Method::CatalogCheckFiles
         | Method::AlertsGetAnnouncement
         | Method::MaintenanceGetPause
+        | Method::MaintenanceGetSiteTiming
         | Method::MaintenanceGetCommandVersions => Row::Shared(Vec::new()),
         Method::MaintenanceGetNodeProcess | Method::MaintenanceGetNodeLoad | Method::MaintenanceGetNodeChecks => {
             Row::Shared(v1::NamedNode { node: "node-1".to_owned() }.encode_to_vec())

@@ -8,6 +8,7 @@ pub mod policies;
 pub mod queue;
 pub mod quotas;
 pub(crate) mod reach;
+pub mod retention;
 pub mod routing;
 pub mod schedules;
 pub mod session;

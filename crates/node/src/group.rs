@@ -10,7 +10,7 @@ use tokio::sync::{broadcast, watch};
 use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{BootInstant, Clock, Error, ErrorKind};
 use fleet_replication::command::{Action, Command, Outcome};
-use fleet_replication::{AppliedEntry, Group, Status};
+use fleet_replication::{AppliedEntry, Group, Solitude, Status};
 use fleet_store::record::{CommandId, Content, Payload};
 use fleet_store::{StateReader, Store};
 
@@ -102,6 +102,14 @@ impl ports::Group for SiteGroup {
             Ok(Content::Blob { digest, length: length as u64 })
         }
         .boxed()
+    }
+
+    fn solitude(&self) -> Option<Solitude> {
+        self.group.solitude()
+    }
+
+    fn is_alone(&self) -> bool {
+        self.group.is_alone()
     }
 
     fn has_room(&self) -> Result<bool, Error> {

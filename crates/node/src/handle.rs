@@ -51,7 +51,7 @@ pub struct NodeConfig {
     pub node: NodeId,
     /// Its boot number, already stored.
     pub boot: u64,
-    /// The site's timing.
+    /// The timing of a site without patience.
     pub timing: Timing,
     /// Name, slots, tags and capabilities of its robot.
     pub robot: RobotReport,
@@ -399,8 +399,6 @@ fn robot_arguments(
     deps: Arc<ExecutionDeps>,
     capabilities: watch::Receiver<Vec<String>>,
 ) -> RobotArguments {
-    let now = ports.clock.boot_now();
-    let wait = if config.guards_gone { Duration::ZERO } else { config.timing.robot_lease };
     RobotArguments {
         node: config.node,
         boot: config.boot,
@@ -410,8 +408,8 @@ fn robot_arguments(
         deps,
         port: Arc::clone(&ports.robot_link),
         server,
-        leader_status: ports.group.leader_status(),
-        opens_after: now.saturating_add(wait),
+        group: Arc::clone(&ports.group),
+        started_at: ports.clock.boot_now(),
         number_last: Arc::new(AtomicU64::new(0)),
         guards_gone: config.guards_gone,
     }

@@ -19,6 +19,7 @@ mod words;
 use std::time::Duration;
 
 use fleet_node::{JobAction, JobRequest};
+use fleet_replication::command::{Action, TIME_VERSION, TimeCommand};
 use fleet_store::record::{CommandId, JobState};
 use fleet_workflow::machine::event::Event;
 
@@ -253,8 +254,17 @@ async fn ended_job_is_deleted_after_its_retention() {
     let old = fleet.submit(1, "").await;
     fleet.log.reaches(old, JobState::Completed).await;
     let live = fleet.submit(1, "call").await;
-    tokio::time::sleep(ENDED_JOB_RETENTION - Duration::from_secs(5)).await;
-    assert_eq!(fleet.log.job(old).state, JobState::Completed);
+    fleet.log.commit(Action::Gate { version: TIME_VERSION }).await.unwrap();
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let count = |from_ms, added_ms| fleet.log.commit(Action::Time(TimeCommand::Count { from_ms, added_ms }));
+    let retention_ms = u64::try_from(ENDED_JOB_RETENTION.as_millis()).unwrap();
+
+    count(0, 0).await.unwrap();
+    count(0, retention_ms - 1).await.unwrap();
+    tokio::time::sleep(ENDED_JOB_RETENTION + Duration::from_secs(120)).await;
+    assert_eq!(fleet.log.job(old).state, JobState::Completed, "only counted time ages a job");
+
+    count(retention_ms - 1, 1).await.unwrap();
     tokio::time::sleep(Duration::from_secs(120)).await;
     assert!(!fleet.log.has(old), "it ended longer ago than the retention");
     fleet.effects.next().await.end.send(done()).unwrap();

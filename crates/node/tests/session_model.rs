@@ -67,7 +67,22 @@ fn walk_finishing(seed: u64, without: Option<Rule>) -> Finding {
     walk_in(World::finishing(without, random.chance(50)), random)
 }
 
-fn walk_in(mut world: World, mut random: Random) -> Finding {
+/// The same at a site whose patience changes.
+fn walk_patient(seed: u64) -> Finding {
+    let mut random = Random::new(seed);
+    let world = if random.chance(25) { World::finishing(None, true) } else { World::new(None, random.chance(50)) };
+    walk_with(world, random, |world, random| match random.below(100) {
+        0..=3 => Step::SetPatience(world.hints[0], [1, 1, 2, 3][random.below(4)]),
+        4..=5 => Step::Wait(1_900),
+        _ => choose(world, random),
+    })
+}
+
+fn walk_in(world: World, random: Random) -> Finding {
+    walk_with(world, random, choose)
+}
+
+fn walk_with(mut world: World, mut random: Random, choose: fn(&World, &mut Random) -> Step) -> Finding {
     for _ in 0..STEPS {
         let step = choose(&world, &mut random);
         world.step(step);
@@ -162,6 +177,13 @@ fn random_walks_find_no_violation() {
 fn random_walks_with_on_disconnect_finish_find_no_violation() {
     for_each_seed(TestSize::from_env().choose(3_000, 40_000, 2_000_000), |seed| {
         assert_eq!(walk_finishing(seed, None), Finding::Nothing);
+    });
+}
+
+#[test]
+fn random_walks_with_changing_patience_find_no_violation() {
+    for_each_seed(TestSize::from_env().choose(3_000, 40_000, 2_000_000), |seed| {
+        assert_eq!(walk_patient(seed), Finding::Nothing);
     });
 }
 

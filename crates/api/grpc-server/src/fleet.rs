@@ -12,6 +12,7 @@ mod queues;
 mod retries;
 mod rpc;
 pub(crate) mod schedules;
+mod site_checks;
 mod triggers;
 mod voters;
 mod waiting;
@@ -20,7 +21,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock, site_clock};
 use fleet_http_server::{Base, FactsSource, HealthStatus};
 use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
 use fleet_membership::Membership;
@@ -293,6 +294,9 @@ impl FleetService {
     async fn checks(&self, local_only: bool) -> Vec<v1::Check> {
         let mut checks = (self.doctor)(local_only).await;
         checks.extend(pause::check(&self.site, &self.identity.name).filter(|_| !local_only));
+        if !local_only {
+            checks.extend(site_checks::all(&self.site, &self.identity.name));
+        }
         messages(checks)
     }
 
@@ -301,7 +305,7 @@ impl FleetService {
         if !request.drain {
             self.node.undrain(record.id).await.map_err(|error| self.site.node_failed(error))?;
         } else if record.standing != NodeStanding::ISOLATED {
-            let at = |ms| SystemClock.now().saturating_add(std::time::Duration::from_millis(ms));
+            let at = |ms| site_clock().now().saturating_add(std::time::Duration::from_millis(ms));
             let deadline = request.deadline_ms.map(at);
             self.node.drain(record.id, deadline).await.map_err(|error| self.site.node_failed(error))?;
         }
@@ -366,7 +370,8 @@ impl FleetService {
             status => status,
         };
         let pause = pause::check(&self.site, &self.identity.name);
-        let checks = messages(health.checks_at(&self.identity.name).chain([voters]).chain(pause));
+        let problems = site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok());
+        let checks = messages(health.checks_at(&self.identity.name).chain([voters]).chain(pause).chain(problems));
         let mut nodes = std::collections::HashMap::new();
         for node in known {
             *nodes.entry(node.state).or_default() += 1;

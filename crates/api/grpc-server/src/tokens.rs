@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Digest, Error, ErrorKind, SiteName, SystemClock, Timestamp};
+use fleet_core::{Clock, Digest, Error, ErrorKind, SiteName, Timestamp, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, TokenGrant};
 use fleet_site_access::{Site, not_found, read_failed};
@@ -43,7 +43,7 @@ pub async fn create(
         return Err(refused(format!("a token admits at most {USES_MAX} nodes")));
     }
     let token = JoinToken::generate(root, identity.group_id)?;
-    let expires_at = SystemClock.now().saturating_add(lifetime);
+    let expires_at = site_clock().now().saturating_add(lifetime);
     let grant = TokenGrant { token: token.id, secret: token.secret_digest(), site: wanted, uses, expires_at };
     site.propose(if is_own { Action::CreateToken(grant) } else { Action::GrantFounding(grant) }).await?;
     Ok(v1::CreateTokenResponse {
@@ -89,7 +89,7 @@ fn lifetime(ttl_ms: Option<u64>) -> Result<Duration, String> {
 /// If this node does not lead or the store failed.
 pub(crate) async fn list(site: &Site) -> Result<v1::ListTokensResponse, Error> {
     let state = site.current_reader().await?;
-    let now = SystemClock.now();
+    let now = site_clock().now();
     let mut tokens = live(&state, now, READ_AT_ONCE)?;
     tokens.sort_by_key(|(_, token)| token.created_at);
     let tokens = tokens

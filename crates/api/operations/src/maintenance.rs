@@ -2,11 +2,12 @@
 
 pub mod nodes;
 pub mod sites;
+pub mod timing;
 
 use crate::Nothing;
 use crate::declaration::operations;
 use crate::nodes::Which;
-use crate::views::maintenance::{NamedNode, Pauses, Stores, VerifiedNode, Versions};
+use crate::views::maintenance::{NamedNode, Pauses, SiteTiming, Stores, VerifiedNode, Versions};
 
 operations! {
     /// Show which sites are paused
@@ -17,6 +18,12 @@ operations! {
     DISABLE: Nothing => Pauses = "maintenance disable", MaintenanceEndPause, Post "/maintenance/disable", sites::disable, at_all_sites;
     /// List the versions of all nodes
     VERSION: Nothing => Versions = "version", MaintenanceGetCommandVersions, Get "/versions", sites::versions, at_all_sites;
+    /// Show the time that the site believes, the clocks that it does not, and its patience
+    TIME: Nothing => SiteTiming = "site time", MaintenanceGetSiteTiming, Get "/site/time", timing::show;
+    /// Make the site believe the clock of its leader; timers and schedules that are due by that clock fire
+    CONFIRM_TIME: Nothing => SiteTiming = "site confirm-time", MaintenanceConfirmTime, Post "/site/time/confirm", timing::confirm;
+    /// Lengthen the times of elections and leases, for slow machines or links
+    PATIENCE: timing::Patience => SiteTiming = "site patience", MaintenanceSetPatience, Post "/site/patience", timing::set_patience;
     /// Wait until a node runs no jobs
     WAIT: nodes::Wait => NamedNode = "node wait", MaintenanceGetNodeLoad, Get "/nodes/{node}/wait", nodes::wait;
     /// Fail unless a node is up, healthy, caught up and connected

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
 use axum::response::Response;
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_http_server::Base;
 use fleet_http_server::session::CSRF;
 use fleet_operations::AnyOperation;
@@ -83,7 +83,7 @@ impl FromRequestParts<Caller> for Visit {
             segments,
             csrf: head.headers.get(CSRF).and_then(|token| token.to_str().ok()).unwrap_or_default().to_owned(),
             status,
-            now_ms: SystemClock.now().0,
+            now_ms: site_clock().now().0,
             began: Instant::now(),
             download: OnceLock::new(),
             person: OnceCell::new(),

@@ -123,6 +123,10 @@ pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 pub const TIMERS_PER_ENTRY_MAX: usize = 1_000;
 /// Default minimum retention of an ended job with its result and idempotency key.
 pub const ENDED_JOB_RETENTION: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// Most dead letters of a site. Beyond this number, the oldest open ones expire like other ended jobs.
+pub const DEAD_LETTERS_MAX: u64 = 100_000;
+/// The number of dead letters from which the site warns of that limit.
+pub const DEAD_LETTERS_WARNING: u64 = DEAD_LETTERS_MAX / 5 * 4;
 /// Most ended jobs deleted in one log entry.
 pub const PURGED_JOBS_PER_ENTRY_MAX: usize = 100;
 /// Most rows of one kind deleted in one log entry.

@@ -24,6 +24,11 @@ impl Timestamp {
     pub fn saturating_since(self, earlier: Self) -> Duration {
         Duration::from_millis(self.0.saturating_sub(earlier.0))
     }
+
+    /// Time between this and `other`, whichever is earlier.
+    pub fn distance_to(self, other: Self) -> Duration {
+        Duration::from_millis(self.0.abs_diff(other.0))
+    }
 }
 
 impl fmt::Display for Timestamp {
@@ -43,6 +48,16 @@ impl fmt::Display for Timestamp {
 pub struct BootInstant(pub Duration);
 
 impl BootInstant {
+    /// The end of a lease that does not end. It is early enough that adding a duration does not overflow.
+    pub const NEVER: Self = Self(Duration::from_secs(100 * 365 * 24 * 60 * 60));
+
+    /// The end of a lease that was to end at this instant, after a renewal until `end`. Only a lease without an end
+    /// becomes shorter.
+    #[must_use]
+    pub fn renewed_until(self, end: Self) -> Self {
+        if self == Self::NEVER { end } else { self.max(end) }
+    }
+
     /// Time since `earlier`; zero if `earlier` is later.
     pub fn saturating_since(self, earlier: Self) -> Duration {
         self.0.saturating_sub(earlier.0)
@@ -60,6 +75,26 @@ pub trait Clock: Send + Sync + 'static {
     fn now(&self) -> Timestamp;
     /// Current time of the lease clock.
     fn boot_now(&self) -> BootInstant;
+
+    /// While the wall time is on probation: the last time that was believed. Nothing that is due after it may fire.
+    fn probation_from(&self) -> Option<Timestamp> {
+        None
+    }
+
+    /// The time up to which timers fire and data expires.
+    fn due_until(&self) -> Timestamp {
+        self.probation_from().unwrap_or_else(|| self.now())
+    }
+
+    /// Whether the wall time may be used for jobs. A node must first compare it with the time of its site.
+    fn is_set(&self) -> bool {
+        true
+    }
+}
+
+/// The earliest time that a right clock can show to this program, milliseconds since 1970: 2026-01-01T00:00:00Z.
+pub const fn earliest_possible_ms() -> u64 {
+    1_767_225_600_000
 }
 
 /// The machine's clocks.

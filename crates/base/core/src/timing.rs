@@ -33,6 +33,8 @@ impl Timing {
         rank_step_of_five: Duration::from_millis(100),
         robot_lease: Duration::from_millis(2_000),
     };
+    /// The largest factor by which a site may lengthen these times: its *patience*.
+    pub const PATIENCE_MAX: u32 = 30;
     /// Safety margin between the robot's clock and the leader's, percent of a lease.
     pub const CLOCK_MARGIN_PERCENT: u32 = 1;
 
@@ -66,7 +68,12 @@ impl Timing {
 
     /// The lease as the robot counts it: shorter by the clock margin.
     pub const fn robot_lease_at_robot(&self) -> Duration {
-        Duration::from_nanos(self.robot_lease.as_nanos() as u64 / 100 * (100 - Self::CLOCK_MARGIN_PERCENT as u64))
+        Self::without_margin(self.robot_lease)
+    }
+
+    /// The time that has certainly passed on every clock while one clock counted `time`.
+    pub const fn without_margin(time: Duration) -> Duration {
+        Duration::from_nanos(time.as_nanos() as u64 / 100 * (100 - Self::CLOCK_MARGIN_PERCENT as u64))
     }
 
     /// How long the leader waits for a disconnected robot that may continue a job for `within`: longer by the clock

@@ -238,6 +238,9 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::MaintenanceStopNode, change("node.stop").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceIsolateNode, change("node.isolate").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceGetCommandVersions, read("node.list").remote().shared().patient()),
+    (Method::MaintenanceGetSiteTiming, read("maintenance.status").remote().shared().patient()),
+    (Method::MaintenanceConfirmTime, change("site.confirm-time").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceSetPatience, change("site.patience").by_nodes().remote().idempotent().patient()),
 
     // Monitor
     (Method::MonitorGetHealth, read("fleet.health").by_nodes().remote().shared()),

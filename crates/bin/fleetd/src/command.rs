@@ -112,6 +112,7 @@ fn has_token(settings: &Settings, (_, token, token_file): &JoinWords) -> bool {
 fn run_node((configuration, settings): (Configuration, Settings), join: JoinWords) -> Result<ExitCode, Error> {
     let (has_token, beginning) = (has_token(&settings, &join), beginning(&settings, join));
     let founds = matches!(beginning, Beginning::Found) && is_new(&settings);
+    fleet_core::site_clock().await_site();
     let metrics = telemetry::start_metrics()?;
     let log = telemetry::start_logs(&settings)?;
     if has_token && founds {

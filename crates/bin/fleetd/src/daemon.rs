@@ -123,7 +123,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let listener = Listener::bind(settings.listen, start::parts::listener_options(&tls, identity.dev))?;
     let membership = start::parts::start_membership(settings, &identity, store).await?;
     recovery::lost_majority::carry_out(store, identity.group_id, directory).await?;
-    let group = start::parts::open_group(&identity, store, &peers, peer).await?;
+    let group = start::parts::open_group(&identity, store, &peers, peer, settings.clock_probation).await?;
     let site = Site::new(group, store.clone(), peers.clone(), identity.site.as_str());
     let site_rules = start::parts::site_rules(settings, &identity);
     let catalog = tasks::catalog::open(store, &tls, site_rules.clone()).await?;
@@ -346,7 +346,7 @@ async fn stop_work(parts: &Parts, effects: &EffectsPort, grace: Duration) {
     sites::between_sites::stop(&parts.sites).await;
 }
 
-/// The clock of all parts started here.
+/// The machine's clock, for certificates and for the catalog, which all sites share.
 fn clock() -> Arc<SystemClock> {
     Arc::new(SystemClock)
 }

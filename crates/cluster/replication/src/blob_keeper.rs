@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{Digest, GroupId};
+use fleet_core::{Clock, Digest, GroupId};
 use fleet_store::state::tables::BLOB_USES;
 use fleet_store::{StateRead, Store};
 use tokio::sync::watch;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fleet_core::{BootInstant, Digest, NodeId};
+use fleet_core::{BootInstant, Clock, Digest, NodeId};
 use fleet_store::Store;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;

@@ -17,11 +17,12 @@ mod moving;
 mod outcome;
 mod publication;
 mod refusal;
+mod time;
 
 pub use access::AccessCommand;
 pub use action::{
     ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, OPERATIONS_VERSION, Records,
-    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TEAMS_VERSION,
+    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TEAMS_VERSION, TIME_VERSION,
     TOOLS_VERSION, TokenGrant, TrustEntry,
 };
 pub use batch::Batch;
@@ -35,13 +36,14 @@ pub use moving::{Arriving, Moving, Report};
 pub use outcome::Outcome;
 pub use publication::{Publication, Taken};
 pub use refusal::{ManagedObject, Refusal};
+pub use time::{PatienceCommand, TimeCommand};
 
 use fleet_core::Timestamp;
 use fleet_store::record::CommandId;
 use serde::{Deserialize, Serialize};
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = TEAMS_VERSION;
+pub const COMMAND_VERSION: u32 = TIME_VERSION;
 
 /// The interpreter version to which a site with this gate of command versions pins jobs at their first start. All its
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
@@ -60,7 +62,7 @@ pub fn interpreter_of(gate: u32) -> u32 {
 pub struct Command {
     /// Identifies the command in repeats.
     pub id: CommandId,
-    /// The proposer's wall time. Applying the command uses no other clock.
+    /// The site's time at the proposer. Applying the command uses no other clock.
     pub at: Timestamp,
     /// The change.
     pub action: Action,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fleet_core::{BootInstant, NodeId};
+use fleet_core::{BootInstant, Clock, NodeId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -25,7 +25,7 @@ pub(crate) struct Elections {
 
 impl Elections {
     pub(crate) async fn run(self) {
-        let mut tick = tokio::time::interval(self.member.timing.watchdog_tick);
+        let mut tick = tokio::time::interval(self.member.base_timing.watchdog_tick);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut tried_at = None;
         let mut terms = Terms::begin(self.status.borrow().term, self.member.clock.boot_now());
@@ -35,7 +35,7 @@ impl Elections {
             if self.status.borrow().is_stopped() {
                 return;
             }
-            if self.member.superseded_by().is_some() || !watchdog::should_poll(&outlook, &self.member.timing) {
+            if self.member.superseded_by().is_some() || !watchdog::should_poll(&outlook, &self.member.timing()) {
                 continue;
             }
             if !self.poll(&outlook).await {
@@ -43,7 +43,7 @@ impl Elections {
             }
             // A leader may have made contact while the poll was running.
             let outlook = self.outlook(tried_at, &mut terms);
-            if !watchdog::should_poll(&outlook, &self.member.timing) {
+            if !watchdog::should_poll(&outlook, &self.member.timing()) {
                 continue;
             }
             // The only voter, as in the trial of a backup, has lost contact with nobody.
@@ -86,10 +86,10 @@ impl Elections {
     /// Polls all other voters until enough of them agree. Voters that do not reply within one rank step do not count.
     async fn poll(&self, outlook: &Outlook) -> bool {
         let own_last_log = self.raft.data_metrics().borrow().last_log;
-        let lease = self.member.timing.group_lease;
+        let lease = self.member.timing().group_lease;
         let others: BTreeSet<NodeId> =
             outlook.voters.iter().flatten().copied().filter(|voter| *voter != outlook.node).collect();
-        let deadline = self.member.timing.rank_step(others.len() + 1);
+        let deadline = self.member.timing().rank_step(others.len() + 1);
         let mut calls = JoinSet::new();
         for voter in others {
             let member = Arc::clone(&self.member);

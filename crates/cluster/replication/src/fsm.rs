@@ -29,9 +29,11 @@ mod holder;
 mod import;
 mod leases;
 mod lifecycle;
+mod losses;
 mod mirrors;
 mod moves;
 mod node;
+mod patience;
 mod pause;
 mod policies;
 mod queues;
@@ -46,6 +48,7 @@ mod site;
 mod submit;
 mod subscriptions;
 mod terms;
+mod time;
 mod timer;
 mod token;
 mod transition;
@@ -56,7 +59,8 @@ pub use event::Event;
 
 use fleet_core::Fence;
 use fleet_store::state::jobs::site as read_site;
-use fleet_store::state::tables::{AUDIENCE, SITE, TASK_AUDIENCE};
+use fleet_store::state::tables::{AUDIENCE, SITE, TASK_AUDIENCE, TIMELINE};
+use fleet_store::state::time::timeline as read_timeline;
 use fleet_store::{Error, StateTransaction};
 
 use crate::command::{Action, Command, Moving, Outcome, Refusal};
@@ -90,11 +94,12 @@ pub fn apply(
     commands: &[Command],
 ) -> Result<Vec<Applied>, Error> {
     let before = read_site(transaction)?;
-    let mut scope = Scope::new(transaction, entry, before.clone());
+    let timeline_before = read_timeline(transaction)?;
+    let mut scope = Scope::new(transaction, entry, before.clone(), timeline_before);
     let mut applied = Vec::with_capacity(commands.len());
     for (position, command) in (0_u32..).zip(commands) {
         scope.begin(command, Fence::mint(entry.epoch, entry.index, position));
-        let applied_one = apply_one(&mut scope, &command.action);
+        let applied_one = apply_one(&mut scope, command);
         let outcome = match applied_one.and_then(|outcome| lifecycle::store_events(&mut scope).map(|()| outcome)) {
             Ok(outcome) => outcome,
             Err(Halt::Refused(refusal)) => Outcome::Refused(refusal),
@@ -105,10 +110,14 @@ pub fn apply(
     if scope.site != before {
         scope.transaction.put(&SITE, &(), &scope.site)?;
     }
+    if let Some(timeline) = scope.timeline.filter(|_| scope.timeline != timeline_before) {
+        scope.transaction.put(&TIMELINE, &(), &timeline)?;
+    }
     Ok(applied)
 }
 
-fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt> {
+fn apply_one(scope: &mut Scope<'_, '_>, command: &Command) -> Result<Outcome, Halt> {
+    let action = &command.action;
     if scope.site.founding.is_none() && !matches!(action, Action::Found(_) | Action::Lead { .. }) {
         return Err(Refusal::NotFounded.into());
     }
@@ -167,6 +176,9 @@ fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt
         Action::Import(imported) => import::apply(scope, imported),
         Action::Draft(command) => drafts::apply(scope, command),
         Action::Graph(command) => graphs::apply(scope, command),
+        Action::Time(change) => time::apply(scope, *change, command.at),
+        Action::Patience(command) => patience::apply(scope, *command),
+        Action::ForgetJobs { before, jobs } => forget::forget_listed(scope, *before, jobs),
     }
 }
 

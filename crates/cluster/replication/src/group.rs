@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fleet_core::encoding::CodecError;
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
-use fleet_core::{BootInstant, Clock, Digest, GroupId, NodeId};
-use fleet_store::state::jobs;
+use fleet_core::{BootInstant, Digest, GroupId, NodeId};
+use fleet_store::state::{jobs, time};
 use fleet_store::{LogFact, StateReader, Store};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
@@ -24,9 +25,10 @@ use crate::consensus::{Raft, VoterId, applied_index};
 use crate::election::Elections;
 use crate::error::Error;
 use crate::leadership::Leadership;
-use crate::log_storage::LogStorage;
-use crate::member::{Identity, Member};
+use crate::log_storage::{LogMeter, LogStorage};
+use crate::member::{Identity, Member, Solitude};
 use crate::network::{Clients, GroupNetwork};
+use crate::pace::Pace;
 use crate::proposer::{self, Proposal, Proposer};
 use crate::read_index::{self, Confirmations, Confirmed, Question};
 use crate::recover::stored_epoch;
@@ -36,6 +38,8 @@ use crate::state_machine::{AppliedEntry, ApplyCommands, StateMachine};
 use crate::status::Status;
 use crate::survey::{self, Survey};
 use crate::takeover;
+use crate::timekeeper::{LeaderTime, LoggedTime, Timekeeper};
+use crate::timekeeping::{TimeConfig, Timekeeping};
 use crate::upkeep::{self, Upkeep};
 
 /// Most applied entries that a slow watcher may be behind before it misses some.
@@ -51,10 +55,12 @@ pub struct GroupConfig {
     pub group: GroupId,
     /// Its epoch when the node joined or founded it. A later epoch in the store wins.
     pub epoch: u64,
-    /// Its durations.
+    /// Its durations, which the site's patience lengthens.
     pub timing: Timing,
-    /// The clocks.
-    pub clock: Arc<dyn Clock>,
+    /// The site's clock on this node. The group sets it.
+    pub clock: Arc<SiteClock>,
+    /// How it treats wall clocks.
+    pub time: TimeConfig,
     /// The connection to its other nodes.
     pub network: Arc<dyn GroupNetwork>,
     /// The state machine: [`crate::fsm::apply`], or a test's own.
@@ -82,7 +88,7 @@ struct Inner {
     tasks: Mutex<Vec<JoinHandle<()>>>,
 }
 
-/// openraft's settings: its election timer is off, and only the size of the log triggers a purge.
+/// openraft's settings: its timers for elections and heartbeats are off, and only the size of the log triggers a purge.
 fn raft_config(config: &GroupConfig) -> Result<Arc<Config>, Error> {
     let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     let config = Config {
@@ -91,11 +97,14 @@ fn raft_config(config: &GroupConfig) -> Result<Arc<Config>, Error> {
         election_timeout_min: millis(config.timing.election_min),
         election_timeout_max: millis(config.timing.group_lease),
         enable_elect: false,
+        enable_heartbeat: false,
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         ..Config::default()
     };
-    config.validate().map(Arc::new).map_err(|error| Error::consensus("open the group", &error))
+    let valid = config.validate().map_err(|error| Error::consensus("open the group", &error))?;
+    // Without its timer, openraft uses this interval only as the deadline for replies: see `pace`.
+    Ok(Arc::new(Config { heartbeat_interval: valid.election_timeout_max * u64::from(Timing::PATIENCE_MAX), ..valid }))
 }
 
 /// Checks that robots keep their leases when a leader fails, for any number of voters.
@@ -121,7 +130,7 @@ impl Group {
         let operation = "open the group";
         check_timing(&config.timing)?;
         let settings = raft_config(&config)?;
-        let GroupConfig { store, group, epoch, timing, clock, network, apply_commands } = config;
+        let GroupConfig { store, group, epoch, timing, clock, time, network, apply_commands } = config;
         let epoch = match stored_epoch(&store, group)? {
             Some(stored) => stored.max(epoch),
             None => epoch,
@@ -130,7 +139,14 @@ impl Group {
         saved.map_err(Error::store(operation))?;
         let run = store.raise_counter(RUN_COUNTER).await.map_err(Error::store(operation))?;
         let identity = Identity { group, epoch, node: store.node_id(), run };
-        let member = Arc::new(Member::new(identity, timing, clock, network));
+
+        let state = store.reader(group).map_err(Error::store(operation))?;
+        let logged = LoggedTime::read(&state).map_err(Error::store(operation))?;
+        let timekeeper = Timekeeper::start(time.probation, clock.machine_reading(), &logged);
+        let member = Arc::new(Member::new(identity, timing, clock, timekeeper, network));
+        member.set_patience(time::patience(&state).map_err(Error::store(operation))?.factor);
+        drop(state);
+
         let watchers = broadcast::Sender::new(WATCHER_ENTRIES_MAX);
         let log = LogStorage::new(store.clone(), group);
         let meter = log.meter();
@@ -138,8 +154,18 @@ impl Group {
         let clients = Clients { member: Arc::clone(&member) };
         let raft = Raft::new(VoterId(member.node), settings, clients, log, machine);
         let raft = raft.await.map_err(|error| Error::consensus(operation, &error))?;
+        Ok(Self::start_tasks(member, raft, store, meter, watchers, time))
+    }
 
-        let (status_sender, status) = watch::channel(Status { epoch, ..Status::default() });
+    fn start_tasks(
+        member: Arc<Member>,
+        raft: Raft,
+        store: Store,
+        meter: LogMeter,
+        watchers: broadcast::Sender<Arc<AppliedEntry>>,
+        time: TimeConfig,
+    ) -> Self {
+        let (status_sender, status) = watch::channel(Status { epoch: member.epoch, ..Status::default() });
         let (site, site_receiver) = watch::channel(None);
         let (proposals, proposal_queue) = mpsc::channel(proposer::WAITING_MAX);
         let (questions, question_queue) = mpsc::channel(read_index::WAITING_MAX);
@@ -150,12 +176,8 @@ impl Group {
             status: status.clone(),
             site: site_receiver.clone(),
         };
-        let proposer = Proposer {
-            raft: raft.clone(),
-            status: status.clone(),
-            queue: proposal_queue,
-            group_lease: member.timing.group_lease,
-        };
+        let proposer =
+            Proposer { raft: raft.clone(), status: status.clone(), queue: proposal_queue, member: Arc::clone(&member) };
         let confirmations = Confirmations {
             member: Arc::clone(&member),
             raft: raft.clone(),
@@ -171,6 +193,16 @@ impl Group {
             site: site_receiver,
         };
         let blob_keeper = BlobKeeper { member: Arc::clone(&member), store: store.clone(), status: status.clone() };
+        let pace =
+            Pace { member: Arc::clone(&member), raft: raft.clone(), store: store.clone(), status: status.clone() };
+        let timekeeping = Timekeeping {
+            member: Arc::clone(&member),
+            raft: raft.clone(),
+            store: store.clone(),
+            status: status.clone(),
+            synchronized_time: time.synchronized_time,
+        };
+
         let tasks = vec![
             tokio::spawn(leadership.run()),
             tokio::spawn(elections.run()),
@@ -178,12 +210,14 @@ impl Group {
             tokio::spawn(confirmations.run()),
             tokio::spawn(upkeep.run()),
             tokio::spawn(blob_keeper.run()),
+            tokio::spawn(pace.run()),
+            tokio::spawn(timekeeping.run()),
         ];
         let server = Server::new(Arc::clone(&member), raft.clone(), store.clone(), status.clone());
         let tasks = Mutex::new(tasks);
         let gate = AtomicU32::new(BASELINE_VERSION);
         let inner = Inner { member, raft, store, server, status, site, proposals, questions, gate, watchers, tasks };
-        Ok(Self { inner: Arc::new(inner) })
+        Self { inner: Arc::new(inner) }
     }
 
     /// Makes this node the only voter of a new group. Does nothing if the group has members already.
@@ -203,8 +237,8 @@ impl Group {
         self.inner.server.handle(sender, request).await
     }
 
-    /// Proposes `command` and waits until it is committed and applied on this node, for at most `deadline`. After that
-    /// its outcome is unknown, and the same command may be proposed again.
+    /// Proposes `command` and waits until it is committed and applied on this node, for at most `deadline` times the
+    /// site's patience. After that its outcome is unknown, and the same command may be proposed again.
     pub async fn propose(&self, command: Command, deadline: Duration) -> Result<Outcome, Error> {
         let operation = "propose a command";
         if self.serving_term().is_none() {
@@ -218,7 +252,7 @@ impl Group {
             mpsc::error::TrySendError::Full(_) => Error::QueueFull { operation, queue: proposer::QUEUE },
             mpsc::error::TrySendError::Closed(_) => Error::Stopped { operation },
         })?;
-        match tokio::time::timeout(deadline, answer).await {
+        match tokio::time::timeout(deadline * self.inner.member.patience(), answer).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) | Err(_) => Err(Error::OutcomeUnknown),
         }
@@ -298,6 +332,28 @@ impl Group {
     /// Lets the other voters elect a successor, if this node leads. Returns whether it started to; the status shows the result.
     pub fn step_down(&self) -> bool {
         self.serving_term().is_some_and(|term| self.inner.member.step_down(term))
+    }
+
+    /// The site's time as this node knows it, and the clocks that the site does not believe.
+    pub fn site_time(&self) -> LeaderTime {
+        let member = &self.inner.member;
+        member.timekeeper().report(member.clock.machine_reading())
+    }
+
+    /// Makes the site believe the wall clock of this node, which leads. Returns false if most voters contradict it.
+    pub fn confirm_time(&self) -> bool {
+        let member = &self.inner.member;
+        member.keep_time(|keeper| keeper.accept_confirmation(member.clock.machine_reading()))
+    }
+
+    /// The proof that this node is the only member of the group, if it is.
+    pub fn solitude(&self) -> Option<Solitude> {
+        self.inner.member.solitude(&self.inner.status)
+    }
+
+    /// Whether this node is the only member, or a part of it still relies on that.
+    pub fn is_alone(&self) -> bool {
+        self.inner.member.is_solitude_held() || self.inner.status.borrow().is_only_member(self.node())
     }
 
     /// The newest version of commands that `node` reports by gossip; `None` if it is down.

@@ -18,8 +18,8 @@ pub(crate) struct Handover(Option<(u64, BootInstant)>);
 
 impl Handover {
     /// Starts an attempt, unless one in `term` was recent. Returns whether it did.
-    pub(crate) fn begin(&mut self, term: u64, now: BootInstant) -> bool {
-        let begins = !self.is_within(AGAIN_AFTER, term, now);
+    pub(crate) fn begin(&mut self, term: u64, now: BootInstant, patience: u32) -> bool {
+        let begins = !self.is_within(AGAIN_AFTER * patience, term, now);
         if begins {
             self.0 = Some((term, now));
         }
@@ -27,8 +27,8 @@ impl Handover {
     }
 
     /// Whether the leader of `term` must not serve or send entries at `now`.
-    pub(crate) fn is_silent(&self, term: u64, now: BootInstant) -> bool {
-        self.is_within(SILENCE, term, now)
+    pub(crate) fn is_silent(&self, term: u64, now: BootInstant, patience: u32) -> bool {
+        self.is_within(SILENCE * patience, term, now)
     }
 
     fn is_within(&self, span: Duration, term: u64, now: BootInstant) -> bool {

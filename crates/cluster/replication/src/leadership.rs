@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use fleet_core::{BootInstant, NodeId};
+use fleet_core::{BootInstant, Clock, NodeId};
 use fleet_store::record::CommandId;
 use openraft::{RaftMetrics, ServerState};
 use tokio::sync::{mpsc, watch};
@@ -27,7 +27,7 @@ pub(crate) struct Leadership {
 impl Leadership {
     pub(crate) async fn run(self) {
         let mut server = self.raft.server_metrics();
-        let mut tick = tokio::time::interval(self.member.timing.watchdog_tick / 2);
+        let mut tick = tokio::time::interval(self.member.base_timing.watchdog_tick / 2);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         let (led_sender, mut led) = mpsc::channel(1);
         let mut led_term = None;
@@ -103,7 +103,7 @@ pub(crate) async fn propose_own(raft: &Raft, member: &Member, action: Action) ->
     let command = Command { id: CommandId(NodeId::generate().0.as_u128()), at: member.clock.now(), action };
     let bytes = Batch { commands: vec![command] }.encode().ok()?;
     let write = raft.client_write(EntryData(bytes.into()));
-    match tokio::time::timeout(member.timing.group_lease * 2, write).await {
+    match tokio::time::timeout(member.timing().group_lease * 2, write).await {
         Ok(Ok(response)) => Some(response.log_id.leader_id.term),
         Ok(Err(error)) => {
             tracing::info!(%error, "an internal entry was not committed");
@@ -117,7 +117,7 @@ pub(crate) async fn propose_own(raft: &Raft, member: &Member, action: Action) ->
 /// this check, a lone node would report a dead leader forever.
 fn is_heard(member: &Member, leader: NodeId, now: BootInstant) -> bool {
     let heard = member.contact().last_heard();
-    heard.is_some_and(|(node, at)| node == leader && now.saturating_since(at) <= member.timing.group_lease * 2)
+    heard.is_some_and(|(node, at)| node == leader && now.saturating_since(at) <= member.timing().group_lease * 2)
 }
 
 /// The status at `now`.
@@ -130,7 +130,7 @@ fn describe(member: &Member, metrics: &Metrics, led_term: Option<u64>, now: Boot
     let followed_at = leads.then(|| member.acknowledgements().quorum_at(&voter_sets, member.node, term, now)).flatten();
     let superseded_by = member.superseded_by();
     let pledged_away = member.contact().forbids(Reign { term, node: member.node, run: member.run }).is_some();
-    let is_followed = followed_at.is_some_and(|at| now.saturating_since(at) <= member.timing.group_lease);
+    let is_followed = followed_at.is_some_and(|at| now.saturating_since(at) <= member.timing().group_lease);
     let is_leaving = superseded_by.is_some() || pledged_away || member.is_stepping_down(term);
     let serves = leads && is_followed && led_term == Some(term) && !is_leaving;
     Status {

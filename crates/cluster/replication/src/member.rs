@@ -1,9 +1,10 @@
 //! This node as a member of its group, and the state that its tasks share.
 
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Clock, GroupId, NodeId};
 
@@ -14,6 +15,11 @@ use crate::contact::{Acknowledgements, Contact, Reign};
 use crate::handover::Handover;
 use crate::network::GroupNetwork;
 use crate::status::Status;
+use crate::timekeeper::Timekeeper;
+
+/// Proof that a node is the only member of its group. While it exists, no other node gets a vote, so none can lead.
+#[derive(Debug)]
+pub struct Solitude(#[expect(dead_code, reason = "the member counts its clones")] Arc<()>);
 
 /// This node as a member of its group.
 pub(crate) struct Member {
@@ -22,8 +28,12 @@ pub(crate) struct Member {
     pub(crate) node: NodeId,
     /// Identifies this run of the process.
     pub(crate) run: u64,
-    pub(crate) timing: Timing,
-    pub(crate) clock: Arc<dyn Clock>,
+    /// The times of a site without patience.
+    pub(crate) base_timing: Timing,
+    patience: AtomicU32,
+    pub(crate) clock: Arc<SiteClock>,
+    timekeeper: Mutex<Timekeeper>,
+    solitudes: Arc<()>,
     pub(crate) network: Arc<dyn GroupNetwork>,
     contact: Mutex<Contact>,
     acknowledgements: Mutex<Acknowledgements>,
@@ -44,19 +54,24 @@ pub(crate) struct Identity {
 impl Member {
     pub(crate) fn new(
         identity: Identity,
-        timing: Timing,
-        clock: Arc<dyn Clock>,
+        base_timing: Timing,
+        clock: Arc<SiteClock>,
+        timekeeper: Timekeeper,
         network: Arc<dyn GroupNetwork>,
     ) -> Self {
         let Identity { group, epoch, node, run } = identity;
         let contact = Mutex::new(Contact::new(clock.boot_now()));
+        clock.set(timekeeper.site_time());
         Self {
             group,
             epoch,
             node,
             run,
-            timing,
+            base_timing,
+            patience: AtomicU32::new(1),
             clock,
+            timekeeper: Mutex::new(timekeeper),
+            solitudes: Arc::default(),
             network,
             contact,
             acknowledgements: Mutex::new(Acknowledgements::default()),
@@ -65,6 +80,43 @@ impl Member {
             transfers: AtomicU64::new(0),
             highest_epoch: AtomicU64::new(epoch),
         }
+    }
+
+    /// The times of elections and leases, with the site's patience.
+    pub(crate) fn timing(&self) -> Timing {
+        self.base_timing.scaled(self.patience())
+    }
+
+    pub(crate) fn patience(&self) -> u32 {
+        self.patience.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_patience(&self, factor: u32) {
+        self.patience.store(factor, Ordering::Relaxed);
+    }
+
+    pub(crate) fn timekeeper(&self) -> MutexGuard<'_, Timekeeper> {
+        self.timekeeper.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Changes the timekeeper, and sets the site's clock on this node to the result.
+    pub(crate) fn keep_time<T>(&self, change: impl FnOnce(&mut Timekeeper) -> T) -> T {
+        let mut keeper = self.timekeeper();
+        let result = change(&mut keeper);
+        self.clock.set(keeper.site_time());
+        result
+    }
+
+    /// The proof that this node is the only member according to `status`, if it is.
+    pub(crate) fn solitude(&self, status: &watch::Receiver<Status>) -> Option<Solitude> {
+        // In this order, because a vote is given only to a node that is a member already.
+        let solitude = Solitude(Arc::clone(&self.solitudes));
+        status.borrow().is_only_member(self.node).then_some(solitude)
+    }
+
+    /// Whether a part of this node relies on being the only member.
+    pub(crate) fn is_solitude_held(&self) -> bool {
+        Arc::strong_count(&self.solitudes) > 1
     }
 
     pub(crate) fn contact(&self) -> MutexGuard<'_, Contact> {
@@ -81,7 +133,8 @@ impl Member {
 
     /// Lets the other voters elect a successor of this leader of `term`. Returns false if it has tried that recently.
     pub(crate) fn step_down(&self, term: u64) -> bool {
-        let begins = self.handover.lock().unwrap_or_else(PoisonError::into_inner).begin(term, self.clock.boot_now());
+        let mut handover = self.handover.lock().unwrap_or_else(PoisonError::into_inner);
+        let begins = handover.begin(term, self.clock.boot_now(), self.patience());
         if begins {
             tracing::info!(term, "handing over the leadership");
         }
@@ -90,7 +143,8 @@ impl Member {
 
     /// Whether this leader of `term` waits for the election of a successor.
     pub(crate) fn is_stepping_down(&self, term: u64) -> bool {
-        self.handover.lock().unwrap_or_else(PoisonError::into_inner).is_silent(term, self.clock.boot_now())
+        let handover = self.handover.lock().unwrap_or_else(PoisonError::into_inner);
+        handover.is_silent(term, self.clock.boot_now(), self.patience())
     }
 
     /// Records that `voter` acknowledged a message that this node sent at `sent_at` as the leader of `term`.

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fleet_core::NodeId;
 use fleet_core::encoding::CodecError;
 use fleet_core::limits::CHUNK_BYTES;
+use fleet_core::{Clock, NodeId};
 use openraft::error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse};
@@ -134,13 +134,14 @@ impl RaftNetwork<TypeConfig> for Client {
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<AppendEntriesResponse<VoterId>, RPCError<VoterId, EmptyNode, RaftError<VoterId>>> {
         let (sent_at, term) = (self.member.clock.boot_now(), rpc.vote.leader_id.term);
         if self.member.is_stepping_down(term) {
             return Err(rpc_error(&CallError::Unreachable("this leader steps down".to_owned()).into()));
         }
-        let response = exchange(&self.member, self.target, Request::Append(rpc), option.hard_ttl()).await;
+        let deadline = self.member.timing().group_lease;
+        let response = exchange(&self.member, self.target, Request::Append(rpc), deadline).await;
         match response.map_err(|error| rpc_error(&error))? {
             Response::Append(answer) => {
                 if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {

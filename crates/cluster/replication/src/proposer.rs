@@ -3,7 +3,7 @@
 //!
 //! If an entry misses its deadline, its outcome is unknown and the proposer continues. Commands are safe to repeat.
 
-use std::time::Duration;
+use std::sync::Arc;
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
 use openraft::error::{ClientWriteError, RaftError};
@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::command::{Batch, Command, Outcome};
 use crate::consensus::{EntryData, Raft};
 use crate::error::Error;
+use crate::member::Member;
 use crate::status::Status;
 
 /// Most waiting proposals.
@@ -44,7 +45,7 @@ pub(crate) struct Proposer {
     pub(crate) raft: Raft,
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) queue: mpsc::Receiver<Proposal>,
-    pub(crate) group_lease: Duration,
+    pub(crate) member: Arc<Member>,
 }
 
 impl Proposer {
@@ -107,7 +108,7 @@ impl Proposer {
             Err(error) => return fail(&|| Error::consensus("propose a command", &error)),
         };
         let write = self.raft.client_write(data);
-        match tokio::time::timeout(self.group_lease * ENTRY_LEASES_MAX, write).await {
+        match tokio::time::timeout(self.member.timing().group_lease * ENTRY_LEASES_MAX, write).await {
             Ok(Ok(response)) if response.data.outcomes.len() == count => {
                 response.data.outcomes.into_iter().map(Ok).collect()
             }

@@ -57,7 +57,7 @@ impl Confirmations {
 
     async fn round(&self) -> Result<Confirmed, Failure> {
         let term = self.member.serving_term(&self.status).ok_or(Failure::NotLeader)?;
-        let deadline: Duration = self.member.timing.group_lease;
+        let deadline: Duration = self.member.timing().group_lease;
         let round = tokio::time::timeout(deadline, self.raft.get_read_log_id()).await;
         let (read_id, _) = round.map_err(|_| Failure::NoQuorum)?.map_err(|_| Failure::NoQuorum)?;
         let index = read_id.index().unwrap_or(0);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use fleet_core::encoding::CodecError;
-use fleet_core::{BootInstant, NodeId};
+use fleet_core::{BootInstant, Clock, NodeId};
 use fleet_store::{StateChunk, Store};
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
@@ -17,6 +17,7 @@ use crate::contact::Reign;
 use crate::member::Member;
 use crate::snapshot::{Meta, SnapshotData};
 use crate::status::Status;
+use crate::timekeeper::LeaderTime;
 use crate::wire::{Envelope, PollAnswer, Refusal, Request, Response, TakeoverAnswer};
 
 /// The part of the group lease for which a new leader's request waits for this node's vote. It is less than the
@@ -110,6 +111,8 @@ impl Server {
                 Err(error) => failed(&error),
             },
             Request::BlobsHeld => Response::BlobsHeld(self.member.blobs().held),
+            Request::WallClock => Response::WallClock(self.member.clock.machine_reading().time),
+            Request::SiteTime => Response::SiteTime(self.site_time()),
         }
     }
 
@@ -135,6 +138,11 @@ impl Server {
         response
     }
 
+    fn site_time(&self) -> Option<LeaderTime> {
+        self.member.serving_term(&self.status).filter(|_| self.member.clock.is_set())?;
+        Some(self.member.timekeeper().report(self.member.clock.machine_reading()))
+    }
+
     fn poll(&self) -> PollAnswer {
         let silent_since = {
             let contact = self.member.contact();
@@ -153,7 +161,7 @@ impl Server {
     /// Pledges this node to `reign`. The pledge lasts only as long as the process. So it is given only when the stored
     /// vote forbids earlier terms too; until then the leader must call again.
     async fn take_over(&self, reign: Reign) -> Response {
-        let wait = self.raft.wait(Some(self.member.timing.group_lease / TAKEOVER_WAITS_PER_LEASE));
+        let wait = self.raft.wait(Some(self.member.timing().group_lease / TAKEOVER_WAITS_PER_LEASE));
         let stored =
             wait.metrics(|metrics| metrics.vote.leader_id.term >= reign.term, "the stored vote reaches the term");
         if stored.await.is_err() {

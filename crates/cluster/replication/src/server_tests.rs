@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{GroupId, SystemClock};
 use fleet_store::MemoryDisk;
@@ -11,6 +12,7 @@ use super::*;
 use crate::fsm;
 use crate::group::{Group, GroupConfig};
 use crate::network::{CallError, CallFuture, GroupNetwork};
+use crate::timekeeping::TimeConfig;
 
 const GROUP: GroupId = GroupId::from_bytes([7; 16]);
 
@@ -33,7 +35,8 @@ async fn open(store: &Store) -> Group {
         group: GROUP,
         epoch: 1,
         timing: Timing::LAN,
-        clock: Arc::new(SystemClock),
+        clock: SiteClock::on(Arc::new(SystemClock)),
+        time: TimeConfig::default(),
         network: Arc::new(Nobody),
         apply_commands: fsm::apply,
     };

@@ -51,6 +51,12 @@ impl Status {
         self.voter_sets.iter().flatten().copied().collect()
     }
 
+    /// Whether `node` is the only member, with or without a vote.
+    pub fn is_only_member(&self, node: NodeId) -> bool {
+        let is_only_voter = |set: &BTreeSet<NodeId>| set.len() == 1 && set.contains(&node);
+        self.learners.is_empty() && matches!(self.voter_sets.as_slice(), [set] if is_only_voter(set))
+    }
+
     /// Whether the group failed or was shut down on this node.
     pub fn is_stopped(&self) -> bool {
         self.role == Role::Stopped

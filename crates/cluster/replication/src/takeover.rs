@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{BootInstant, NodeId};
+use fleet_core::{BootInstant, Clock, NodeId};
 use tokio::task::JoinSet;
 
 use crate::contact::Reign;
@@ -27,7 +27,7 @@ pub(crate) async fn ask(member: &Arc<Member>, voters: &[BTreeSet<NodeId>], term:
     let reign = Reign { term, node: member.node, run: member.run };
     let own = member.contact().take_over(reign).ok_or(Error::NotLeader { operation, leader: None })?;
     let mut reports = BTreeMap::from([(member.node, own)]);
-    let deadline: Duration = member.timing.group_lease / 2;
+    let deadline: Duration = member.timing().group_lease / 2;
     let others: BTreeSet<NodeId> = voters.iter().flatten().copied().filter(|voter| *voter != member.node).collect();
     let mut calls = JoinSet::new();
     for voter in others {

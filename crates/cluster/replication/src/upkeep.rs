@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{Digest, NodeId};
+use fleet_core::{Clock, Digest, NodeId};
 use fleet_store::Store;
 use fleet_store::record::NodeStanding;
 use fleet_store::state::{jobs, members};
@@ -102,7 +102,8 @@ impl Upkeep {
         if picture.as_ref().is_some_and(autopilot::should_step_down) && self.member.step_down(term) {
             return;
         }
-        if let Some(change) = self.next_change(picture, promotion).await {
+        let must_wait = |change: &Change| matches!(change, Change::SetVoters(_)) && self.member.is_solitude_held();
+        if let Some(change) = self.next_change(picture, promotion).await.filter(|change| !must_wait(change)) {
             tracing::info!(?change, "the autopilot changes the membership");
             if let Err(error) = change_membership(&self.raft, change).await {
                 tracing::warn!(%error, "the autopilot's change failed");

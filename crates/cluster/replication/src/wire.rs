@@ -2,7 +2,7 @@
 //! another target, so a wiped node at an old address never replies in place of its former self.
 
 use bytes::Bytes;
-use fleet_core::{Digest, GroupId, NodeId};
+use fleet_core::{Digest, GroupId, NodeId, Timestamp};
 use fleet_store::StateChunk;
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::blobs::Held;
 use crate::consensus::{LogId, TypeConfig, VoterId};
 use crate::snapshot::Meta;
+use crate::timekeeper::LeaderTime;
 
 /// A message with its addresses.
 #[derive(Debug, Serialize, Deserialize)]
@@ -72,6 +73,10 @@ pub(crate) enum Request {
     },
     /// A request for the state of the node's blobs.
     BlobsHeld,
+    /// The leader's request for the wall clock of the node's machine.
+    WallClock,
+    /// A request to the leader for the site's time.
+    SiteTime,
 }
 
 impl Request {
@@ -108,6 +113,10 @@ pub(crate) enum Response {
     Refused(Refusal),
     /// The state of the node's blobs.
     BlobsHeld(Held),
+    /// To [`Request::WallClock`].
+    WallClock(Timestamp),
+    /// To [`Request::SiteTime`]; `None` if the node does not serve, or has not compared the clocks yet.
+    SiteTime(Option<LeaderTime>),
 }
 
 /// Why a request was refused.

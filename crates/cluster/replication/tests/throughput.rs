@@ -11,8 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::SystemClock;
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
-use fleet_replication::{Group, GroupConfig};
+use fleet_replication::{Group, GroupConfig, TimeConfig};
 use fleet_store::Store;
 use tokio::time::Instant;
 
@@ -44,7 +45,8 @@ async fn durable_proposals_of_one_node() {
         group: GROUP,
         epoch: 1,
         timing: Timing::LAN,
-        clock: Arc::new(SystemClock),
+        clock: SiteClock::on(Arc::new(SystemClock)),
+        time: TimeConfig::default(),
         network: router.port(node),
         apply_commands: remember,
     };

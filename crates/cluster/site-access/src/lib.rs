@@ -17,6 +17,7 @@ pub mod nodes;
 mod peers;
 pub mod revoked;
 mod site;
+pub mod site_time;
 
 pub use actors::{ActorDialer, NodeAnswerer, ServiceAnswerer, cookie};
 pub use catalog::CatalogPort;

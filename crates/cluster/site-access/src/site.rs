@@ -8,7 +8,7 @@ pub use roster::Roster;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, NodeId, site_clock};
 use fleet_replication::command::{Action, Command, Outcome, Refusal};
 use fleet_replication::{Group, Remembered};
 use fleet_store::record::{CommandId, Content, NodeRecord, NodeStanding};
@@ -71,7 +71,7 @@ impl Site {
     /// # Errors
     /// The refusal, by its kind; `NotLeader` with a hint on another node; `DeadlineExceeded` if the outcome is unknown.
     pub async fn propose(&self, action: Action) -> Result<Outcome, Error> {
-        let command = Command { id: CommandId(Uuid::new_v4().as_u128()), at: SystemClock.now(), action };
+        let command = Command { id: CommandId(Uuid::new_v4().as_u128()), at: site_clock().now(), action };
         let outcome = self.group.propose(command, PROPOSAL_DEADLINE).await.map_err(|error| self.explain(error))?;
         outcome.accepted().map_err(|refusal| refused(&refusal))
     }

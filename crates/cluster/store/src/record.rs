@@ -17,8 +17,10 @@ pub mod job;
 pub mod journal;
 pub mod known_site;
 pub mod lifecycle;
+pub mod losses;
 pub mod moving;
 pub mod node;
+pub mod patience;
 pub mod pause;
 pub mod policy;
 pub mod principal;
@@ -27,6 +29,8 @@ pub mod reason;
 pub mod run;
 pub mod schedule;
 pub mod site;
+pub mod started_ticks;
+pub mod timeline;
 pub mod token;
 pub mod trigger;
 pub mod trust;
@@ -47,8 +51,10 @@ pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Se
 pub use journal::{JournalMark, JournalRecord};
 pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};
 pub use lifecycle::{About, Audience, Milestone};
+pub use losses::Losses;
 pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, ReportedState, Serial, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
+pub use patience::Patience;
 pub use pause::Pause;
 pub use policy::{Policy, PolicyKey, Share};
 pub use principal::JobPrincipal;
@@ -61,6 +67,8 @@ pub use schedule::{
     Backfill, CatchUp, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule, SchedulePlan, Timing,
 };
 pub use site::{Counters, Founding, Hold, Leadership, Site};
+pub use started_ticks::StartedTicks;
+pub use timeline::{CountedTime, Gap, SetBack, Timeline};
 pub use token::{Redemption, TokenId, TokenRecord};
 pub use trigger::{
     FileWatch, MailWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions,

@@ -5,6 +5,7 @@
 pub(crate) mod actor;
 mod jobs;
 mod link;
+mod lost_leases;
 mod undelivered_journals;
 
 pub use actor::RobotObservation;

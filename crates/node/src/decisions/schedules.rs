@@ -69,6 +69,30 @@ pub fn due_tick(schedule: &Schedule, now: Timestamp) -> Result<Option<DueTick>, 
     Ok(Some(DueTick { tick, starts: false, missed, next: first }))
 }
 
+/// The next tick of `schedule` at `now`, if it waits for a later one or for none. That happens when the site's time is set
+/// back.
+///
+/// # Errors
+/// `InvalidInput` if the timing or the calendar is invalid.
+pub fn earlier_tick(schedule: &Schedule, now: Timestamp) -> Result<Option<Timestamp>, Error> {
+    let plan = &schedule.plan;
+    let anchor = match plan.timing {
+        _ if !schedule.is_active() => return Ok(None),
+        // Without a next tick, it waits for the end of its job.
+        Timing::After(_) if schedule.next.is_none() => return Ok(None),
+        Timing::Every(interval_ms) => {
+            let tick = schedule.next.unwrap_or(schedule.created_at);
+            Timestamp(tick.0.checked_rem(interval_ms).unwrap_or_default())
+        }
+        _ => schedule.created_at,
+    };
+
+    let expected = next_tick(plan, anchor, now)?;
+    // The calendar of `after` is searched in steps, so its tick may be up to a step later.
+    let slack = if matches!(plan.timing, Timing::After(_)) { AFTER_STEP } else { Duration::ZERO };
+    Ok(expected.filter(|expected| schedule.next.is_none_or(|next| expected.saturating_add(slack) < next)))
+}
+
 /// At most `limit` times from `from` on and before `to` at which `schedule` would have had a tick, also before its start
 /// and after its end. Ticks that it will still process are left out.
 ///
@@ -228,6 +252,16 @@ mod tests {
             schedule.next = due.next;
         }
         (started, missed, schedule.next.map(|next| next.0))
+    }
+
+    #[test]
+    fn schedule_from_a_later_time_gets_an_earlier_tick() {
+        let hourly = |next| schedule(plan(Timing::Every(HOUR)), next);
+        let earlier = |schedule: &Schedule| earlier_tick(schedule, Timestamp(DAY + MINUTE)).unwrap().map(|tick| tick.0);
+        assert_eq!(earlier(&hourly(365 * DAY + 5 * MINUTE)), Some(DAY + 5 * MINUTE), "it keeps its phase");
+        assert_eq!(earlier(&hourly(DAY + HOUR)), None, "this is its next tick");
+        assert_eq!(earlier(&hourly(DAY)), None, "this tick is due");
+        assert_eq!(earlier(&Schedule { is_paused: true, ..hourly(365 * DAY) }), None);
     }
 
     #[test]

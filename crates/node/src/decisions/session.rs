@@ -5,7 +5,10 @@
 //!
 //! Invariants:
 //! - the robot counts its lease from when it *sent* the answered heartbeat, the leader from when it *received* it;
-//! - a session that expired on either clock is never renewed;
+//! - each response has the length of its lease, and a new leader waits for the longest one that may still run;
+//! - a session opens within the shortest lease or not at all, because its first responses may have been lost;
+//! - a session that expired on either clock is never renewed. On the only member of a site none expires, because no other
+//!   robot could take its jobs;
 //! - the leader answers only heartbeats received before a quorum began to confirm its leadership;
 //! - a job is released only when its holder confirmed it, when its node has a newer session than the assignment, or
 //!   when the session has expired on the leader's clock and the waiting period of a new leader is over;
@@ -17,6 +20,8 @@
 mod absence;
 mod leader;
 mod robot;
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -83,4 +88,13 @@ pub enum LeaseDecision {
     },
     /// The session has ended. The robot must abort its jobs and open a new session.
     Dead,
+    /// Like `Renewed`, at a site with patience. Such sites exist from gate 19 on.
+    RenewedFor {
+        /// As in [`Self::Renewed`].
+        held_jobs: Vec<HeldJob>,
+        /// As in [`Self::Renewed`].
+        settled_before: Fence,
+        /// The length of the lease, as the leader counts it.
+        lease: Duration,
+    },
 }

@@ -36,6 +36,8 @@ use crate::ports::{EffectContext, EffectReport, Effects, Interpreter, Interrupti
 
 /// Retry interval for reading events.
 const READ_RETRY: Duration = Duration::from_millis(200);
+/// How often a job looks whether the probation of the site's time has ended.
+const PROBATION_CHECK_EVERY: Duration = Duration::from_secs(1);
 /// How long due timers are delayed while events cannot be read.
 const TIMERS_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Most inputs processed before control messages are checked again.
@@ -161,6 +163,8 @@ struct Execution<'a> {
     unreadable_since: Option<BootInstant>,
     /// Task events that are not published yet.
     unpublished: UnpublishedEvents,
+    /// Whether the job ran before. Only then can its timers be from before a gap in the site's time.
+    is_resumed: bool,
 }
 
 /// Runs `job` until it has left this robot. `send` passes records to the leader. Dropping the sender of `control`
@@ -188,6 +192,7 @@ pub(crate) async fn run(
         revision: deps.site_events.revision(),
         unreadable_since: None,
         unpublished: UnpublishedEvents::default(),
+        is_resumed: committed > 0,
     };
     let exit = match execution.begin(job, &control).await {
         Ok(()) => execution.run_loop(&mut control).await,
@@ -250,10 +255,12 @@ impl Execution<'_> {
 
     async fn run_loop(&mut self, control: &mut mpsc::Receiver<Control>) -> ExitReason {
         loop {
+            let probation_from = self.deps.clock.probation_from().filter(|_| self.is_resumed);
+            self.state.set_probation(probation_from);
             if let Err(exit) = self.run_steps().await {
                 return exit;
             }
-            let wait = self.wait();
+            let wait = self.wait().into_iter().chain(probation_from.map(|_| PROBATION_CHECK_EVERY)).min();
             tokio::select! {
                 // Control messages have priority.
                 biased;

@@ -147,6 +147,8 @@ pub struct ExecutionState {
     waiting: VecDeque<WaitingEffect>,
     required: BTreeSet<EffectPath>,
     timers: BTreeMap<EffectPath, Timestamp>,
+    /// While the site's time is on probation: the time after which nothing is due.
+    probation_from: Option<Timestamp>,
     to_cancel: Vec<EffectPath>,
     /// Effects with a journaled start but no end.
     started: BTreeSet<EffectPath>,
@@ -190,6 +192,7 @@ impl ExecutionState {
             waiting: VecDeque::new(),
             required: BTreeSet::new(),
             timers: BTreeMap::new(),
+            probation_from: None,
             to_cancel: Vec::new(),
             started: BTreeSet::new(),
             end: None,
@@ -549,12 +552,22 @@ impl ExecutionState {
         self.next_timer().into_iter().chain(self.batch_at).chain(self.sessions_until).min()
     }
 
+    /// Sets the time after which no timer and no deadline is due, or ends that limit.
+    pub fn set_probation(&mut self, from: Option<Timestamp>) {
+        self.probation_from = from;
+    }
+
+    /// Whether `due` must wait for the end of the probation.
+    fn is_on_probation(&self, due: Timestamp) -> bool {
+        self.probation_from.is_some_and(|from| due > from)
+    }
+
     /// Due time of the earliest timer.
     fn next_timer(&self) -> Option<Timestamp> {
         if !self.accepts_input() {
             return None;
         }
-        self.timers.values().min().copied()
+        self.timers.values().min().copied().filter(|due| !self.is_on_probation(*due))
     }
 
     /// The timers due at `now`, ordered by path.
@@ -562,7 +575,7 @@ impl ExecutionState {
         if self.next_timer().is_none_or(|due| due > now) {
             return Vec::new();
         }
-        let due = self.timers.iter().filter(|(_, due)| **due <= now);
+        let due = self.timers.iter().filter(|(_, due)| **due <= now && !self.is_on_probation(**due));
         due.map(|(path, _)| path.clone()).collect()
     }
 
@@ -609,7 +622,8 @@ impl ExecutionState {
         // Beyond the limit of the own journal, the job waits until the robot is connected.
         let is_full = self.is_disconnected && self.uncommitted_bytes > OWN_JOURNAL_BYTES_MAX;
         for mut waiting in std::mem::take(&mut self.waiting) {
-            if waiting.after > safe || is_full {
+            let may_be_late = waiting.start.deadline.is_some_and(|due| due <= now && self.is_on_probation(due));
+            if waiting.after > safe || is_full || may_be_late {
                 self.waiting.push_back(waiting);
             } else if waiting.record == StartRecord::Needed {
                 self.append_own(Event::EffectStarted { path: waiting.start.path.clone(), at_ms: now.0 })?;
@@ -659,7 +673,7 @@ impl ExecutionState {
             None => {
                 let wake_at = self.timers.values().min().copied();
                 match wake_at {
-                    Some(due) if due < now.saturating_add(PARK_MIN) => Next::Continue,
+                    Some(due) if due < now.saturating_add(PARK_MIN) && !self.is_on_probation(due) => Next::Continue,
                     _ => self.park(wake_at),
                 }
             }

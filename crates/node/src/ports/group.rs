@@ -6,8 +6,8 @@ use futures_util::future::BoxFuture;
 use tokio::sync::{broadcast, watch};
 
 use fleet_core::{BootInstant, Error, NodeId};
-use fleet_replication::AppliedEntry;
 use fleet_replication::command::{Action, Outcome};
+use fleet_replication::{AppliedEntry, Solitude};
 use fleet_store::StateReader;
 use fleet_store::record::{CommandId, Content, Payload};
 use uuid::Uuid;
@@ -35,6 +35,14 @@ pub trait Group: Send + Sync + 'static {
     fn reader(&self) -> Result<StateReader, Error>;
     /// The content for `bytes`: inline if it is small, otherwise a blob stored by a majority.
     fn put_content(&self, bytes: Payload) -> BoxFuture<'static, Result<Content, Error>>;
+    /// The proof that this node is the only member of the group, if it is.
+    fn solitude(&self) -> Option<Solitude> {
+        None
+    }
+    /// Whether this node is the only member, or such a proof still exists.
+    fn is_alone(&self) -> bool {
+        false
+    }
     /// Whether this node's disk has space for jobs from other sites.
     fn has_room(&self) -> Result<bool, Error> {
         Ok(true)

@@ -8,13 +8,14 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use fleet_core::limits::ENDED_JOB_RETENTION;
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, FleetId, JobId, NodeId, SiteName, SystemClock};
 use fleet_node::ports::{EffectContext, EffectReport, Effects, Group as _};
 use fleet_node::robot_stream::RobotReport;
 use fleet_node::{Interest, JobRequest, Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_replication::command::{Action, NodeAdmission};
-use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork, fsm};
+use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork, TimeConfig, fsm};
 use fleet_sim::TestSize;
 use fleet_store::Store;
 use fleet_store::record::{Founding, JobState, NodeProfile, Payload};
@@ -130,7 +131,8 @@ async fn jobs_of_many_clients_each_end_once() {
         group: GROUP,
         epoch: 1,
         timing: Timing::LAN,
-        clock: Arc::new(SystemClock),
+        clock: SiteClock::on(Arc::new(SystemClock)),
+        time: TimeConfig::default(),
         network: Arc::new(Alone),
         apply_commands: fsm::apply,
     };

@@ -53,6 +53,10 @@ pub(crate) enum Rule {
     CountsOn,
     /// A restarted robot continues no jobs.
     RestartEndsAll,
+    /// A new leader waits for the longest lease that may still run, not for the current one.
+    WaitsForLongestLease,
+    /// A leader lets the longer leases run out before it notes their end.
+    LongerLeasesRunOut,
 }
 
 impl Rule {

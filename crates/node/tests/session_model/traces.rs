@@ -258,3 +258,22 @@ fn absence_ends_despite_leader_changes() {
     assert!(goes_on_under_changing_leaders(None));
     assert!(!goes_on_under_changing_leaders(Some(Rule::CountsOn)));
 }
+
+/// Robot 0 acts with a long lease. The patience is lowered, and then its leader and the robot are cut off.
+fn patience_is_lowered_before_a_failover(play: &mut Play) {
+    play.steps(&[Step::SetPatience(0, 5), Step::Commit(0)]);
+    play.robot_0_acts();
+    play.steps(&[Step::SetPatience(0, 1), Step::Commit(0), Step::Wait(100), Step::Commit(0)]);
+    play.steps(&[Step::CutVoter(0), Step::Elect(1), Step::Commit(1), Step::AskTakeover(1)]);
+    for _ in 0..120 {
+        play.pass(100, [0, 1], is_of_robot_0);
+        play.assign_to_robot_1(1);
+    }
+    assert_eq!(play.world.actors(), [1]);
+}
+
+#[test]
+fn new_leader_waits_for_a_lease_of_the_earlier_patience() {
+    shows_need_of(Rule::WaitsForLongestLease, false, patience_is_lowered_before_a_failover);
+    shows_need_of(Rule::LongerLeasesRunOut, false, patience_is_lowered_before_a_failover);
+}

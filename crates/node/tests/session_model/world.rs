@@ -14,7 +14,7 @@ use fleet_node::decisions::session::{
     ReleaseCause, RobotCommand, RobotSession,
 };
 
-use fleet_store::record::Absence;
+use fleet_store::record::{Absence, Patience};
 
 use crate::session_model::rule::Rule;
 
@@ -36,6 +36,8 @@ pub(crate) enum Entry {
     Note { fence: Fence, absence: Absence },
     Rebind { fence: Fence, session: SessionId },
     ReleaseAbsent { fence: Fence, number: u32 },
+    SetPatience { factor: u32 },
+    EndLongerLeases { changes: u64 },
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -44,6 +46,8 @@ pub(crate) struct Job {
     pub(crate) attempt: u32,
     /// Whether it may continue while disconnected.
     pub(crate) may_finish: bool,
+    /// The patience of its site.
+    pub(crate) patience: Patience,
 }
 
 impl Job {
@@ -128,6 +132,7 @@ pub(crate) enum Step {
     StopRobot(usize),
     ContinueRobot(usize),
     Finish(usize),
+    SetPatience(usize, u32),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -256,6 +261,7 @@ impl World {
             Step::StopRobot(robot) => self.robots[robot].is_stopped = true,
             Step::ContinueRobot(robot) => self.robots[robot].is_stopped = false,
             Step::Finish(robot) => self.finish(robot),
+            Step::SetPatience(voter, factor) => self.propose(voter, Entry::SetPatience { factor }),
         }
     }
 
@@ -266,6 +272,22 @@ impl World {
         }
         for index in 0..3 {
             self.drive_leader(index, LeaderSessions::tick);
+            self.end_longer_leases(index);
+        }
+    }
+
+    fn propose(&mut self, index: usize, entry: Entry) {
+        let voter = &mut self.voters[index];
+        if voter.leader.as_ref().is_some_and(|leader| leader.sessions.is_some()) && !voter.tail.contains(&entry) {
+            voter.tail.push(entry);
+        }
+    }
+
+    fn end_longer_leases(&mut self, index: usize) {
+        let Some(Leader { sessions: Some(sessions), job, .. }) = &self.voters[index].leader else { return };
+        let have_ended = sessions.have_longer_leases_ended(self.voter_clock(index));
+        if job.patience.longest > job.patience.factor && (have_ended || self.lacks(Rule::LongerLeasesRunOut)) {
+            self.propose(index, Entry::EndLongerLeases { changes: job.patience.changes });
         }
     }
 
@@ -307,7 +329,11 @@ impl World {
         let Some(leader) = &mut self.voters[index].leader else { return };
         leader.job = job;
         let claims = job.claim.map(|claim| (JOB, as_known(claim, self.without)));
-        leader.sessions = Some(LeaderSessions::new(term_of(leader.term), &Timing::LAN, claims));
+        let patience = match self.without {
+            Some(Rule::WaitsForLongestLease) => Patience { longest: job.patience.factor, ..job.patience },
+            _ => job.patience,
+        };
+        leader.sessions = Some(LeaderSessions::new(term_of(leader.term), &Timing::LAN, claims).with_patience(patience));
     }
 
     fn step_down(&mut self, index: usize) {
@@ -383,7 +409,10 @@ impl World {
             (None, Some(claim)) => sessions.assigned(now, JOB, as_known(claim, without)),
             (Some(old), Some(new)) if !old.is_same(&new) => sessions.assigned(now, JOB, as_known(new, without)),
             (Some(old), Some(new)) if !old.is_stopping && new.is_stopping => sessions.stopping(now, JOB),
-            _ => Vec::new(),
+            _ => {
+                sessions.set_patience(now, after.patience.factor);
+                Vec::new()
+            }
         });
     }
 
@@ -720,6 +749,8 @@ fn apply(job: Job, entry: Entry, fence: Fence, without: Option<Rule>) -> Job {
         (Entry::Release { fence } | Entry::Finish { fence }, Some(claim)) if !is_checked || fence == claim.fence => {
             Job { claim: None, ..job }
         }
+        (Entry::SetPatience { factor }, _) => Job { patience: job.patience.changed_to(factor), ..job },
+        (Entry::EndLongerLeases { changes }, _) => Job { patience: job.patience.without_longer_leases(changes), ..job },
         (entry, Some(claim)) => Job { claim: apply_absence(claim, entry, without), ..job },
         _ => job,
     }

@@ -24,7 +24,7 @@ const DOWN: Range<u64> = 20 * HOUR..21 * HOUR;
 const APPROVALS_EXPIRE: Range<u64> = 12 * HOUR..16 * HOUR;
 
 /// Rule, series, its good and its bad value, and the hours of the bad one.
-const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 17] = [
+const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 21] = [
     ("LowRobotAvailability", "robot_availability", 100.0, 66.0, 20..21),
     ("SiteSilent", "fleet_site_link_up{site=\"south\"}", 1.0, 0.0, 1..3),
     ("HighCPUUsage", "cpu_usage_percent", 85.0, 86.0, 2..4),
@@ -38,6 +38,10 @@ const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 17] = [
     ("StreamLag", "fleet_stream_lag", 0.0, 5e3, 10..13),
     ("ReplicasMissing", "fleet_service_replicas_missing{service=\"a/b\"}", 0.0, 1.0, 13..15),
     ("ServiceErrors", "fleet_service_failed_percent{service=\"a/b\"}", 5.0, 5.1, 14..17),
+    ("ClockNotBelieved", "fleet_clock_error_seconds", 0.0, -4e3, 3..6),
+    ("ClockOnProbation", "fleet_clock_probation", 0.0, 1.0, 6..7),
+    ("TooManyDeadLetters", "fleet_jobs{state=\"dead_lettered\"}", 79_999.0, 8e4, 17..19),
+    ("LeasesLost", "fleet_robot_leases_lost", 2.0, 3.0, 22..23),
     ("BackupFailed", "fleet_backup_failed", 0.0, 1.0, 4..14),
     ("BackupTooOld", "fleet_backup_age_seconds", 8e4, 9e4, 11..18),
     ("LogOutputFailing", "fleet_log_output_failing{output=\"http\"}", 0.0, 1.0, 15..16),
@@ -64,7 +68,9 @@ fn report(index: usize, leader: usize, at: u64, jump: f64) -> NodeReport {
     let expired = at.clamp(APPROVALS_EXPIRE.start, APPROVALS_EXPIRE.end) / 30;
     let mut metrics = format!("fleet_approvals_expired_total {expired}\n");
     for (rule, series, good, bad, hours) in TROUBLES {
-        let is_of_node = ["CPU", "Memory", "Disk", "Certificate", "LogOutput"].iter().any(|part| rule.contains(part));
+        let is_of_node = ["CPU", "Memory", "Disk", "Certificate", "LogOutput", "Believed", "Leases"]
+            .iter()
+            .any(|part| rule.contains(part));
         let is_bad = hours.contains(&(at / HOUR)) && (index == FAILING || !is_of_node);
         metrics += &format!("{series} {}\n", if is_bad { bad } else { good });
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock, Timestamp};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, Timestamp, site_clock};
 use fleet_job_runtime::JobFiles;
 use fleet_protocol::pb::peer::ReadFileRequest;
 use fleet_protocol::pb::v1;
@@ -96,7 +96,7 @@ async fn read(context: &Context, node: NodeId, (job, digest): (JobId, Digest), s
     while (content.len() as u64) < size.min(fleet_core::limits::JOB_FILE_BYTES_MAX as u64) {
         let offset = content.len() as u64;
         let part = if node == context.identity.node_id {
-            context.files.read(&[job], digest, offset, SystemClock.now())?
+            context.files.read(&[job], digest, offset, site_clock().due_until())?
         } else {
             let mut client = context.site.peers().client(node, Purpose::Forward)?;
             let request = ReadFileRequest { jobs: vec![job.as_bytes().to_vec()], sha256: digest.0.to_vec(), offset };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, ScheduleCommand, TriggerCommand};
@@ -57,7 +57,7 @@ pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
         Error::new(ErrorKind::FailedPrecondition, format!("site {} does not wait for a release", site.name()))
             .with_next_step("After `fleetctl site recover`, use `fleetctl site recover --release-hold`.")
     })?;
-    let (now, mut actions) = (SystemClock.now(), Vec::new());
+    let (now, mut actions) = (site_clock().now(), Vec::new());
     for name in restore.schedules.iter().cloned() {
         let Some(schedule) = schedules::schedule(&state, &name).map_err(read_failed)? else { continue };
         let next = match schedule.plan.timing {

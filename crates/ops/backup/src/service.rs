@@ -7,7 +7,7 @@ use std::io::SeekFrom;
 use std::sync::Arc;
 
 use fleet_archives::{Origin, Passphrase};
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::backup::PART_BYTES_MAX;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::OPERATIONS_VERSION;
@@ -65,7 +65,7 @@ impl Service {
         let ended = self.0.tasks.with(id, |task| {
             let record = task.record.as_mut().filter(|_| task.stage == Stage::Downloading)?;
             task.stage = Stage::Ended;
-            (record.place, record.ended_at) = (records::bounded(&request.place), Some(SystemClock.now()));
+            (record.place, record.ended_at) = (records::bounded(&request.place), Some(site_clock().now()));
             if !request.error.is_empty() {
                 record.fail(&request.error);
             }

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SessionId, SystemClock};
 use fleet_job_runtime::{Intake, InterpreterPort};
 use fleet_node::JobRequest;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, Next, NodeAdmission, Outcome, Records, Submission};
-use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork};
+use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork, TimeConfig};
 use fleet_store::record::{Content, Ending, JournalRecord, NodeProfile};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{DOCUMENTS, POLICIES};
@@ -55,7 +56,8 @@ impl Unpacked {
             group: self.group(),
             epoch,
             timing: Timing::LAN,
-            clock: Arc::new(SystemClock),
+            clock: SiteClock::on(Arc::new(SystemClock)),
+            time: TimeConfig::default(),
             network: Arc::new(Isolation),
             apply_commands: fleet_replication::fsm::apply,
         };

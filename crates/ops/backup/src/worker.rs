@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use fleet_archives::{ArchiveName, Origin, Passphrase, Place};
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -62,7 +62,7 @@ impl Worker {
         let (queue, mut waiting) = mpsc::channel(OPEN_MAX);
         let (tasks, context) = (Tasks::new(context.scratch.clone()), Arc::new(context));
         let worker =
-            Arc::new(Self { context, tasks, queue, started_at: SystemClock.now(), last_attempt: Mutex::default() });
+            Arc::new(Self { context, tasks, queue, started_at: site_clock().now(), last_attempt: Mutex::default() });
         let own = Arc::clone(&worker);
         let running = async move {
             let working = async {
@@ -96,7 +96,7 @@ impl Worker {
 
     /// The record of a backup that starts now.
     pub(crate) fn new_record(&self, id: Uuid, origin: Origin, is_encrypted: bool) -> Record {
-        let (started_at, node) = (SystemClock.now(), self.context.identity.name.clone());
+        let (started_at, node) = (site_clock().now(), self.context.identity.name.clone());
         let name = self.name_at(started_at, origin).to_string();
         Record { id: id.to_string(), name, node, started_at, is_encrypted, ..Record::default() }
     }

@@ -1,4 +1,4 @@
-//! Maintenance of a site: its pause, and the restart, isolation and verification of its nodes.
+//! Maintenance of a site: its pause, its time and patience, and the restart, isolation and verification of its nodes.
 //!
 //! The state machine enforces a pause, and the group takes leadership and vote from an isolated node. This crate checks the
 //! requests and stores their intent.
@@ -9,6 +9,7 @@ mod platform;
 mod program;
 mod restart;
 mod service;
+mod timing;
 
 pub use pause::watch_pause;
 pub use program::Program;

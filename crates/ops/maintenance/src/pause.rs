@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::Remembered;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
@@ -35,7 +35,7 @@ fn read(state: &StateReader) -> Result<Option<Stored<PauseDocument>>, Error> {
 /// The pause in the state of this node.
 pub(crate) fn status(site: &Site) -> Result<v1::SitePause, Error> {
     let none = v1::SitePause { site: site.name().to_owned(), ..v1::SitePause::default() };
-    Ok(match pause::at(&site.reader()?, SystemClock.now()).map_err(read_failed)? {
+    Ok(match pause::at(&site.reader()?, site_clock().due_until()).map_err(read_failed)? {
         Some(Pause { since, until, reason }) => v1::SitePause { since_ms: since.0, until_ms: until.0, reason, ..none },
         None => none,
     })
@@ -44,7 +44,7 @@ pub(crate) fn status(site: &Site) -> Result<v1::SitePause, Error> {
 /// Starts or changes the pause, on the leader.
 pub(crate) async fn start(site: &Site, request: v1::StartPauseRequest) -> Result<v1::SitePause, Error> {
     let known = read(&site.current_reader().await?)?;
-    let pause = plan(&request, known.as_ref().map(|known| &known.value.0), SystemClock.now())
+    let pause = plan(&request, known.as_ref().map(|known| &known.value.0), site_clock().now())
         .map_err(|problem| Error::new(ErrorKind::InvalidInput, format!("cannot pause the site: {problem}")))?;
     let (until, mut changes) = (pause.until, Changes::default());
     changes.put(PAUSE_KEY.1, known.as_ref(), &PauseDocument(pause))?;
@@ -100,7 +100,7 @@ pub async fn watch_pause(site: Site) {
     loop {
         let read = || pause::stored(&site.reader()?).map_err(read_failed);
         if let Ok(stored) = remembered.get(site.group().applied_index(), read) {
-            let now = SystemClock.now();
+            let now = site_clock().due_until();
             let lasts = stored.map(|pause| pause.lasts_at(now));
             metrics::gauge!("fleet_maintenance_paused").set(u8::from(lasts == Some(true)));
             if lasts == Some(false)

@@ -20,7 +20,7 @@ use tonic::{Request, Response, Status};
 
 use crate::nodes::{self, find, unreached};
 use crate::program::Departure;
-use crate::{Program, pause};
+use crate::{Program, pause, timing};
 
 /// Longest time for a node's report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -140,5 +140,18 @@ impl Maintenance for MaintenanceService {
 
     async fn get_command_versions(&self, _: Request<v1::GetCommandVersionsRequest>) -> Reply<v1::CommandVersions> {
         reply(nodes::command_versions(&self.site))
+    }
+
+    async fn get_site_timing(&self, _: Request<v1::GetSiteTimingRequest>) -> Reply<v1::SiteTiming> {
+        reply(timing::status(&self.site))
+    }
+
+    async fn confirm_time(&self, request: Request<v1::ConfirmTimeRequest>) -> Reply<v1::SiteTiming> {
+        answer(&self.site, request, |_| timing::confirm_time(&self.site), Client::confirm_time).await
+    }
+
+    async fn set_patience(&self, request: Request<v1::SetPatienceRequest>) -> Reply<v1::SiteTiming> {
+        let here = |request: v1::SetPatienceRequest| timing::set_patience(&self.site, request.factor);
+        answer(&self.site, request, here, Client::set_patience).await
     }
 }

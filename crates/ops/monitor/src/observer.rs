@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, JobId, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, JobId, Timestamp, site_clock};
 use fleet_replication::fsm::Event;
 use fleet_site_access::read_failed;
 use fleet_store::record::approval::ApprovalStep;
@@ -82,7 +82,7 @@ impl Observer {
     }
 
     fn sample(&mut self) -> Result<(), Error> {
-        let (site, now) = (&self.monitor.site, SystemClock.now());
+        let (site, now) = (&self.monitor.site, site_clock().now());
         let applied = site.group().applied_index();
         if self.counters.1 != applied {
             self.counters = (jobs::site(&site.reader()?).map_err(read_failed)?.counters, applied);
@@ -151,7 +151,7 @@ impl Observer {
     fn tally(&self, job: &Job, spec: Option<&JobSpec>) {
         let workflow = &spec.map(workflow_of).unwrap_or_default();
         let is_test = spec.is_some_and(|spec| spec.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX));
-        let now = SystemClock.now();
+        let now = site_clock().now();
         let at = job.ended_at.map_or(now, |end| end.min(now));
         let mut minutes = self.monitor.minutes();
         let tally = minutes.at(at);

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use fleet_checks::risks::NodeRisks;
 use fleet_checks::security;
-use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, NodeId, Timestamp, site_clock};
 use fleet_http_server::HealthDocument;
 use fleet_protocol::check::messages;
 use fleet_protocol::pb::v1;
@@ -133,7 +133,7 @@ impl Monitor {
         let kind = Kind::named(&request.kind)?;
         let nodes = if request.jobs_only { Vec::new() } else { self.health_of_all().await? };
         self.read(move |monitor| {
-            let now = SystemClock.now();
+            let now = site_clock().now();
             let (mut hours, namespaces) = (monitor.hours(kind.start_ms(now))?, request.namespaces);
             for hour in hours.iter_mut().filter(|_| !namespaces.is_empty()) {
                 hour.tally = std::mem::take(&mut hour.tally).within(&namespaces);
@@ -151,7 +151,7 @@ impl Monitor {
             let rows = access::audit(&state, after, AUDIT_ENTRIES_MAX).map_err(read_failed)?;
             let audit = rows.into_iter().map(|(_, row)| row.entry).collect();
             let is_dev = jobs::site(&state).map_err(read_failed)?.founding.is_some_and(|founding| founding.dev);
-            let (nodes, now) = (monitor.site.nodes()?, SystemClock.now());
+            let (nodes, now) = (monitor.site.nodes()?, site_clock().now());
             let (risks, (keys, users)) = (monitor.site_risks(&credentials)?, credentials);
             let facts = security::Facts { is_dev, keys, users, nodes, health, audit, risks, now };
             Ok(v1::SecurityReport { findings: messages(facts.findings()) })
@@ -160,7 +160,7 @@ impl Monitor {
     }
 
     fn performance(&self, request: &v1::GetPerformanceRequest) -> Result<v1::PerformanceReport, Error> {
-        let now = SystemClock.now();
+        let now = site_clock().now();
         let (latest, length) = self.minutes().latest(gauges::RATE_MINUTES, now);
         let processing_rate = tenths(latest.ended() as f64 / length);
         Ok(v1::PerformanceReport { processing_rate, ..journals::read(&self.site, request, now)? })

@@ -4,13 +4,9 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, SystemClock};
 use tokio::sync::watch;
-
-/// Later than any real end, and early enough that adding a duration does not overflow.
-const NEVER: BootInstant = BootInstant(Duration::from_secs(u32::MAX as u64 * 64));
 
 /// The reading end of a lease. Effects begin only while it is live, and end with it. Cheap to clone.
 #[derive(Clone)]
@@ -39,7 +35,7 @@ impl Lease {
 
     /// A lease that never ends, for a run without a fleet.
     pub fn unlimited() -> Self {
-        Self::until(NEVER).1
+        Self::until(BootInstant::NEVER).1
     }
 
     /// The end as currently known.
@@ -108,6 +104,8 @@ impl LeaseKeeper {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn in_future(duration: Duration) -> BootInstant {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use fleet_core::{Clock, JobId, SystemClock, Timestamp};
+use fleet_core::{Clock, JobId, Timestamp, site_clock};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
 use fleet_tool_server::files::reserved::ReservedFolders;
 use fleet_workflow::dsl::call::code::CodeLanguage;
@@ -260,7 +260,7 @@ impl Effects {
         // The other effects are boxed, or each HTTP call would allocate and copy the largest future among them.
         let report = match effect {
             Effect::Http(request) => {
-                let bound = SystemClock.now().saturating_add(self.inner.http_timeout);
+                let bound = site_clock().now().saturating_add(self.inner.http_timeout);
                 let deadline = context.deadline.unwrap_or(bound);
                 let key = context.idempotency_key();
                 let call = pin!(self.inner.http.call(&key, request, result_size::bytes_max(interpreter), mask));
@@ -449,7 +449,7 @@ pub(crate) async fn stopped(mut context: EffectContext, deadline: Option<Timesta
 pub(crate) async fn reached(deadline: Option<Timestamp>) {
     let Some(deadline) = deadline else { return std::future::pending().await };
     loop {
-        let remaining = deadline.saturating_since(SystemClock.now());
+        let remaining = deadline.saturating_since(site_clock().now());
         if remaining.is_zero() {
             return;
         }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, JobId, SystemClock};
+use fleet_core::{Clock, JobId, SystemClock, site_clock};
 use fleet_effects::Effects;
 use fleet_node::ports;
 use fleet_store::record::ChildJob;
@@ -67,7 +67,7 @@ impl ports::Effects for EffectsPort {
             let report = effects.run(context.clone(), &effect).await;
             crate::step_metrics::count(&effect, SystemClock.boot_now().saturating_since(began));
             let mut report = keeper.keep(context, report).await;
-            let left = deadline.map_or(Duration::MAX, |deadline| deadline.saturating_since(SystemClock.now()));
+            let left = deadline.map_or(Duration::MAX, |deadline| deadline.saturating_since(site_clock().now()));
             // The timeout of a task can end its effect first, which then has no record.
             let is_recorded = report.outcome.is_ok() && !left.is_zero();
             let output = [std::mem::take(&mut report.stdout), std::mem::take(&mut report.stderr)];

@@ -11,6 +11,7 @@ mod keeper;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use fleet_core::limits::JOB_FILE_PART_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind, JobId, Timestamp};
@@ -88,7 +89,8 @@ impl JobFiles {
             self.index().admit(job, digest, size, free_bytes)
         };
         if admit().is_err() {
-            self.delete(|index| index.expired(now));
+            // Room is needed, so the wall time is evidence enough.
+            self.delete(|index| index.expired(|age| Timestamp(now.0 + 1).saturating_sub(age)));
             admit()?;
         }
         // The name of the file depends on its retention, and a job has one name for each content.
@@ -148,10 +150,11 @@ impl JobFiles {
         self.index().jobs()
     }
 
-    /// Deletes the files whose retention has ended, and all files of `deleted_jobs`.
-    pub fn sweep(&self, now: Timestamp, deleted_jobs: &[JobId]) {
+    /// Deletes the files whose retention has ended, and all files of `deleted_jobs`. Files from before
+    /// `older_than(age)` must be at least that old, whatever wall clocks have shown.
+    pub fn sweep(&self, older_than: impl Fn(Duration) -> Timestamp, deleted_jobs: &[JobId]) {
         let _changing = self.changing();
-        self.delete(|index| index.expired(now));
+        self.delete(|index| index.expired(older_than));
         self.delete(|index| deleted_jobs.iter().flat_map(|job| index.files_of(*job)).collect());
     }
 

@@ -98,7 +98,7 @@ fn shorter_retention_applies_also_after_a_restart() {
     let (files, digests) = (open(&root, limits), ["short", "long", "default"].map(|text| Digest::of(text.as_bytes())));
     for (now, left) in [(4_999, &digests[..]), (5_000, &digests[1..]), (9_999, &digests[1..]), (10_000, &[][..])] {
         assert_eq!(files.find(&[JOB], &digests, after(now)), left, "at {now}");
-        files.sweep(after(now), &[]);
+        files.sweep(|age| after(now + 1).saturating_sub(age), &[]);
         assert_eq!(on_disk(&root).len(), left.len(), "at {now}");
     }
     assert!(!root.path().join("files").join(JOB.to_string()).exists());
@@ -111,7 +111,7 @@ fn expired_files_and_deleted_jobs_make_room() {
     files.put(&new(JOB, b"a", Some(5)), START).expect("it fits");
     files.put(&new(JOB, b"b", None), START).expect("it fits");
     files.put(&new(OTHER, b"c", None), after(5)).expect("the first file has expired");
-    files.sweep(after(5), &[JOB]);
+    files.sweep(|_| START, &[JOB]);
     assert_eq!((files.jobs(), on_disk(&root).len()), (vec![OTHER], 1));
     files.put(&new(OTHER, b"d", None), after(5)).expect("the deleted job needs no room");
 }

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use fleet_core::limits::{OBJECT_NAME_BYTES_MAX, PRIORITY_MAX};
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
 use fleet_schedule::Calendar;
@@ -89,7 +89,7 @@ fn check(policy: &v1::Policy) -> Result<(), String> {
 /// All policies with their counts.
 pub(crate) async fn list(site: &Site) -> Result<v1::ListPoliciesResponse, Error> {
     let rows = access::policies_with_shares(&site.current_reader().await?).map_err(read_failed)?;
-    let now = SystemClock.now();
+    let now = site_clock().now();
     let policies = rows.into_iter().map(|((namespace, capability), policy, share)| v1::Policy {
         namespace,
         capability,

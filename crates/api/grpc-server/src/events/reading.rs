@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::limits::{EVENT_RETENTION, LISTENED_TYPES_MAX};
-use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_replication::command::Action;
@@ -91,7 +91,7 @@ impl Events {
         check_gate(&reader, action.version(), can, "list events")?;
         let until = reader.get(audience, &()).map_err(read_failed)?.unwrap_or_default().until;
         drop(reader);
-        if until.saturating_since(SystemClock.now()) + RENEWED_EVERY >= EVENT_RETENTION {
+        if until.saturating_since(site_clock().now()) + RENEWED_EVERY >= EVENT_RETENTION {
             return Ok(());
         }
         self.site.propose(action).await.map(drop)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet_core::limits::{JOB_FILE_BYTES_MAX, JOB_FILE_COPIES_AT_ONCE_MAX};
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SystemClock};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, site_clock};
 use fleet_job_runtime::JobFiles;
 use fleet_job_runtime::job_files::{NewFile, on_disk};
 use fleet_protocol::pb::peer;
@@ -29,13 +29,13 @@ impl LocalFiles {
 
     pub(crate) fn find(&self, request: &peer::FindFilesRequest) -> Result<peer::FindFilesResponse, Error> {
         let digests: Vec<Digest> = request.sha256.iter().map(|bytes| digest_of(bytes)).collect::<Result<_, _>>()?;
-        let found = self.files.find(&jobs_of(&request.jobs)?, &digests, SystemClock.now());
+        let found = self.files.find(&jobs_of(&request.jobs)?, &digests, site_clock().due_until());
         Ok(peer::FindFilesResponse { sha256: found.iter().map(|digest| digest.0.to_vec()).collect() })
     }
 
     pub(crate) async fn read(&self, request: peer::ReadFileRequest) -> Result<peer::ReadFileResponse, Error> {
         let (files, jobs, digest) = (self.files.clone(), jobs_of(&request.jobs)?, digest_of(&request.sha256)?);
-        let content = on_disk(move || files.read(&jobs, digest, request.offset, SystemClock.now())).await?;
+        let content = on_disk(move || files.read(&jobs, digest, request.offset, site_clock().due_until())).await?;
         Ok(peer::ReadFileResponse { content })
     }
 
@@ -51,7 +51,7 @@ impl LocalFiles {
         let files = self.files.clone();
         on_disk(move || {
             let _permit = permit;
-            files.put(&file, SystemClock.now())
+            files.put(&file, site_clock().now())
         })
         .await
     }

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_core::{Error, ErrorKind, JobId};
 use fleet_job_runtime::JobFiles;
 use fleet_job_runtime::job_files::on_disk;
 use fleet_protocol::pb::v1;
@@ -13,6 +13,7 @@ use fleet_protocol::status::error_of;
 use fleet_site_access::forward::client_of;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::state::listing::listed;
+use fleet_store::state::time;
 use tonic::Request;
 
 /// The pause between two sweeps.
@@ -43,8 +44,9 @@ async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
         let Ok(is_deleted) = is_deleted(site, job).await else { break };
         deleted.extend(is_deleted.then_some(job));
     }
+    let counted = time::counted(&site.reader()?).map_err(read_failed)?;
     on_disk(move || {
-        files.sweep(SystemClock.now(), &deleted);
+        files.sweep(|age| counted.older_than(age), &deleted);
         Ok(())
     })
     .await

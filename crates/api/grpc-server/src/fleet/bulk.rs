@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, CONTINUE_VERSION, Outcome, QueueCommand, TEAMS_VERSION};
 use fleet_site_access::{check_gate, read_failed};
@@ -229,7 +229,7 @@ impl FleetService {
                 return self.resolve(id, ResolutionKind::Discarded, order.note).await.map(Change::Made);
             }
             v1::JobsAction::DiscardAndFree => {
-                let resolution = Resolution::of_operator(ResolutionKind::Discarded, SystemClock.now(), order.note);
+                let resolution = Resolution::of_operator(ResolutionKind::Discarded, site_clock().now(), order.note);
                 return self
                     .record_resolution(QueueCommand::ResolveAndFree { job: id, resolution })
                     .await
@@ -243,7 +243,7 @@ impl FleetService {
 
     /// Records the decision about a job that failed for good. Returns whether it is new.
     pub(super) async fn resolve(&self, job: JobId, kind: ResolutionKind, note: String) -> Result<bool, Error> {
-        let resolution = Resolution::of_operator(kind, SystemClock.now(), note);
+        let resolution = Resolution::of_operator(kind, site_clock().now(), note);
         self.record_resolution(QueueCommand::Resolve { job, resolution }).await
     }
 

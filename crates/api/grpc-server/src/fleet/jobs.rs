@@ -3,7 +3,7 @@
 //!
 //! Requests cannot loop, because a job moves to another site at most once.
 
-use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, site_clock};
 use fleet_node::ports::Sites;
 use fleet_node::{JobAction, Node};
 use fleet_protocol::pb::v1;
@@ -49,7 +49,7 @@ impl FleetService {
     fn explain_move(&self, reader: &StateReader, job: &v1::Job, id: JobId) -> Result<Option<String>, Error> {
         let moved = moves::of_job(reader, id).map_err(read_failed)?;
         let known = self.other_sites.known().borrow().clone();
-        Ok(moved.map(|moved| moving::why(id, &moved, known.get(&moved.to.site), &job.reason, SystemClock.now())))
+        Ok(moved.map(|moved| moving::why(id, &moved, known.get(&moved.to.site), &job.reason, site_clock().now())))
     }
 
     /// Adds the reason why a job is queued, or the time since its robot disconnected, if the scheduler knows more than

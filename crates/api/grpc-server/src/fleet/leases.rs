@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_core::text::cut;
-use fleet_core::{Clock, Error, ErrorKind, Fence, JobId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, Fence, JobId, site_clock};
 use fleet_node::decisions::policies::Policies;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, LeaseChange, LeaseCommand, Outcome};
@@ -147,7 +147,7 @@ fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<
             COMPARED_MAX,
         )
     };
-    let (policies, now) = (Policies::new(access::policies_with_shares(reader)?), SystemClock.now());
+    let (policies, now) = (Policies::new(access::policies_with_shares(reader)?), site_clock().now());
     let is_paused = pause::at(reader, now)?.is_some();
     let mut found = Vec::new();
     for job in waiting {

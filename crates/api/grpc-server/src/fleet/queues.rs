@@ -2,7 +2,7 @@
 
 mod rules;
 
-use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock, limits};
+use fleet_core::{Clock, Error, ErrorKind, JobId, limits, site_clock};
 use fleet_job_runtime::Workflows;
 use fleet_node::catalog::WorkflowRow;
 use fleet_node::{JobRequest, Node};
@@ -150,7 +150,7 @@ impl FleetService {
         let rules = self.rules_of(&name)?;
         let file = if workflow.is_empty() { self.workflow_of(&name, &rules).await? } else { workflow };
         let requests = items.into_iter().map(|item| submission(&name, item)).collect();
-        let mut taken = self.intake.take_queued(file, requests, rules, SystemClock.now()).await?;
+        let mut taken = self.intake.take_queued(file, requests, rules, site_clock().now()).await?;
         for (job, _) in taken.iter_mut().flatten() {
             self.admit(job).await?;
         }
@@ -174,7 +174,7 @@ impl FleetService {
     pub(super) async fn submit_with_terms(self, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
         let rules = self.rules_of(&request.queue)?;
         let file = std::mem::take(&mut request.workflow);
-        let taken = self.intake.take_queued(file, vec![request], rules, SystemClock.now()).await?;
+        let taken = self.intake.take_queued(file, vec![request], rules, site_clock().now()).await?;
         let (mut job, terms) =
             taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
         self.admit(&mut job).await?;

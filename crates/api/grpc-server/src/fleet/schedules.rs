@@ -6,7 +6,7 @@ mod input;
 mod plan;
 mod view;
 
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, Timestamp, limits, site_clock};
 use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -75,7 +75,7 @@ impl WorkflowSchedule {
             return Ok(());
         }
         let plan = plan::stored(&self.settings, no_jobs(), Content::inline("{}"))?;
-        let now = SystemClock.now();
+        let now = site_clock().now();
         check_has_tick(&plan, next_tick(&plan, now, now)?)
     }
 }
@@ -361,7 +361,7 @@ impl FleetService {
                 ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None })
             }
             v1::ScheduleAction::Resume => {
-                let next = next_after(&reader, &name, &schedule.plan, schedule.created_at, SystemClock.now())?;
+                let next = next_after(&reader, &name, &schedule.plan, schedule.created_at, site_clock().now())?;
                 ("resume", ScheduleCommand::Pause { name: name.clone(), is_paused: false, next })
             }
             v1::ScheduleAction::Trigger => {
@@ -377,7 +377,7 @@ impl FleetService {
             v1::ScheduleAction::Backfill => {
                 self.check_reserve()?;
                 let known = schedules::backfill(&reader, &name).map_err(read_failed)?;
-                let command = backfill::command(&request, &schedule, known, SystemClock.now());
+                let command = backfill::command(&request, &schedule, known, site_clock().now());
                 ("backfill", command.map_err(during(&format!("backfill schedule `{name}`")))?)
             }
             v1::ScheduleAction::CancelBackfill => {
@@ -397,7 +397,7 @@ impl FleetService {
     pub(super) async fn list_ticks_here(self, request: v1::ListTicksRequest) -> Result<v1::ListTicksResponse, Error> {
         let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("preview a schedule: {message}"));
         let count = page_items(request.count, TICKS_DEFAULT, "ticks").map_err(refused)?;
-        let from = if request.from_ms == 0 { SystemClock.now() } else { Timestamp(request.from_ms) };
+        let from = if request.from_ms == 0 { site_clock().now() } else { Timestamp(request.from_ms) };
         let changes = request.plan.unwrap_or_default();
         if request.schedule.is_empty() {
             let plan = plan::stored(
@@ -430,7 +430,7 @@ fn put_command(
     if existing.is_some_and(|existing| existing.plan == plan && (existing.is_deployed || !request.deployed)) {
         return Ok(None);
     }
-    let now = SystemClock.now();
+    let now = site_clock().now();
     // The ticks that wait to be caught up exist only as a next tick in the past.
     let catches_up = |known: &&Schedule| plan.catch_up == CatchUp::All && known.plan.timing == plan.timing;
     let waiting = existing.filter(catches_up).and_then(|known| known.next).filter(|next| *next <= now);

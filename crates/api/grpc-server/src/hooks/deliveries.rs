@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use axum::http::StatusCode;
 use fleet_core::text::cut;
-use fleet_core::{Clock, Error, JobId, SystemClock};
+use fleet_core::{Clock, Error, JobId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_site_access::Site;
 use fleet_site_access::documents::{self, Changes, Document};
@@ -41,7 +41,7 @@ pub(super) struct Delivery {
 
 impl Delivery {
     fn new(result: &str) -> Self {
-        Self { at_ms: SystemClock.now().0, result: result.to_owned(), nonce: rand::random(), ..Self::default() }
+        Self { at_ms: site_clock().now().0, result: result.to_owned(), nonce: rand::random(), ..Self::default() }
     }
 
     /// A request that became the event `id`. The sender calls its kind `event`.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet_core::limits::{EVENT_BYTES_MAX, PURGED_ROWS_PER_ENTRY_MAX};
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, Outcome, Publication, TriggerCommand};
 use fleet_site_access::{not_found, read_failed};
@@ -252,7 +252,7 @@ fn check(name: &str, trigger: &Trigger, schedule: Option<&Schedule>) -> Result<(
     if trigger.is_disabled {
         return Err(refused(ErrorKind::FailedPrecondition, name, "it is disabled"));
     }
-    let now = SystemClock.now();
+    let now = site_clock().now();
     let is_open = |schedule: &Schedule| schedule.is_active() && schedule.plan.is_open(now);
     if !schedule.is_none_or(is_open) {
         let error = refused(ErrorKind::FailedPrecondition, name, "its schedule starts no jobs now");

@@ -50,6 +50,53 @@ impl From<v1::SitePause> for Pause {
     }
 }
 
+/// The time and patience of a site.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SiteTiming {
+    /// Name of the site.
+    pub site: String,
+    /// The time that the site believes.
+    pub time: Option<String>,
+    /// During a probation: the time after which no timer and no schedule is due.
+    pub probation_from: Option<String>,
+    /// The clocks that the site does not believe, by name.
+    pub wrong_clocks: Vec<WrongClock>,
+    /// The running time that the site has counted, milliseconds. Data ages by this time.
+    pub counted_ms: u64,
+    /// The factor by which the site lengthens the times of elections and leases.
+    pub patience: u32,
+    /// The length of a robot's lease, milliseconds.
+    pub lease_ms: u64,
+}
+
+/// A clock that its site does not believe.
+#[derive(Clone, Debug, JsonSchema, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WrongClock {
+    /// Name of its node.
+    pub node: String,
+    /// How far it is ahead of the site's time, milliseconds; negative if it is behind.
+    pub ahead_ms: i64,
+}
+
+impl From<v1::SiteTiming> for SiteTiming {
+    fn from(timing: v1::SiteTiming) -> Self {
+        let clocks = timing.wrong_clocks_ms.into_iter().map(|(node, ahead_ms)| WrongClock { node, ahead_ms });
+        let mut wrong_clocks: Vec<WrongClock> = clocks.collect();
+        wrong_clocks.sort();
+        Self {
+            site: timing.site,
+            time: time(timing.time_ms),
+            probation_from: time(timing.probation_from_ms),
+            wrong_clocks,
+            counted_ms: timing.counted_ms,
+            patience: timing.patience,
+            lease_ms: timing.lease_ms,
+        }
+    }
+}
+
 /// A node that was restarted, stopped or isolated, or that runs no jobs.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NamedNode {

@@ -1,5 +1,7 @@
 //! `site`: lists, removes and recovers sites.
 
+mod timing;
+
 use clap::Subcommand;
 use fleet_core::time::age;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
@@ -64,6 +66,8 @@ pub(crate) enum Command {
         #[arg(long, conflicts_with = "accept_loss")]
         release_hold: bool,
     },
+    #[command(flatten)]
+    Timing(timing::Command),
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
@@ -93,6 +97,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             };
             recover(session, Recover { name, accept_loss, release_hold }).await
         }
+        Command::Timing(command) => timing::run(session, command).await,
     }
 }
 

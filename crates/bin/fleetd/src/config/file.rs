@@ -99,6 +99,8 @@ pub struct FileConfig {
     pub reserve_bytes: Option<u64>,
     /// `store.cache-bytes`
     pub cache_bytes: Option<u64>,
+    /// `clock.probation-seconds`
+    pub clock_probation: Option<Duration>,
     /// `jobs.keep-days`
     pub keep_days: Option<u64>,
     /// `jobs.keep-count`
@@ -165,6 +167,9 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.reserve_bytes = store.number("reserve-bytes", 0, u64::MAX);
     config.cache_bytes = store.number("cache-bytes", 1 << 20, 1 << 40);
     store.finish();
+    let mut clock = top.section("clock");
+    config.clock_probation = clock.number("probation-seconds", 0, 86_400).map(Duration::from_secs);
+    clock.finish();
     let mut jobs = top.section("jobs");
     config.keep_days = jobs.number("keep-days", KEEP_DAYS_MIN, 36_500);
     config.keep_count = jobs.number("keep-count", 1, 1_000_000_000);

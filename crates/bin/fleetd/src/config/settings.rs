@@ -302,6 +302,8 @@ pub struct Settings {
     pub grace: Duration,
     /// Retention of ended jobs.
     pub ended_jobs_kept: Duration,
+    /// How long a gap in the site's time fires nothing, unless something confirms it.
+    pub clock_probation: Duration,
     /// Most ended jobs to keep.
     pub ended_jobs_max: Option<u64>,
     /// Limits and retention of the files of jobs.
@@ -383,6 +385,7 @@ impl Settings {
             ended_jobs_kept: file
                 .keep_days
                 .map_or(limits::ENDED_JOB_RETENTION, |days| Duration::from_secs(days * 24 * 60 * 60)),
+            clock_probation: file.clock_probation.unwrap_or(fleet_replication::timekeeper::PROBATION),
             ended_jobs_max: file.keep_count,
             files: file.files,
             backup: file.backup,

@@ -7,5 +7,6 @@ pub(super) mod process;
 pub(super) mod restart_loop;
 pub(super) mod signals;
 pub(super) mod store_version;
+mod time_synchronization;
 pub(super) mod tool_servers;
 pub(super) mod welcome;

@@ -25,6 +25,7 @@ const SECTIONS: [(&str, &[&str]); 7] = [
             "error_",
             "casare_",
             "fleet_job",
+            "fleet_robot_",
             "fleet_slots",
             "fleet_schedule_",
             "fleet_approval",

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     AccessCommand, ApprovalCommand, DocumentCommand, DraftCommand, GraphCommand, ImportedJob, LeaseCommand, Moving,
-    Publication, QueueCommand, ScheduleCommand, Taken, TriggerCommand,
+    PatienceCommand, Publication, QueueCommand, ScheduleCommand, Taken, TimeCommand, TriggerCommand,
 };
 
 /// The version of all commands in the first release. Every program knows them.
@@ -26,6 +26,8 @@ pub const TOOLS_VERSION: u32 = 16;
 pub const OPERATIONS_VERSION: u32 = 17;
 /// The version of nodes that have interpreter 9, keep teams apart, and continue any failed job.
 pub const TEAMS_VERSION: u32 = 18;
+/// The version of nodes that count time, doubt wall clocks, and have a patience.
+pub const TIME_VERSION: u32 = 19;
 
 /// The change that a command requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -253,6 +255,17 @@ pub enum Action {
     Draft(Box<DraftCommand>),
     /// A command about graphs.
     Graph(Box<GraphCommand>),
+    /// A command about the site's time.
+    Time(TimeCommand),
+    /// A command about slow machines.
+    Patience(PatienceCommand),
+    /// Like `Forget`, for jobs that it does not find, because too many earlier ones must stay.
+    ForgetJobs {
+        /// The time.
+        before: Timestamp,
+        /// The jobs.
+        jobs: Vec<JobId>,
+    },
 }
 
 impl Action {
@@ -269,6 +282,7 @@ impl Action {
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
             Self::Draft(_) | Self::Graph(_) => TEAMS_VERSION,
+            Self::Time(_) | Self::Patience(_) | Self::ForgetJobs { .. } => TIME_VERSION,
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }

@@ -176,6 +176,17 @@ pub enum ScheduleCommand {
         /// Their definition, JSON.
         definition: Content,
     },
+    /// Gives a schedule an earlier next tick, because the site's time was ahead.
+    Rewind {
+        /// Its name.
+        name: String,
+        /// Its id.
+        id: u128,
+        /// Its next tick so far.
+        from: Option<Timestamp>,
+        /// Its next tick from now on.
+        to: Timestamp,
+    },
 }
 
 impl ScheduleCommand {
@@ -191,6 +202,7 @@ impl ScheduleCommand {
             Self::Backfill { .. } | Self::CancelBackfill { .. } | Self::Follow { .. } | Self::ChangeVersion { .. } => {
                 TEAMS_VERSION
             }
+            Self::Rewind { .. } => super::TIME_VERSION,
         }
     }
 }

@@ -167,7 +167,7 @@ pub(super) fn fire(scope: &mut Scope<'_, '_>) -> Result<(u32, bool), Halt> {
 
 fn advance(scope: &mut Scope<'_, '_>, id: JobId, mut approval: Approval) -> Result<(), Halt> {
     let before = approval.next_time();
-    let is_over = approval.due.is_some_and(|due| due <= scope.now);
+    let is_over = approval.due.is_some_and(|due| due <= scope.due_until());
     let next_level = approval.level + 1;
     let step = match is_over {
         true if next_level as usize >= approval.request.levels.len() => {

@@ -101,6 +101,10 @@ pub enum Event {
     TriggersChanged,
     /// A policy or the pause of the site was changed, or a quota is used up.
     PoliciesChanged,
+    /// The site's time was set back, or its timeline began. Schedules may wait for a time that is too far away.
+    TimeSetBack,
+    /// The site's patience changed.
+    PatienceChanged,
     /// A snapshot replaced the whole state. Everything may have changed, without further events.
     StateReplaced,
 }

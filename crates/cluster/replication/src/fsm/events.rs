@@ -48,8 +48,7 @@ fn has_room_for_tasks(scope: &mut Scope<'_, '_>) -> Result<bool, Error> {
     }
     for _ in 0..EVENTS_EVICTED_PER_EVENT_MAX {
         let Some(oldest) = scope.transaction.get(&EVENTS, &log.first)? else { break };
-        let may_go = TaskMilestone::of_type(&oldest.type_name).is_some()
-            || oldest.at.saturating_add(EVENT_RETENTION) <= scope.now;
+        let may_go = TaskMilestone::of_type(&oldest.type_name).is_some() || has_expired(scope, &oldest);
         if log.bytes <= EVENTS_BYTES_MAX / 2 || log.first == log.last || !may_go {
             break;
         }
@@ -126,14 +125,20 @@ pub(super) fn keep(
 fn forget_old(scope: &mut Scope<'_, '_>, log: &mut EventLog) -> Result<(), Error> {
     for _ in 0..EVENTS_EVICTED_PER_EVENT_MAX {
         let Some(oldest) = scope.transaction.get(&EVENTS, &log.first)? else { return Ok(()) };
-        if log.first == log.last
-            || log.bytes <= EVENTS_BYTES_MAX && oldest.at.saturating_add(EVENT_RETENTION) > scope.now
-        {
+        if log.first == log.last || log.bytes <= EVENTS_BYTES_MAX && !has_expired(scope, &oldest) {
             return Ok(());
         }
         forget_oldest(scope, log, oldest)?;
     }
     Ok(())
+}
+
+/// Whether `event` is old enough to be deleted. Earlier releases have no timeline, and go by the time of the command.
+fn has_expired(scope: &Scope<'_, '_>, event: &KeptEvent) -> bool {
+    match scope.timeline {
+        Some(timeline) => event.at < timeline.events_expired_before,
+        None => event.at.saturating_add(EVENT_RETENTION) <= scope.now,
+    }
 }
 
 fn forget_oldest(scope: &mut Scope<'_, '_>, log: &mut EventLog, oldest: KeptEvent) -> Result<(), Error> {

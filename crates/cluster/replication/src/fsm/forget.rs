@@ -7,10 +7,12 @@ use fleet_core::limits::{PURGED_JOBS_PER_ENTRY_MAX, PURGED_ROWS_PER_ENTRY_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::Job;
 use fleet_store::state::index::state_key;
+use fleet_store::state::retention::Expiry;
 use fleet_store::state::tables::{
-    INBOX, JOB_INPUTS, JOB_SPECS, JOBS, JOBS_BY_STATE, JOURNAL, MOVES, ORIGINS, PARENTS, REDEMPTIONS, REPORTS, TOKENS,
+    INBOX, JOB_INPUTS, JOB_SPECS, JOBS, JOBS_BY_STATE, JOURNAL, LOSSES, MOVES, ORIGINS, PARENTS, REDEMPTIONS, REPORTS,
+    TOKENS,
 };
-use fleet_store::state::{jobs, members, moves, queue};
+use fleet_store::state::{jobs, members, moves};
 use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
@@ -19,18 +21,11 @@ use crate::command::{Outcome, Refusal};
 
 /// Deletes data that ended before `before`, within the limits of one entry.
 pub(super) fn forget(scope: &mut Scope<'_, '_>, before: Timestamp) -> Result<Outcome, Halt> {
+    let Some(expiry) = expiry(scope, before) else { return Ok(Outcome::Unchanged) };
     let mut rows_left = PURGED_ROWS_PER_ENTRY_MAX;
-    let mut forgotten = 0;
-    let mut ended = queue::ended_before(scope.transaction, before, PURGED_JOBS_PER_ENTRY_MAX + 1)?;
-    let mut more = ended.len() > PURGED_JOBS_PER_ENTRY_MAX;
-    ended.truncate(PURGED_JOBS_PER_ENTRY_MAX);
-    for job in ended {
-        if !forget_job(scope, job, &mut rows_left)? {
-            more = true;
-            break;
-        }
-        forgotten += 1;
-    }
+    let expired = expiry.first_jobs(scope.transaction, PURGED_JOBS_PER_ENTRY_MAX + 1)?;
+    let (mut forgotten, mut more) = forget_jobs(scope, &expired, &mut rows_left)?;
+
     let mirrors = forget_mirrors(scope, before, &mut rows_left)?;
     more |= mirrors.1;
     forgotten += mirrors.0;
@@ -38,6 +33,42 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, before: Timestamp) -> Result<Out
     drafts::forget(scope, before, &mut rows_left)?;
     forget_tokens(scope, before, rows_left)?;
     Ok(Outcome::Forgotten { jobs: forgotten, more })
+}
+
+/// Deletes those of the `listed` jobs that ended before `before`, within the limits of one entry.
+pub(super) fn forget_listed(scope: &mut Scope<'_, '_>, before: Timestamp, listed: &[JobId]) -> Result<Outcome, Halt> {
+    let Some(expiry) = expiry(scope, before) else { return Ok(Outcome::Unchanged) };
+    let mut expired = Vec::new();
+    for job in listed {
+        if !expired.contains(job) && expiry.covers(scope.transaction, *job)? {
+            expired.push(*job);
+        }
+    }
+
+    let mut rows_left = PURGED_ROWS_PER_ENTRY_MAX;
+    let (jobs, more) = forget_jobs(scope, &expired, &mut rows_left)?;
+    Ok(Outcome::Forgotten { jobs, more })
+}
+
+/// The rule for a deletion; `None` during a probation, in which nothing is deleted.
+fn expiry(scope: &Scope<'_, '_>, before: Timestamp) -> Option<Expiry> {
+    match scope.timeline {
+        Some(timeline) => timeline.gap.is_none().then(|| Expiry::at(&scope.site, before)),
+        // Earlier releases apply the same command.
+        None => Some(Expiry { before, keeps_open_dead_letters: false }),
+    }
+}
+
+/// Deletes the first of the `expired` jobs. Returns their number, and whether some are left.
+fn forget_jobs(scope: &mut Scope<'_, '_>, expired: &[JobId], rows_left: &mut usize) -> Result<(u32, bool), Halt> {
+    let mut forgotten = 0;
+    for job in expired.iter().take(PURGED_JOBS_PER_ENTRY_MAX) {
+        if !forget_job(scope, *job, rows_left)? {
+            return Ok((forgotten, true));
+        }
+        forgotten += 1;
+    }
+    Ok((forgotten, expired.len() > PURGED_JOBS_PER_ENTRY_MAX))
 }
 
 /// Deletes jobs that ended at other sites. Returns their number, and whether there are more.
@@ -96,6 +127,9 @@ fn remove_rows(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<usize,
     }
     let attempts = terms::forget(scope, id, job)?;
     remove_contents(scope, id)?;
+    if job.lost > 0 {
+        scope.transaction.remove(&LOSSES, &id)?;
+    }
     scope.transaction.remove(&PARENTS, &id)?;
     scope.transaction.remove(&JOBS_BY_STATE, &state_key(job))?;
     scope.transaction.remove(&JOBS, &id)?;

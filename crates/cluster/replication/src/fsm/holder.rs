@@ -130,7 +130,7 @@ pub(super) fn park(
         let_go(scope, transition)?;
         return Ok(false);
     }
-    if has_news || children::has_news(scope, transition.id)? || wake_at.is_some_and(|due| due <= scope.now) {
+    if has_news || children::has_news(scope, transition.id)? || wake_at.is_some_and(|due| due <= scope.due_until()) {
         transition.leave_holder(scope, JobState::Queued, None)?;
         return Ok(false);
     }

@@ -27,7 +27,7 @@ pub(super) fn check_claim(scope: &Scope<'_, '_>, transition: &Transition) -> Res
 }
 
 fn is_held_back(scope: &Scope<'_, '_>, transition: &Transition) -> Result<bool, Halt> {
-    if scope.site.gate < OPERATIONS_VERSION || pause::at(scope.transaction, scope.now)?.is_none() {
+    if scope.site.gate < OPERATIONS_VERSION || pause::at(scope.transaction, scope.due_until())?.is_none() {
         return Ok(false);
     }
     let Some(spec) = jobs::spec(scope.transaction, transition.id)? else { return Ok(false) };

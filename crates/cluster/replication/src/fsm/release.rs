@@ -5,10 +5,10 @@ use fleet_store::Error;
 use fleet_store::record::{JobState, Reason, StopCause};
 use fleet_store::state::jobs;
 
-use super::children;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use crate::command::{Outcome, Refusal, ReleaseCause};
+use super::{children, losses};
+use crate::command::{Outcome, Refusal, ReleaseCause, TIME_VERSION};
 
 /// Ends the assignment with `fence`.
 pub(super) fn release(
@@ -36,19 +36,35 @@ pub(super) fn let_go(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> 
     Ok(leave(scope, transition, given_back)?)
 }
 
-/// The next state of a job whose robot was lost: the same, unless that happened too often.
+/// The next state of a job whose robot was lost: the same, unless the job seems to end its robots.
 pub(super) fn lose(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
     scope.site.counters.lost += 1;
     transition.job.lost += 1;
-    let lost = transition.job.lost;
+
+    // A worker outside the fleet has no session, and earlier releases count every loss.
+    let assignment = transition.job.assignment.filter(|_| scope.site.gate >= TIME_VERSION);
+    let losses = assignment.map(|assignment| losses::count(scope, transition, assignment.session)).transpose()?;
+    let lost = match &losses {
+        Some(losses) => u32::try_from(losses.ended.len()).unwrap_or(u32::MAX),
+        None => transition.job.lost,
+    };
     let lost_max = jobs::spec(scope.transaction, transition.id)?.map_or(0, |spec| spec.lost_max);
     let must_end = matches!(transition.job.stop, Some(StopCause::Cancel | StopCause::TimeOut));
     if lost > lost_max && !must_end {
         transition.end(scope, JobState::DeadLettered, Some(Reason::LostTooOften { lost, lost_max }));
         return Ok(());
     }
+
     let node = transition.job.node.unwrap_or_default();
-    leave(scope, transition, Some(Reason::RobotLost { node, lost, lost_max }))
+    leave(scope, transition, Some(Reason::RobotLost { node, lost: lost.max(1), lost_max }))?;
+
+    let in_a_row = losses.map_or(0, |losses| losses.count);
+    if let Some(pause) = losses::pause(transition.id, in_a_row).filter(|_| transition.job.state == JobState::Queued) {
+        let due = scope.now.saturating_add(pause);
+        transition.job.wake_at = Some(due);
+        transition.job.reason = Some(Reason::RobotLostAgain { lost: in_a_row, due });
+    }
+    Ok(())
 }
 
 /// The next state of a released job, depending on the reason for which its robot had to stop it.

@@ -52,7 +52,7 @@ fn next_attempt(retries: &Retries, failures: u32, failed: Option<u32>, random: u
 }
 
 /// A number that all members derive from a job and its failure.
-fn random_of(job: JobId, failures: u32) -> u64 {
+pub(super) fn random_of(job: JobId, failures: u32) -> u64 {
     let digest = Digest::of(&[job.as_bytes().as_slice(), &failures.to_be_bytes()].concat());
     digest.0.iter().take(8).fold(0_u64, |number, byte| number << 8 | u64::from(*byte))
 }

@@ -7,6 +7,7 @@
 //! while it waits for events. It counts as a user of its definition, so the definition stays.
 
 mod backfills;
+mod rewinding;
 mod starting;
 
 pub(super) use starting::{inherit_time, is_replaced, job_ended};
@@ -19,7 +20,7 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules, Schedule,
     SchedulePlan, Timing,
 };
-use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, TICKS};
+use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS};
 use fleet_store::state::{events, queues, schedules};
 
 use super::Event;
@@ -55,11 +56,14 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
         ScheduleCommand::Tick { name, id, tick, starts, missed, next } => {
             let known = load(scope, name)?;
             // A leader whose clock was set back repeats the command when the tick is due again.
-            if (known.id, known.next) != (*id, Some(*tick)) || *tick > scope.now {
+            if (known.id, known.next) != (*id, Some(*tick)) || *tick > scope.due_until() {
                 return Err(ManagedObject::Schedule.changed(name).into());
             }
             let schedule = Schedule { next: *next, ..known.clone() };
             let outcome = match starts {
+                true if !rewinding::take_turn(scope, name, &schedule, *tick)? => {
+                    rewinding::skip(scope, name, &known, schedule, *tick)?
+                }
                 true => start_tick(scope, name, &known, schedule, *tick)?,
                 false => miss(scope, name, &known, schedule, *tick, *missed)?,
             };
@@ -85,6 +89,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
             let plan = SchedulePlan { spec: spec.clone(), ..known.plan.clone() };
             put(scope, name, Schedule { plan, ..known }, definition, false)
         }
+        ScheduleCommand::Rewind { name, id, from, to } => rewinding::rewind(scope, name, *id, *from, *to),
     }
 }
 
@@ -121,6 +126,9 @@ fn put(
     };
     definitions::release(scope, known.plan.spec.definition)?;
     scope.release_blob(&known.plan.input)?;
+    if !known.plan.has_same_ticks(&wanted.plan) {
+        scope.transaction.remove(&STARTED_TICKS, &name.to_owned())?;
+    }
     // The position moves when a job starts, so it can be old. With other conditions, old events could start jobs.
     let has_same_events = known.plan.timing == wanted.plan.timing && !known.awaited_types().is_empty();
     let read = if has_same_events { known.read } else { wanted.read };
@@ -221,6 +229,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<
     index(scope, name, Some(&known), None)?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
     scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
+    scope.transaction.remove(&STARTED_TICKS, &name.to_owned())?;
     scope.transaction.remove(&FOLLOWING_SCHEDULES, &name.to_owned())?;
     definitions::release(scope, known.plan.spec.definition)?;
     scope.release_blob(&known.plan.input)?;

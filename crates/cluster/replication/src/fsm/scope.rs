@@ -3,7 +3,7 @@
 
 use fleet_core::{Fence, JobId, Timestamp};
 use fleet_store::record::run::RunStep;
-use fleet_store::record::{BlobUse, CommandId, Content, Ending, Milestone, Site};
+use fleet_store::record::{BlobUse, CommandId, Content, Ending, Gap, Milestone, Site, Timeline};
 use fleet_store::state::tables::{BLOB_USES, JOB_ENDINGS};
 use fleet_store::state::{jobs, queue};
 use fleet_store::{Error, StateKey, StateTable, StateTransaction};
@@ -41,9 +41,11 @@ pub(super) struct Scope<'a, 'txn> {
     pub(super) transaction: &'a mut StateTransaction<'txn>,
     pub(super) entry: EntryPosition,
     pub(super) site: Site,
+    /// The site's record of time. Like the site's row, it is written once per entry.
+    pub(super) timeline: Option<Timeline>,
     /// The command's id.
     pub(super) id: CommandId,
-    /// The command's time.
+    /// The command's time. With a timeline, it is never before that of the previous command.
     pub(super) now: Timestamp,
     /// The fence that this command would create.
     pub(super) fence: Fence,
@@ -57,10 +59,25 @@ pub(super) struct Scope<'a, 'txn> {
 }
 
 impl<'a, 'txn> Scope<'a, 'txn> {
-    pub(super) fn new(transaction: &'a mut StateTransaction<'txn>, entry: EntryPosition, site: Site) -> Self {
-        let (id, now, fence) = (CommandId::default(), Timestamp::default(), Fence::default());
-        let (milestones, events) = (Vec::new(), Vec::new());
-        Self { transaction, entry, site, id, now, fence, milestones, marks: Vec::new(), wanted: None, events }
+    pub(super) fn new(
+        transaction: &'a mut StateTransaction<'txn>,
+        entry: EntryPosition,
+        site: Site,
+        timeline: Option<Timeline>,
+    ) -> Self {
+        Self {
+            transaction,
+            entry,
+            site,
+            timeline,
+            id: CommandId::default(),
+            now: Timestamp::default(),
+            fence: Fence::default(),
+            milestones: Vec::new(),
+            marks: Vec::new(),
+            wanted: None,
+            events: Vec::new(),
+        }
     }
 
     /// Starts the next command of the entry.
@@ -70,7 +87,24 @@ impl<'a, 'txn> Scope<'a, 'txn> {
         self.fence = fence;
         self.milestones.clear();
         self.marks.clear();
+
+        if let Some(timeline) = &mut self.timeline {
+            self.now = self.now.max(self.site.latest);
+            if let Some(gap) = Gap::between(self.site.latest, command.at) {
+                timeline.gap = Some(Gap { from: timeline.gap.unwrap_or(gap).from, to: gap.to });
+            }
+        }
         self.site.latest = self.site.latest.max(command.at);
+    }
+
+    /// The gap that is on probation, if any.
+    pub(super) fn gap(&self) -> Option<Gap> {
+        self.timeline?.gap
+    }
+
+    /// The time up to which timers, ticks and deadlines are due. It stands still during a probation.
+    pub(super) fn due_until(&self) -> Timestamp {
+        self.gap().map_or(self.now, |gap| gap.from)
     }
 
     pub(super) fn emit(&mut self, event: Event) {
@@ -88,7 +122,7 @@ impl<'a, 'txn> Scope<'a, 'txn> {
         table: &StateTable<(Timestamp, JobId), ()>,
         max: usize,
     ) -> Result<(Vec<JobId>, bool), Error> {
-        let mut due = queue::due(self.transaction, table, self.now, max + 1)?;
+        let mut due = queue::due(self.transaction, table, self.due_until(), max + 1)?;
         let has_more = due.len() > max;
         due.truncate(max);
         Ok((due.into_iter().map(|(_, id)| id).collect(), has_more))

@@ -131,7 +131,7 @@ fn change_limit(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, terms: &Terms) 
     let mut used = known;
     used.held_since = job.assignment.map(|assignment| assignment.at);
     if let Some(since) = known.held_since.filter(|_| used.held_since != known.held_since) {
-        used.ran_ms = used.ran_ms.saturating_add(scope.now.0.saturating_sub(since.0));
+        used.ran_ms = used.ran_ms.saturating_add(scope.due_until().0.saturating_sub(since.0));
     }
     used.due = time_limit(job, terms, &used).map(|(due, _)| due);
     scope.change_due(&TIME_LIMITS, &id, known.due, used.due)?;
@@ -148,7 +148,7 @@ pub(super) fn enforce_time_limits(scope: &mut Scope<'_, '_>) -> Result<(u32, boo
         let terms = queues::terms(scope.transaction, id)?.unwrap_or_default();
         let used = queues::terms_use(scope.transaction, id)?;
         // The end of an earlier job may have changed this one.
-        let limit = time_limit(&transition.job, &terms, &used).filter(|(due, _)| *due <= scope.now);
+        let limit = time_limit(&transition.job, &terms, &used).filter(|(due, _)| *due <= scope.due_until());
         let Some((_, reason)) = limit else { continue };
         if matches!(reason, Reason::NotStarted { .. }) {
             transition.end(scope, JobState::DeadLettered, Some(reason));

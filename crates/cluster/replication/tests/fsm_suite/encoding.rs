@@ -264,6 +264,7 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
     let count = actions.len();
     for (name, action) in actions {
         let since = match action {
+            _ if name.starts_with("time-") => fleet_replication::command::TIME_VERSION,
             _ if name.starts_with("teams-") => fleet_replication::command::TEAMS_VERSION,
             Action::Trigger(_) if name == "advance" => fleet_replication::command::TEAMS_VERSION,
             Action::Continue { .. }

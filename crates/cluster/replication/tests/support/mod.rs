@@ -9,11 +9,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, GroupId, JobId, NodeId, SystemClock, Timestamp};
 use fleet_replication::command::{Action, Command, Outcome};
 use fleet_replication::fsm::{Applied, EntryPosition};
-use fleet_replication::{CallError, CallFuture, Error, Group, GroupConfig, GroupNetwork, SiteNode, SiteView, Status};
+use fleet_replication::{
+    CallError, CallFuture, Error, Group, GroupConfig, GroupNetwork, SiteNode, SiteView, Status, TimeConfig,
+};
 use fleet_store::record::{BlobUse, CommandId, Content};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{BLOB_USES, SITE};
@@ -243,7 +246,8 @@ impl Site {
             group: GROUP,
             epoch,
             timing: self.timing,
-            clock: Arc::new(SystemClock),
+            clock: SiteClock::on(Arc::new(SystemClock)),
+            time: TimeConfig::default(),
             network: self.router.port(store.node_id()),
             apply_commands: remember,
         };

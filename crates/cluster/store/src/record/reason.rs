@@ -135,6 +135,13 @@ pub enum Reason {
     },
     /// A worker outside the fleet does its work. The job's timer is the end of the lease.
     Leased(WorkerLease),
+    /// It has lost several robots in a row, and pauses before it gets the next one.
+    RobotLostAgain {
+        /// Number of these robots.
+        lost: u32,
+        /// The end of the pause.
+        due: Timestamp,
+    },
 }
 
 /// The tag of jobs that workers outside the fleet may claim.
@@ -166,6 +173,10 @@ impl fmt::Display for Reason {
             Self::RobotLost { lost, lost_max, .. } => {
                 write!(f, "robot lost ({lost} of at most {lost_max} times)")
             }
+            Self::RobotLostAgain { lost, due } => write!(
+                f,
+                "robot lost {lost} times in a row, so it continues at {due}; slow machines need `fleetctl site patience 5`"
+            ),
             Self::GivenBack { .. } => f.write_str("returned by its robot"),
             Self::Drained { .. } => f.write_str("its node is draining"),
             Self::TimerRuns { due } => write!(f, "waits until {due}"),

@@ -199,6 +199,8 @@ pub enum OccurrenceResult {
     LimitReached,
     /// The site refused the job, for example because its queue was deleted.
     Refused,
+    /// The tick had its turn while the site's time was ahead.
+    FiredEarly,
 }
 
 /// Numbers of occurrences by result.

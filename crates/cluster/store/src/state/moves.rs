@@ -3,7 +3,7 @@
 use fleet_core::{GroupId, JobId, Timestamp};
 
 use super::index::mirror_key;
-use super::queue::ENDED_LOOKED_AT_MAX;
+use super::retention::ENDED_LOOKED_AT_MAX;
 use super::tables::{ARRIVALS, MIRRORS_BY_STATE, MOVES, ORIGINS, OUTBOX, PEERS, REPORTS, WISHES};
 use crate::record::{Arrival, JobState, Mirror, Move, Origin, Peer, Serial};
 use crate::{Error, StateRead};
@@ -103,7 +103,7 @@ pub fn origins(state: &impl StateRead, job: JobId) -> Result<Vec<(GroupId, Origi
 }
 
 /// At most `limit` jobs that ended at another site, if this group learned of the end before `before`.
-/// [`super::queue::ended_before`] finds jobs that ended here.
+/// [`super::retention::Expiry::first_jobs`] finds jobs that ended here.
 pub fn ended_before(state: &impl StateRead, before: Timestamp, limit: usize) -> Result<Vec<JobId>, Error> {
     let mut ended = Vec::new();
     for wanted in JobState::ALL.into_iter().filter(|state| state.is_ended()) {

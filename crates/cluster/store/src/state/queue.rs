@@ -3,13 +3,9 @@
 use fleet_core::{JobId, Timestamp};
 
 use super::index::rank_of_priority;
-use super::moves;
-use super::tables::{APPROVAL_TIMES, JOBS, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING};
+use super::tables::{APPROVAL_TIMES, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING};
 use crate::record::JobState;
 use crate::{Error, StateKey, StateRead, StateTable};
-
-/// Most ended jobs per state that are checked for their age.
-pub const ENDED_LOOKED_AT_MAX: usize = 1_000;
 
 /// A job's place in the queue: by priority, then by order of submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,27 +49,6 @@ pub fn jobs_in(
 /// A job's place among the jobs of its state, from which a scan can continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place((u8, u8, u64));
-
-/// At most `limit` jobs that ended before `before`. Checks the [`ENDED_LOOKED_AT_MAX`] first submitted jobs of each
-/// final state, so a job that was submitted early and ended late can delay others for a while. Jobs whose end is not
-/// acknowledged by their source site are skipped.
-pub fn ended_before(state: &impl StateRead, before: Timestamp, limit: usize) -> Result<Vec<JobId>, Error> {
-    let mut ended = Vec::new();
-    for wanted in JobState::ALL.into_iter().filter(|state| state.is_ended()) {
-        for (_, job) in jobs_in(state, wanted, None, ENDED_LOOKED_AT_MAX)? {
-            if ended.len() == limit {
-                return Ok(ended);
-            }
-            let Some(row) = state.get(&JOBS, &job)? else { continue };
-            if row.ended_at.is_some_and(|at| at < before)
-                && (row.generation == 0 || moves::origins(state, job)?.is_empty())
-            {
-                ended.push(job);
-            }
-        }
-    }
-    Ok(ended)
-}
 
 /// At most `limit` rows that are due at `now`, earliest first, of a table that is ordered by time.
 pub fn due<K: StateKey>(

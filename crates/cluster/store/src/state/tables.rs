@@ -1,6 +1,6 @@
 //! All tables of the state. Their numbers are stored: never change or reuse one.
 
-use fleet_core::{Digest, GroupId, JobId, NodeId, Timestamp};
+use fleet_core::{Digest, GroupId, JobId, NodeId, SessionId, Timestamp};
 
 use crate::StateTable;
 use crate::codec::Record;
@@ -9,11 +9,12 @@ use crate::record::graph::{
 };
 use crate::record::run::RunMark;
 use crate::record::{
-    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, DefinitionUse,
-    DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job,
-    JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy,
-    PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial,
-    Share, Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
+    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, CountedTime,
+    DefinitionUse, DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace,
+    FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Losses, Move, NodeRecord, Origin,
+    Outgoing, Parent, Patience, Peer, Policy, PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption,
+    RemovedSite, Resolution, Schedule, SeenFile, Serial, Share, Site, SiteRecord, StartedTicks, Subscription, Terms,
+    TermsUse, Timeline, TokenRecord, Trigger, TrustRow,
 };
 
 /// The row about the site.
@@ -197,6 +198,43 @@ pub const GRAPH_TAG_STREAM: StateTable<u64, GraphPosition> = StateTable::new(139
 pub const GRAPH_DRAFTS: StateTable<u32, GraphDraft> = StateTable::new(140, "graph_drafts");
 /// Deleted graphs that still have rows.
 pub const DELETED_GRAPHS: StateTable<u64, ()> = StateTable::new(141, "deleted_graphs");
+
+/// The site's record of time.
+pub const TIMELINE: StateTable<(), Timeline> = StateTable::new(150, "timeline");
+/// The marks from which the ages of rows follow.
+pub const COUNTED_TIME: StateTable<(), CountedTime> = StateTable::new(151, "counted_time");
+/// The times for which each schedule has started jobs, by its name.
+pub const STARTED_TICKS: StateTable<String, StartedTicks> = StateTable::new(152, "started_ticks");
+/// The site's patience.
+pub const PATIENCE: StateTable<(), Patience> = StateTable::new(153, "patience");
+/// The lost robots of jobs.
+pub const LOSSES: StateTable<JobId, Losses> = StateTable::new(154, "losses");
+/// The latest session that a robot has opened after it lost one, by node.
+pub const REOPENED_SESSIONS: StateTable<NodeId, SessionId> = StateTable::new(155, "reopened_sessions");
+
+impl Record for Timeline {
+    const NAME: &'static str = "timeline";
+}
+
+impl Record for CountedTime {
+    const NAME: &'static str = "counted time";
+}
+
+impl Record for StartedTicks {
+    const NAME: &'static str = "started ticks";
+}
+
+impl Record for Patience {
+    const NAME: &'static str = "patience";
+}
+
+impl Record for Losses {
+    const NAME: &'static str = "losses of a job";
+}
+
+impl Record for SessionId {
+    const NAME: &'static str = "session";
+}
 
 impl Record for RunMark {
     const NAME: &'static str = "step of a job";

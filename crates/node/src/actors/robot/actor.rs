@@ -13,18 +13,21 @@ use tokio::task::JoinHandle;
 use fleet_core::cache::Cache;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, NodeId, SessionId, Timestamp};
+use fleet_replication::Solitude;
 use fleet_replication::command::{Next, Records};
 use fleet_store::Evidence;
 use fleet_store::record::{JournalRecord, Payload, StopCause};
+use fleet_store::state::time;
 
 use super::jobs::{JobLease, Jobs};
 use super::link::{self, Link};
+use super::lost_leases::LostLeases;
 use super::undelivered_journals::UndeliveredJournals;
 use crate::actors::scheduler::LinkServer;
 use crate::decisions::session::{EndKind, HeartbeatResponse, HeldJob, RobotCommand, RobotSession};
 use crate::execution::runner::ExecutionDeps;
 use crate::execution::state::batch_length;
-use crate::ports::{LeaderStatus, Lease, RobotLink};
+use crate::ports::{Group, LeaderStatus, Lease, RobotLink};
 use crate::robot_stream::{Heartbeat, RobotReport, RobotStreams, WorkCommand, WorkReport};
 
 /// Ticks per heartbeat interval.
@@ -109,9 +112,9 @@ pub(crate) struct RobotArguments {
     pub(crate) deps: Arc<ExecutionDeps>,
     pub(crate) port: Arc<dyn RobotLink>,
     pub(crate) server: LinkServer,
-    pub(crate) leader_status: watch::Receiver<LeaderStatus>,
-    /// The earliest time for a new session.
-    pub(crate) opens_after: BootInstant,
+    pub(crate) group: Arc<dyn Group>,
+    /// The start of the node.
+    pub(crate) started_at: BootInstant,
     /// The last session number of this boot, kept when the actor restarts.
     pub(crate) number_last: Arc<AtomicU64>,
     /// Whether no guard of the previous boot can be alive. If false at the start, it stays false, because guards of
@@ -139,7 +142,18 @@ pub(crate) struct RobotState {
     answered_at: BootInstant,
     /// The lease of the current session. Each session has its own, so that an expired one is never renewed.
     lease: (Option<SessionId>, watch::Sender<BootInstant>),
+    lost_leases: LostLeases,
+    /// Held while the lease has no end.
+    solitude: Option<Solitude>,
     tasks: Vec<JoinHandle<()>>,
+}
+
+impl Drop for RobotState {
+    /// Gives a lease without an end its regular one, because nothing else would end it.
+    fn drop(&mut self) {
+        self.session.set_alone(false);
+        self.renew_lease();
+    }
 }
 
 /// The robot.
@@ -163,15 +177,19 @@ impl Actor for Robot {
             })),
             tokio::spawn(crate::actors::tasks::follow(
                 myself,
-                arguments.leader_status.clone(),
+                arguments.group.leader_status(),
                 RobotMessage::LeaderStatus,
             )),
         ];
         let now = arguments.deps.clock.boot_now();
         let number_last = arguments.number_last.load(Ordering::SeqCst);
         // A restarted robot does not know what its previous instance left running, so it waits for one lease.
-        let opens_after =
-            if number_last == 0 { arguments.opens_after } else { now.saturating_add(arguments.timing.robot_lease) };
+        let lease = arguments.timing.robot_lease * time::patience(&arguments.group.reader()?)?.longest;
+        let opens_after = match number_last {
+            0 if arguments.guards_gone => arguments.started_at,
+            0 => arguments.started_at.saturating_add(lease),
+            _ => now.saturating_add(lease),
+        };
         let mut undelivered = UndeliveredJournals::default();
         for held_job in arguments.deps.own_journal.undelivered().await? {
             undelivered.add(held_job);
@@ -192,6 +210,8 @@ impl Actor for Robot {
             dial_after: now,
             answered_at: now,
             lease: (None, watch::channel(BootInstant::default()).0),
+            lost_leases: LostLeases::default(),
+            solitude: None,
             arguments,
             tasks,
         })
@@ -286,7 +306,14 @@ impl RobotState {
     }
 
     fn tick(&mut self, myself: &ActorRef<RobotMessage>, is_shared: bool, now: BootInstant) {
-        let lease = self.arguments.timing.robot_lease;
+        // The earlier proof is dropped only when the lease has its end again.
+        let solitude = self.arguments.group.solitude();
+        self.session.set_alone(solitude.is_some());
+        self.renew_lease();
+        self.solitude = solitude;
+        self.lost_leases.forget_old(now);
+
+        let lease = self.session.lease();
         if self.link.is_some() && now.saturating_since(self.answered_at) > lease / 2 {
             self.unlink(self.link_number, now);
         }
@@ -305,7 +332,7 @@ impl RobotState {
         if self.link.is_none() || self.session.lease_until().is_none() {
             return;
         }
-        for (held_job, from) in self.undelivered.due(now, self.arguments.timing.robot_lease) {
+        for (held_job, from) in self.undelivered.due(now, self.session.lease()) {
             let (reading, myself) = (self.arguments.deps.own_journal.read(held_job, from), myself.clone());
             tokio::spawn(async move {
                 match reading.await {
@@ -385,6 +412,10 @@ impl RobotState {
 
     fn dial_if_due(&mut self, myself: &ActorRef<RobotMessage>, now: BootInstant) {
         let Some(leader) = self.leader.filter(|_| self.link.is_none() && now >= self.dial_after) else { return };
+        // A job would get its times from a clock that may be wrong.
+        if !self.arguments.deps.clock.is_set() {
+            return;
+        }
         self.link_number += 1;
         self.dial_after = now.saturating_add(self.arguments.timing.robot_heartbeat());
         let local = (leader == self.arguments.node).then(|| self.arguments.server.clone());
@@ -571,7 +602,9 @@ impl RobotState {
     fn renew_lease(&mut self) {
         let session = self.session.session();
         if self.lease.0 != session {
-            self.lease.1.send_replace(BootInstant::default());
+            if self.lease.1.send_replace(BootInstant::default()) != BootInstant::default() {
+                self.lost_leases.note(self.now());
+            }
             self.lease = (session, watch::channel(BootInstant::default()).0);
             if let Some(session) = session {
                 self.arguments.number_last.fetch_max(session.number, Ordering::SeqCst);
@@ -579,9 +612,8 @@ impl RobotState {
         }
         let until = self.session.lease_until().unwrap_or_default();
         self.lease.1.send_if_modified(|end| {
-            let is_later = until > *end;
-            *end = until.max(*end);
-            is_later
+            let renewed = end.renewed_until(until);
+            std::mem::replace(end, renewed) != renewed
         });
         self.jobs.renew_leases(|held_job| self.session.acts_until(held_job));
     }

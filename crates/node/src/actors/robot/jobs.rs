@@ -59,11 +59,8 @@ impl JobLease {
     /// Extends the lease to `end`; zero ends it immediately.
     fn renew(&self, end: BootInstant) {
         self.0.send_if_modified(|current| {
-            let is_other = end == BootInstant::default() && *current != end || end > *current;
-            if is_other {
-                *current = end;
-            }
-            is_other
+            let renewed = if end == BootInstant::default() { end } else { current.renewed_until(end) };
+            std::mem::replace(current, renewed) != renewed
         });
     }
 }

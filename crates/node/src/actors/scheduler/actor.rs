@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Clock, ErrorKind, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::AppliedEntry;
-use fleet_replication::command::{self, Action, Outcome, Submission};
+use fleet_replication::command::{self, Action, Outcome, PatienceCommand, Submission};
 use fleet_replication::fsm::Event;
 use fleet_store::record::StopCause;
 use fleet_store::state::{jobs, members};
@@ -242,9 +242,13 @@ impl SchedulerState {
     ) -> Result<(), Error> {
         let Some(leader_state) = &mut self.leader_state else { return Ok(()) };
         let current = leader_state.sessions.term();
+        leader_state.sessions.set_only_member(self.arguments.group.is_alone().then_some(self.arguments.node));
         let commands = match message {
             SchedulerMessage::Tick => {
                 let commands = leader_state.sessions.tick(now);
+                if let Some(command) = leader_state.end_longer_leases(now) {
+                    self.propose_and_forget(Action::Patience(command));
+                }
                 self.tick(myself)?;
                 self.delete_old(myself, now)?;
                 self.run_schedules()?;
@@ -354,7 +358,7 @@ impl SchedulerState {
     fn tick(&mut self, myself: &ActorRef<SchedulerMessage>) -> Result<(), Error> {
         let Some(leader_state) = &mut self.leader_state else { return Ok(()) };
         let term = leader_state.sessions.term();
-        let late = leader_state.overdue_drains(self.arguments.clock.now());
+        let late = leader_state.overdue_drains(self.arguments.clock.due_until());
         let reconciled =
             if leader_state.is_held() { leader_state.reconciled(&self.arguments.group.reader()?)? } else { Vec::new() };
         for job in late {
@@ -385,7 +389,7 @@ impl SchedulerState {
         if leader_state.needs_check() {
             leader_state.check(&self.arguments.group.reader()?)?;
         }
-        if !leader_state.begin_firing(self.arguments.clock.now()) {
+        if !leader_state.begin_firing(self.arguments.clock.due_until()) {
             return Ok(());
         }
         let proposed = self.arguments.group.propose(Action::FireTimers);
@@ -457,7 +461,12 @@ impl SchedulerState {
                     });
                 }
                 LeaderCommand::Answer(answer) => self.connections.answer(answer),
-                LeaderCommand::Opened { session } => tracing::info!(%session, "robot session opened"),
+                LeaderCommand::Opened { session } => {
+                    tracing::info!(%session, "robot session opened");
+                    if session.number > 1 {
+                        self.propose_and_forget(Action::Patience(PatienceCommand::Reopened(session)));
+                    }
+                }
                 LeaderCommand::Closed { session } => tracing::info!(%session, "robot session ended"),
                 LeaderCommand::SendAssign { session, held_job } => {
                     let order = WorkOrder::Assign { term, session, held_job, with_text: false };

@@ -9,21 +9,24 @@ use std::time::Duration;
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
-use fleet_replication::command::interpreter_of;
+use fleet_replication::command::{PatienceCommand, interpreter_of};
 use fleet_replication::fsm::Event;
 use fleet_store::StateReader;
-use fleet_store::record::{Assignment, Job, JobState, NodeStanding, StopCause};
-use fleet_store::state::{jobs, members, queue};
+use fleet_store::record::{Assignment, Job, JobState, NodeStanding, Patience, StopCause};
+use fleet_store::state::{jobs, members, queue, time};
 
 use super::schedules::ScheduleTasks;
 use crate::Error;
 use crate::decisions::placement::{INTERPRETER_CAPABILITY, PlannedAssignment};
 use crate::decisions::queue::Queue;
 use crate::decisions::quotas::Quotas;
+use crate::decisions::retention::Retention;
 use crate::decisions::session::{Claim, Finishing, LeaderCommand, LeaderSessions, LeaderTerm};
 
 /// Queued jobs read from the store at once.
 const LOAD_PAGE: usize = 1_000;
+/// The pause before a proposal to end longer leases is repeated.
+const END_LONGER_LEASES_EVERY: Duration = Duration::from_secs(1);
 
 /// State of one leadership.
 pub struct LeaderState {
@@ -57,8 +60,10 @@ pub struct LeaderState {
     /// When to check next for expired data.
     pub delete_after: BootInstant,
     pub(super) schedules: ScheduleTasks,
-    /// Jobs that ended before this time exceed the number of ended jobs to keep.
-    pub(super) surplus_before: Timestamp,
+    pub(super) retention: Retention,
+    patience: Patience,
+    /// When to propose next that longer leases have ended.
+    end_longer_leases_after: BootInstant,
 }
 
 impl LeaderState {
@@ -67,8 +72,9 @@ impl LeaderState {
         let held = read_held(reader)?;
         let stops = held.iter().filter_map(|(job, row)| row.stop.map(|cause| (*job, cause))).collect();
         let claims = claims_of(reader, &held)?;
+        let patience = read_patience(reader)?;
         let mut leader_state = Self {
-            sessions: LeaderSessions::new(term, timing, claims),
+            sessions: LeaderSessions::new(term, timing, claims).with_patience(patience),
             queue: Queue::default(),
             quotas: Quotas::default(),
             load_from: Some(None),
@@ -85,7 +91,9 @@ impl LeaderState {
             timer_next: None,
             delete_after: BootInstant::default(),
             schedules: ScheduleTasks::default(),
-            surplus_before: Timestamp::default(),
+            retention: Retention::default(),
+            patience,
+            end_longer_leases_after: BootInstant::default(),
         };
         leader_state.read_site(reader)?;
         leader_state.read_queues(reader)?;
@@ -101,7 +109,8 @@ impl LeaderState {
         for (job, _) in self.sessions.claims().filter(is_over).collect::<Vec<_>>() {
             self.sessions.released(job);
         }
-        self.schedules.note_change();
+        self.schedules.note_set_back();
+        self.follow_patience(now, reader)?;
         let mut commands = Vec::new();
         self.stops.clear();
         for (job, claim) in &current {
@@ -139,6 +148,22 @@ impl LeaderState {
         self.interpreter = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(site.gate));
         self.takes_large_data = interpreter_of(site.gate) >= LARGE_DATA_SINCE;
         Ok(())
+    }
+
+    fn follow_patience(&mut self, now: BootInstant, reader: &StateReader) -> Result<(), Error> {
+        self.patience = read_patience(reader)?;
+        self.sessions.set_patience(now, self.patience.factor);
+        Ok(())
+    }
+
+    /// The command that lets later leaders wait less, if the longer leases of an earlier patience have ended.
+    pub fn end_longer_leases(&mut self, now: BootInstant) -> Option<PatienceCommand> {
+        let is_due = self.patience.longest > self.patience.factor && now >= self.end_longer_leases_after;
+        if !is_due || !self.sessions.have_longer_leases_ended(now) {
+            return None;
+        }
+        self.end_longer_leases_after = now.saturating_add(END_LONGER_LEASES_EVERY);
+        Some(PatienceCommand::EndLongerLeases { changes: self.patience.changes })
     }
 
     /// Why `job` is being stopped.
@@ -193,6 +218,12 @@ impl LeaderState {
                 Ok(Vec::new())
             }
             Event::PoliciesChanged => self.read_policies(reader).map(|()| Vec::new()),
+            Event::PatienceChanged => self.follow_patience(now, reader).map(|()| Vec::new()),
+            Event::TimeSetBack => {
+                self.schedules.note_set_back();
+                self.retention = Retention::default();
+                Ok(Vec::new())
+            }
             Event::SchedulesChanged | Event::EventKept { .. } => {
                 self.schedules.note_change();
                 Ok(Vec::new())
@@ -320,6 +351,10 @@ impl LeaderState {
     pub fn stop_proposed(&mut self, job: JobId) {
         self.stops_proposed.remove(&job);
     }
+}
+
+fn read_patience(reader: &StateReader) -> Result<Patience, Error> {
+    time::patience(reader).map_err(Error::store("read the site's patience"))
 }
 
 /// The claims on assigned jobs.

@@ -4,6 +4,7 @@
 //! repeated or late one has no effect. Each schedule has at most one task at a time.
 
 mod event_reader;
+mod rewinding;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -50,6 +51,8 @@ pub(super) struct ScheduleTasks {
     is_current: bool,
     /// The next tick of any schedule.
     next_due: Option<Timestamp>,
+    /// The search for schedules that wait too long; `None` if it must run, because the site's time may have been set back.
+    rewinding: Option<AbortHandle>,
 }
 
 impl SchedulerState {
@@ -58,9 +61,13 @@ impl SchedulerState {
         let Some(leader_state) = &mut self.leader_state else { return Ok(()) };
         let (group, clock) = (&self.arguments.group, &self.arguments.clock);
         let tasks = &mut leader_state.schedules;
+        if tasks.rewinding.is_none() {
+            tasks.rewinding = Some(tasks.ticks.spawn(rewinding::run(Arc::clone(group), Arc::clone(clock))));
+        }
+
         // Before the state is read: it then contains the results of the ended tasks.
         let ended = tasks.take_ended();
-        if ended.is_empty() && tasks.may_rest(clock.now()) {
+        if ended.is_empty() && tasks.may_rest(clock.due_until()) {
             return Ok(());
         }
         let reader = group.reader()?;
@@ -76,6 +83,14 @@ impl ScheduleTasks {
     /// A schedule has changed, or there is a new event.
     pub(super) fn note_change(&mut self) {
         self.is_current = false;
+    }
+
+    /// The site's time may have been set back.
+    pub(super) fn note_set_back(&mut self) {
+        self.note_change();
+        if let Some(outdated) = self.rewinding.take() {
+            outdated.abort();
+        }
     }
 
     /// Whether the state need not be read: it is unchanged, all ticks were processed, and none is due.
@@ -111,7 +126,7 @@ impl ScheduleTasks {
         clock: &Arc<dyn Clock>,
     ) -> Result<(), Error> {
         let limit = TICKS_PER_TURN_MAX + self.firing.len();
-        let due = schedules::due(reader, clock.now(), limit).map_err(Error::store("read the due ticks"))?;
+        let due = schedules::due(reader, clock.due_until(), limit).map_err(Error::store("read the due ticks"))?;
         for (_, name) in due {
             if !self.firing.contains_key(&name) {
                 let task = self.ticks.spawn(fire(Arc::clone(group), Arc::clone(clock), name.clone()));
@@ -176,7 +191,7 @@ async fn fire(group: Arc<dyn Group>, clock: Arc<dyn Clock>, name: String) {
 
 async fn try_fire(group: &dyn Group, clock: &dyn Clock, name: &str) -> Result<(), Error> {
     let (id, due) = loop {
-        match find_due(group, clock.now(), name)? {
+        match find_due(group, clock.due_until(), name)? {
             Found::Nothing => return Ok(()),
             Found::Waiting => tokio::time::sleep(LOOK_EVERY).await,
             Found::Due(id, due) => break (id, due),
@@ -230,6 +245,7 @@ fn result_of(group: &dyn Group, name: &str, tick: Timestamp) -> Result<&'static 
         Some(OccurrenceResult::Overlapped) => "overlapped",
         Some(OccurrenceResult::LimitReached) => "limit-reached",
         Some(OccurrenceResult::Refused) => "refused",
+        Some(OccurrenceResult::FiredEarly) => "fired-early",
         Some(OccurrenceResult::Started(_) | OccurrenceResult::Missed { .. }) | None => "started",
     })
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Fence, JobId, NodeId, SessionId};
-use fleet_store::record::Absence;
+use fleet_store::record::{Absence, Patience};
 
 use super::absence::{AbsenceAction, AbsenceTimer, Finishing};
 use super::{HeartbeatResponse, HeldJob, LeaderTerm, LeaseDecision, LeaseHeartbeat};
@@ -171,7 +171,16 @@ struct ConfirmationRound {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LeaderSessions {
     term: LeaderTerm,
+    /// The lease at a site without patience.
+    base_lease: Duration,
+    /// The lease that this leader grants now.
     lease: Duration,
+    /// The longest lease of an earlier leader that may still run.
+    inherited_lease: Duration,
+    /// When the longer leases from before the last change have ended.
+    longer_leases_end: BootInstant,
+    /// This node, while it is the only member of its site.
+    only_member: Option<NodeId>,
     beat_interval: Duration,
     reassign_after: Option<BootInstant>,
     known: BTreeMap<NodeId, KnownSession>,
@@ -192,7 +201,11 @@ impl LeaderSessions {
     pub fn new(term: LeaderTerm, timing: &Timing, claims: impl IntoIterator<Item = (JobId, Claim)>) -> Self {
         let mut sessions = Self {
             term,
+            base_lease: timing.robot_lease,
             lease: timing.robot_lease,
+            inherited_lease: timing.robot_lease,
+            longer_leases_end: BootInstant::default(),
+            only_member: None,
             beat_interval: timing.robot_heartbeat(),
             reassign_after: None,
             known: BTreeMap::new(),
@@ -209,6 +222,31 @@ impl LeaderSessions {
         sessions
     }
 
+    /// The same for a site whose applied state has this `patience`.
+    #[must_use]
+    pub fn with_patience(self, patience: Patience) -> Self {
+        Self { lease: self.base_lease * patience.factor, inherited_lease: self.base_lease * patience.longest, ..self }
+    }
+
+    /// The site's patience has changed to `factor`.
+    pub fn set_patience(&mut self, now: BootInstant, factor: u32) {
+        let lease = self.base_lease * factor;
+        if lease < self.lease {
+            self.longer_leases_end = self.longer_leases_end.max(now.saturating_add(self.lease));
+        }
+        self.lease = lease;
+    }
+
+    /// Whether no robot can have a longer lease than those that this leader grants now.
+    pub fn have_longer_leases_ended(&self, now: BootInstant) -> bool {
+        self.is_wait_over(now) && now >= self.longer_leases_end
+    }
+
+    /// Sets this node while it is the only member of its site. Its sessions then end only when it opens another one.
+    pub fn set_only_member(&mut self, node: Option<NodeId>) {
+        self.only_member = node;
+    }
+
     /// The term of this leadership.
     pub fn term(&self) -> LeaderTerm {
         self.term
@@ -218,7 +256,7 @@ impl LeaderSessions {
     /// Each voter reports its last contact with an earlier leader, its boot if it restarted since, or the moment it
     /// stopped leading. No job is reassigned because of an expired lease until a full lease after that time.
     pub fn takeover_known(&mut self, latest: BootInstant) {
-        self.reassign_after = Some(latest.saturating_add(self.lease));
+        self.reassign_after = Some(latest.saturating_add(self.inherited_lease));
     }
 
     /// Whether all leases of earlier leaders have expired.
@@ -412,7 +450,7 @@ impl LeaderSessions {
     fn process(&mut self, now: BootInstant, waiting: WaitingHeartbeat, commands: &mut Vec<LeaderCommand>) {
         let WaitingHeartbeat { beat, received_at } = waiting;
         let until = received_at.saturating_add(self.lease);
-        let is_accepted = self.accepts(now, &beat) && now < until;
+        let is_accepted = self.accepts(now, &beat) && (now < until || self.is_only_member(beat.session));
         if is_accepted {
             self.renew(beat.session, until, commands);
         }
@@ -436,8 +474,14 @@ impl LeaderSessions {
         match self.known.get(&session.node) {
             Some(known) if known.session == session => known.until.is_some(),
             Some(known) if known.session.is_newer_than(&session) => false,
-            _ => !is_overtaken && (beat.held_jobs.is_empty() || !self.is_wait_over(now)),
+            _ => {
+                !is_overtaken && (beat.held_jobs.is_empty() || !self.is_wait_over(now) || self.is_only_member(session))
+            }
         }
+    }
+
+    fn is_only_member(&self, session: SessionId) -> bool {
+        self.only_member == Some(session.node)
     }
 
     fn renew(&mut self, session: SessionId, until: BootInstant, commands: &mut Vec<LeaderCommand>) {
@@ -460,9 +504,11 @@ impl LeaderSessions {
         };
         let past = Fence { position: self.fence_max.position.saturating_add(1), ..self.fence_max };
         let oldest = self.by_node.get(&beat.session.node).and_then(|jobs| jobs.keys().next());
-        LeaseDecision::Renewed {
-            held_jobs: beat.held_jobs.iter().copied().filter(holds).collect(),
-            settled_before: oldest.copied().unwrap_or(past),
+        let held_jobs = beat.held_jobs.iter().copied().filter(holds).collect();
+        let settled_before = oldest.copied().unwrap_or(past);
+        match self.lease == self.base_lease {
+            true => LeaseDecision::Renewed { held_jobs, settled_before },
+            false => LeaseDecision::RenewedFor { held_jobs, settled_before, lease: self.lease },
         }
     }
 
@@ -513,8 +559,9 @@ impl LeaderSessions {
 
     /// Ends expired sessions and releases jobs whose holder can no longer act.
     fn release_expired(&mut self, now: BootInstant, commands: &mut Vec<LeaderCommand>) {
+        let may_expire = |session: SessionId| self.only_member != Some(session.node);
         for known in self.known.values_mut() {
-            if known.until.is_some_and(|until| now >= until) {
+            if known.until.is_some_and(|until| now >= until) && may_expire(known.session) {
                 known.until = None;
                 commands.push(LeaderCommand::Closed { session: known.session });
             }
@@ -528,7 +575,7 @@ impl LeaderSessions {
                     tracked.absence_timer = None;
                     continue;
                 }
-                _ if is_wait_over => {
+                _ if is_wait_over && may_expire(session) => {
                     // Ended before the release is proposed, so that a late heartbeat cannot renew it.
                     self.known.insert(session.node, KnownSession { session, until: None });
                     ReleaseCause::Lost

@@ -278,3 +278,16 @@ fn report_without_a_claim_is_rejected() {
     leader.released(JOB);
     assert_eq!(leader.returned(at(6_020), session(3), held_job(5)), refused(5));
 }
+
+#[test]
+fn only_member_keeps_its_session_until_another_node_joins() {
+    let mut leader = leader(&[claim(5, 1)]);
+    leader.set_only_member(Some(NODE));
+    leader.takeover_known(at(0));
+    assert!(!is_dead(&renew(&mut leader, 0, beat(1, 1, &[held_job(5)]))));
+    assert_eq!(releases(&leader.tick(at(60_000))), []);
+    assert!(!is_dead(&renew(&mut leader, 60_000, beat(1, 2, &[held_job(5)]))));
+
+    leader.set_only_member(None);
+    assert_eq!(releases(&leader.tick(at(62_000))), [ReleaseCause::Lost]);
+}

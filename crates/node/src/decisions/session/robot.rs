@@ -106,6 +106,8 @@ struct Current {
     last_sent: BootInstant,
     /// When the lease ends; `None` before the first response.
     until: Option<BootInstant>,
+    /// When the latest heartbeat that a leader has confirmed was sent.
+    confirmed_at: BootInstant,
 }
 
 /// The sessions of a robot during one boot.
@@ -113,7 +115,12 @@ struct Current {
 pub struct RobotSession {
     node: NodeId,
     boot: u64,
+    /// The lease at a site without patience, as the robot counts it.
+    base_lease: Duration,
+    /// The latest lease that a leader has granted, as the robot counts it.
     lease: Duration,
+    /// Whether its node is the only member of the site.
+    is_alone: bool,
     beat_interval: Duration,
     opens_after: BootInstant,
     number_last: u64,
@@ -134,7 +141,9 @@ impl RobotSession {
         Self {
             node,
             boot,
+            base_lease: timing.robot_lease_at_robot(),
             lease: timing.robot_lease_at_robot(),
+            is_alone: false,
             beat_interval: timing.robot_heartbeat(),
             opens_after,
             number_last: 0,
@@ -161,6 +170,16 @@ impl RobotSession {
         self.opens_after = self.opens_after.min(now);
     }
 
+    /// Sets whether its node is the only member of the site. An open session does not expire meanwhile.
+    pub fn set_alone(&mut self, is_alone: bool) {
+        self.is_alone = is_alone;
+    }
+
+    /// The length of the latest lease.
+    pub fn lease(&self) -> Duration {
+        self.lease
+    }
+
     /// The current session.
     pub fn session(&self) -> Option<SessionId> {
         self.current.map(|current| current.id)
@@ -173,7 +192,8 @@ impl RobotSession {
 
     /// When the lease ends, if a leader has renewed the session.
     pub fn lease_until(&self) -> Option<BootInstant> {
-        self.current.and_then(|current| current.until)
+        let until = self.current?.until?;
+        Some(if self.is_alone { BootInstant::NEVER } else { until })
     }
 
     /// All held jobs.
@@ -262,36 +282,55 @@ impl RobotSession {
     pub fn answered(&mut self, now: BootInstant, answer: HeartbeatResponse) -> Vec<RobotCommand> {
         let mut commands = Vec::new();
         self.end_expired(now, &mut commands);
-        let Some(mut current) = self.current.filter(|current| current.id == answer.session) else { return commands };
-        if answer.term < self.term_seen {
+        if self.session() != Some(answer.session) || answer.term < self.term_seen {
             return commands;
         }
         self.term_seen = answer.term;
+
         match answer.verdict {
             LeaseDecision::Dead => self.close(&mut commands),
             LeaseDecision::Renewed { held_jobs, settled_before } => {
-                let Some(index) = self.sent.iter().position(|sent| sent.sequence == answer.sequence) else {
-                    return commands;
-                };
-                let Some(sent) = self.sent.remove(index) else { return commands };
-                let until = match current.until {
-                    None => current.first_sent.saturating_add(self.lease),
-                    Some(until) => until.max(sent.at.saturating_add(self.lease)),
-                };
-                current.until = Some(until);
-                self.current = Some(current);
-                for held in self.held.values_mut().filter(|held| !held.is_disconnected) {
-                    extend(held, until, self.lease);
-                }
-                for held_job in sent.held_jobs.iter().filter(|held_job| !held_jobs.contains(held_job)) {
-                    self.abort(*held_job, &mut commands);
-                }
-                self.remove_done_before(settled_before);
+                self.renew(answer.sequence, self.base_lease, &held_jobs, settled_before, &mut commands);
+            }
+            LeaseDecision::RenewedFor { held_jobs, settled_before, lease } => {
+                self.renew(answer.sequence, Timing::without_margin(lease), &held_jobs, settled_before, &mut commands);
             }
         }
         self.open_if_possible(now, &mut commands);
         self.report_returned(now, &mut commands);
         commands
+    }
+
+    /// A leader has granted `lease` for the heartbeat `sequence`, and renewed the jobs `renewed`.
+    fn renew(
+        &mut self,
+        sequence: u64,
+        lease: Duration,
+        renewed: &[HeldJob],
+        settled_before: Fence,
+        commands: &mut Vec<RobotCommand>,
+    ) {
+        let index = self.sent.iter().position(|sent| sent.sequence == sequence);
+        let Some(sent) = index.and_then(|index| self.sent.remove(index)) else { return };
+        let Some(current) = &mut self.current else { return };
+
+        let counts_from = if current.until.is_some() { sent.at } else { current.first_sent };
+        current.until = current.until.max(Some(counts_from.saturating_add(lease)));
+        current.confirmed_at = current.confirmed_at.max(counts_from);
+        self.lease = lease;
+        for held in self.held.values_mut().filter(|held| !held.is_disconnected) {
+            extend(held, current.confirmed_at);
+        }
+
+        for held_job in sent.held_jobs.iter().filter(|held_job| !renewed.contains(held_job)) {
+            self.abort(*held_job, commands);
+        }
+        self.remove_done_before(settled_before);
+    }
+
+    /// When the latest confirmed heartbeat of the current session was sent.
+    fn confirmed_at(&self) -> Option<BootInstant> {
+        self.current.filter(|current| current.until.is_some()).map(|current| current.confirmed_at)
     }
 
     /// A leader of `term` assigned `held_job` in `session`; the robot may continue it for `finish_within` while
@@ -310,9 +349,9 @@ impl RobotSession {
         if !self.is_valid(now, term, session, &mut commands) {
             return commands;
         }
-        let Some(lease_until) = self.lease_until() else { return commands };
+        let Some(confirmed_at) = self.confirmed_at() else { return commands };
         match self.held.get(&held_job.job).copied() {
-            Some(held) if held.fence == held_job.fence => self.reconnect(held_job, lease_until, &mut commands),
+            Some(held) if held.fence == held_job.fence => self.reconnect(held_job, confirmed_at, &mut commands),
             Some(held) if held.fence > held_job.fence => commands.push(RobotCommand::SendGone { session, held_job }),
             Some(held) => self.abort(HeldJob { job: held_job.job, fence: held.fence }, &mut commands),
             None if is_undelivered => {}
@@ -320,7 +359,7 @@ impl RobotSession {
             None => {
                 let finishing = finish_within.map(|within| Finishing { within, until: BootInstant::default() });
                 let mut held = Held { fence: held_job.fence, phase: Phase::Running, finishing, is_disconnected: false };
-                extend(&mut held, lease_until, self.lease);
+                extend(&mut held, confirmed_at);
                 self.held.insert(held_job.job, held);
                 commands.push(RobotCommand::Start(held_job));
             }
@@ -343,8 +382,8 @@ impl RobotSession {
             return commands;
         }
         // A stop is sent only for jobs bound to the session.
-        if let Some(lease_until) = self.lease_until() {
-            self.reconnect(held_job, lease_until, &mut commands);
+        if let Some(confirmed_at) = self.confirmed_at() {
+            self.reconnect(held_job, confirmed_at, &mut commands);
         }
         match self.held.get_mut(&held_job.job) {
             Some(held) if held.fence == held_job.fence => {
@@ -453,12 +492,12 @@ impl RobotSession {
         }
     }
 
-    /// Binds a disconnected job to the current session, whose lease ends at `lease_until`.
-    fn reconnect(&mut self, held_job: HeldJob, lease_until: BootInstant, commands: &mut Vec<RobotCommand>) {
+    /// Binds a disconnected job to the current session.
+    fn reconnect(&mut self, held_job: HeldJob, confirmed_at: BootInstant, commands: &mut Vec<RobotCommand>) {
         let Some(held) = self.held.get_mut(&held_job.job).filter(|held| held.fence == held_job.fence) else { return };
         if held.is_disconnected && held.phase != Phase::Aborting {
             held.is_disconnected = false;
-            extend(held, lease_until, self.lease);
+            extend(held, confirmed_at);
             commands.push(RobotCommand::Reconnect(held_job));
         }
     }
@@ -492,7 +531,7 @@ impl RobotSession {
             self.abort(held_job, commands);
         }
         let Some(current) = self.current else { return };
-        if now >= current.until.unwrap_or_else(|| current.first_sent.saturating_add(self.lease)) {
+        if now >= self.lease_until().unwrap_or_else(|| current.first_sent.saturating_add(self.base_lease)) {
             self.close(commands);
         }
     }
@@ -522,7 +561,7 @@ impl RobotSession {
         }
         self.number_last += 1;
         let id = SessionId { node: self.node, boot: self.boot, number: self.number_last };
-        self.current = Some(Current { id, first_sent: now, last_sent: now, until: None });
+        self.current = Some(Current { id, first_sent: now, last_sent: now, until: None, confirmed_at: now });
         self.done.clear();
         self.settled_before = Fence::default();
         self.beat(now, commands);
@@ -546,12 +585,10 @@ impl RobotSession {
     }
 }
 
-/// Extends the limit of `held`: a heartbeat sent one `lease` before `lease_until` was confirmed while `held` was bound
-/// to its session.
-fn extend(held: &mut Held, lease_until: BootInstant, lease: Duration) {
+/// Extends the limit of `held`: a heartbeat sent at `confirmed_at` was confirmed while `held` was bound to its session.
+fn extend(held: &mut Held, confirmed_at: BootInstant) {
     if let Some(finishing) = &mut held.finishing {
-        let confirmed = BootInstant(lease_until.0.saturating_sub(lease));
-        finishing.until = finishing.until.max(confirmed.saturating_add(finishing.within));
+        finishing.until = finishing.until.max(confirmed_at.saturating_add(finishing.within));
     }
 }
 

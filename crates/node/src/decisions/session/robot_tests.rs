@@ -277,3 +277,13 @@ fn short_limit_does_not_shorten_the_lease() {
         commands.contains(&RobotCommand::ContinueDisconnected(held_job(5))) && !robot.may_act(at(1_980), held_job(5))
     );
 }
+
+#[test]
+fn session_of_an_only_member_outlasts_a_stall() {
+    let (mut robot, session) = opened();
+    robot.set_alone(true);
+    assert_eq!(beat_of(&robot.tick(at(60_000))).session, session);
+
+    robot.set_alone(false);
+    assert!(beat_of(&robot.tick(at(60_001))).session.is_newer_than(&session));
+}

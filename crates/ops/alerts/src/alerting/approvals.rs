@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_core::limits::DOCUMENTS_MAX;
-use fleet_core::{Clock, Error, JobId, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, JobId, Timestamp, site_clock};
 use fleet_site_access::documents::{self, Document};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
@@ -47,7 +47,7 @@ impl Alerting {
             let (mut batch, name) = (self.batch().await?, id.to_string());
             if documents::get::<Notified>(&batch.state, &name)?.is_none_or(|known| known.level != approval.level) {
                 batch.put(&name, &Notified { level: approval.level })?;
-                batch.notices.push(notice(id, &approval, SystemClock.now()));
+                batch.notices.push(notice(id, &approval, site_clock().now()));
                 batch.commit("notify about an approval").await?;
             }
         }

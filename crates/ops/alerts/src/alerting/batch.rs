@@ -1,6 +1,6 @@
 //! Changes of documents that are committed together with their notifications.
 
-use fleet_core::{Clock, Error, SystemClock};
+use fleet_core::{Clock, Error, site_clock};
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_store::StateReader;
 use metrics::counter;
@@ -30,7 +30,7 @@ impl Alerting {
     /// # Errors
     /// `ResourceExhausted` if too many incidents are unresolved; those of a commit.
     pub async fn record(&self, finding: Finding) -> Result<(), Error> {
-        let (mut batch, now) = (self.batch().await?, SystemClock.now());
+        let (mut batch, now) = (self.batch().await?, site_clock().now());
         let known = super::all::<Incident>(&batch.state)?;
         let Some(incident) = after_finding(&known, finding, now)? else { return Ok(()) };
         batch.put_incident(&known, &incident)?;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_journal::error::ErrorObject;
 use fleet_site_access::documents::{self, Document};
 use fleet_site_access::read_failed;
@@ -83,7 +83,7 @@ impl Alerting {
         while reading.read(&self.site.reader()?)? {
             tokio::task::yield_now().await;
         }
-        let (settings, now) = (self.settings(), SystemClock.now());
+        let (settings, now) = (self.settings(), site_clock().now());
         // Without their receiver, the failures wait until it exists again.
         let is_due = |rule: &FailureRule| rule.may_notify(now) && settings.receiver(&rule.receiver).is_some();
         let (due, waiting): (BTreeMap<_, _>, _) = reading.waiting.into_iter().partition(|(_, (rule, _))| is_due(rule));
@@ -107,7 +107,7 @@ impl Alerting {
             // The message must not wait for a large error that no node has at the moment.
             errors.push(self.error_of_job(job.id).await.unwrap_or_else(|unread| chain(&unread)));
         }
-        let (mut batch, now) = (self.batch().await?, SystemClock.now());
+        let (mut batch, now) = (self.batch().await?, site_clock().now());
         let known = documents::get::<FailureRule>(&batch.state, &rule.key())?.filter(|known| known.value == *rule);
         let known = known.filter(|_| self.settings().receiver(&rule.receiver).is_some()).ok_or_else(changed)?;
         batch.changes.put(&rule.key(), Some(&known), &rule.notified(failures, position, now))?;

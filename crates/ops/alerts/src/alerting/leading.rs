@@ -2,7 +2,7 @@
 
 use fleet_core::error::chain;
 use fleet_core::limits::DOCUMENTS_MAX;
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock, site_clock};
 use fleet_journal::cloud_event::CloudEvent;
 use fleet_site_access::{documents, nodes};
 use fleet_store::record::NodeRecord;
@@ -44,7 +44,7 @@ impl Alerting {
             let state = self.site.current_reader().await?;
             let (firing, silences) = (all::<Alert>(&state)?, all::<Silence>(&state)?);
             gauge!("fleet_alerts_firing").set(firing.len() as f64);
-            let (instant, now) = (SystemClock.boot_now(), SystemClock.now());
+            let (instant, now) = (SystemClock.boot_now(), site_clock().now());
             let input = Input { rules: &settings.rules, nodes, firing: &firing, silences: &silences, instant, now };
             let mut memory = self.memory();
             // The values of an earlier term have a gap.
@@ -82,7 +82,7 @@ impl Alerting {
     }
 
     async fn commit_transition(&self, transition: &Transition) -> Result<(), Error> {
-        let (alert, now) = (&transition.alert, SystemClock.now());
+        let (alert, now) = (&transition.alert, site_clock().now());
         let members = transition.event(self.site.name(), now).as_object().cloned().unwrap_or_default();
         let event = CloudEvent::new(members).map_err(|why| Error::new(ErrorKind::Internal, why))?;
         let event = self.node.prepare_event(&event).await.map_err(|error| self.site.node_failed(error))?;
@@ -106,7 +106,7 @@ impl Alerting {
     }
 
     async fn escalate(&self) -> Result<(), Error> {
-        let now = SystemClock.now();
+        let now = site_clock().now();
         let late = |incidents: &[Incident]| incidents.iter().find_map(|incident| incident.escalated(now));
         // The first look needs no quorum.
         while self.site.reader().and_then(|state| all(&state)).map(|known| late(&known))?.is_some() {

@@ -1,6 +1,6 @@
 //! The work of every node in each interval: it watches its clock, and notifies without the log if the site has no leader.
 
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock, site_clock};
 use fleet_site_access::nodes;
 use metrics::gauge;
 
@@ -30,7 +30,7 @@ impl Alerting {
         let (before, current, has_reported) = {
             let mut memory = self.memory();
             let current =
-                memory.leader.observe(has_leader, settings.no_leader, SystemClock.boot_now(), SystemClock.now());
+                memory.leader.observe(has_leader, settings.no_leader, SystemClock.boot_now(), site_clock().now());
             (std::mem::replace(&mut memory.no_leader, current.clone()), current, memory.reports_no_leader)
         };
         match (before, current) {
@@ -57,7 +57,7 @@ impl Alerting {
     /// cannot read the stored receivers come last.
     async fn must_report(&self, alert: &Alert) -> Result<bool, Error> {
         let silences = all::<Silence>(&self.site.reader()?)?;
-        if Silenced::at(&silences, SystemClock.now()).covers(&alert.labels) {
+        if Silenced::at(&silences, site_clock().now()).covers(&alert.labels) {
             return Ok(false);
         }
         let own = (self.own_samples(&[]).lacks_receivers, self.site.group().node());
@@ -70,7 +70,7 @@ impl Alerting {
 
     fn report(&self, settings: &AlertSettings, transition: &Transition) {
         log(transition);
-        let (notice, mut memory) = (transition.notice(SystemClock.now()), self.memory());
+        let (notice, mut memory) = (transition.notice(site_clock().now()), self.memory());
         memory.reports_no_leader = transition.status == Status::Firing;
         for receiver in settings.receivers.iter().filter(|receiver| receiver.wants(&notice)) {
             let waiting = memory.unlogged.entry(receiver.name.clone()).or_default();

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_site_access::{documents, not_found};
 
@@ -19,7 +19,7 @@ const SILENCE_DEFAULT: Duration = Duration::from_secs(3_600);
 
 /// The alerts as this node knows them. Only the leader knows those that do not fire yet.
 pub(super) fn list(alerting: &Alerting) -> Result<v1::ListAlertsResponse, Error> {
-    let (state, now, is_current) = (alerting.site.reader()?, SystemClock.now(), alerting.leads());
+    let (state, now, is_current) = (alerting.site.reader()?, site_clock().now(), alerting.leads());
     let (firing, silenced) = (all::<Alert>(&state)?, Silenced::at(&all::<Silence>(&state)?, now));
     let mut silences = documents::list::<Silence>(&state, None, SILENCES_MAX)?;
     silences.retain(|silence| now < silence.until);
@@ -62,7 +62,7 @@ pub(super) fn rules(alerting: &Alerting) -> v1::ListAlertRulesResponse {
 }
 
 pub(super) async fn silence(alerting: &Alerting, request: v1::SilenceAlertsRequest) -> Result<v1::AlertSilence, Error> {
-    let (id, now) = (required("id", &request.silence_id, NAME_BYTES_MAX)?, SystemClock.now());
+    let (id, now) = (required("id", &request.silence_id, NAME_BYTES_MAX)?, site_clock().now());
     if !(1..=LABELS_MAX).contains(&request.matchers.len()) {
         return Err(invalid(format!("a silence needs 1 to {LABELS_MAX} matchers, such as `ServiceDown` or `node=a`")));
     }

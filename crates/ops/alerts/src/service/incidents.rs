@@ -1,6 +1,6 @@
 //! Opens, lists and changes incidents.
 
-use fleet_core::{Clock, Error, SystemClock};
+use fleet_core::{Clock, Error, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_site_access::{documents, not_found};
 use fleet_store::StateReader;
@@ -99,7 +99,7 @@ fn level_of(text: &str) -> Result<Option<Level>, Error> {
 
 fn entry_of(text: &str, request_id: &str, by: String) -> Result<Entry, Error> {
     let (text, request_id) = (field("text", text, TEXT_BYTES_MAX)?, field("id", request_id, NAME_BYTES_MAX)?);
-    Ok(Entry { at: SystemClock.now(), kind: String::new(), by, text, request_id })
+    Ok(Entry { at: site_clock().now(), kind: String::new(), by, text, request_id })
 }
 
 fn view(incident: &Incident, has_timeline: bool) -> v1::Incident {

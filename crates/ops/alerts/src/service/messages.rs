@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_site_access::{documents, not_found};
 use futures_util::future::join_all;
@@ -33,7 +33,7 @@ pub(super) fn check_end(until: Timestamp, now: Timestamp) -> Result<(), Error> {
 fn notice(id: String, kind: Kind, severity: Severity, text: &str) -> Notice {
     let title = line(text.lines().next().unwrap_or_default(), TITLE_BYTES_MAX);
     let text = text.strip_prefix(&title).unwrap_or(text).trim().to_owned();
-    Notice { text, ..Notice::new(id, kind, severity, title, SystemClock.now()) }
+    Notice { text, ..Notice::new(id, kind, severity, title, site_clock().now()) }
 }
 
 pub(super) async fn notify(alerting: &Alerting, request: v1::NotifyRequest) -> Result<v1::NotifyResponse, Error> {
@@ -47,7 +47,7 @@ pub(super) async fn notify(alerting: &Alerting, request: v1::NotifyRequest) -> R
 }
 
 pub(super) async fn announce(alerting: &Alerting, request: v1::AnnounceRequest) -> Result<v1::Announcement, Error> {
-    let (request_id, now) = (required("id", &request.request_id, NAME_BYTES_MAX)?, SystemClock.now());
+    let (request_id, now) = (required("id", &request.request_id, NAME_BYTES_MAX)?, site_clock().now());
     let text = field("text", &request.text, TEXT_BYTES_MAX)?;
     let until =
         if request.until_ms == 0 { now.saturating_add(ANNOUNCEMENT_DEFAULT) } else { Timestamp(request.until_ms) };
@@ -66,7 +66,7 @@ pub(super) async fn announce(alerting: &Alerting, request: v1::AnnounceRequest) 
 
 pub(super) fn announcement(alerting: &Alerting) -> Result<v1::Announcement, Error> {
     let stored = documents::get::<Announcement>(&alerting.site.reader()?, CURRENT)?;
-    let current = stored.map(|stored| stored.value).filter(|current| SystemClock.now() < current.until);
+    let current = stored.map(|stored| stored.value).filter(|current| site_clock().now() < current.until);
     let view = |Announcement { text, until, by, .. }| v1::Announcement { text, until_ms: until.0, by };
     Ok(current.map(view).unwrap_or_default())
 }
@@ -95,7 +95,7 @@ pub(super) async fn test(
 }
 
 async fn test_one(alerting: &Alerting, settings: &AlertSettings, receiver: &Receiver) -> v1::AlertReceiver {
-    let id = format!("test-{}", SystemClock.now().0);
+    let id = format!("test-{}", site_clock().now().0);
     let test = notice(id, Kind::Message, Severity::Info, "Test of the receiver\nNobody has to act.");
     let sending = async {
         alerting.send(receiver, settings, &test).await?;

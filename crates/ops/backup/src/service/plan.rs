@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fleet_archives::Place;
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::check_gate;
@@ -46,7 +46,7 @@ pub(super) async fn put(context: &Context, request: v1::PutBackupPlanRequest) ->
         documents::get::<StoredPlan>(&state, PLAN)?
     };
     let before = known.as_ref().map(|known| known.value.clone()).unwrap_or_default();
-    let (plan, settings) = before.changed(&request, &context.cipher()?, SystemClock.now())?;
+    let (plan, settings) = before.changed(&request, &context.cipher()?, site_clock().now())?;
     // The schedule can be changed while the place is down.
     if request.to.is_some() || request.access_key_id.is_some() {
         Box::pin(check_place(context, &settings)).await?;

@@ -7,7 +7,7 @@ use std::sync::{Arc, PoisonError};
 
 use fleet_archives::{ArchiveName, Passphrase, Place, Storage};
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use uuid::Uuid;
 
 use super::{Location, Source, Worker};
@@ -29,7 +29,7 @@ impl Worker {
         let written = capture(Arc::clone(&self.context), backup, passphrase, self.tasks.archive(id)).await;
         let written = written.inspect_err(|error| {
             record.fail(&chain(error));
-            record.ended_at = Some(SystemClock.now());
+            record.ended_at = Some(site_clock().now());
         })?;
         (record.bytes, record.jobs) = (written.bytes, written.jobs);
         written.warnings.iter().for_each(|warning| record.warn(warning));
@@ -39,7 +39,7 @@ impl Worker {
     /// Creates a backup at `place`, and records the result.
     pub(super) async fn store(&self, id: Uuid, record: &mut Record, place: &Place) -> Result<(), Error> {
         let stored = Box::pin(self.store_verified(id, record, place)).await;
-        record.ended_at = Some(SystemClock.now());
+        record.ended_at = Some(site_clock().now());
         let mut deleted = Vec::new();
         let result = match stored {
             Err(error) => {
@@ -81,7 +81,7 @@ impl Worker {
         if self.try_out(id, source, &mut String::new()).await?.backup != record.id {
             return Err(damaged("the place returned another archive"));
         }
-        record.verified_at = Some(SystemClock.now());
+        record.verified_at = Some(site_clock().now());
         Ok((storage, cleanup))
     }
 

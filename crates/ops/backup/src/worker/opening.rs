@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use fleet_archives::{ArchiveName, Origin, Place, Storage};
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::state::jobs;
@@ -22,7 +22,7 @@ impl Worker {
         let known = records::all(&self.context.site)?.into_iter().find(|record| record.place == place);
         let Some(mut record) = known.filter(|_| !place.is_empty()).map(|known| known.value) else { return result };
         match &result {
-            Ok(_) => (record.verified_at, record.error) = (Some(SystemClock.now()), None),
+            Ok(_) => (record.verified_at, record.error) = (Some(site_clock().now()), None),
             Err(error) if error.kind == ErrorKind::InvalidInput => record.fail(&chain(error)),
             Err(_) => return result,
         }
@@ -63,7 +63,7 @@ impl Worker {
                 self.tasks.archive(id)
             }
             Location::Stored(folder) => {
-                let own = self.name_at(SystemClock.now(), Origin::Requested);
+                let own = self.name_at(site_clock().now(), Origin::Requested);
                 let is_own = move |name: &ArchiveName| name.is_of_same_site(&own);
                 let settings = self.context.settings_with_credentials()?;
                 let open = move |folder: &Place| self.context.storage(&settings, folder);
@@ -91,7 +91,7 @@ impl Worker {
             workflows: contents.workflows,
             files: contents.files,
             lost_blobs: contents.lost_blobs.len() as u64,
-            age_ms: milliseconds(SystemClock.now().saturating_since(manifest.created_at)),
+            age_ms: milliseconds(site_clock().now().saturating_since(manifest.created_at)),
             jobs_since: is_own.then(|| submitted.saturating_sub(contents.counters.submitted)),
             recovery_ms: None,
             imported_jobs: None,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fleet_archives::Origin;
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, Timestamp, site_clock};
 use fleet_replication::Remembered;
 use fleet_site_access::documents::Stored;
 use metrics::gauge;
@@ -53,7 +53,7 @@ impl Worker {
         if self.context.site.group().serving_term().is_none() {
             return Ok(None);
         }
-        let (site, now) = (&self.context.site, SystemClock.now());
+        let (site, now) = (&self.context.site, site_clock().now());
         let settings =
             self.context.settings_from(|| plan.get(site.group().applied_index(), || self.context.stored_plan()))?;
         let records = known.get(site.group().applied_index(), || records::all(site))?;
@@ -102,6 +102,6 @@ impl Worker {
         }
         let own = *self.last_attempt.lock().unwrap_or_else(PoisonError::into_inner);
         let attempts: Vec<_> = records.iter().filter_map(|record| record.attempt()).chain(own).collect();
-        Ok(plan::due(schedule, &attempts, self.started_at, SystemClock.now()))
+        Ok(plan::due(schedule, &attempts, self.started_at, site_clock().now()))
     }
 }

@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use fleet_core::Timestamp;
+use fleet_core::{Timestamp, site_clock};
 
 use super::listing::{self, day, modified};
 use super::{Log, Query, expired, search};
@@ -98,7 +98,8 @@ impl Folder {
 
     fn delete_expired(&mut self, now: Timestamp) -> io::Result<()> {
         self.grown_bytes = 0;
-        let expired = expired(listing::all(&self.path)?, &self.setup.outputs.limits, now);
+        let expired =
+            expired(listing::all(&self.path)?, &self.setup.outputs.limits, site_clock().believed_part_of(now));
         expired.iter().try_for_each(|path| remove(&self.path.join(path)))
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-use fleet_core::{Clock, SystemClock};
+use fleet_core::{Clock, SystemClock, site_clock};
 use tokio::sync::watch;
 
 use super::{Folder, Log};
@@ -66,8 +66,8 @@ struct Thread {
     setup: watch::Receiver<Setup>,
     health: Arc<Health>,
     folder: Option<Folder>,
-    /// Time of the last cleanup of `folder`.
-    cleaned: Option<Instant>,
+    /// Time of the last cleanup of `folder`, and whether the node knew its site's time then.
+    cleaned: Option<(Instant, bool)>,
     /// Time of the last failure.
     failed: Option<Instant>,
 }
@@ -129,8 +129,10 @@ impl Thread {
             }
         };
         let folder = self.folder.insert(folder);
-        if self.cleaned.is_none_or(|at| at.elapsed() >= CLEAN_EVERY) {
-            self.cleaned = Some(Instant::now());
+        // No file has an age until the node knows its site's time.
+        let has_time = site_clock().is_set();
+        if self.cleaned.is_none_or(|(at, had_time)| at.elapsed() >= CLEAN_EVERY || has_time && !had_time) {
+            self.cleaned = Some((Instant::now(), has_time));
             if let Err(error) = folder.clean(SystemClock.now()) {
                 tracing::warn!(%error, "old log files were not deleted");
             }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::text::cut;
-use fleet_core::{Clock, Error, JobId, NodeId, SystemClock};
+use fleet_core::{Clock, Error, JobId, NodeId, site_clock};
 use fleet_journal::event::Event;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::approval::ApprovalStep;
@@ -62,7 +62,7 @@ async fn write_new(site: &Site, written: &mut u64, is_new: bool) -> Result<(), E
             .reader()?
             .range_back(&RUN_MARKS, &written.saturating_add(1), &u64::MAX, MARKS_PER_READ)
             .map_err(read_failed)?;
-        let is_old = |mark: &RunMark| SystemClock.now().saturating_since(mark.at) > OVERLAP;
+        let is_old = |mark: &RunMark| site_clock().now().saturating_since(mark.at) > OVERLAP;
         let old = recent.iter().find(|(_, mark)| is_old(mark)).map(|(position, _)| *position);
         *written = old.or_else(|| Some(recent.last()?.0 - 1)).unwrap_or(*written);
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, SystemClock};
+use fleet_core::{Clock, Error, site_clock};
 use fleet_site_access::documents::{self, Changes, Stored};
 
 use super::Monitor;
@@ -32,7 +32,7 @@ impl Monitor {
     async fn store_due(&self) -> Result<(), Error> {
         let starts = self.minutes().hours();
         for from_ms in starts {
-            let (name, now) = (Hour::name(from_ms), SystemClock.now());
+            let (name, now) = (Hour::name(from_ms), site_clock().now());
             let stored: Option<Stored<Hour>> = documents::get(&self.site.reader()?, &name)?;
             let known = stored.as_ref().map_or_else(|| Hour::empty(from_ms), |stored| stored.value.clone());
             let Some(mut hour) = self.minutes().due(&known, now) else { continue };

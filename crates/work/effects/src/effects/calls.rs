@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, SystemClock, Timestamp};
+use fleet_core::{Clock, Timestamp, site_clock};
 use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::machine::effect::call::{A2aRequest, GrpcRequest, McpRequest, McpTransport};
@@ -103,7 +103,7 @@ impl Effects {
 
     /// The earliest of the task's deadline and the call's own timeout; without both, the timeout of HTTP calls.
     fn call_deadline(&self, context: &EffectContext, timeout_ms: Option<u64>) -> Timestamp {
-        let now = SystemClock.now();
+        let now = site_clock().now();
         let own = timeout_ms.map(|timeout_ms| now.saturating_add(Duration::from_millis(timeout_ms)));
         let deadline = context.deadline.into_iter().chain(own).min();
         deadline.unwrap_or_else(|| now.saturating_add(self.inner.http_timeout))

@@ -34,7 +34,7 @@ impl GuardState {
     /// Applies a renewal of the lease to `end` that arrived at `now`. A lease that has ended cannot be renewed.
     pub(crate) fn renew(&mut self, end: BootInstant, now: BootInstant) {
         self.check_lease(now);
-        self.lease_end = self.lease_end.max(end);
+        self.lease_end = self.lease_end.renewed_until(end);
     }
 
     /// Ends the child if the lease has ended at `now`.

@@ -21,9 +21,6 @@ use crate::guard::{self, removal};
 use crate::platform::{self, Limits};
 use crate::secrets::{Mask, MaskedStream};
 
-/// The end of a lease that does not end.
-const NEVER: BootInstant = BootInstant(Duration::from_secs(100 * 365 * 24 * 60 * 60));
-
 /// A process to start.
 #[derive(Clone, Default)]
 pub struct Start {
@@ -157,7 +154,7 @@ impl Supervisor {
             captures: true,
             results: Vec::new(),
             output_bytes_max: 0,
-            lease_end: lease_end.unwrap_or(NEVER),
+            lease_end: lease_end.unwrap_or(BootInstant::NEVER),
             limits,
             is_background: false,
             user,

@@ -103,8 +103,10 @@ impl Index {
         found.find(|(_, stored)| !self.is_expired(stored, now))
     }
 
-    pub(super) fn expired(&self, now: Timestamp) -> Vec<(JobId, Digest)> {
-        self.files.iter().filter(|(_, stored)| self.is_expired(stored, now)).map(|(key, _)| *key).collect()
+    /// The files whose retention has ended. Files from before `older_than(age)` are at least that old.
+    pub(super) fn expired(&self, older_than: impl Fn(Duration) -> Timestamp) -> Vec<(JobId, Digest)> {
+        let expired = self.files.iter().filter(|(_, stored)| stored.at < older_than(self.retention(stored)));
+        expired.map(|(key, _)| *key).collect()
     }
 
     pub(super) fn files_of(&self, job: JobId) -> impl Iterator<Item = (JobId, Digest)> {
@@ -132,8 +134,11 @@ impl Index {
     }
 
     fn is_expired(&self, stored: &Stored, now: Timestamp) -> bool {
-        let wanted = stored.keep_ms.map_or(Duration::MAX, Duration::from_millis);
-        now.saturating_since(stored.at) >= wanted.min(self.limits.keep)
+        now.saturating_since(stored.at) >= self.retention(stored)
+    }
+
+    fn retention(&self, stored: &Stored) -> Duration {
+        stored.keep_ms.map_or(Duration::MAX, Duration::from_millis).min(self.limits.keep)
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Digest, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Digest, Error, ErrorKind, site_clock};
 use fleet_node::ports::{EffectContext, EffectReport, Interruption};
 use fleet_workflow::machine::event::{ErrorObject, JobFile, Outcome};
 use futures_util::future::BoxFuture;
@@ -44,7 +44,7 @@ impl FileKeeper {
         if produced.is_empty() || report.outcome.is_err() {
             return report;
         }
-        let left = context.deadline.map_or(Duration::MAX, |deadline| deadline.saturating_since(SystemClock.now()));
+        let left = context.deadline.map_or(Duration::MAX, |deadline| deadline.saturating_since(site_clock().now()));
         let (mut cancelled, mut lease) = (context.cancelled.clone(), context.lease.clone());
         let stored = tokio::select! {
             biased;
@@ -79,7 +79,7 @@ impl FileKeeper {
             let digest = Digest::from_hex(&file.sha256).unwrap_or_default();
             let new = NewFile { job: context.job, digest, keep_ms: file.keep_ms, content: Arc::new(content) };
             let (files, local) = (self.files.clone(), new.clone());
-            match on_disk(move || files.put(&local, SystemClock.now())).await {
+            match on_disk(move || files.put(&local, site_clock().now())).await {
                 Ok(()) => {
                     copies.push(file.replicated.then_some(new));
                     kept.push((JobFile { replicated: false, ..file }, Vec::new()));

@@ -1,6 +1,6 @@
 //! The job that retries an ended one. A corrected workflow or input is checked like a submitted one.
 
-use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_node::JobRequest;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Submission, interpreter_of};
@@ -39,7 +39,7 @@ impl FleetService {
         let reader = self.site.reader()?;
         let mut submission = rows.again(&reader, new_job)?;
         let terms = queues::terms(&reader, rows.id).map_err(read_failed)?;
-        let mut terms = terms.map(|terms| terms_again(terms, SystemClock.now()));
+        let mut terms = terms.map(|terms| terms_again(terms, site_clock().now()));
         drop(reader);
         if !order.is_preview {
             self.take_over(&mut submission.spec)?;
@@ -88,7 +88,7 @@ impl FleetService {
             None => self.intake.take(v1::SubmitRequest { workflow: file, ..request }).await?,
             Some(terms) => {
                 let rules = queue(&self.site.reader()?, &terms.queue)?.rules;
-                let taken = self.intake.take_queued(file, vec![request], rules, SystemClock.now()).await?.pop();
+                let taken = self.intake.take_queued(file, vec![request], rules, site_clock().now()).await?.pop();
                 let (job, own) = taken.ok_or_else(|| Error::new(ErrorKind::Internal, "check a corrected job"))??;
                 terms.key = own.key;
                 job

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use fleet_core::limits::{CONTINUED_JOURNAL_BYTES_MAX, CONTINUED_RECORDS_MAX};
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::read_failed;
@@ -337,7 +337,7 @@ impl Planning<'_> {
     fn journal(&self, pair: &Pair<'_>, planned: PlannedJob) -> NewJournal {
         let (ended, Program { definition, interpreter, .. }) = (pair.ended, &pair.program);
         let events = match planned.plan.needs_journal() {
-            true => planned.plan.journal(&ended.id.to_string(), ended.job.number, SystemClock.now().0),
+            true => planned.plan.journal(&ended.id.to_string(), ended.job.number, site_clock().now().0),
             false => Vec::new(),
         };
         let node = |position: Option<u32>| planned.nodes.get(position? as usize).copied().flatten();

@@ -97,6 +97,7 @@ fn occurrence(occurrence: &Occurrence, timing: &Timing) -> v1::Occurrence {
         OccurrenceResult::Missed { count } => ("missed", Vec::new(), *count),
         OccurrenceResult::LimitReached => ("limit-reached", Vec::new(), 0),
         OccurrenceResult::Refused => ("refused", Vec::new(), 0),
+        OccurrenceResult::FiredEarly => ("fired-early", Vec::new(), 0),
     };
     // For an event, `tick` is its place.
     let tick_ms = if matches!(timing, Timing::On { .. }) { 0 } else { occurrence.tick };

@@ -103,6 +103,7 @@ pub(super) fn outcome(occurrence: &Occurrence) -> (&str, String) {
         "started" if late_ms > LATE_MS => ("started", format!("{} late.", time::took(late_ms))),
         "pending" => ("waiting", "The job starts after the previous one.".to_owned()),
         "overlapped" => ("skipped", "The previous job had not ended.".to_owned()),
+        "fired-early" => ("skipped", "It had its turn while the site's time was ahead.".to_owned()),
         "limit-reached" => ("skipped", "Too many jobs of the schedule or the site had not ended.".to_owned()),
         "missed" => ("missed", format!("The site was down: {}.", text::count(occurrence.missed.max(1), "time"))),
         "refused" => ("skipped", "The site refused the job.".to_owned()),

@@ -5,6 +5,7 @@ use fleet_http_server::{FactsSource, HealthFacts};
 use fleet_membership::{Membership, NodeState};
 use fleet_protocol::check::Check;
 use fleet_site_access::Site;
+use fleet_site_access::site_time::TimeFacts;
 use fleet_sites::SiteLinks;
 use fleet_store::record::{JobState, NodeStanding};
 use fleet_store::state::{jobs, members};
@@ -116,6 +117,11 @@ impl FactsSource for NodeFacts {
         gauge!("fleet_kept_journals").set(load.kept_journals as f64);
         gauge!("fleet_refused_records").set(load.refused_records as f64);
         gauge!("fleet_dropped_journals").set(load.dropped_journals as f64);
+
+        let Ok(time) = TimeFacts::read(&self.site) else { return };
+        gauge!("fleet_clock_error_seconds").set((time.own_lead_ms / 1_000) as f64);
+        gauge!("fleet_clock_probation").set(u8::from(time.probation_from.is_some()));
+
         let Ok(reader) = self.site.reader() else { return };
         let Ok(site) = jobs::site(&reader) else { return };
         gauge!("casare_jobs_queue_depth").set(site.counters.jobs_in(JobState::Queued) as f64);

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, Digest, ErrorKind, FleetId, GroupId, NodeId, SiteName, SystemClock, Timestamp};
 use fleet_fixtures::identity;
@@ -12,7 +13,7 @@ use fleet_membership::{Membership, MembershipConfig, Metadata, NoPersistence, Pr
 use fleet_protocol::revocation::Revocation;
 use fleet_protocol::{PeerDialer, Revocations, Subject, ValidityClock};
 use fleet_replication::command::{Action, NodeAdmission, TokenGrant};
-use fleet_replication::{Group, GroupConfig};
+use fleet_replication::{Group, GroupConfig, TimeConfig};
 use fleet_site_access::keeper::{TrustKeeper, dropped_row, sealed_for, sealed_row, sealing_key_row, sealing_keys};
 use fleet_site_access::{NetworkPort, Peers, Site, custody, revoked};
 use fleet_store::Store;
@@ -63,7 +64,8 @@ impl Alone {
             group,
             epoch: 1,
             timing: Timing::LAN,
-            clock: Arc::new(SystemClock),
+            clock: SiteClock::on(Arc::new(SystemClock)),
+            time: TimeConfig::default(),
             network: Arc::new(NetworkPort::new(peers.clone())),
             apply_commands: fleet_replication::fsm::apply,
         };

@@ -9,7 +9,7 @@ use axum::middleware::{self, Next};
 use axum::response::Response;
 use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
-use fleet_core::{Digest, Error, ErrorKind};
+use fleet_core::{Digest, Error, ErrorKind, site_clock};
 use fleet_effects::{BaseEnvironment, Effects, Functions, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
 use fleet_grpc_server::{Events, FleetServiceParts, Provider, ServiceParts, ServiceRoutes, SiteUsers, VoterReplicas};
 use fleet_http_server::ServerFiles;
@@ -26,7 +26,7 @@ use fleet_node::robot_stream::RobotReport;
 use fleet_node::{Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_protocol::tls::CertificateCell;
 use fleet_protocol::{PeerDialer, Revocations};
-use fleet_replication::{Group, GroupConfig};
+use fleet_replication::{Group, GroupConfig, TimeConfig};
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{LinkPort, NetworkPort, Peers, Site, StoreMemory, has_principals, read_failed, revoked};
 use fleet_sites::{Home, SiteLinks};
@@ -47,10 +47,10 @@ use tokio::task::JoinSet;
 use tonic::service::Routes;
 
 use crate::config::Settings;
+use crate::daemon::Around;
 use crate::daemon::health::process_status::{HttpRoutes, ProcessStatus};
 use crate::daemon::identity::enrollment::Enrolled;
 use crate::daemon::tasks::seeds;
-use crate::daemon::{Around, clock};
 
 /// The store's counter that numbers the boots of the data directory.
 const BOOT_COUNTER: &str = "boots";
@@ -365,13 +365,15 @@ pub(crate) async fn open_group(
     store: &Store,
     peers: &Peers,
     runtime: &Handle,
+    probation: Duration,
 ) -> Result<Group, Error> {
     let config = GroupConfig {
         store: store.clone(),
         group: identity.group_id,
         epoch: identity.epoch,
         timing: Timing::LAN,
-        clock: clock(),
+        clock: Arc::clone(site_clock()),
+        time: TimeConfig { probation, synchronized_time: Some(super::time_synchronization::read) },
         network: Arc::new(NetworkPort::new(peers.clone())),
         apply_commands: fleet_replication::fsm::apply,
     };
@@ -512,7 +514,7 @@ pub(crate) async fn start_node(
     outside: Outside,
 ) -> Result<Node, Error> {
     let Outside { site, interpreter, effects, other_sites, task_events } = outside;
-    let clock = clock();
+    let clock = Arc::clone(site_clock());
     let config = NodeConfig {
         node: identity.node_id,
         boot,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, JobId, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, JobId, Timestamp, site_clock};
 use fleet_effects::Effects;
 use fleet_replication::Remembered;
 use fleet_site_access::read_failed;
@@ -83,7 +83,7 @@ impl Watcher {
                 let pause = if ending == Ending::More { Duration::ZERO } else { turns::pause(mail, mailbox.refusals) };
                 mailbox.due = Instant::now() + pause;
             }
-            let is_due = mailbox.due <= Instant::now() && trigger.cooldown_left_ms(SystemClock.now()) == 0;
+            let is_due = mailbox.due <= Instant::now() && trigger.cooldown_left_ms(site_clock().now()) == 0;
             if is_due && mailbox.check.is_empty() {
                 let (parts, effects) = (self.parts.clone(), self.effects.clone());
                 let check = Check { parts, effects, name: name.clone(), trigger: trigger.clone(), mail: mail.clone() };

@@ -141,7 +141,10 @@ pub(super) fn note(schedule: &mut Schedule, tick: u64, at: Timestamp, result: Oc
         OccurrenceResult::Started(_) => counts.started += 1,
         OccurrenceResult::Pending => {}
         OccurrenceResult::Missed { count } => counts.missed += count,
-        OccurrenceResult::Overlapped | OccurrenceResult::LimitReached | OccurrenceResult::Refused => {
+        OccurrenceResult::Overlapped
+        | OccurrenceResult::LimitReached
+        | OccurrenceResult::Refused
+        | OccurrenceResult::FiredEarly => {
             counts.skipped += 1;
         }
     }

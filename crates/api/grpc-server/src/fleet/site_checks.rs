@@ -1,0 +1,100 @@
+//! The checks in `status` and `doctor` about the site's time, and about the limit of dead letters.
+
+use std::time::Duration;
+
+use fleet_core::limits::{DEAD_LETTERS_MAX, DEAD_LETTERS_WARNING};
+use fleet_core::time::age;
+use fleet_protocol::check::Check;
+use fleet_site_access::Site;
+use fleet_site_access::site_time::TimeFacts;
+use fleet_store::record::JobState;
+use fleet_store::state::jobs;
+
+const TIME: &str = "site time";
+/// How long a correction backwards is reported, at most.
+const SET_BACK_REPORTED: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// The checks of the node `own`.
+pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> + use<'a> {
+    let time = match TimeFacts::read(site) {
+        Ok(facts) => judge_time(&facts),
+        Err(error) => vec![Check::fail(TIME, error.to_string(), "Check the disk of the data directory.")],
+    };
+    time.into_iter().chain(dead_letters(site)).map(move |check| check.at(own))
+}
+
+fn judge_time(facts: &TimeFacts) -> Vec<Check> {
+    let problems: Vec<Check> = [wrong_clocks(facts), probation(facts), set_back(facts)].into_iter().flatten().collect();
+    if problems.is_empty() { vec![Check::ok(TIME, "the site believes the clocks of its nodes")] } else { problems }
+}
+
+fn wrong_clocks(facts: &TimeFacts) -> Option<Check> {
+    let describe = |(node, lead_ms): (&String, &i64)| {
+        let direction = if *lead_ms > 0 { "ahead" } else { "behind" };
+        format!("{node} ({} {direction})", age(Duration::from_millis(lead_ms.unsigned_abs())))
+    };
+    let clocks: Vec<String> = facts.wrong_clocks.iter().map(describe).collect();
+    let detail = format!("the site's time is {}; it does not believe the clock of {}", facts.time, clocks.join(", "));
+    let next_step = "Set the wrong clock. If the leader's clock is right, run `fleetctl site confirm-time`.";
+    (!clocks.is_empty()).then(|| Check::warn(TIME, detail, next_step))
+}
+
+fn probation(facts: &TimeFacts) -> Option<Check> {
+    let from = facts.probation_from?;
+    let detail = format!(
+        "the leader's clock is {} ahead of the site's log, and nothing confirms it; timers and schedules wait for some minutes",
+        age(facts.time.saturating_since(from))
+    );
+    let next_step = format!("If it is now {}, run `fleetctl site confirm-time`. Otherwise set the clock.", facts.time);
+    Some(Check::warn(TIME, detail, &next_step))
+}
+
+fn set_back(facts: &TimeFacts) -> Option<Check> {
+    let set_back = facts.timeline.set_back?;
+    let size = set_back.from.saturating_since(set_back.to);
+    let detail = format!(
+        "at {}, the site's time was set back by {}; waits and approvals that began while it was ahead end that much later",
+        set_back.to,
+        age(size)
+    );
+    let next_step = "Check `fleetctl job list --state waiting`, and cancel and retry the jobs that wait too long.";
+    let is_recent = facts.time.saturating_since(set_back.to) < size.min(SET_BACK_REPORTED);
+    is_recent.then(|| Check::warn(TIME, detail, next_step))
+}
+
+/// Other checks report a store that cannot be read.
+fn dead_letters(site: &Site) -> Option<Check> {
+    let count = jobs::site(&site.reader().ok()?).ok()?.counters.jobs_in(JobState::DeadLettered);
+    let detail = format!("the site has {count}; beyond {DEAD_LETTERS_MAX}, the oldest are deleted without a decision");
+    let next_step = "Retry, resolve or discard them: see `fleetctl deadletter list`.";
+    (count >= DEAD_LETTERS_WARNING).then(|| Check::warn("dead letters", detail, next_step))
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::Timestamp;
+    use fleet_store::record::{SetBack, Timeline};
+
+    use super::*;
+
+    const DAY_MS: u64 = 86_400_000;
+
+    #[test]
+    fn wrong_clocks_are_named_with_their_direction() {
+        let wrong_clocks = [("a".to_owned(), 3 * DAY_MS as i64), ("b".to_owned(), -90_000)].into();
+        let checks = judge_time(&TimeFacts { wrong_clocks, ..TimeFacts::default() });
+        assert!(checks[0].detail.ends_with("the clock of a (3 days ahead), b (1 min behind)"), "{checks:?}");
+        assert!(judge_time(&TimeFacts::default())[0].is_ok());
+    }
+
+    #[test]
+    fn correction_is_reported_for_a_week_at_most() {
+        let warns = |size_days: u64, later_days: u64| {
+            let set_back = Some(SetBack { from: Timestamp(size_days * DAY_MS), to: Timestamp(0) });
+            let timeline = Timeline { set_back, ..Timeline::default() };
+            !judge_time(&TimeFacts { time: Timestamp(later_days * DAY_MS), timeline, ..TimeFacts::default() })[0]
+                .is_ok()
+        };
+        assert_eq!([warns(365, 6), warns(365, 7), warns(2, 1), warns(2, 2)], [true, false, true, false]);
+    }
+}

@@ -1,0 +1,55 @@
+//! Tells a job that ends its robots' processes from one whose robots are only slow or disconnected.
+//!
+//! A process that opens another session has outlived the loss, so the job has not ended it. A job that has made progress
+//! since its last loss is not stuck at a deadly step. Only the remaining losses can make it a dead letter. All losses in a row
+//! get growing pauses, so that an overloaded site can recover.
+
+use std::time::Duration;
+
+use fleet_core::{JobId, SessionId};
+use fleet_store::record::Losses;
+use fleet_store::state::tables::{LOSSES, REOPENED_SESSIONS};
+use fleet_store::{Error, StateRead};
+
+use super::retries::random_of;
+use super::scope::Scope;
+use super::transition::Transition;
+
+/// Losses in a row after which a job continues at once.
+const LOSSES_WITHOUT_PAUSE: u32 = 2;
+/// The first pause. Each further one is twice as long.
+const PAUSE_FIRST: Duration = Duration::from_secs(1);
+/// The longest pause.
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// Records that the job has lost `session`. Returns its losses, with this one.
+pub(super) fn count(scope: &mut Scope<'_, '_>, transition: &Transition, session: SessionId) -> Result<Losses, Error> {
+    let job = &transition.job;
+    let open_effects = u32::try_from(job.in_flight.len()).unwrap_or(u32::MAX);
+    let known = scope.transaction.get(&LOSSES, &transition.id)?;
+    let is_stuck = |known: &Losses| job.journal_length.saturating_sub(open_effects) <= known.journal_length;
+    let earlier = known.filter(is_stuck).unwrap_or_default();
+
+    let mut ended = Vec::new();
+    for lost in earlier.ended.into_iter().chain([session]) {
+        let reopened = scope.transaction.get(&REOPENED_SESSIONS, &lost.node)?;
+        let is_same_process = |later: &SessionId| later.boot == lost.boot && later.is_newer_than(&lost);
+        if !reopened.iter().chain([&session]).any(is_same_process) && !ended.contains(&lost) {
+            ended.push(lost);
+        }
+    }
+
+    // The journal gets a record for each open effect when the job leaves its robot.
+    let journal_length = job.journal_length.saturating_add(open_effects);
+    let losses = Losses { journal_length, count: earlier.count.saturating_add(1), ended };
+    scope.transaction.put(&LOSSES, &transition.id, &losses)?;
+    Ok(losses)
+}
+
+/// The pause of `job` after `count` losses in a row. Its random part separates the jobs that a robot had together.
+pub(super) fn pause(job: JobId, count: u32) -> Option<Duration> {
+    let doublings = count.checked_sub(LOSSES_WITHOUT_PAUSE + 1)?;
+    let longest = PAUSE_FIRST.saturating_mul(2_u32.saturating_pow(doublings)).min(PAUSE_MAX);
+    let thousandths = 500 + u32::try_from(random_of(job, count) % 501).unwrap_or_default();
+    Some(longest * thousandths / 1_000)
+}

@@ -1,0 +1,84 @@
+//! The site's time: its count, the end of a probation, and corrections backwards.
+//!
+//! [`Scope::begin`] notices gaps, so no command can bring a large jump into the log unnoticed. The timekeeper decides what
+//! the jump means.
+
+use std::time::Duration;
+
+use fleet_core::Timestamp;
+use fleet_core::limits::EVENT_RETENTION;
+use fleet_store::record::{Gap, SetBack, Timeline};
+use fleet_store::state::tables::COUNTED_TIME;
+use fleet_store::state::time;
+
+use super::Event;
+use super::scope::{Halt, Scope};
+use crate::command::{Outcome, TimeCommand};
+
+/// Smaller corrections delay nothing that an operator must know of.
+const REPORTED_SET_BACK_MIN: Duration = Duration::from_secs(60);
+
+/// Applies a command that was proposed at `at`.
+pub(super) fn apply(scope: &mut Scope<'_, '_>, command: TimeCommand, at: Timestamp) -> Result<Outcome, Halt> {
+    match (command, scope.timeline) {
+        (TimeCommand::Count { .. }, None) => begin(scope, at),
+        (TimeCommand::Count { from_ms, added_ms }, Some(timeline)) if timeline.counted_ms == from_ms => {
+            count(scope, timeline, added_ms, at)
+        }
+        (TimeCommand::AcceptGap { to, is_proven }, Some(timeline)) => Ok(accept_gap(scope, timeline, to, is_proven)),
+        (TimeCommand::SetBack { from }, Some(timeline)) if from == scope.site.latest && at < from => {
+            set_back(scope, timeline, at)
+        }
+        _ => Ok(Outcome::Unchanged),
+    }
+}
+
+/// Begins the timeline. All data has the age zero, and a wrong clock of the past no longer counts.
+fn begin(scope: &mut Scope<'_, '_>, at: Timestamp) -> Result<Outcome, Halt> {
+    scope.site.latest = at;
+    scope.emit(Event::TimeSetBack);
+    count(scope, Timeline::default(), 0, at)
+}
+
+fn count(scope: &mut Scope<'_, '_>, mut timeline: Timeline, added_ms: u64, at: Timestamp) -> Result<Outcome, Halt> {
+    timeline.counted_ms = timeline.counted_ms.saturating_add(added_ms);
+
+    let mut counted = time::counted(scope.transaction)?;
+    counted.mark(timeline.counted_ms, at);
+    scope.transaction.put(&COUNTED_TIME, &(), &counted)?;
+
+    timeline.events_expired_before = counted.older_than(EVENT_RETENTION);
+    scope.timeline = Some(timeline);
+    Ok(Outcome::Done)
+}
+
+fn accept_gap(scope: &mut Scope<'_, '_>, mut timeline: Timeline, to: Timestamp, is_proven: bool) -> Outcome {
+    let Some(gap) = timeline.gap.take_if(|gap| gap.to == to) else { return Outcome::Unchanged };
+    if !is_proven {
+        timeline.unproven_ms = timeline.unproven_ms.max(gap.to.0 - gap.from.0);
+    }
+    scope.timeline = Some(timeline);
+    Outcome::Done
+}
+
+fn set_back(scope: &mut Scope<'_, '_>, mut timeline: Timeline, to: Timestamp) -> Result<Outcome, Halt> {
+    let from = std::mem::replace(&mut scope.site.latest, to);
+    scope.now = to;
+
+    let mut counted = time::counted(scope.transaction)?;
+    counted.set_back(to);
+    scope.transaction.put(&COUNTED_TIME, &(), &counted)?;
+
+    match timeline.gap {
+        Some(gap) => timeline.gap = Gap::between(gap.from, to),
+        None => timeline.unproven_ms = timeline.unproven_ms.saturating_sub(from.0 - to.0),
+    }
+    if from.saturating_since(to) > REPORTED_SET_BACK_MIN {
+        timeline.set_back = Some(SetBack { from, to });
+    }
+    timeline.events_expired_before = timeline.events_expired_before.min(to);
+    scope.timeline = Some(timeline);
+
+    scope.emit(Event::TimeSetBack);
+    Ok(Outcome::Done)
+}

@@ -1,0 +1,48 @@
+//! The bytes of commands and rows about time and patience.
+
+use fleet_core::Timestamp;
+use fleet_replication::command::{Action, PatienceCommand, ScheduleCommand, TimeCommand};
+use fleet_store::record::{CountedTime, Gap, Losses, Patience, SetBack, StartedTicks, Timeline};
+
+use crate::fsm_suite::encoding::{check_commands, check_in};
+use crate::fsm_suite::test_site::{job_id, session};
+
+#[test]
+fn time_commands_keep_their_bytes() {
+    let (early, late) = (Timestamp(300), Timestamp(900));
+    let rewind = ScheduleCommand::Rewind { name: "a/b".to_owned(), id: 7, from: Some(late), to: early };
+    let actions = vec![
+        ("time-count", Action::Time(TimeCommand::Count { from_ms: 5, added_ms: 6 })),
+        ("time-accept-gap", Action::Time(TimeCommand::AcceptGap { to: late, is_proven: true })),
+        ("time-set-back", Action::Time(TimeCommand::SetBack { from: late })),
+        ("time-patience", Action::Patience(PatienceCommand::Set { factor: 5, changes: 2 })),
+        ("time-end-longer-leases", Action::Patience(PatienceCommand::EndLongerLeases { changes: 2 })),
+        ("time-reopened", Action::Patience(PatienceCommand::Reopened(session(1, 2)))),
+        ("time-forget-jobs", Action::ForgetJobs { before: early, jobs: vec![job_id(2)] }),
+        ("time-rewind", Action::Schedule(Box::new(rewind))),
+    ];
+    check_commands(include_str!("fixtures/time-commands.txt"), actions);
+}
+
+#[test]
+fn time_rows_keep_their_bytes() {
+    let rows = include_str!("fixtures/time-rows.txt");
+    let (early, late) = (Timestamp(300), Timestamp(900));
+    let timeline = Timeline {
+        counted_ms: 5,
+        events_expired_before: early,
+        gap: Some(Gap { from: early, to: late }),
+        unproven_ms: 6,
+        set_back: Some(SetBack { from: late, to: early }),
+    };
+    let mut counted = CountedTime::default();
+    counted.mark(5, early);
+    let mut started = StartedTicks::default();
+    started.add(early, Some(late));
+
+    check_in(rows, "timeline", &timeline);
+    check_in(rows, "counted", &counted);
+    check_in(rows, "started-ticks", &started);
+    check_in(rows, "patience", &Patience { factor: 2, longest: 5, changes: 3 });
+    check_in(rows, "losses", &Losses { journal_length: 4, count: 3, ended: vec![session(1, 2)] });
+}

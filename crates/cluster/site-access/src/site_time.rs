@@ -1,0 +1,57 @@
+//! The site's time as this node knows it, for checks, metrics and clients.
+
+use std::collections::BTreeMap;
+
+use fleet_core::{Error, Timestamp, site_clock};
+use fleet_replication::timekeeper::TOLERANCE;
+use fleet_store::record::Timeline;
+use fleet_store::state::time;
+
+use crate::{Site, read_failed};
+
+/// The facts about time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TimeFacts {
+    /// The time that the site believes.
+    pub time: Timestamp,
+    /// During a probation: the time after which nothing is due.
+    pub probation_from: Option<Timestamp>,
+    /// How far this machine's clock is ahead, milliseconds; 0 if the site believes it.
+    pub own_lead_ms: i64,
+    /// The same for all clocks that the site does not believe, by the name of their node.
+    pub wrong_clocks: BTreeMap<String, i64>,
+    /// The log's record of time.
+    pub timeline: Timeline,
+}
+
+impl TimeFacts {
+    /// Reads the facts on this node.
+    ///
+    /// # Errors
+    /// If the store failed.
+    pub fn read(site: &Site) -> Result<Self, Error> {
+        let report = site.group().site_time();
+        let own = site_clock().machine_reading().time;
+        let distance = own.distance_to(report.time);
+        let size_ms = i64::try_from(distance.as_millis()).unwrap_or(i64::MAX);
+        let own_lead_ms = match distance > TOLERANCE {
+            true if own > report.time => size_ms,
+            true => -size_ms,
+            false => 0,
+        };
+
+        let mut leads = report.wrong_clocks;
+        leads.insert(site.group().node(), own_lead_ms);
+        leads.retain(|_, lead_ms| *lead_ms != 0);
+        let nodes = if leads.is_empty() { Vec::new() } else { site.nodes()? };
+        let wrong_clocks = nodes.into_iter().filter_map(|node| Some((node.profile.name, *leads.get(&node.id)?)));
+
+        Ok(Self {
+            time: report.time,
+            probation_from: report.probation_from,
+            own_lead_ms,
+            wrong_clocks: wrong_clocks.collect(),
+            timeline: time::timeline(&site.reader()?).map_err(read_failed)?.unwrap_or_default(),
+        })
+    }
+}

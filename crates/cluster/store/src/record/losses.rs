@@ -1,0 +1,15 @@
+//! The robots that a job has lost since it last made progress.
+
+use fleet_core::SessionId;
+use serde::{Deserialize, Serialize};
+
+/// The row of a job that has lost a robot.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Losses {
+    /// Length of the job's journal after the last loss.
+    pub journal_length: u32,
+    /// Number of losses in a row.
+    pub count: u32,
+    /// The lost sessions whose process was not heard of again. The job may have ended these processes.
+    pub ended: Vec<SessionId>,
+}
