@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
-use fleet_planner::contacts::Lease;
+use fleet_planner::contacts::{LEASE, Lease};
 use fleet_planner::orders::{Here, orders};
 use fleet_planner::{NodeReport, State};
 use fleet_protocol::pb::peer::ReportReplicasRequest;
@@ -236,16 +236,17 @@ impl Agent<'_> {
 
     async fn report(&self, report: &NodeReport) -> Result<(), Error> {
         let (site, sent_at) = (&self.shared.site, SystemClock.boot_now());
-        let revision = match other_leader(self.shared)? {
+        let reply = match other_leader(self.shared)? {
             None => self.shared.hear(site.group().node(), report.clone()).await?,
             Some(leader) => {
                 let request = ReportReplicasRequest { report: to_json(report)? };
-                nodes::ask(site, leader, PATIENCE, ReplicasClient::report_replicas, request).await?.revision
+                let patience = PATIENCE * self.shared.local.last_read().state.ledger.leases.factor;
+                nodes::ask(site, leader, patience, ReplicasClient::report_replicas, request).await?
             }
         };
         let mut granted = lock(&self.granted);
-        granted.0.granted(revision, sent_at);
-        granted.1 = Some(revision);
+        granted.0.granted(reply.revision, Duration::from_millis(reply.lease_ms).max(LEASE), sent_at);
+        granted.1 = Some(reply.revision);
         self.changed.notify_one();
         Ok(())
     }

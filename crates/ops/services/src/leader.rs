@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock, site_clock};
 use fleet_planner::autoscale::Autoscaler;
 use fleet_planner::contacts::Contacts;
 use fleet_planner::{Node, NodeReport, Phase, State, World};
+use fleet_protocol::pb::peer::ReportReplicasResponse;
 use fleet_site_access::documents::RESTORE_KEY;
 use fleet_site_access::{check_gate, read_failed};
 use fleet_store::record::NodeStanding;
-use fleet_store::state::documents;
+use fleet_store::state::{documents, time};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use tokio::time::Instant;
@@ -72,8 +73,8 @@ impl Shared {
         self.local.read()
     }
 
-    /// Takes the `report` of `node`, and returns the current revision.
-    pub(crate) async fn hear(&self, node: NodeId, report: NodeReport) -> Result<u64, Error> {
+    /// Takes the `report` of `node`, and returns the current revision with the length of a lease.
+    pub(crate) async fn hear(&self, node: NodeId, report: NodeReport) -> Result<ReportReplicasResponse, Error> {
         {
             let (mut term, now) = (self.term(), SystemClock.boot_now());
             let known = term.reports.get(&node).filter(|_| term.contacts.silence(node, now) < LATE_REPORT_MAX);
@@ -85,7 +86,8 @@ impl Shared {
                 term.contacts.heard(node, now);
             }
         }
-        Ok(self.confirmed().await?.state.ledger.revision)
+        let ledger = &self.confirmed().await?.state.ledger;
+        Ok(ReportReplicasResponse { revision: ledger.revision, lease_ms: ledger.leases.length().as_millis() as u64 })
     }
 
     /// What the leader knows besides `state`, which is committed.
@@ -98,14 +100,16 @@ impl Shared {
                 tags: record.profile.tags.clone(),
                 capabilities: record.profile.capabilities.clone(),
                 is_draining: record.standing != NodeStanding::Active,
-                silence: term.contacts.silence(record.id, now),
+                silence: term.contacts.silence(record.id, now) / state.ledger.leases.factor,
                 report: term.reports.get(&record.id).cloned(),
                 drains: live.map(|live| (live.revision, live.balancing.draining.clone())).unwrap_or_default(),
             };
             (record.id, node)
         });
         let (nodes, loads) = (nodes.collect(), term.loads.of_services(state, &self.site.reader()?, now)?);
-        Ok(World { now: SystemClock.now(), nodes, settled: term.contacts.settled(state.ledger.revision, now), loads })
+        let settled = term.contacts.settled(state.ledger.revision, state.ledger.leases, now);
+        let patience = time::patience(&self.site.reader()?).map_err(read_failed)?.factor;
+        Ok(World { now: site_clock().now(), nodes, settled, patience, loads })
     }
 
     /// Applies a `command` of a client to the current state, and commits it with the first step that follows from it.

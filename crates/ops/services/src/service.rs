@@ -74,7 +74,7 @@ impl Replicas for Services {
     ) -> Reply<peer::ReportReplicasResponse> {
         let node = caller(&request)?;
         let heard = async { self.0.hear(node, from_json(&request.get_ref().report)?).await };
-        reply(heard.await.map(|revision| peer::ReportReplicasResponse { revision }))
+        reply(heard.await)
     }
 
     async fn open_replica_secrets(

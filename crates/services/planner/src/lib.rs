@@ -38,8 +38,10 @@ pub const DRAIN_MAX: Duration = Duration::from_secs(30);
 
 /// Moves every service of `state` one step towards what is wanted.
 ///
-/// The caller raises [`Ledger::revision`] first, and discards the result if no service has changed.
+/// The caller raises [`Ledger::revision`] first, and discards the result if nothing else has changed.
 pub fn step(state: &mut State, world: &World) {
+    state.ledger.leases.follow(world.patience, state.ledger.revision, world.settled);
+
     let mut usage = placement::Usage::of(state);
     for name in state.services.keys().cloned().collect::<Vec<_>>() {
         let Some(mut service) = state.services.remove(&name) else { continue };

@@ -10,6 +10,8 @@ use fleet_service_spec::host::{Failure, Health};
 use fleet_service_spec::{Dependency, ReplicaId, Scaling, ServiceName, Spec};
 use serde::{Deserialize, Serialize};
 
+use crate::contacts::Leases;
+
 /// Deployments that a service remembers. A rollback can reach their versions.
 const HISTORY_MAX: usize = 10;
 /// Failed deployments that keep their last lines of output. The document of a service has little room.
@@ -41,6 +43,9 @@ pub struct Ledger {
     pub volumes: BTreeMap<String, NodeId>,
     /// The breakers, by `namespace/name` of a service, by the host of workflows' requests, or `*` for all services.
     pub breakers: BTreeMap<String, Rule>,
+    /// The length of the leases of exclusive replicas.
+    #[serde(skip_serializing_if = "Leases::is_default")]
+    pub leases: Leases,
 }
 
 /// One service.

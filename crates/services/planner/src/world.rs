@@ -22,6 +22,8 @@ pub struct World {
     pub nodes: BTreeMap<NodeId, Node>,
     /// The latest revision that was committed so long ago that every lease from before it has ended.
     pub settled: u64,
+    /// The factor by which the site lengthens its leases.
+    pub patience: u32,
     /// The load of the services that have samples.
     pub loads: BTreeMap<ServiceName, Load>,
 }
@@ -37,7 +39,7 @@ pub struct Node {
     pub capabilities: Vec<String>,
     /// Whether its replicas must move.
     pub is_draining: bool,
-    /// The time since its last report, or since this leader began to expect one.
+    /// The time since its last report, or since this leader began to expect one, divided by the factor of the leases.
     pub silence: Duration,
     /// Its last report to this leader.
     pub report: Option<Arc<NodeReport>>,

@@ -18,6 +18,8 @@ const COOLDOWN_MS: u64 = 20_000;
 pub(crate) enum Bug {
     /// A node extends the lease of its exclusive replica without a reply of the leader.
     LeaseWithoutLeader,
+    /// After the site has become less patient, the leader waits only for a lease of the new length.
+    LongerLeasesForgotten,
     /// A node confirms a drain as soon as it has the new routes.
     DrainIgnoresRequests,
     /// A new leader does not know when the previous one has scaled.
@@ -31,14 +33,21 @@ enum Shape {
     StopsFirst,
     Global,
     Exclusive,
+    /// An exclusive service of a site whose patience changes.
+    Patient,
     Scaled,
 }
 
+impl Shape {
+    fn is_exclusive(self) -> bool {
+        matches!(self, Self::Exclusive | Self::Patient)
+    }
+}
+
 fn version(shape: Shape, command: &str) -> Declared {
-    let mut declared = service("web", command, if shape == Shape::Exclusive { 1 } else { 4 });
+    let mut declared = service("web", command, if shape.is_exclusive() { 1 } else { 4 });
     declared.spec.update.stops_first = (shape == Shape::StopsFirst).then_some(true);
-    (declared.spec.placement.is_global, declared.spec.is_exclusive) =
-        (shape == Shape::Global, shape == Shape::Exclusive);
+    (declared.spec.placement.is_global, declared.spec.is_exclusive) = (shape == Shape::Global, shape.is_exclusive());
     if shape == Shape::Scaled {
         let rule = ScalingRule::Thresholds { up: 85.0, down: 30.0, up_step: 2, down_step: 1 };
         (declared.replicas, declared.scaling) =
@@ -74,7 +83,7 @@ impl Judge {
                     return Err("a replica stops during a request".to_owned());
                 }
             }
-            if self.shape == Shape::Exclusive && site.processes() > 1 {
+            if self.shape.is_exclusive() && site.processes() > 1 {
                 return Err("an exclusive service runs twice".to_owned());
             }
             if web.count != self.scaled.0 {
@@ -100,6 +109,9 @@ fn history(shape: Shape, seed: u64, bug: Option<Bug>) -> Result<(), String> {
     let mut judge = Judge { scaled: (site.get("web").count, 0), site, shape };
     for turn in 0..20 {
         let site = &mut judge.site;
+        if shape == Shape::Patient && below(3) == 0 {
+            site.world.patience = [1, 5][below(2) as usize];
+        }
         match below(7) {
             0 => drop(site.deploy(&[version(shape, &format!("version {turn}"))]).expect("it fits")),
             1 => drop(site.deploy(&[version(shape, "crash")]).expect("it fits")),
@@ -154,6 +166,30 @@ fn exclusive_service_never_runs_twice() {
 }
 
 #[test]
+fn exclusive_service_never_runs_twice_while_the_patience_changes() {
+    survives(Shape::Patient);
+}
+
+#[test]
+fn patient_site_keeps_an_exclusive_replica_on_a_silent_node_for_longer() {
+    let mut site = running(&version(Shape::Exclusive, "first"));
+    site.world.patience = 5;
+    site.run(1, |_| {});
+    let first = site.get("web").replicas[0].clone();
+
+    site.machine(first.node).is_cut_off = true;
+    site.run(49, |site| assert_eq!((site.processes(), site.get("web").healthy()), (1, 1)));
+    site.run(110, |site| assert!(site.processes() <= 1));
+    assert!(site.get("web").replicas.iter().any(|one| one.node != first.node && one.health == Health::Healthy));
+
+    site.world.patience = 1;
+    site.run(69, |_| {});
+    assert_eq!(site.state.ledger.leases.longest, 5);
+    site.run(2, |_| {});
+    assert_eq!(site.state.ledger.leases.longest, 1);
+}
+
+#[test]
 fn policy_keeps_its_cooldown_during_rollouts() {
     survives(Shape::Scaled);
 }
@@ -162,6 +198,7 @@ fn policy_keeps_its_cooldown_during_rollouts() {
 fn each_planted_bug_is_found() {
     for (bug, shape, expected) in [
         (Bug::LeaseWithoutLeader, Shape::Exclusive, "an exclusive service runs twice"),
+        (Bug::LongerLeasesForgotten, Shape::Patient, "an exclusive service runs twice"),
         (Bug::DrainIgnoresRequests, Shape::Plain, "a replica stops during a request"),
         (Bug::CooldownInMemory, Shape::Scaled, "the number changes during the cooldown"),
     ] {

@@ -117,6 +117,10 @@ impl Site {
     pub(crate) fn tick(&mut self) {
         self.world.now.0 += TICK_MS;
         let (now, revision) = (self.instant(), self.state.ledger.revision);
+        let mut leases = self.state.ledger.leases;
+        if self.bug == Some(Bug::LongerLeasesForgotten) {
+            leases.longest = leases.factor;
+        }
         let hosts: BTreeMap<_, _> = self.world.nodes.iter().map(|(id, node)| (*id, node.name.clone())).collect();
         for (id, machine) in &mut self.machines {
             if self.bug == Some(Bug::LeaseWithoutLeader) {
@@ -124,7 +128,7 @@ impl Site {
                 orders.for_each(|order| order.lease_end = order.lease_end.map(|_| now.saturating_add(LEASE)));
             }
             if !machine.is_cut_off {
-                machine.lease.granted(revision, now);
+                machine.lease.granted(revision, leases.length(), now);
                 let here = Here {
                     node: *id,
                     listen: [0; 4].into(),
@@ -149,14 +153,14 @@ impl Site {
                 );
                 self.contacts.heard(*id, now);
             }
-            node.silence = self.contacts.silence(*id, now);
+            node.silence = self.contacts.silence(*id, now) / leases.factor;
         }
-        self.world.settled = self.contacts.settled(revision, now);
+        self.world.settled = self.contacts.settled(revision, leases, now);
         let mut next = self.state.clone();
         next.ledger.revision += 1;
         self.autoscaler.scale(&mut next, &self.world);
         step(&mut next, &self.world);
-        if next.services != self.state.services {
+        if next.services != self.state.services || next.ledger.leases != self.state.ledger.leases {
             self.state = next;
         }
     }
