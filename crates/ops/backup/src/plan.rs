@@ -31,6 +31,9 @@ pub fn due(schedule: &Schedule, attempts: &[Attempt], since: Timestamp, now: Tim
 
 /// The archives to delete from a folder after `verified` was stored there and passed its verification. `archives` are newest
 /// first. Only those of the same site and origin count: `verified` and the next good ones stay, `keep` in all.
+///
+/// Archives with a later time than `verified` were made by a clock that was ahead. They are counted on their own, so that they never
+/// displace the backups that were really made last.
 pub fn expired(
     archives: impl IntoIterator<Item = ArchiveName>,
     verified: &ArchiveName,
@@ -39,10 +42,12 @@ pub fn expired(
 ) -> Vec<ArchiveName> {
     let is_rival =
         |name: &ArchiveName| name != verified && name.is_of_same_site(verified) && name.origin() == verified.origin();
-    let mut kept = 1;
+    let mut kept_earlier = 1;
+    let mut kept_later = 1;
     let is_expired = |name: &ArchiveName| {
-        let is_expired = kept >= keep;
-        kept += usize::from(!is_bad(name));
+        let kept = if name > verified { &mut kept_later } else { &mut kept_earlier };
+        let is_expired = *kept >= keep;
+        *kept += usize::from(!is_bad(name));
         is_expired
     };
     archives.into_iter().filter(is_rival).filter(is_expired).collect()

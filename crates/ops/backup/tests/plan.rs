@@ -37,4 +37,6 @@ fn retention_keeps_good_backups_and_those_of_others() {
     assert_eq!(expired(archives(), &own(5), |name| [own(4), own(3)].contains(name), 2), [own(1)]);
     // The clock was set back, so the new archive has the oldest name.
     assert_eq!(expired(archives(), &own(1), |_| true, 1), [own(5), own(4), own(3), own(2)]);
+    // Two archives are from a clock that was ahead. They do not displace the two before the new one.
+    assert_eq!(expired(archives(), &own(3), |_| false, 3), []);
 }
