@@ -34,10 +34,16 @@ pub(crate) enum PlantedBug {
     RetryCountLost,
     /// A later decision about an approval replaces the first one.
     DecisionOverwritten,
+    /// The leader deletes ended jobs by one reading of its wall clock.
+    RetentionByWallClock,
+    /// Schedules keep their next tick when the site's time is set back.
+    ScheduleStaysAhead,
+    /// The leader takes its own wall clock for confirmed.
+    LeaderBelievesItsClock,
 }
 
 impl PlantedBug {
-    pub(crate) const ALL: [Self; 15] = [
+    pub(crate) const ALL: [Self; 18] = [
         Self::AckBeforeFsync,
         Self::ReassignBeforeLeaseEnd,
         Self::RenewWithoutQuorum,
@@ -53,10 +59,25 @@ impl PlantedBug {
         Self::TickFiredByTwoLeaders,
         Self::RetryCountLost,
         Self::DecisionOverwritten,
+        Self::RetentionByWallClock,
+        Self::ScheduleStaysAhead,
+        Self::LeaderBelievesItsClock,
     ];
 
-    /// Whether the bug is in the catalog, so that the groups need not run.
-    pub(crate) fn is_in_catalog(self) -> bool {
-        matches!(self, Self::CatalogAckBeforeSync | Self::CatalogForgetsDeletions)
+    /// The part of the simulation with the bug. The others need not run.
+    pub(crate) fn part(self) -> Part {
+        match self {
+            Self::CatalogAckBeforeSync | Self::CatalogForgetsDeletions => Part::Catalogs,
+            Self::RetentionByWallClock | Self::ScheduleStaysAhead | Self::LeaderBelievesItsClock => Part::Clocks,
+            _ => Part::Groups,
+        }
     }
+}
+
+/// The worlds that a seed runs, in this order. Each has its own unit of time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Part {
+    Groups,
+    Catalogs,
+    Clocks,
 }

@@ -35,6 +35,12 @@ pub(crate) enum Law {
     LeadersKnowTheLog,
     /// A copy of the catalog keeps each entry until a later one replaces it; deleted entries stay deleted.
     CatalogKeepsItsWord,
+    /// Data is deleted only after the site has run for its retention, and an open dead letter not at all.
+    NothingExpiresEarly,
+    /// A clock that nothing confirms ends no wait and no approval.
+    NothingFiresEarly,
+    /// When the clocks are right again, schedules tick, and the site has the right time or says that it doubts a clock.
+    TimeHeals,
     /// No part fails with an error that can never occur.
     NothingBreaks,
 }

@@ -2,7 +2,8 @@
 //! it and the simulated parts.
 //!
 //! `SEED=n` runs one seed and prints one line on stdout, `seed N hash HEX`. `SEEDS=n` runs n seeds from `FIRST_SEED`
-//! on. With `CATALOGS=1` both run only the catalogs. `LONG_CUTS=n` runs n seeds in which a site is disconnected for a
+//! on. With `CATALOGS=1` both run only the catalogs, with `CLOCKS=1` only the wrong clocks.
+//! `LONG_CUTS=n` runs n seeds in which a site is disconnected for a
 //! day, `BLINKS=n` n seeds in which only leaders die. `EVENTS=1` prints every event of the seed, and
 //! `PLANTED_BUG=AckBeforeFsync` plants that bug. All other output goes to stderr. This target has no test harness,
 //! which would print to stdout.
@@ -12,6 +13,7 @@ mod approvals;
 mod bugs;
 mod catalog;
 mod clients;
+mod clocks;
 mod consensus;
 mod counters;
 mod courier;

@@ -221,10 +221,19 @@ pub(crate) enum Situation {
     DecisionRefused,
     /// An approval expired.
     ApprovalExpired,
+    /// A gap in a site's time was accepted after its probation.
+    ProbationEnded,
+    TimeSetBack,
+    /// A tick was skipped because it had fired while the site's time was ahead.
+    TickFiredEarly,
+    /// A leader with a wrong clock made way for another one.
+    WrongClockHandedOver,
+    /// An ended job was deleted after its retention.
+    JobExpired,
 }
 
 impl Situation {
-    pub(crate) const ALL: [Self; 41] = [
+    pub(crate) const ALL: [Self; 46] = [
         Self::LeaderElected,
         Self::LeaderResumed,
         Self::LogTruncated,
@@ -266,6 +275,11 @@ impl Situation {
         Self::DecisionReceived,
         Self::DecisionRefused,
         Self::ApprovalExpired,
+        Self::ProbationEnded,
+        Self::TimeSetBack,
+        Self::TickFiredEarly,
+        Self::WrongClockHandedOver,
+        Self::JobExpired,
     ];
 }
 

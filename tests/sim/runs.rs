@@ -9,8 +9,9 @@ use std::time::Instant;
 
 use fleet_sim::{EventLog, TestSize};
 
-use crate::bugs::PlantedBug;
+use crate::bugs::{Part, PlantedBug};
 use crate::catalog::CatalogWorld;
+use crate::clocks::ClockWorld;
 use crate::judge::Violation;
 use crate::message::Situation;
 use crate::workflows::Interpreter;
@@ -46,9 +47,10 @@ struct Totals {
     failed: Vec<Report>,
 }
 
-/// Whether `CATALOGS=1` skips the groups, which take most of the time.
-fn is_catalogs_only() -> bool {
-    env::var_os("CATALOGS").is_some()
+/// The only part to run, if a variable selects one. The groups take most of the time.
+fn selected_part() -> Option<Part> {
+    let parts = [("CATALOGS", Part::Catalogs), ("CLOCKS", Part::Clocks)];
+    parts.into_iter().find(|(variable, _)| env::var_os(variable).is_some()).map(|(_, part)| part)
 }
 
 fn run(seed: u64, bug: Option<PlantedBug>, interpreter: &Interpreter) -> (Report, World) {
@@ -56,13 +58,22 @@ fn run(seed: u64, bug: Option<PlantedBug>, interpreter: &Interpreter) -> (Report
 }
 
 fn run_world(mut world: World, seed: u64) -> (Report, World) {
-    let has_groups = !is_catalogs_only() && !world.bug.is_some_and(PlantedBug::is_in_catalog);
-    let mut violation = if has_groups { world.run().err() } else { None };
-    if violation.is_none() && world.bug.is_none_or(PlantedBug::is_in_catalog) {
+    let only = world.bug.map(PlantedBug::part).or_else(selected_part);
+    let runs = |part| only.is_none_or(|only| only == part);
+
+    let mut violation = if runs(Part::Groups) { world.run().err() } else { None };
+    if violation.is_none() && runs(Part::Catalogs) {
         let mut catalogs = CatalogWorld::new(seed, world.bug, std::mem::take(&mut world.log));
         violation = catalogs.run().err();
-        (world.log, world.catalog_seen) = catalogs.into_log();
+        (world.log, world.seen_later) = catalogs.into_log();
     }
+    if violation.is_none() && runs(Part::Clocks) {
+        let mut clocks = ClockWorld::new(seed, world.bug, std::mem::take(&mut world.log));
+        violation = clocks.run().err();
+        world.log = clocks.log;
+        world.seen_later.extend(clocks.judge.seen);
+    }
+
     if let Some(violation) = &violation {
         world.log.note(violation.to_string());
     }
@@ -103,7 +114,7 @@ pub(crate) fn many(first: u64, count: u64, bug: Option<PlantedBug>) -> ExitCode 
     let totals = Batch::of(first, count, bug).run();
     if bug.is_some() {
         totals.failed.iter().for_each(explain);
-    } else if !is_catalogs_only() {
+    } else {
         every_situation_comes_up(&totals.seen);
     }
     code(totals.failed.is_empty())
@@ -175,7 +186,7 @@ impl Batch {
         totals.effects += world.sites.iter().map(|site| site.judge.effects_begun).sum::<u64>();
         totals.lines += report.lines;
         let of_sites = world.sites.iter().flat_map(|site| &site.judge.seen);
-        for (situation, times) in of_sites.chain(&world.catalog_seen) {
+        for (situation, times) in of_sites.chain(&world.seen_later) {
             *totals.seen.entry(*situation).or_default() += times;
         }
         if let Some(violation) = &report.violation {

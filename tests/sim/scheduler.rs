@@ -5,7 +5,7 @@ use fleet_node::decisions::placement::PlannedAssignment;
 use fleet_node::decisions::session::{HeartbeatResponse, HeldJob, LeaderCommand, LeaderTerm, ReleaseCause};
 use fleet_node::robot_stream::{Assignment, Heartbeat, WorkCommand, WorkReport};
 use fleet_node::{LeaderState, RobotConnections, WorkOrder};
-use fleet_replication::command::{self, Action, Next, Outcome};
+use fleet_replication::command::{self, Action, Next, Outcome, PatienceCommand};
 use fleet_replication::fsm::Event;
 use fleet_store::record::{Content, Payload, StopCause};
 use fleet_store::state::jobs;
@@ -254,6 +254,9 @@ impl Scheduler {
                     group.confirm(step, Question::Sessions { term: term.term, round });
                 }
                 LeaderCommand::Answer(answer) => self.connections.answer(answer),
+                LeaderCommand::Opened { session } if session.number > 1 => {
+                    group.propose(step, Action::Patience(PatienceCommand::Reopened(session)), Reply::Nobody);
+                }
                 LeaderCommand::Opened { .. } | LeaderCommand::Closed { .. } => {}
                 LeaderCommand::SendAssign { session, held_job } => {
                     self.connections

@@ -127,8 +127,8 @@ pub(crate) struct World {
     pub(crate) permanent_losses: usize,
     timing: Timing,
     pub(crate) bug: Option<PlantedBug>,
-    /// Situations that occurred in the catalogs of this seed.
-    pub(crate) catalog_seen: BTreeMap<Situation, u64>,
+    /// Situations that occurred in the later parts of this seed.
+    pub(crate) seen_later: BTreeMap<Situation, u64>,
     runs: u64,
     interpreter: Interpreter,
     out: Vec<Out>,
@@ -187,7 +187,7 @@ impl World {
             permanent_losses: 0,
             timing,
             bug,
-            catalog_seen: BTreeMap::new(),
+            seen_later: BTreeMap::new(),
             runs: 0,
             interpreter,
             out: Vec::new(),
