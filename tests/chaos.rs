@@ -10,6 +10,7 @@
 mod containers;
 mod crossing;
 mod crossing_judge;
+mod decade;
 mod disk;
 mod full_disk;
 mod heals;
@@ -20,6 +21,7 @@ mod many;
 mod narrow;
 mod network;
 mod outcome;
+mod overload;
 mod plan;
 mod run;
 mod saturated;
@@ -186,6 +188,13 @@ fn job_cancelled_or_recalled_in_transit_ends_at_one_site() {
 fn catalog_on_a_narrow_line_starves_no_job() {
     let _machine = lock_machine();
     block_on(narrow::catalog_and_jobs(seed_for("narrow")));
+}
+
+#[test]
+#[ignore = "slow: chaos, needs root and libfaketime"]
+fn two_sites_live_through_ten_years() {
+    let _machine = lock_machine();
+    block_on(decade::live());
 }
 
 #[test]

@@ -184,7 +184,7 @@ async fn set_up(scenario: &Crossing, sites: &[Vec<usize>; 2]) -> Testbed {
     let name = scenario.name;
     let firewall = if scenario.has_firewall { firewall(sites).to_vec() } else { Vec::new() };
     let line = scenario.delay_ms.map(|delay_ms| Shape { delay_ms, kbit: None });
-    let layout = Layout { sites: &SITES, has_disks: scenario.has_disks, firewall: &firewall, line };
+    let layout = Layout { sites: &SITES, has_disks: scenario.has_disks, firewall: &firewall, line, has_clock: false };
     let testbed = Testbed::with_layout(name, &layout).await;
     let [first, plant] = [sites[0][0], sites[1][0]];
     let (out, inwards) =

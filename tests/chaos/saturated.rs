@@ -15,18 +15,17 @@ const ASK_EVERY: Duration = Duration::from_secs(5);
 /// The log message of a node that gossip reports as failed.
 const GIVEN_UP: &str = "state=\"down\"";
 
-/// One process for each processor that keeps it busy.
-struct Burners(Vec<Child>);
+/// Processes that keep processors busy.
+pub(super) struct Burners(Vec<Child>);
 
 impl Burners {
-    fn start() -> Self {
-        let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    pub(super) fn start(count: usize) -> Self {
         let burn = |_| {
             let mut command = Command::new("sh");
             command.args(["-c", "while :; do :; done"]).stdin(Stdio::null());
             command.spawn().expect("there is a shell")
         };
-        Self((0..processors).map(burn).collect())
+        Self((0..count).map(burn).collect())
     }
 }
 
@@ -45,7 +44,11 @@ pub(crate) async fn count_false_deaths() {
     let length =
         Duration::from_secs(seconds.map_or(sized(120, 120, 30 * 60), |text| text.parse().expect("it is a number")));
     let testbed = Testbed::new("saturated", NODES, false).await;
-    let (stalls, burners, began) = (Stalls::start(), Burners::start(), Instant::now());
+    let (stalls, burners, began) = (
+        Stalls::start(),
+        Burners::start(std::thread::available_parallelism().map_or(1, std::num::NonZero::get)),
+        Instant::now(),
+    );
     let (mut suspected, mut slowest_percent) = (0.0_f64, 0.0_f64);
     while began.elapsed() < length {
         tokio::time::sleep(ASK_EVERY).await;

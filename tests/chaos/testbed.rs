@@ -13,6 +13,7 @@ use crate::chaos::load::CALL_TIMEOUT;
 use crate::chaos::network::{DropRule, Network, Packets};
 use crate::chaos::plan::{Fault, Victim};
 use crate::chaos::stalls::Stalls;
+use crate::harness::clock::WallClock;
 use crate::harness::cluster::{Cluster, voter_count};
 use crate::harness::history::{History, RunningJob};
 use crate::harness::node::{TestNode, actor_links_enabled};
@@ -40,6 +41,8 @@ pub(crate) struct Layout<'a> {
     pub(crate) firewall: &'a [DropRule],
     /// The line between the first site and the others, if there is one.
     pub(crate) line: Option<Shape>,
+    /// Whether all nodes share a wall clock that the test sets.
+    pub(crate) has_clock: bool,
 }
 
 /// The fleet. Fields are dropped in this order: processes, disks, network.
@@ -48,6 +51,7 @@ pub(crate) struct Testbed {
     disks: Vec<Disk>,
     pub(crate) network: Network,
     pub(crate) recorder: Recorder,
+    pub(crate) clock: Option<WallClock>,
     /// Packets that the network always drops.
     firewall: Vec<DropRule>,
     /// Current faults, each with its node.
@@ -65,7 +69,7 @@ impl Testbed {
 
     /// A fleet with this layout.
     pub(crate) async fn with_layout(name: &str, layout: &Layout<'_>) -> Self {
-        let Layout { sites, has_disks, firewall, line } = *layout;
+        let Layout { sites, has_disks, firewall, line, has_clock } = *layout;
         let nodes = sites.iter().map(|(_, count)| *count as usize).sum();
         let far = || (sites[0].1 as usize..nodes).collect();
         let network = line.map_or_else(|| Network::new(nodes), |shape| Network::with_line(nodes, far(), shape));
@@ -75,6 +79,7 @@ impl Testbed {
         let disks = (0..if has_disks { nodes } else { 0 }).map(|_| Disk::new()).collect::<Vec<_>>();
         let mut cluster = Cluster::new_secured(&format!("chaos-{name}"), 4);
         cluster.ports = Some(PORTS);
+        let clock = has_clock.then(|| WallClock::new(&cluster, "all"));
         let links = if actor_links_enabled() { "" } else { "actors: {links: false}\n" };
         let config = cluster.write_config(&format!("{CONFIG}{links}"));
         for (site, count) in sites {
@@ -87,7 +92,8 @@ impl Testbed {
                     let folder = cluster.root().join(format!("node-{}", node + 1));
                     std::os::unix::fs::symlink(disk.data(), folder).expect("the directory is writable");
                 }
-                let place = network.machine(node);
+                let mut place = network.machine(node);
+                place.launcher.extend(clock.iter().flat_map(|clock| clock.machine().launcher));
                 cluster.add_node_at(place, token.clone(), &["--config", &config, "--site", site]).await;
                 if node == 0 {
                     token = Some(cluster.token(*count).await);
@@ -97,7 +103,7 @@ impl Testbed {
             cluster.wait_for_voters_at(&own, voter_count(end - first)).await;
         }
         let (firewall, current_faults, history) = (firewall.to_vec(), Vec::new(), History::default());
-        Self { cluster, disks, network, recorder, firewall, current_faults, history }
+        Self { cluster, disks, network, recorder, clock, firewall, current_faults, history }
     }
 
     /// Number of nodes.
