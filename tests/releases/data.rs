@@ -35,6 +35,10 @@ pub(super) fn pack(from: &Path, to: &Path) {
                 folders.push(path);
                 continue;
             }
+            // The host of services leaves its socket.
+            if !path.is_file() {
+                continue;
+            }
             let content = fs::read(&path).expect("a file of a stopped node is readable");
             let local = from.parent().expect("it is in the folder of a test").as_os_str().as_encoded_bytes();
             assert!(!content.windows(local.len()).any(|part| part == local), "{} has a local path", path.display());

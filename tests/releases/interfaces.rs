@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::contract::{Names, add_keys};
-use super::office::Office;
+use super::office::{Office, workshop};
 use crate::harness::node::binary;
 use crate::harness::raw::http_response;
 use crate::harness::tool::words;
@@ -88,7 +88,7 @@ pub(super) fn add_interfaces(office: &Office, recorded: Option<&str>, names: &mu
     for (server, tools) in describe_tools().as_object().expect("an object") {
         add_tools(&format!("tool {server}"), tools, names);
     }
-    for command in COMMANDS {
+    for command in COMMANDS.into_iter().chain(workshop::COMMANDS.into_iter().filter(|_| office.has_workshop())) {
         let (verb, arguments) = command.split_once(": ").unwrap_or((command, ""));
         let job_or =
             |word| office.facts["jobs"][word].as_str().filter(|_| !verb.starts_with("schedule")).unwrap_or(word);

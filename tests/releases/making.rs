@@ -66,7 +66,15 @@ fn data_of_a_release_is_written_on_request() {
 pub(super) fn launcher(root: &Path) -> Vec<String> {
     let root = root.display().to_string();
     let (steps, pause) = (format!("{STEPS}={root}/steps"), format!("{PAUSE}={SLOW_SECONDS}"));
-    ["env", &steps, &pause, "bash", "-c", r#"cd "$0" && exec "${@#"$0"/}""#, &root].map(str::to_owned).to_vec()
+    ["env", &steps, &pause, &search_path(), "bash", "-c", r#"cd "$0" && exec "${@#"$0"/}""#, &root]
+        .map(str::to_owned)
+        .to_vec()
+}
+
+/// `PATH=…` with the folder of `test-replica`. A service names it without a path, because the data must fit any machine.
+pub(super) fn search_path() -> String {
+    let folder = Path::new(env!("CARGO_BIN_EXE_test-replica")).parent().expect("it is in a folder");
+    format!("PATH={}:{}", folder.display(), std::env::var("PATH").unwrap_or_default())
 }
 
 pub(super) fn write_json(file: &Path, value: &Value) {

@@ -1,5 +1,5 @@
 //! The second part of a release's data, the office: one node that needs credentials. It has queues, dead letters, schedules,
-//! triggers, approvals, keys, users, secrets and incidents, and a backup of all that.
+//! triggers, approvals, keys, users, secrets and incidents, a [workshop], and a backup of all that.
 //!
 //! `office.z` is its data directory, `office.fleetbackup` the backup, and `office.json` has ids, keys and earlier responses.
 
@@ -7,6 +7,7 @@ mod checking;
 pub(super) mod making;
 pub(super) mod opening;
 mod workflows;
+pub(super) mod workshop;
 
 use std::path::Path;
 

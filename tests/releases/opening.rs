@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::data::{all_releases, releases, unpack};
 use super::jobs::{self, PAUSE, SLOW, STEPS};
-use super::making::{NODES, SITES, answers, shorten, wait_for_link};
+use super::making::{NODES, SITES, answers, search_path, shorten, wait_for_link};
 use super::tool::{Tool, until};
 use crate::harness::cluster::Cluster;
 
@@ -167,7 +167,7 @@ pub(super) fn launcher(cluster: &Cluster, environment: &[(String, String)]) -> V
     std::fs::write(&steps, "").expect("the directory is writable");
     let secrets = [(STEPS.to_owned(), steps), (PAUSE.to_owned(), "0".to_owned())];
     let variables = environment.iter().chain(&secrets).map(|(name, value)| format!("{name}={value}"));
-    std::iter::once("env".to_owned()).chain(variables).collect()
+    ["env".to_owned(), search_path()].into_iter().chain(variables).collect()
 }
 
 /// Variables that make processes run on the old machines, [`AGE_SECONDS`] after `facts` were written; see `machine.c`.

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::workflows::PIN;
+use super::workshop;
 use super::{LISTS, Office, RELEASE_WITHOUT, WEBHOOK_SECRET};
 use crate::harness::tool::{text, words};
 use crate::releases::data::all_releases;
@@ -60,11 +61,11 @@ impl Office {
     }
 
     /// The output of the job in `response`, which must complete.
-    fn output(&self, response: &Value) -> Value {
+    pub(super) fn output(&self, response: &Value) -> Value {
         self.admin.reach(&text(&response["jobId"]), "completed")["output"].take()
     }
 
-    fn job(&self, name: &str) -> Value {
+    pub(super) fn job(&self, name: &str) -> Value {
         json!({ "jobId": self.fact("jobs", name) })
     }
 
@@ -130,7 +131,14 @@ impl Office {
         self.check_waiting_jobs();
         self.check_schedules_and_webhook();
         assert_eq!(self.must("incident resolve INC-1 Paid")["state"], "resolved");
-        assert_eq!(self.steps(), STEPS, "each remaining step runs once, and no finished one again");
+
+        let mut steps = STEPS.to_vec();
+        if self.has_workshop() {
+            self.check_workshop();
+            steps.push(workshop::STEP);
+            steps.sort_unstable();
+        }
+        assert_eq!(self.steps(), steps, "each remaining step runs once, and no finished one again");
     }
 }
 
@@ -160,6 +168,17 @@ fn office_of_every_release_opens_and_works() {
         office.check_lists(&[]);
         assert_eq!(office.scheduled_output("due"), PIN.to_uppercase());
         office.check_functions();
+    }
+}
+
+#[test]
+#[ignore = "needs Python 3.11"]
+fn python_job_of_every_release_continues() {
+    let mut releases = releases_with_an_office();
+    releases.retain(|release| release != workshop::RELEASE_WITHOUT);
+    assert!(!releases.is_empty());
+    for release in releases {
+        Office::open(&release).check_python_job();
     }
 }
 

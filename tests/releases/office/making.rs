@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use super::workflows::{self, PIN};
 use super::{BACKUP, DATA, FACTS, LISTS, Office, PASSPHRASE, WEBHOOK_SECRET};
 use crate::harness::tool::{text, words};
-use crate::releases::data::pack;
 use crate::releases::making::{answers, launcher, write_json};
 use crate::releases::tool::{Tool, until};
 
@@ -23,6 +22,7 @@ pub(crate) fn write(folder: &Path) {
     office.park_jobs();
     office.create_schedules();
     office.open_incidents();
+    office.fill_workshop();
     // Uses of keys and counted calls reach the log within a second, and would change the responses afterwards.
     until("the responses to stay the same", || {
         let earlier = office.facts["lists"].take();
@@ -32,8 +32,7 @@ pub(crate) fn write(folder: &Path) {
     });
     office.facts["site"] = answers(&office.admin);
     office.facts["writtenAt"] = json!(SystemClock.now().0 / 1_000);
-    office.cluster.nodes[0].kill();
-    pack(&office.cluster.nodes[0].data_dir, &folder.join(DATA));
+    office.kill_before_checkpoint(&folder.join(DATA));
     write_json(&folder.join(FACTS), &office.facts);
 
     // The backup comes last, because the site records its path on this machine.
@@ -78,7 +77,7 @@ impl Office {
     }
 
     /// Notes the job in `response` as `name`, and waits until it is in `state`.
-    fn note(&mut self, name: &str, response: &Value, state: &str) -> String {
+    pub(super) fn note(&mut self, name: &str, response: &Value, state: &str) -> String {
         let id = text(&response["jobId"]);
         self.admin.reach(&id, state);
         self.facts["jobs"][name] = json!(id);

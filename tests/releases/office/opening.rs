@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{BACKUP, DATA, FACTS, Office, PASSPHRASE};
+use super::{BACKUP, DATA, FACTS, Office, PASSPHRASE, workshop};
 use crate::harness::node::binary;
 use crate::releases::data::{releases, unpack};
 use crate::releases::opening::{later_machine, launcher};
@@ -14,6 +14,7 @@ impl Office {
     fn of_release(release: &str) -> Self {
         let facts = std::fs::read_to_string(releases().join(release).join(FACTS)).expect("the release has an office");
         let mut office = Self::new(serde_json::from_str::<Value>(&facts).expect("JSON"));
+        assert_eq!(office.has_workshop(), release != workshop::RELEASE_WITHOUT);
         let environment = later_machine(&office.cluster, &office.facts);
         office.cluster.nodes[0].machine.launcher = launcher(&office.cluster, &environment);
         office.admin.environment.extend(environment);
@@ -24,7 +25,11 @@ impl Office {
     /// Starts a node in the data directory of `release`.
     pub(crate) fn open(release: &str) -> Self {
         let mut office = Self::of_release(release);
-        unpack(&releases().join(release).join(DATA), &office.cluster.nodes[0].data_dir);
+        let data_dir = &office.cluster.nodes[0].data_dir;
+        unpack(&releases().join(release).join(DATA), data_dir);
+        if office.has_workshop() {
+            assert!(workshop::is_only_written_ahead(data_dir, office.fact("jobs", "last")));
+        }
         office.start();
         office
     }
