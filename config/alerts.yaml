@@ -65,6 +65,12 @@ groups:
         annotations:
           summary: "The certificate of node {{ $labels.node }} expires in {{ $value | humanizeDuration }}"
           description: "The node could not renew it. Run `fleetctl doctor`."
+      - alert: CredentialExpiring
+        expr: max by (kind) (fleet_credentials_expiring) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A credential of the kind {{ $labels.kind }} expires soon or has expired, and does not renew itself"
+          description: "`fleetctl doctor` shows the date and how to replace it."
       - alert: ClockJump
         expr: abs(fleet_clock_jump_seconds) > 0
         labels: { severity: warning }

@@ -2,6 +2,7 @@
 
 mod alerts;
 pub(crate) mod backup;
+mod credentials;
 mod diagnostics;
 mod functions;
 mod logs;

@@ -72,6 +72,10 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "The certificate of node {{ $labels.instance }} expires within three days" }
+      - alert: CredentialExpiring
+        expr: max by (kind) (fleet_credentials_expiring) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A credential of the kind {{ $labels.kind }} expires soon or has expired" }
   - name: fleet-jobs
     rules:
       - alert: HighErrorRate

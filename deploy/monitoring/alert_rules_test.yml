@@ -41,6 +41,8 @@ tests:
       - { series: 'fleet_jobs{instance="a",state="dead_lettered"}', values: 80000x70 }
       - { series: 'fleet_jobs{instance="b",state="dead_lettered"}', values: 79999x70 }
       - { series: 'fleet_jobs{instance="c",state="dead_lettered"}', values: 80000x70 }
+      - { series: 'fleet_credentials_expiring{instance="a",kind="admin"}', values: 1x70 }
+      - { series: 'fleet_credentials_expiring{instance="a",kind="root"}', values: 0x70 }
       - { series: 'error_rate{instance="a"}', values: 11x70 }
       - { series: 'error_rate{instance="b"}', values: 10x70 }
       - { series: 'error_rate{instance="c"}', values: 11x70 }
@@ -131,6 +133,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations: { summary: "The certificate of node a expires within three days" }
+      - alertname: CredentialExpiring
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: admin }
+            exp_annotations: { summary: "A credential of the kind admin expires soon or has expired" }
       - { alertname: HighErrorRate, eval_time: 4m }
       - alertname: HighErrorRate
         eval_time: 5m

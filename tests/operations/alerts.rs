@@ -34,7 +34,7 @@ fn webhook(receivers: &Receivers) -> Value {
 }
 
 /// Waits until an alert is in `state`, and returns the whole list.
-async fn until_alert(operator: &Operator, name: &str, state: &str) -> Value {
+pub(super) async fn until_alert(operator: &Operator, name: &str, state: &str) -> Value {
     until(&format!("{name} to be {state}"), START_BOUND, || async {
         let list = operator.try_run(&["alert", "list", "-o", "json"]).await?;
         let list: Value = serde_json::from_str(&list).expect("JSON");

@@ -38,7 +38,7 @@ mod watch;
 
 pub use access::SiteUsers;
 pub use access::credentials;
-pub use access::keys::{end_rotated, note_certificate};
+pub use access::keys::{end_rotated, known_keys, note_certificate};
 pub use access::provider::{GroupRole, Provider, ProviderSettings};
 pub use convert::current_profile;
 pub use events::{Events, TASK_EVENTS_WAITING_MAX};

@@ -74,6 +74,12 @@ impl PeerService {
             .map_err(|error| status_of(&error))
     }
 
+    fn revived(&self, node: NodeId, csr: &[u8]) -> Result<peer::RenewCertificateResponse, Error> {
+        let issued = self.trust.issue_unrecorded(&self.site.reader()?, node, csr)?;
+        tracing::info!(%node, "certificate issued for a node of the revived site");
+        Ok(peer::RenewCertificateResponse { certificates: issued.chain.iter().map(|der| der.to_vec()).collect() })
+    }
+
     /// Forwards a request of `node` to `leader`.
     async fn pass_on(
         &self,
@@ -140,7 +146,9 @@ pub async fn renew_certificate(
         let message = format!("renew a certificate: node {node} was removed from the fleet");
         return Err(Error::new(ErrorKind::PermissionDenied, message));
     }
-    let issued = trust.authority(&state)?.issue_node(&request, node, trust.now())?;
+    let authority = trust.authority(&state)?;
+    authority.check_unexpired(trust.now())?;
+    let issued = authority.issue_node(&request, node, trust.now())?;
     let admission =
         NodeAdmission { node, profile: record.profile, certificate: Some(certificate_row(&issued)), replaces: None };
     site.propose(Action::PutNode(Box::new(admission))).await?;
@@ -196,13 +204,22 @@ impl Peer for PeerService {
         request: Request<peer::RenewCertificateRequest>,
     ) -> Result<Response<peer::RenewCertificateResponse>, Status> {
         let identity = PeerIdentity::of_request(request.extensions());
+        let revives = self.trust.is_reviving() && matches!(identity, PeerIdentity::ExpiredNode(_));
         let node = identity.require_renewing_node().map_err(|error| status_of(&error))?;
         let request = request.into_inner();
         let leader = passed_on_to(&self.site.group().status().borrow(), self.site.group().node());
-        if let Some(leader) = leader {
-            return self.pass_on(leader, node, request).await.map_err(|error| status_of(&error));
+        let by_leader = match leader {
+            Some(leader) => self.pass_on(leader, node, request.clone()).await.map_err(|error| status_of(&error)),
+            None => self.renewed(node, &request).await,
+        };
+
+        // The other voters need certificates before they can elect a leader.
+        match by_leader {
+            Err(status) if revives && error_of(&status).kind != ErrorKind::PermissionDenied => {
+                self.revived(node, &request.csr).map(Response::new).map_err(|error| status_of(&error))
+            }
+            result => result,
         }
-        self.renewed(node, &request).await
     }
 
     async fn renew_certificate_for(

@@ -36,6 +36,10 @@ const STOP_GRACE: Duration = Duration::from_secs(1);
 pub trait FactsSource: Send + Sync + 'static {
     /// The facts now. Must not block.
     fn facts(&self) -> HealthFacts;
+    /// Problems that will stop work later, for `status`. `/health` lacks them, because they are no reason to avoid the node.
+    fn forewarnings(&self) -> Vec<fleet_protocol::check::Check> {
+        Vec::new()
+    }
     /// Sets the gauges that are read only for a scrape.
     fn refresh_gauges(&self);
     /// Reads the metrics of other sites. The result sets them in a new recorder, and must record nothing else: a metric of

@@ -60,7 +60,7 @@ impl Credential {
         let text = read_or_advise(path, "Pass the path of an existing credential with `--credential`.")?;
         Self::parse(&text).map_err(|error| {
             Error::new(error.kind, format!("{} is not a usable credential: {error}", path.display()))
-                .with_next_step("Copy `admin.json` again from the data directory of the fleet's first node.")
+                .with_next_step("Copy `admin.json` again from the data directory of the fleet's first node, or run `fleetd issue-credential` there.")
         })
     }
 

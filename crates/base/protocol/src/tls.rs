@@ -8,7 +8,7 @@
 
 use std::sync::{Arc, RwLock};
 
-use fleet_core::{Digest, Error, ErrorKind, FleetId, NodeId};
+use fleet_core::{Digest, Error, ErrorKind, FleetId, NodeId, Timestamp};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{ResolvesClientCert, Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature};
@@ -31,6 +31,13 @@ pub const ALPN_HTTP: &[u8] = b"http/1.1";
 pub const ALPN_PEER: &[u8] = b"fleet-peer/1";
 /// Actor links between nodes.
 pub const ALPN_ACTORS: &[u8] = b"fleet-actors/1";
+
+const NODE_EXPIRED_ADVICE: &str = "Check the clocks of both machines. A node renews its certificate within a minute after its start. \
+                                   If it was off for more than a year, run `fleetd revive` on a voter of its site.";
+const NODE_EARLY_ADVICE: &str = "Correct this machine's clock. If it is right, the fleet was founded with a clock that was ahead: wait \
+                                 until the certificate begins, or found a new fleet with `fleetd start` in an empty data directory.";
+const OWN_EXPIRED_ADVICE: &str = "Check the clock of that node. If your credential has expired, run `fleetd issue-credential` on a \
+                                  voter of the first site, and copy the new `admin.json` from its data directory.";
 
 /// The only cryptography provider of this program.
 pub fn provider() -> Arc<CryptoProvider> {
@@ -323,6 +330,10 @@ fn tls_cause(error: &Error) -> Option<&rustls::Error> {
     std::error::Error::source(error).and_then(|source| source.downcast_ref())
 }
 
+fn timestamp(time: UnixTime) -> Timestamp {
+    Timestamp(time.as_secs().saturating_mul(1_000))
+}
+
 /// The error for a failed handshake or a broken TLS connection to `address`.
 pub fn error_of_tls(address: &str, error: &rustls::Error) -> Error {
     use rustls::AlertDescription as Alert;
@@ -339,8 +350,15 @@ pub fn error_of_tls(address: &str, error: &rustls::Error) -> Error {
                 .with_next_step("Use the credential of that node's fleet.")
                 .with_source(error.clone())
         }
-        rustls::Error::InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. }) => {
-            denied(format!("the certificate of the node at {address} has expired"))
+        rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { time, not_after }) => {
+            let (now, end) = (timestamp(*time), timestamp(*not_after));
+            denied(format!("the certificate of the node at {address} has expired: it ended at {end}, and this machine's clock shows {now}"))
+                .with_next_step(NODE_EXPIRED_ADVICE)
+        }
+        rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext { time, not_before }) => {
+            let (now, start) = (timestamp(*time), timestamp(*not_before));
+            denied(format!("the certificate of the node at {address} is not valid yet: it begins at {start}, and this machine's clock shows {now}"))
+                .with_next_step(NODE_EARLY_ADVICE)
         }
         rustls::Error::InvalidCertificate(CertificateError::Revoked) => {
             denied(format!("the node at {address} was removed from the fleet"))
@@ -348,6 +366,7 @@ pub fn error_of_tls(address: &str, error: &rustls::Error) -> Error {
         rustls::Error::InvalidCertificate(cause) => denied(format!("verify the node at {address}: {cause}")),
         rustls::Error::AlertReceived(Alert::CertificateExpired) => {
             denied(format!("the node at {address} refused our certificate: it has expired or is not valid yet"))
+                .with_next_step(OWN_EXPIRED_ADVICE)
         }
         rustls::Error::AlertReceived(Alert::CertificateRevoked) => {
             denied(format!("the node at {address} refused our certificate: it was revoked")).with_source(error.clone())

@@ -1,6 +1,8 @@
 //! The clock for the validity of certificates: the later of the system time and the last time that the node stored.
 //! Some machines start with a clock at 1970 after each boot. Leases and schedules do not use this clock.
 //!
+//! The clock also knows whether the node *revives* its site: it then renews certificates however long ago they expired.
+//!
 //! Invariant: the minimum never decreases.
 
 use std::sync::Arc;
@@ -15,12 +17,13 @@ use rustls_pki_types::UnixTime;
 pub struct ValidityClock {
     clock: Arc<dyn Clock>,
     floor_ms: Arc<AtomicU64>,
+    revives_until_ms: Arc<AtomicU64>,
 }
 
 impl ValidityClock {
     /// The time of `clock`, but never earlier than `floor`, the last stored time.
     pub fn new(clock: Arc<dyn Clock>, floor: Timestamp) -> Self {
-        Self { clock, floor_ms: Arc::new(AtomicU64::new(floor.0)) }
+        Self { clock, floor_ms: Arc::new(AtomicU64::new(floor.0)), revives_until_ms: Arc::default() }
     }
 
     /// The system time.
@@ -31,6 +34,16 @@ impl ValidityClock {
     /// Raises the minimum to `floor`.
     pub fn raise(&self, floor: Timestamp) {
         self.floor_ms.fetch_max(floor.0, Ordering::Relaxed);
+    }
+
+    /// Makes this node revive its site until `end`.
+    pub fn revive_until(&self, end: Timestamp) {
+        self.revives_until_ms.store(end.0, Ordering::Relaxed);
+    }
+
+    /// Whether this node revives its site now.
+    pub fn is_reviving(&self) -> bool {
+        self.now().0 < self.revives_until_ms.load(Ordering::Relaxed)
     }
 
     /// The current time.

@@ -72,7 +72,8 @@ fn next_step(error: &Error) -> Option<String> {
             "Use the credential that has replaced it, or ask an administrator for a new one."
         }
         ErrorKind::Unauthenticated => {
-            "Copy `admin.json` from the data directory of the fleet's first node, and select it with `--credential FILE`."
+            "Copy `admin.json` from the data directory of the fleet's first node, and select it with `--credential FILE`. \
+             If it is lost or has expired, run `fleetd issue-credential` there."
         }
         _ => return None,
     };

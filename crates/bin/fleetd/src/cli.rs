@@ -31,6 +31,12 @@ pub enum Command {
     StopServices(NodeFlags),
     /// Restore a site from a backup into an empty data directory, after all its machines were lost.
     Restore(RestoreFlags),
+    /// Write a new `admin.json` into the data directory of a voter. At a later site, print an API key for one day instead.
+    IssueCredential(OwnerFlags),
+    /// Bring back a site, or nodes of it, that were off for more than a year. Run it on one voter.
+    Revive(ReviveFlags),
+    /// Print a new certificate for the authority of a site that can no longer connect. Run it on the leader of the first site.
+    CertifySite(CertifySiteFlags),
     /// Start three nodes, kill the one that runs a job, and show that another node finishes the job.
     Demo(DemoFlags),
     /// Run a development fleet in a temporary directory until Ctrl-C, and print its addresses.
@@ -129,6 +135,41 @@ pub struct RestoreFlags {
     /// Flags shared with `start`.
     #[command(flatten)]
     pub node: NodeFlags,
+}
+
+/// Flags of the commands for the owner of a data directory. They work while the node runs, too.
+#[derive(Args, Clone, Debug)]
+pub struct OwnerFlags {
+    /// Data directory [default: that of `start`].
+    #[arg(long, env = "FLEET_DATA_DIR", value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
+    /// Configuration file, or a directory with such files [default: /etc/fleet/fleetd.yaml if present].
+    #[arg(long, env = "FLEET_CONFIG", value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// Print the result as JSON.
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Flags of `revive`.
+#[derive(Args, Clone, Debug)]
+pub struct ReviveFlags {
+    /// The output of `fleetd certify-site`, if the site's authority has expired too.
+    #[arg(long, value_name = "FILE")]
+    pub authority: Option<PathBuf>,
+    /// Flags shared with `issue-credential`.
+    #[command(flatten)]
+    pub owner: OwnerFlags,
+}
+
+/// Flags of `certify-site`.
+#[derive(Args, Clone, Debug)]
+pub struct CertifySiteFlags {
+    /// The site.
+    pub site: fleet_core::SiteName,
+    /// Flags shared with `issue-credential`.
+    #[command(flatten)]
+    pub owner: OwnerFlags,
 }
 
 /// Flags of `demo`.

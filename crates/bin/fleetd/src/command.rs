@@ -9,9 +9,9 @@ use fleet_core::{Error, ErrorKind};
 use fleet_trust::identity;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::cli::{Cli, Command, ConfigCommand, JoinFlags, Secret, StartFlags};
+use crate::cli::{Cli, Command, ConfigCommand, JoinFlags, OwnerFlags, Secret, StartFlags};
 use crate::config::{Configuration, NodeFlags, Settings, lint};
-use crate::daemon::{Beginning, Token};
+use crate::daemon::{Beginning, OwnerRequest, Token};
 use crate::demo::{run_demo, run_dev};
 use crate::terminal::complain;
 use crate::{daemon, telemetry};
@@ -71,6 +71,9 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
             let settings = resolve(&flags.node)?;
             runtime("fleet-restore")?.block_on(Box::pin(daemon::restore(&flags, &settings))).map(|()| ExitCode::SUCCESS)
         }
+        Command::IssueCredential(flags) => run_for_owner(OwnerRequest::IssueCredential, flags),
+        Command::Revive(flags) => run_for_owner(OwnerRequest::revive(flags.authority.as_deref())?, flags.owner),
+        Command::CertifySite(flags) => run_for_owner(OwnerRequest::CertifySite { site: flags.site }, flags.owner),
         Command::Demo(flags) => {
             let kept = runtime("fleet-demo")?.block_on(run_demo(&flags))?;
             Ok(if kept { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -81,6 +84,12 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
         }
         Command::Dev(flags) => runtime("fleet-dev")?.block_on(run_dev(&flags)).map(|()| ExitCode::SUCCESS),
     }
+}
+
+fn run_for_owner(request: OwnerRequest, flags: OwnerFlags) -> Result<ExitCode, Error> {
+    let settings = resolve(&NodeFlags { data_dir: flags.data_dir, config: flags.config, ..NodeFlags::default() })?;
+    runtime("fleet-owner")?.block_on(daemon::run_for_owner(request, &settings, flags.json))?;
+    Ok(ExitCode::SUCCESS)
 }
 
 fn resolve(flags: &NodeFlags) -> Result<Settings, Error> {

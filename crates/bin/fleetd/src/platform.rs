@@ -46,6 +46,11 @@ pub(crate) fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
+/// The id of the user who owns `file`, unless that user runs this process.
+pub(crate) fn other_owner(file: &Metadata) -> Option<u32> {
+    Some(file.uid()).filter(|owner| *owner != rustix::process::geteuid().as_raw())
+}
+
 /// The operating system, its release, and the processor architecture.
 pub(crate) fn system() -> String {
     let names = rustix::system::uname();

@@ -6,16 +6,16 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
-use fleet_protocol::ValidityClock;
+use fleet_protocol::{SiteFacts, ValidityClock};
 use fleet_replication::command::{Action, TrustEntry};
 use fleet_store::StateReader;
-use fleet_store::record::{Payload, TrustKind, TrustRow};
+use fleet_store::record::{NodeStanding, Payload, TrustKind, TrustRow};
 use fleet_store::state::sites::SITE_AUTHORITY;
 use fleet_store::state::{members, sites};
-use fleet_trust::authority::Authority;
+use fleet_trust::authority::{Authority, Issued, SigningRequest};
 use fleet_trust::sealing::{PUBLIC_KEY_BYTES, SealingKey, seal};
 
-use crate::read_failed;
+use crate::{not_found, read_failed};
 
 /// Name of the root among authorities.
 const ROOT: &str = "root";
@@ -37,17 +37,65 @@ struct Shared {
     sealing_key: SealingKey,
     validity: ValidityClock,
     authority: Mutex<Option<Arc<Authority>>>,
+    /// The certificate of the site's authority in this node's own chain.
+    shown: Mutex<Option<Payload>>,
 }
 
 impl TrustKeeper {
     /// The keeper of `node`, which opens with `sealing_key` and signs by the time of `validity`.
     pub fn new(node: NodeId, sealing_key: SealingKey, validity: ValidityClock) -> Self {
-        Self { shared: Arc::new(Shared { node, sealing_key, validity, authority: Mutex::default() }) }
+        Self {
+            shared: Arc::new(Shared {
+                node,
+                sealing_key,
+                validity,
+                authority: Mutex::default(),
+                shown: Mutex::default(),
+            }),
+        }
     }
 
     /// The start of validity of certificates that are signed now, by the same clock that checks certificates.
     pub fn now(&self) -> Timestamp {
         self.shared.validity.now()
+    }
+
+    /// Whether this node revives its site.
+    pub fn is_reviving(&self) -> bool {
+        self.shared.validity.is_reviving()
+    }
+
+    /// Notes the `certificate` of the site's authority that this node shows to others. After a revival it is later than that of the
+    /// state, which only a leader can replace.
+    pub fn note_shown_authority(&self, certificate: Payload) {
+        *self.shared.shown.lock().unwrap_or_else(PoisonError::into_inner) = Some(certificate);
+    }
+
+    /// The certificate that this node shows for its site's authority, if it is for the key of `stored` and ends later.
+    pub fn later_authority(&self, stored: &Payload) -> Option<Payload> {
+        let shown = self.shared.shown.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let shown = shown.filter(|shown| shown != stored)?;
+
+        let facts = |certificate: &Payload| SiteFacts::read(&certificate.as_slice().into()).ok();
+        let (old, new) = (facts(stored)?, facts(&shown)?);
+        (new.public_key == old.public_key && new.not_after > old.not_after).then_some(shown)
+    }
+
+    /// A certificate for the member `node` that the log does not record. It is for a site that cannot elect a leader, because its
+    /// certificates have expired. The node gets a recorded one later.
+    ///
+    /// # Errors
+    /// `FailedPrecondition` for a removed node or an expired authority; otherwise as [`Self::authority`].
+    pub fn issue_unrecorded(&self, state: &StateReader, node: NodeId, csr: &[u8]) -> Result<Issued, Error> {
+        let record = members::node(state, node).map_err(read_failed)?;
+        if record.ok_or_else(|| not_found("node", &node.to_string()))?.standing == NodeStanding::Removed {
+            let message = format!("renew a certificate: node {node} was removed from the fleet");
+            return Err(Error::new(ErrorKind::FailedPrecondition, message));
+        }
+
+        let authority = self.authority(state)?;
+        authority.check_unexpired(self.now())?;
+        authority.issue_node(&SigningRequest::parse(csr)?, node, self.now())
     }
 
     /// The site's authority, opened from `state` unless it is open already.
@@ -56,11 +104,11 @@ impl TrustKeeper {
     /// `Unavailable` if the state has no key sealed for this node.
     pub fn authority(&self, state: &StateReader) -> Result<Arc<Authority>, Error> {
         let certificate = |name| members::trust(state, TrustKind::Authority, name).map_err(read_failed);
-        let own = certificate(SITE_AUTHORITY)?;
+        let own = certificate(SITE_AUTHORITY)?.map(|row| self.later_authority(&row.value).unwrap_or(row.value));
         let mut opened = self.shared.authority.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(authority) = &*opened {
             // A renewed certificate of the authority replaces the open one.
-            let is_same = |row: &TrustRow| row.value.as_slice() == authority.chain()[0].as_ref();
+            let is_same = |own: &Payload| own.as_slice() == authority.chain()[0].as_ref();
             if own.as_ref().is_none_or(is_same) {
                 return Ok(Arc::clone(authority));
             }
@@ -74,7 +122,7 @@ impl TrustKeeper {
         let sealed = members::trust(state, TrustKind::SealedKey, &sealed_name(authority, self.shared.node));
         let sealed = sealed.map_err(read_failed)?.filter(|row| !row.value.as_slice().is_empty()).ok_or_else(missing)?;
         let key = self.shared.sealing_key.open(sealed.value.as_slice(), context)?;
-        let chain = own.into_iter().chain([root]).map(|row| row.value.as_slice().to_vec().into()).collect();
+        let chain = own.into_iter().chain([root.value]).map(|der| der.as_slice().to_vec().into()).collect();
         let authority = Arc::new(Authority::from_parts(chain, &key)?);
         *opened = Some(Arc::clone(&authority));
         Ok(authority)

@@ -2,7 +2,8 @@
 //! it has the authority's key. The registry signs the new certificate, and records it before the site receives it.
 //!
 //! Invariants: the key stays the same, so nodes accept signatures under either certificate while both are valid. Only
-//! the owner of the recorded authority's key receives a new certificate, whichever node of the site has the link.
+//! the owner of the recorded authority's key receives a new certificate, whichever node of the site has the link. The only
+//! exception is an operator at the registry, who carries it to a site that can no longer connect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -125,6 +126,18 @@ impl Authorities {
     /// # Errors
     /// `FailedPrecondition` if this site does not have the registry, `PermissionDenied` for another key.
     pub async fn certify(&self, from: SiteName, csr: &[u8]) -> Result<Payload, Error> {
+        self.later_certificate(from, Some(SigningRequest::parse(csr)?)).await
+    }
+
+    /// The same for a `site` that cannot ask, because its certificate has expired. It is useless without the site's key.
+    ///
+    /// # Errors
+    /// `FailedPrecondition` if this site does not have the registry, `NotFound` for an unknown or removed site.
+    pub async fn certify_absent(&self, site: SiteName) -> Result<Payload, Error> {
+        self.later_certificate(site, None).await
+    }
+
+    async fn later_certificate(&self, from: SiteName, request: Option<SigningRequest>) -> Result<Payload, Error> {
         let operation = format!("renew the authority of site `{from}`");
         let state = self.site.current_reader().await?;
         if !sites::is_registry(&state).map_err(read_failed)? {
@@ -133,8 +146,8 @@ impl Authorities {
         }
         let known = sites::site(&state, &from).map_err(read_failed)?;
         let SiteRecord { group, authority: current, .. } = known.ok_or_else(|| not_found("site", &from.to_string()))?;
-        let (facts, request) = (facts_of(&current)?, SigningRequest::parse(csr)?);
-        if request.public_key_digest() != facts.public_key {
+        let facts = facts_of(&current)?;
+        if request.is_some_and(|request| request.public_key_digest() != facts.public_key) {
             let message = format!("{operation}: the request is signed by another key");
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
@@ -142,7 +155,7 @@ impl Authorities {
             // An earlier response was lost, or the site's clock is ahead.
             return Ok(current);
         }
-        let signed = self.trust.authority(&state)?.issue_site(&request, &from, self.trust.now())?;
+        let signed = self.trust.authority(&state)?.reissue_site(&current.as_slice().into(), self.trust.now())?;
         let later = Payload::from(signed.to_vec());
         let (replaces, serial) = (Digest::of(current.as_slice()), facts.serial);
         let site = PeerSite { group, site: from };

@@ -17,8 +17,9 @@ use fleet_protocol::identity::{CertificateFacts, CertificateName, RootFacts, Sub
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateSigningRequestParams, DistinguishedName, DnType,
     ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PublicKey, PublicKeyData, SanType, SerialNumber,
-    SigningKey,
+    SigningKey, SubjectPublicKeyInfo,
 };
+use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, CertificateSigningRequestDer, PrivatePkcs8KeyDer};
 use uuid::Uuid;
 use zeroize::Zeroizing;
@@ -38,6 +39,18 @@ const ROOT_BACKDATING: Duration = DAY;
 const REQUEST_BYTES_MAX: usize = 8 * 1024;
 /// An uncompressed point on P-256, bytes.
 const P256_POINT_BYTES: usize = 65;
+
+/// The only way on from a root that expires.
+pub const ROOT_END_ADVICE: &str = "A root cannot be renewed. Found a new fleet with `fleetd start` in an empty data directory, and \
+                                   import the history with `fleetctl backup restore`.";
+
+/// How the authority of `site` gets a new certificate without a link to the first site.
+pub fn site_end_advice(site: &SiteName) -> String {
+    format!(
+        "Run `fleetd certify-site {site} > {site}.pem` on the leader of the first site, then `fleetd revive --authority {site}.pem` \
+         on a voter of {site}."
+    )
+}
 
 /// A request for a certificate; the sender has proved to hold the key.
 #[derive(Debug)]
@@ -101,11 +114,16 @@ pub struct Authority {
 impl Authority {
     /// Makes the root of `fleet` with a new key.
     pub fn found(fleet: FleetId, now: Timestamp) -> Result<Self, Error> {
+        Self::found_since(fleet, now, now)
+    }
+
+    /// Like [`Self::found`], but the root is also valid from `earliest`. So the fleet works if `now` turns out to be ahead.
+    pub fn found_since(fleet: FleetId, earliest: Timestamp, now: Timestamp) -> Result<Self, Error> {
         let failed = |source: rcgen::Error| {
             Error::new(ErrorKind::Internal, format!("make the root certificate of fleet {fleet}")).with_source(source)
         };
         let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(failed)?;
-        let not_before = Timestamp(now.0.saturating_sub(millis(ROOT_BACKDATING)));
+        let not_before = earliest.min(now).saturating_sub(ROOT_BACKDATING);
         let mut params = CertificateParams::default();
         set_validity(&mut params, not_before, now.saturating_add(ROOT_LIFETIME));
         params.serial_number = Some(random_serial()?);
@@ -162,6 +180,11 @@ impl Authority {
         self.site.as_ref()
     }
 
+    /// The end of its certificate.
+    pub fn not_after(&self) -> Timestamp {
+        self.not_after
+    }
+
     /// The root certificate.
     pub fn root(&self) -> &CertificateDer<'static> {
         &self.chain[self.chain.len() - 1]
@@ -170,6 +193,23 @@ impl Authority {
     /// The chain for its signatures: its own certificate first, the root last.
     pub fn chain(&self) -> &[CertificateDer<'static>] {
         &self.chain
+    }
+
+    /// Refuses an authority that has expired at `now`: nobody would accept the certificates that it signs.
+    ///
+    /// # Errors
+    /// `FailedPrecondition` with the way back.
+    pub fn check_unexpired(&self, now: Timestamp) -> Result<(), Error> {
+        if now <= self.not_after {
+            return Ok(());
+        }
+
+        let (subject, remedy) = match &self.site {
+            None => ("the fleet's root certificate".to_owned(), ROOT_END_ADVICE.to_owned()),
+            Some(site) => (format!("the authority of site `{site}`"), site_end_advice(site)),
+        };
+        let message = format!("{subject} expired at {}, and this machine's clock shows {now}", self.not_after);
+        Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(format!("Check the clock. {remedy}")))
     }
 
     /// Its key, PKCS #8, for sealing.
@@ -209,6 +249,28 @@ impl Authority {
         site: &SiteName,
         now: Timestamp,
     ) -> Result<CertificateDer<'static>, Error> {
+        self.sign_site(&request.public_key, site, now)
+    }
+
+    /// A new certificate for the key and the site of `current`, which this root has issued.
+    ///
+    /// # Errors
+    /// As [`Self::issue_site`].
+    pub fn reissue_site(&self, current: &CertificateDer<'_>, now: Timestamp) -> Result<CertificateDer<'static>, Error> {
+        let refused = || Error::new(ErrorKind::InvalidInput, "read an authority's certificate");
+        let (_, parsed) =
+            x509_parser::parse_x509_certificate(current).map_err(|source| refused().with_source(source))?;
+        let key =
+            SubjectPublicKeyInfo::from_der(parsed.public_key().raw).map_err(|source| refused().with_source(source))?;
+        self.sign_site(&key, &SiteFacts::read(current)?.site, now)
+    }
+
+    fn sign_site(
+        &self,
+        key: &impl PublicKeyData,
+        site: &SiteName,
+        now: Timestamp,
+    ) -> Result<CertificateDer<'static>, Error> {
         self.require_root("sign the authority of another site")?;
         let mut params = CertificateParams::default();
         set_validity(&mut params, self.not_before, now.saturating_add(SITE_LIFETIME).min(self.not_after));
@@ -220,7 +282,7 @@ impl Authority {
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         params.use_authority_key_identifier_extension = true;
-        let signed = params.signed_by(&request.public_key, &self.issuer).map_err(|source| {
+        let signed = params.signed_by(key, &self.issuer).map_err(|source| {
             Error::new(ErrorKind::Internal, format!("sign the authority of site {site}")).with_source(source)
         })?;
         Ok(signed.der().clone())
@@ -307,8 +369,18 @@ pub fn to_pem(certificates: &[CertificateDer<'_>]) -> String {
     text
 }
 
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+/// The start and the end of the validity of the first certificate in `pem`, whoever has issued it.
+///
+/// # Errors
+/// `InvalidInput` if there is no certificate.
+pub fn validity_in_pem(pem: &[u8]) -> Result<(Timestamp, Timestamp), Error> {
+    let refused = || Error::new(ErrorKind::InvalidInput, "read a certificate in PEM format");
+    let certificate = CertificateDer::from_pem_slice(pem).map_err(|source| refused().with_source(source))?;
+    let (_, parsed) =
+        x509_parser::parse_x509_certificate(&certificate).map_err(|source| refused().with_source(source))?;
+
+    let time = |seconds: i64| Timestamp(u64::try_from(seconds).unwrap_or_default().saturating_mul(1_000));
+    Ok((time(parsed.validity().not_before.timestamp()), time(parsed.validity().not_after.timestamp())))
 }
 
 /// Makes `params` valid from `not_before` to `not_after`, in whole seconds.

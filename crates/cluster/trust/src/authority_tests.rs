@@ -206,3 +206,34 @@ fn node_under_a_forged_root_is_refused() {
     let refusal = verify(&authority, Demand::Node, FOUNDED, &Revocations::new(), &node(&forged)).unwrap_err();
     assert!(matches!(refusal, rustls::Error::InvalidCertificate(_)), "{refusal}");
 }
+
+#[test]
+fn revival_admits_old_certificates_only_for_renewal() {
+    let authority = authority();
+    let issued = node(&authority);
+    let now = Timestamp(FOUNDED.0 + 900 * DAY_MS);
+    let trust = FleetTrust {
+        root: authority.root().clone(),
+        own_site: SiteName::default(),
+        first_site: SiteName::default(),
+        revocations: Revocations::new(),
+        validity: ValidityClock::new(Arc::new(Still(now)), Timestamp(0)),
+    };
+    let passes = |demand| {
+        let verifier = ClientVerifier::new(trust.clone(), demand).unwrap();
+        verifier
+            .verify_client_cert(&issued.chain[0], &issued.chain[1..], fleet_protocol::validity::unix_time(now))
+            .is_ok()
+    };
+    assert!(!passes(Demand::Node));
+
+    trust.validity.revive_until(now);
+    assert!(!passes(Demand::Node), "that revival is over");
+
+    trust.validity.revive_until(Timestamp(now.0 + 1));
+    assert!(passes(Demand::Node));
+    assert!(!passes(Demand::Optional), "clients gain nothing");
+
+    trust.revocations.extend([Revocation::Subject(issued.facts.name.subject)]);
+    assert!(!passes(Demand::Node), "a removed node stays out");
+}

@@ -1,11 +1,11 @@
 //! The renewal times of certificates of nodes and sites' authorities, and the time for which an expired one still
 //! permits renewal. Pure.
 //!
-//! Invariant: an expired certificate permits only renewal, for one year.
+//! Invariant: an expired certificate permits only renewal: for one year, and later only at a voter that revives its site.
 
 use std::time::Duration;
 
-use fleet_core::Timestamp;
+use fleet_core::{BootInstant, Timestamp};
 
 use crate::authority::{NODE_LIFETIME, SITE_LIFETIME};
 
@@ -23,6 +23,11 @@ pub const RENEWED_PAUSE: Duration = Duration::from_secs(86_400);
 /// The longest pause between two attempts.
 pub const RETRY_MAX: Duration = Duration::from_secs(3_600);
 
+/// The pause after the first failed renewal of an expired certificate; it doubles up to [`RETRY_MIN`]. The node cannot work meanwhile.
+const EXPIRED_RETRY_MIN: Duration = Duration::from_secs(1);
+/// How long a voter revives its site: the time for switching on the other machines.
+pub const REVIVAL: Duration = Duration::from_secs(30 * 86_400);
+
 /// The permitted uses of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateUse {
@@ -30,7 +35,7 @@ pub enum CertificateUse {
     Valid,
     /// Only renewal.
     RenewalOnly,
-    /// None.
+    /// None, unless a voter revives the site.
     Dead,
 }
 
@@ -55,17 +60,50 @@ pub fn is_authority_due(not_after: Timestamp, now: Timestamp) -> bool {
     not_after.saturating_sub(SITE_LIFETIME - AUTHORITY_RENEWAL_AGE) <= now
 }
 
-/// Time from `now` until the next renewal attempt, after `failures` failed ones since the last success. `renewed` is
-/// the time since that success, if it occurred in this process. The wall clock decides, within limits that a wrong
-/// clock cannot exceed.
-pub fn next_try_in(not_after: Timestamp, now: Timestamp, failures: u32, renewed: Option<Duration>) -> Duration {
-    if failures > 0 {
-        return retry_in(failures);
+/// The renewals that a node has tried in this process. They limit what a wrong wall clock can cause.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Attempts {
+    /// Failures since the last success.
+    failures: u32,
+    last: Option<BootInstant>,
+    succeeded: Option<BootInstant>,
+    /// Whether the latest new certificate seemed expired at once: this clock is ahead of the signer's, and renewing does not help.
+    is_clock_ahead: bool,
+}
+
+impl Attempts {
+    /// Whether to renew a certificate that ends at `not_after`, when the clocks show `now` and `boot_now`.
+    pub fn is_due(&self, not_after: Timestamp, now: Timestamp, boot_now: BootInstant) -> bool {
+        if now > not_after && !self.is_clock_ahead {
+            let pause = EXPIRED_RETRY_MIN.saturating_mul(1 << self.failures.saturating_sub(1).min(16));
+            return self.has_paused(pause.min(RETRY_MIN), boot_now);
+        }
+        if self.failures > 0 {
+            return self.has_paused(retry_in(self.failures), boot_now);
+        }
+
+        let is_due_by_clock = renewal_in(not_after, now).is_zero();
+        match self.succeeded.map(|at| boot_now.saturating_since(at)) {
+            Some(ago) => ago >= RENEWAL_AGE || (is_due_by_clock && ago >= RENEWED_PAUSE),
+            None => is_due_by_clock,
+        }
     }
-    let by_clock = renewal_in(not_after, now);
-    match renewed {
-        Some(ago) => by_clock.min(RENEWAL_AGE.saturating_sub(ago)).max(RENEWED_PAUSE.saturating_sub(ago)),
-        None => by_clock,
+
+    /// Whether the last attempt was at least `pause` ago.
+    pub fn has_paused(&self, pause: Duration, boot_now: BootInstant) -> bool {
+        self.last.is_none_or(|at| boot_now.saturating_since(at) >= pause)
+    }
+
+    /// Notes a new certificate that ends at `not_after`.
+    pub fn note_success(&mut self, not_after: Timestamp, now: Timestamp, boot_now: BootInstant) {
+        *self = Self { failures: 0, last: Some(boot_now), succeeded: Some(boot_now), is_clock_ahead: now > not_after };
+    }
+
+    /// Notes a failure, and returns the number of failures in a row.
+    pub fn note_failure(&mut self, boot_now: BootInstant) -> u32 {
+        self.last = Some(boot_now);
+        self.failures = self.failures.saturating_add(1);
+        self.failures
     }
 }
 
@@ -112,19 +150,45 @@ mod tests {
         }
     }
 
+    /// The end of a certificate of day 500.
+    const END: Timestamp = Timestamp(530 * DAY_MS);
+    const DAY_SECONDS: u64 = 86_400;
+
+    fn day(number: u64) -> Timestamp {
+        Timestamp(number * DAY_MS)
+    }
+
+    fn after(seconds: u64) -> BootInstant {
+        BootInstant(Duration::from_secs(seconds))
+    }
+
     #[test]
     fn wrong_clock_neither_loops_nor_prevents_renewal() {
-        let issued = Timestamp(500 * DAY_MS);
-        let end = issued.saturating_add(NODE_LIFETIME);
-        let at = |days: u64| Timestamp(days * DAY_MS);
-        let day = Duration::from_secs(86_400);
-        assert_eq!(next_try_in(end, at(500), 0, Some(Duration::ZERO)), RENEWAL_AGE);
-        assert_eq!(next_try_in(end, at(525), 0, Some(Duration::ZERO)), RENEWED_PAUSE, "25 days ahead of the signer");
-        assert_eq!(next_try_in(end, at(525), 0, Some(day * 2)), Duration::ZERO);
-        assert_eq!(next_try_in(end, at(100), 0, Some(day * 4)), day * 6, "a year behind");
-        assert_eq!(next_try_in(end, at(100), 0, Some(day * 11)), Duration::ZERO);
-        assert_eq!(next_try_in(end, at(525), 2, Some(Duration::ZERO)), retry_in(2));
-        assert_eq!(next_try_in(end, at(525), 0, None), Duration::ZERO, "after a start the clock alone is known");
+        for (clock_day, due_after_days) in [(500, 10), (525, 1), (900, 1), (100, 10)] {
+            let mut attempts = Attempts::default();
+            attempts.note_success(END, day(clock_day), after(0));
+
+            let is_due = |seconds| attempts.is_due(END, day(clock_day), after(seconds));
+            assert!(!is_due(due_after_days * DAY_SECONDS - 1), "day {clock_day}");
+            assert!(is_due(due_after_days * DAY_SECONDS), "day {clock_day}");
+        }
+        assert!(Attempts::default().is_due(END, day(525), after(0)), "after a start the clock alone is known");
+        assert!(!Attempts::default().is_due(END, day(509), after(0)));
+    }
+
+    #[test]
+    fn expired_certificate_is_renewed_within_a_minute() {
+        let mut attempts = Attempts::default();
+        attempts.note_success(END, day(500), after(0));
+        assert!(attempts.is_due(END, day(600), after(1)), "the clock has jumped after a renewal");
+
+        for _ in 0..20 {
+            attempts.note_failure(after(100));
+        }
+        assert!(!attempts.is_due(END, day(600), after(159)));
+        assert!(attempts.is_due(END, day(600), after(160)));
+        assert!(!attempts.is_due(END, day(525), after(3_699)), "a valid certificate is not urgent");
+        assert!(attempts.is_due(END, day(525), after(3_700)));
     }
 
     #[test]

@@ -98,7 +98,11 @@ impl ClientVerifier {
         let now = self.trust.validity.now();
         let is_ours = *issuer == self.trust.issuer_of(&self.trust.own_site);
         let may_renew = is_ours && self.demand == Demand::Node;
-        let is_expired = permitted_use(facts.not_after, now) == CertificateUse::RenewalOnly;
+        let is_expired = match permitted_use(facts.not_after, now) {
+            CertificateUse::Valid => false,
+            CertificateUse::RenewalOnly => true,
+            CertificateUse::Dead => self.trust.validity.is_reviving(),
+        };
         unix_time(if (may_renew && is_expired) || is_void { facts.not_after } else { now })
     }
 

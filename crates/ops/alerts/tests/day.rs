@@ -24,13 +24,14 @@ const DOWN: Range<u64> = 20 * HOUR..21 * HOUR;
 const APPROVALS_EXPIRE: Range<u64> = 12 * HOUR..16 * HOUR;
 
 /// Rule, series, its good and its bad value, and the hours of the bad one.
-const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 21] = [
+const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 22] = [
     ("LowRobotAvailability", "robot_availability", 100.0, 66.0, 20..21),
     ("SiteSilent", "fleet_site_link_up{site=\"south\"}", 1.0, 0.0, 1..3),
     ("HighCPUUsage", "cpu_usage_percent", 85.0, 86.0, 2..4),
     ("HighMemoryUsage", "memory_usage_percent", 90.0, 91.0, 3..5),
     ("DiskSpaceLow", "casare_disk_usage_percent", 90.0, 95.0, 18..22),
     ("CertificateExpiring", "fleet_certificate_expiry_seconds", 2e6, 1e5, 1..8),
+    ("CredentialExpiring", "fleet_credentials_expiring{kind=\"admin\"}", 0.0, 1.0, 2..9),
     ("HighErrorRate", "error_rate", 10.0, 11.0, 5..7),
     ("LowSuccessRate", "workflow_success_rate", 95.0, 94.0, 6..11),
     ("SlowWorkflows", "workflow_duration_p95", 300.0, 301.0, 7..10),

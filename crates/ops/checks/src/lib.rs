@@ -6,6 +6,7 @@
 //! Two kinds are in lower crates. `/health` must respond while the node is down: see `health.rs` of `http-server`. The
 //! checklists run with the permissions of their caller: see `support/items.rs` of `operations`.
 
+pub mod credentials;
 pub mod doctor;
 mod platform;
 pub mod report;

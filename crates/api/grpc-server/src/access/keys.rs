@@ -115,7 +115,8 @@ pub(crate) async fn create(
     let state = site.current_reader().await?;
     let rights = Rights { scope: scope.clone(), ..roles::rights(&state, &role)? };
     let now = SystemClock.now();
-    let times = (now, now.saturating_add(lifetime));
+    // The clock that judges keys stays ahead for a while after the system's clock was set back.
+    let times = (now, keeper.now().saturating_add(lifetime));
     let key = api_key::issue(&*keeper.authority(&state)?, &name, Allowed::Rights(rights), times)?;
     delete_expired(site, &state, now).await?;
     let (serial, expires_ms) = (key.grant.serial.clone(), key.grant.not_after().0);
@@ -159,6 +160,14 @@ pub(crate) async fn list(site: &Site, own: Option<(String, Timestamp)>) -> Resul
         Ok(v1::Key { used_ms, ..key.described(now) })
     };
     Ok(v1::ListKeysResponse { keys: all(&state)?.iter().map(with_use).collect::<Result<_, Error>>()? })
+}
+
+/// The keys and the certificates of operators in this node's copy of the state, without their last use.
+///
+/// # Errors
+/// If the store failed.
+pub fn known_keys(state: &StateReader, now: Timestamp) -> Result<Vec<v1::Key>, Error> {
+    Ok(all(state)?.iter().map(|key| key.described(now)).collect())
 }
 
 /// Stores that the key `serial` was used, if this site has created it.

@@ -238,8 +238,8 @@ fn session(
     user: &UserRow,
     lasts: Duration,
 ) -> Result<v1::LogInResponse, Error> {
-    let now = SystemClock.now();
-    let times = (now, now.saturating_add(lasts));
+    // The clock that judges sessions stays ahead for a while after the system's clock was set back.
+    let times = (SystemClock.now(), keeper.now().saturating_add(lasts));
     let token = api_key::issue(&*keeper.authority(&site.reader()?)?, name, Allowed::Session(user.changes), times)?;
     Ok(v1::LogInResponse { token: token.as_str().to_owned(), expires_ms: times.1.0 })
 }

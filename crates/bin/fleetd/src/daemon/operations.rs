@@ -2,6 +2,7 @@
 
 mod alerts;
 mod backup;
+mod credentials;
 pub(super) mod diagnostics;
 mod graphs;
 mod logs;
@@ -31,6 +32,7 @@ pub(super) fn start(around: &Around, parts: &Parts) -> Result<Operations, Error>
     let mut operations = Operations::default();
     let alerting = alerts::start(around, parts, &mut operations);
     backup::start(around, parts, &mut operations)?;
+    credentials::start(around, parts, &mut operations);
     diagnostics::start(around, parts, &mut operations)?;
     graphs::start(around, parts, &mut operations);
     logs::start(around, parts, &mut operations)?;

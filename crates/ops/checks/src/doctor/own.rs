@@ -12,7 +12,7 @@ use fleet_site_access::Site;
 use fleet_site_access::nodes::name_of;
 use fleet_store::Store;
 use fleet_store::record::{NodeRecord, NodeStanding};
-use fleet_trust::renewal::renewal_in;
+use fleet_trust::renewal::{CertificateUse, permitted_use, renewal_in};
 
 use crate::platform;
 
@@ -142,6 +142,10 @@ pub(super) fn certificate(cell: &CertificateCell) -> Check {
 /// The check of a certificate that is valid until `not_after`.
 fn validity(not_after: Timestamp, now: Timestamp) -> Check {
     let next_step = "The leader renews it: check the connection to the leader.";
+    if permitted_use(not_after, now) == CertificateUse::Dead {
+        let detail = format!("it expired at {not_after}, more than a year ago");
+        return Check::fail("certificate", detail, "Check the clock. Then run `fleetd revive` on a voter of the site.");
+    }
     if now >= not_after {
         return Check::fail("certificate", format!("it expired at {not_after}"), next_step);
     }

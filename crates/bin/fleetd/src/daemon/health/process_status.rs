@@ -13,6 +13,7 @@ use fleet_http_server::hooks::{HookBody, HookCall, HookRefusal, HookResponse};
 use fleet_http_server::{Client, EventDoor, FactsSource, HealthFacts, HookDoor, problem};
 use fleet_listener::for_caller;
 use fleet_monitor::machine::Machine;
+use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::{LatestKey, Origin, PeerIdentity, Remote};
@@ -29,6 +30,7 @@ use super::facts::{NodeFacts, set_role_gauges};
 pub(crate) struct ProcessStatus {
     now: Arc<watch::Sender<Now>>,
     machine: Machine,
+    credential_checks: Arc<watch::Sender<Vec<Check>>>,
 }
 
 /// The current status.
@@ -56,12 +58,22 @@ impl ProcessStatus {
     /// The status of a process whose node is starting.
     pub(crate) fn starting() -> Self {
         let now = Arc::new(watch::Sender::new(Now::Down("the node is starting".to_owned())));
-        Self { now, machine: Machine::default() }
+        Self { now, machine: Machine::default(), credential_checks: Arc::new(watch::Sender::new(Vec::new())) }
     }
 
     /// The measurements of the machine.
     pub(crate) fn machine(&self) -> &Machine {
         &self.machine
+    }
+
+    /// The latest checks of the credentials that do not renew themselves.
+    pub(crate) fn credential_checks(&self) -> Vec<Check> {
+        self.credential_checks.borrow().clone()
+    }
+
+    /// Replaces these checks.
+    pub(crate) fn set_credential_checks(&self, checks: Vec<Check>) {
+        self.credential_checks.send_replace(checks);
     }
 
     /// Marks the node as up, with its facts, its receiver of events, and its HTTP routes.
@@ -127,6 +139,10 @@ impl FactsSource for ProcessStatus {
             }
         };
         HealthFacts { resources: self.machine.checks(), ..facts }
+    }
+
+    fn forewarnings(&self) -> Vec<Check> {
+        self.credential_checks().into_iter().filter(|check| !check.is_ok()).collect()
     }
 
     fn refresh_gauges(&self) {

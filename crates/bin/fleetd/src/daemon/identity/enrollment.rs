@@ -6,8 +6,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
-use fleet_core::{Clock, Digest, Error, ErrorKind, FleetId, GroupId, NodeId, SystemClock};
-use fleet_trust::authority::{Authority, SigningRequest};
+use fleet_core::{Clock, Digest, Error, ErrorKind, GroupId, NodeId, SystemClock};
+use fleet_trust::authority::SigningRequest;
 use fleet_trust::identity::{DataDir, FORMAT_VERSION, Identity, StoredGossipKey};
 use fleet_trust::joining::seed_of_other_fleet;
 use fleet_trust::node_key::{NodeKey, load_or_generate_sealing_key};
@@ -16,7 +16,7 @@ use fleet_trust::token::JoinToken;
 use fleet_workflow::text;
 
 use super::founding_data::Foundation;
-use super::joining;
+use super::{founding_clock, joining};
 use crate::cli::Secret;
 use crate::config::{HostFacts, Settings};
 use crate::daemon::tasks::own_address::{self, advertised, receives, source_address};
@@ -181,8 +181,8 @@ fn found(
     sealing_key: SealingKey,
 ) -> Result<Enrolled, Error> {
     let now = SystemClock.now();
-    let fleet_id = FleetId::generate();
-    let authority = Authority::found(fleet_id, now)?;
+    let authority = founding_clock::found_root(now)?;
+    let fleet_id = authority.fleet();
     let request = SigningRequest::parse(&key.signing_request()?)?;
     let key = key.with_chain(authority.issue_node(&request, node, now)?.chain)?;
     key.save(directory.path())?;

@@ -19,6 +19,7 @@ use fleet_trust::token::JoinToken;
 use tokio::time::{Instant, interval_at};
 
 use super::enrollment::{Enrolled, address_towards, random_key};
+use super::founding_clock;
 use super::founding_data::{Foundation, PendingSite};
 use crate::cli::Secret;
 use crate::config::Settings;
@@ -49,6 +50,9 @@ pub(crate) async fn join_by(
     };
     let joiner = Joiner { settings, node, key: &key, sealing_key: &sealing_key, entitlement: &entitlement };
     let pending = PendingSite::load(directory, settings.site.as_ref())?;
+    if let Some(pending) = &pending {
+        founding_clock::check(&format!("found site `{}`", pending.site), SystemClock.now())?;
+    }
     let answer = reported(seeds, joiner.ask(directory, seeds.to_vec(), pending)).await;
     let answer = answer.map_err(|error| not_admitted(seeds, error))?;
     let enrolled = match (&answer.response.founded, answer.pending) {
@@ -176,7 +180,10 @@ impl Joiner<'_> {
     /// Prepares to found the site.
     fn begin(&self, directory: &DataDir, was_asked: bool) -> Result<PendingSite, Error> {
         match &self.settings.site {
-            Some(site) if !was_asked => PendingSite::begin(directory, site.clone()),
+            Some(site) if !was_asked => {
+                founding_clock::check(&format!("found site `{site}`"), SystemClock.now())?;
+                PendingSite::begin(directory, site.clone())
+            }
             _ => Err(Error::new(ErrorKind::Internal, "join: the seed does not know its own site")),
         }
     }

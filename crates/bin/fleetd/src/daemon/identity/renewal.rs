@@ -1,5 +1,6 @@
 //! Renews this node's certificate in time, through the leader or a node that knows the leader. If there is no leader
-//! because the certificates expired, a voter renews its own: it holds the root key.
+//! because the certificates expired, a voter renews its own: it holds the authority's key. After more than a
+//! year, that needs a [revival](super::revival).
 //!
 //! A node with an expired certificate has no leader: the clients of other nodes refuse it. It therefore calls nodes
 //! known from gossip, which needs no certificate, and from the site's state.
@@ -7,102 +8,109 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use fleet_core::{BootInstant, Clock, Error, ErrorKind, NodeId, SystemClock, Timestamp};
+use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SystemClock, Timestamp};
 use fleet_grpc_server::renew_certificate;
-use fleet_protocol::identity::CertificateFacts;
 use fleet_protocol::pb::peer::RenewCertificateRequest;
 use fleet_protocol::status::error_of;
-use fleet_site_access::keeper::TrustKeeper;
-use fleet_site_access::{Purpose, Site, not_found, put_to_use, read_failed};
-use fleet_store::record::NodeStanding;
-use fleet_store::state::members;
-use fleet_trust::authority::SigningRequest;
+use fleet_replication::command::Action;
+use fleet_site_access::keeper::{TrustKeeper, site_certificate};
+use fleet_site_access::{Purpose, Site, put_to_use};
+use fleet_store::record::Payload;
 use fleet_trust::node_key::NodeKey;
-use fleet_trust::renewal::{CertificateUse, next_try_in, permitted_use};
+use fleet_trust::renewal::{Attempts, CertificateUse, RETRY_MIN, permitted_use};
 use rustls_pki_types::CertificateDer;
 
 use super::peer_calls::{ask_in_turn, candidates};
 use crate::daemon::start::parts::Parts;
 
-/// Longest sleep, so that changes of the clock are noticed.
-const SLEEP_MAX: Duration = Duration::from_secs(3_600);
-
-/// The signer of the new certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Signer {
-    /// The site's leader, which recorded the certificate in the log.
-    Leader,
-    /// This node, because there was no leader: the certificate is not recorded yet.
-    Own,
-}
+/// Check interval. The wall clock may jump past the end of the certificate at any time.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// Renews as long as the node runs.
 pub(crate) async fn run(parts: Parts, data_dir: PathBuf) {
-    let mut failures = 0;
-    let mut renewed_at: Option<BootInstant> = None;
+    let mut attempts = Attempts::default();
     loop {
-        let not_after = match not_after(&parts) {
-            Ok(not_after) => not_after,
-            Err(error) => {
-                tracing::error!(%error, "the node's certificate cannot be read");
-                return;
-            }
-        };
-        let renewed = renewed_at.map(|at| SystemClock.boot_now().saturating_since(at));
-        let wait = next_try_in(not_after, parts.trust.now(), failures, renewed);
-        if !wait.is_zero() {
-            tokio::time::sleep(wait.min(SLEEP_MAX)).await;
-            if wait > SLEEP_MAX {
-                continue;
-            }
+        if let Err(error) = look(&parts, &data_dir, &mut attempts).await {
+            let failures = attempts.note_failure(SystemClock.boot_now());
+            let next_step = error.next_step.as_deref();
+            tracing::warn!(error = fleet_core::error::chain(&error), failures, next_step, "certificate not renewed");
         }
-        match renew(&parts, &data_dir, not_after).await {
-            Ok(Signer::Leader) => {
-                failures = 0;
-                renewed_at = Some(SystemClock.boot_now());
-                tracing::info!("certificate renewed");
-            }
-            Ok(Signer::Own) => {
-                // The leader that can be elected with this certificate records a new one.
-                failures = 1;
-                tracing::warn!("expired certificate renewed by this node: there was no leader");
-            }
-            Err(error) => {
-                failures += 1;
-                tracing::warn!(error = fleet_core::error::chain(&error), failures, "certificate not renewed");
-            }
+        if let Err(error) = store_later_authority(&parts).await {
+            tracing::warn!(error = fleet_core::error::chain(&error), "the authority's new certificate was not stored");
+            tokio::time::sleep(RETRY_MIN).await;
         }
+        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 
-fn not_after(parts: &Parts) -> Result<Timestamp, Error> {
-    let current = parts.tls.certificate.current();
-    let leaf = current
-        .cert
-        .first()
-        .ok_or_else(|| Error::new(ErrorKind::Internal, "read the node's certificate: none found"))?;
-    Ok(CertificateFacts::read(leaf)?.not_after)
+/// Renews the certificate if that is due.
+async fn look(parts: &Parts, data_dir: &Path, attempts: &mut Attempts) -> Result<(), Error> {
+    if let [_leaf, authority, _root] = parts.tls.certificate.current().cert.as_slice() {
+        parts.trust.note_shown_authority(Payload::from(authority.to_vec()));
+    }
+
+    let not_after = parts.tls.certificate.facts()?.not_after;
+    let (now, boot_now) = (parts.trust.now(), SystemClock.boot_now());
+    let needs_record = now <= not_after && attempts.has_paused(RETRY_MIN, boot_now) && can_be_recorded(parts, now);
+    if !needs_record && !attempts.is_due(not_after, now, boot_now) {
+        return Ok(());
+    }
+
+    renew(parts, data_dir, not_after).await?;
+    attempts.note_success(parts.tls.certificate.facts()?.not_after, parts.trust.now(), SystemClock.boot_now());
+    tracing::info!("certificate renewed");
+    Ok(())
 }
 
-async fn renew(parts: &Parts, data_dir: &Path, not_after: Timestamp) -> Result<Signer, Error> {
+/// Whether the state still has an expired certificate of this node, and a leader can replace it now.
+fn can_be_recorded(parts: &Parts, now: Timestamp) -> bool {
+    // Other parts report a failure of the store.
+    let Ok(roster) = parts.site.roster() else { return false };
+    let own = roster.nodes.iter().find(|node| node.id == parts.identity.node_id);
+    let has_expired = own.and_then(|node| node.certificate.as_ref()).is_some_and(|recorded| recorded.not_after < now);
+    has_expired && parts.site.group().status().borrow().leader.is_some()
+}
+
+/// As leader, stores the certificate of the site's authority that a revival has brought.
+async fn store_later_authority(parts: &Parts) -> Result<(), Error> {
+    if parts.identity.keeps_registry() || parts.site.group().serving_term().is_none() {
+        return Ok(());
+    }
+
+    let stored = site_certificate(&parts.site.reader()?)?;
+    let Some(certificate) = parts.trust.later_authority(&stored) else { return Ok(()) };
+    parts.site.propose(Action::RenewAuthority { replaces: Digest::of(stored.as_slice()), certificate }).await?;
+    tracing::info!("the authority's new certificate is stored");
+    Ok(())
+}
+
+async fn renew(parts: &Parts, data_dir: &Path, not_after: Timestamp) -> Result<(), Error> {
     let key = NodeKey::load_or_generate(data_dir)?;
     let csr = key.signing_request()?;
-    let own = parts.identity.node_id;
-    let (chain, signer) = match renewed_by_leader(parts, &csr).await {
-        Ok(chain) => (chain, Signer::Leader),
+    let chain = match renewed_by_leader(parts, &csr).await {
+        Ok(chain) => chain,
         Err(error) => {
             let has_leader = parts.site.group().status().borrow().leader.is_some();
-            if has_leader || permitted_use(not_after, parts.trust.now()) != CertificateUse::RenewalOnly {
-                return Err(error);
+            match permitted_use(not_after, parts.trust.now()) {
+                CertificateUse::Dead => return Err(needs_revival(not_after).with_source(error)),
+                CertificateUse::RenewalOnly if !has_leader => {
+                    tracing::warn!(%error, "no other node renews this node's expired certificate");
+                    sign_own(&parts.site, &parts.trust, parts.identity.node_id, &csr)?
+                }
+                CertificateUse::RenewalOnly | CertificateUse::Valid => return Err(error),
             }
-            tracing::debug!(%error, "no other node renews this node's expired certificate");
-            (sign_own(&parts.site, &parts.trust, own, &csr)?, Signer::Own)
         }
     };
+
     let key = key.with_chain(chain.into_iter().map(CertificateDer::from).collect())?;
     key.save(data_dir)?;
-    put_to_use(&key, &parts.tls.certificate, parts.site.peers())?;
-    Ok(signer)
+    put_to_use(&key, &parts.tls.certificate, parts.site.peers())
+}
+
+fn needs_revival(not_after: Timestamp) -> Error {
+    let message = format!("this node's certificate expired at {not_after}, more than a year ago");
+    Error::new(ErrorKind::FailedPrecondition, message)
+        .with_next_step("Check the clock. Then run `fleetd revive` on a voter of the site.")
 }
 
 async fn renewed_by_leader(parts: &Parts, csr: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
@@ -128,12 +136,6 @@ pub(crate) fn sign_own(site: &Site, trust: &TrustKeeper, node: NodeId, csr: &[u8
     if !site.group().status().borrow().voters().contains(&node) {
         return Err(refused("it is not a voter of the site"));
     }
-    let state = site.reader()?;
-    let record =
-        members::node(&state, node).map_err(read_failed)?.ok_or_else(|| not_found("node", &node.to_string()))?;
-    if record.standing == NodeStanding::Removed {
-        return Err(refused("it was removed from the fleet"));
-    }
-    let issued = trust.authority(&state)?.issue_node(&SigningRequest::parse(csr)?, node, trust.now())?;
+    let issued = trust.issue_unrecorded(&site.reader()?, node, csr)?;
     Ok(issued.chain.iter().map(|certificate| certificate.to_vec()).collect())
 }

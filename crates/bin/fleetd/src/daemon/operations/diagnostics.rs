@@ -39,10 +39,13 @@ pub(in crate::daemon) fn doctor(around: &Around, parts: &Parts) -> RunDoctor {
     let service = service(&around.process, parts);
     // A development fleet allows everything on purpose.
     let monitor = (!parts.identity.dev).then(|| super::monitor::monitor(around, parts));
+    let standing = parts.standing.clone();
     Arc::new(move |local_only| {
+        let credentials = standing.credential_checks();
         let risks = OptionFuture::from(monitor.clone().map(Monitor::risk_checks));
         let both = join(service.clone().checks(local_only), risks);
-        let further = both.map(|(checks, risks)| [checks, risks.unwrap_or_default()].concat()).boxed();
+        let further =
+            both.map(move |(checks, risks)| [credentials, checks, risks.unwrap_or_default()].concat()).boxed();
         let doctor = Arc::clone(&doctor);
         async move { doctor.run(local_only, further).await }.boxed()
     })

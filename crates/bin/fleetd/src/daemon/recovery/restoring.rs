@@ -19,6 +19,7 @@ use fleet_trust::node_key::NodeKey;
 use crate::cli::RestoreFlags;
 use crate::config::{HostFacts, Settings};
 use crate::daemon::identity::enrollment::random_key;
+use crate::daemon::identity::founding_clock;
 use crate::daemon::identity::founding_data::Foundation;
 use crate::daemon::start::parts::proxies;
 use crate::daemon::tasks::own_address::advertised;
@@ -48,6 +49,7 @@ pub async fn restore(flags: &RestoreFlags, settings: &Settings) -> Result<(), Er
     if let Some(target) = &flags.files_to {
         return Box::pin(restore_files(flags, settings, target)).await;
     }
+    founding_clock::check("restore the site", SystemClock.now())?;
     let directory = DataDir::open(&settings.data_dir)?;
     let (staging, repeats) = (directory.path().join(STAGING), is_interrupted(&directory)?);
     if !repeats && (directory.store_file().exists() || directory.load_identity()?.is_some()) {
@@ -186,7 +188,7 @@ async fn prepare(
     }
     let authority = match &backup.contents.keys {
         Some(keys) => keys.authority()?,
-        None => Authority::found(FleetId::generate(), SystemClock.now())?,
+        None => founding_clock::found_root(SystemClock.now())?,
     };
     let refounded = backup.refound(authority.fleet()).await?;
     backup.store.close();
