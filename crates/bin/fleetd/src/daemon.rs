@@ -10,6 +10,7 @@ mod start;
 mod tasks;
 
 pub use identity::enrollment::{Beginning, Token};
+pub use identity::owner::{OwnerRequest, run_for_owner};
 pub use recovery::restoring::restore;
 pub(crate) use start::parts::check_files;
 pub use start::process::Process;
