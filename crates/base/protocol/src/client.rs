@@ -88,6 +88,8 @@ pub struct FleetConnection {
     site: Option<AsciiMetadataValue>,
     /// How long a call is retried while all endpoints refuse connections.
     refused_max: Duration,
+    /// The additional time of a call that only reads, once a node has taken it and is slow.
+    read_patience: Duration,
     deadline: Duration,
     try_timeout: Duration,
 }
@@ -129,7 +131,14 @@ impl FleetConnection {
             api_key,
         };
         let (deadline, try_timeout) = (options.deadline, options.try_timeout);
-        Ok(Self { shared: Arc::new(shared), site: None, refused_max: Duration::MAX, deadline, try_timeout })
+        Ok(Self {
+            shared: Arc::new(shared),
+            site: None,
+            refused_max: Duration::MAX,
+            read_patience: Duration::ZERO,
+            deadline,
+            try_timeout,
+        })
     }
 
     /// The same client, with calls that `site` must handle.
@@ -149,6 +158,14 @@ impl FleetConnection {
     #[must_use]
     pub fn with_refused_max(&self, refused_max: Duration) -> Self {
         Self { refused_max, ..self.clone() }
+    }
+
+    /// The same client, which waits for an overloaded node. If a call that only reads was sent and times out, its deadline is
+    /// extended once by `read_patience`, and each further attempt gets twice the time of the one before. An address without
+    /// a node is still noticed within the normal deadline.
+    #[must_use]
+    pub fn with_read_patience(&self, read_patience: Duration) -> Self {
+        Self { read_patience, ..self.clone() }
     }
 
     /// The same client for retries of jobs, which take long if they copy a long journal.

@@ -66,7 +66,7 @@ fn next_step(error: &Error) -> Option<String> {
         ErrorKind::Unavailable => {
             "Check that a node runs at this address, or select another one with `--endpoint HOST:PORT`."
         }
-        ErrorKind::DeadlineExceeded => "The request may still take effect. Check its result before you repeat it.",
+        ErrorKind::DeadlineExceeded => "Check the load of the node, or select another one with `--endpoint HOST:PORT`.",
         ErrorKind::ResourceExhausted => "Try again later.",
         ErrorKind::Unauthenticated if error.message.ends_with("was revoked") => {
             "Use the credential that has replaced it, or ask an administrator for a new one."

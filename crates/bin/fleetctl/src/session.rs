@@ -15,6 +15,8 @@ use crate::render::Format;
 
 /// Timeout of one request: long enough for several failovers, short enough to notice a wrong address.
 const DEADLINE: Duration = Duration::from_secs(10);
+/// The additional time of a request that only reads, if a node has taken it and is slow.
+const READ_PATIENCE: Duration = Duration::from_secs(65);
 
 /// How long all endpoints may refuse connections before the command reports that no node runs there. This is enough for a
 /// node that was just started.
@@ -52,7 +54,7 @@ impl Session {
             deadline: DEADLINE,
             try_timeout: DEADLINE / 2,
         };
-        let client = FleetConnection::new(options.clone())?.with_refused_max(REFUSED_MAX);
+        let client = connection(options.clone())?;
         Ok(Self { client, options, format: global.output })
     }
 
@@ -73,7 +75,7 @@ impl Session {
 
     /// A client with the same credential for the nodes at `endpoints`.
     pub(crate) fn client_of(&self, endpoints: Vec<String>) -> Result<FleetConnection, Error> {
-        Ok(FleetConnection::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
+        connection(ClientOptions { endpoints, ..self.options.clone() })
     }
 
     /// The calls for operations at `site`. Patient ones wait for a node that restarts.
@@ -102,4 +104,8 @@ impl Session {
         };
         progress::during(&label, call).await
     }
+}
+
+fn connection(options: ClientOptions) -> Result<FleetConnection, Error> {
+    Ok(FleetConnection::new(options)?.with_refused_max(REFUSED_MAX).with_read_patience(READ_PATIENCE))
 }

@@ -21,6 +21,9 @@ pub(super) struct Attempts<'a> {
     retries: Retries,
     deadline: Instant,
     try_timeout: Duration,
+    is_mutating: bool,
+    /// The deadline after an attempt has timed out. `None` if that changes no time limit.
+    extended_deadline: Option<Instant>,
     /// The node of the next attempt.
     address: String,
     /// The last error from a node. It is more useful than a timeout while connecting to the next one.
@@ -35,7 +38,10 @@ impl<'a> Attempts<'a> {
         let address =
             retries.first().ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the client has no endpoint"))?;
         let (deadline, try_timeout) = (Instant::now() + client.deadline, client.try_timeout);
-        Ok(Self { shared, retries, deadline, try_timeout, address, last_reply: None })
+        let is_mutating = method.rules().is_mutating;
+        let is_patient = !is_mutating && !client.read_patience.is_zero();
+        let extended_deadline = deadline.checked_add(client.read_patience).filter(|_| is_patient);
+        Ok(Self { shared, retries, deadline, try_timeout, is_mutating, extended_deadline, address, last_reply: None })
     }
 
     /// Connects for the next attempt. Returns the channel and the time that the attempt has.
@@ -60,6 +66,10 @@ impl<'a> Attempts<'a> {
         let is_temporary = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
         if is_temporary && (!is_from_fleet(&status) || self.shared.should_reconnect()) {
             self.shared.forget(&self.address);
+        }
+        if let Some(extended) = self.extended_deadline.filter(|_| error.kind == ErrorKind::DeadlineExceeded) {
+            self.deadline = extended;
+            self.try_timeout = self.try_timeout.saturating_mul(2);
         }
         self.wait_for_next(Reach::Sent, error).await
     }
@@ -90,10 +100,13 @@ impl<'a> Attempts<'a> {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
-    /// `error`, with a next step if the missing credential is its reason.
+    /// `error`, with a next step if the missing credential is its reason, or if the result of a change is unknown.
     fn explained(&self, error: Error) -> Error {
         if error.kind == ErrorKind::Unauthenticated && !self.shared.has_credential && error.next_step.is_none() {
             return needs_credential(&self.address).with_source(error);
+        }
+        if error.kind == ErrorKind::DeadlineExceeded && self.is_mutating && error.next_step.is_none() {
+            return error.with_next_step("The request may still take effect. Check its result before you repeat it.");
         }
         error
     }

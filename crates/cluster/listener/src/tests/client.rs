@@ -13,10 +13,14 @@ use fleet_protocol::{ClientOptions, Credential, FleetConnection};
 use fleet_trust::authority::{SigningRequest, to_pem};
 use fleet_trust::caller::Policy;
 use fleet_trust::node_key::NodeKey;
+use futures_util::FutureExt;
 use tonic::body::Body;
 use tonic::codegen::http::Response;
 
-use crate::tests::support::{Answer, Setup, good, start, stream};
+use crate::tests::support::{Answer, Node, Setup, good, start, stream};
+
+/// The time that an overloaded node needs for a call.
+const SLOW_ANSWER: Duration = Duration::from_secs(2);
 
 fn credential(fleet: &Fleet, endpoints: Vec<String>) -> Credential {
     let key = NodeKey::generate().unwrap();
@@ -210,6 +214,58 @@ async fn an_unreachable_fleet_is_unavailable_within_the_deadline() {
     let refusal = ask(&FleetConnection::new(options).unwrap()).await.unwrap_err();
     assert_eq!(refusal.kind, ErrorKind::Unavailable);
     assert!(started.elapsed() < Duration::from_secs(60));
+}
+
+/// A client of `node` whose normal time limits are shorter than [`SLOW_ANSWER`].
+async fn hurried_client(fleet: &Fleet, node: &Node) -> FleetConnection {
+    let options = ClientOptions {
+        credential: Some(credential(fleet, vec![node.address.to_string()])),
+        deadline: SLOW_ANSWER / 2,
+        try_timeout: SLOW_ANSWER / 4,
+        ..ClientOptions::default()
+    };
+    let client = FleetConnection::new(options).unwrap();
+    // On a busy machine, the connection may need longer than these limits.
+    let connecting = async { while client.list_sites(v1::ListSitesRequest {}).await.is_err() {} };
+    tokio::time::timeout(Duration::from_secs(60), connecting).await.expect("the node responds");
+    client
+}
+
+/// A node that needs [`SLOW_ANSWER`] for every call except `ListSites`.
+fn overloaded(fleet: &Fleet) -> Node {
+    let answer: Answer = Arc::new(|request| {
+        let delay = if request.uri().path().ends_with("/ListSites") { Duration::ZERO } else { SLOW_ANSWER };
+        let body = async move {
+            tokio::time::sleep(delay).await;
+            http_body_util::BodyStream::new(good(&()).into_body())
+        };
+        good(&()).map(|_| Body::new(http_body_util::StreamBody::new(body.flatten_stream())))
+    });
+    start(fleet, Setup { answer, ..Setup::default() })
+}
+
+#[tokio::test]
+async fn patient_read_waits_for_an_overloaded_node() {
+    let fleet = Fleet::found();
+    let node = overloaded(&fleet);
+    let client = hurried_client(&fleet, &node).await.with_read_patience(Duration::from_secs(60));
+
+    client.run_doctor(v1::RunDoctorRequest::default()).await.unwrap();
+}
+
+#[tokio::test]
+async fn only_a_change_that_timed_out_may_still_take_effect() {
+    let fleet = Fleet::found();
+    let node = overloaded(&fleet);
+
+    let reader = hurried_client(&fleet, &node).await;
+    let read = reader.run_doctor(v1::RunDoctorRequest::default()).await.unwrap_err();
+    assert_eq!((read.kind, read.next_step), (ErrorKind::DeadlineExceeded, None));
+
+    let writer = hurried_client(&fleet, &node).await.with_read_patience(Duration::from_secs(60));
+    let change = writer.create_token(v1::CreateTokenRequest::default()).await.unwrap_err();
+    assert_eq!(change.kind, ErrorKind::DeadlineExceeded);
+    assert!(change.next_step.unwrap().contains("may still take effect"));
 }
 
 #[tokio::test]
