@@ -66,6 +66,9 @@ pub enum Error {
         /// The error of the operating system.
         source: Arc<std::io::Error>,
     },
+    /// An operation panicked on the writer's thread.
+    #[error("write to the store: an operation panicked")]
+    Panicked,
     /// The request is impossible.
     #[error("{0}")]
     Refused(&'static str),
@@ -79,9 +82,21 @@ impl Error {
             Self::Poisoned { .. } | Self::Closed { .. } => ErrorKind::Unavailable,
             Self::QueueFull { .. } => ErrorKind::ResourceExhausted,
             Self::NewerSchema { .. } => ErrorKind::Unsupported,
-            Self::Database { .. } | Self::Io { .. } | Self::Corrupt { .. } | Self::EntriesLost(_) => {
+            Self::Database { .. } | Self::Io { .. } | Self::Corrupt { .. } | Self::EntriesLost(_) | Self::Panicked => {
                 ErrorKind::Internal
             }
+        }
+    }
+
+    /// The error of the operating system that caused this one.
+    pub fn io_cause(&self) -> Option<&std::io::Error> {
+        match self {
+            Self::Io { source, .. } => Some(source.as_ref()),
+            Self::Database { source, .. } => match source.as_ref() {
+                redb::Error::Io(source) => Some(source),
+                _ => None,
+            },
+            _ => None,
         }
     }
 

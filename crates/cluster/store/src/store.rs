@@ -1,8 +1,8 @@
 //! The handle to a node's store. It queues writes for the single writer thread. Reads do not wait for the writer.
 
+use std::convert::Infallible;
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::thread::JoinHandle;
@@ -13,7 +13,9 @@ use redb::{Database, StorageBackend};
 
 use crate::Error;
 use crate::database::{self, Tables};
+use crate::failure::Failure;
 use crate::log::LogCache;
+use crate::lost_entries::{Acceptance, Decide, LostEntries};
 use crate::open_file::OpenFile;
 use crate::pending::{self, Pending};
 use crate::reserve::FreeSpace;
@@ -44,7 +46,7 @@ struct Shared {
     /// Empty after a failure, so that the file can be opened again.
     database: RwLock<Option<Arc<OpenFile>>>,
     queue: Mutex<Option<SyncSender<Queued>>>,
-    poisoned: Arc<AtomicBool>,
+    failure: Failure,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -56,6 +58,15 @@ impl Store {
 
     /// Like [`Self::open`], with a cache of `cache_bytes`.
     pub fn open_with_cache(path: &Path, cache_bytes: usize) -> Result<Self, Error> {
+        Self::open_deciding(path, cache_bytes, |_| Ok(None))
+    }
+
+    /// Like [`Self::open_with_cache`]. If acknowledged log entries may be lost, the store opens only if `decide` accepts that.
+    pub fn open_deciding(
+        path: &Path,
+        cache_bytes: usize,
+        mut decide: impl FnMut(&LostEntries<'_>) -> Result<Option<Acceptance>, Error>,
+    ) -> Result<Self, Error> {
         let database = redb::Builder::new()
             .set_cache_size(cache_bytes)
             .create(path)
@@ -63,7 +74,7 @@ impl Store {
         let ahead = crate::platform::open_private(&path.with_extension("wal"))
             .map_err(|error| Error::io("open the write-ahead file", error))?;
         let ahead = FileBackend::new(ahead).map_err(|error| Error::database("open the write-ahead file", error))?;
-        Self::start(database, Box::new(ahead), Some(path.to_owned()))
+        Self::start(database, Box::new(ahead), Some(path.to_owned()), &mut decide)
     }
 
     /// A store in memory.
@@ -76,17 +87,21 @@ impl Store {
             .set_cache_size(CACHE_BYTES_DEFAULT)
             .create_with_backend(backend)
             .map_err(|error| Error::database("open the store", error))?;
-        Self::start(database, Box::new(ahead), None)
+        Self::start(database, Box::new(ahead), None, &mut |_| Ok(None))
     }
 
-    fn start(mut database: Database, ahead: Box<dyn StorageBackend>, path: Option<PathBuf>) -> Result<Self, Error> {
+    fn start(
+        mut database: Database,
+        ahead: Box<dyn StorageBackend>,
+        path: Option<PathBuf>,
+        decide: Decide<'_>,
+    ) -> Result<Self, Error> {
         let node = database::prepare(&database)?;
         let capacity = if path.is_some() { write_ahead::FILE_BYTES } else { MEMORY_AHEAD_BYTES };
-        let ahead = WriteAhead::recover(&database, ahead, capacity)?;
+        let ahead = WriteAhead::recover(&database, ahead, capacity, decide)?;
         crate::compaction::run_if_requested(&mut database)?;
         writer::check_readable(&database)?;
         let database = Arc::new(OpenFile::new(database));
-        let poisoned = Arc::new(AtomicBool::new(false));
         let file = path.clone();
         let (sender, receiver) = sync_channel(QUEUE_OPERATIONS_MAX);
         let shared = Arc::new(Shared {
@@ -97,16 +112,16 @@ impl Store {
             free_space: FreeSpace::default(),
             database: RwLock::new(Some(Arc::clone(&database))),
             queue: Mutex::new(Some(sender)),
-            poisoned: Arc::clone(&poisoned),
+            failure: Failure::default(),
             thread: Mutex::new(None),
         });
         let weak = Arc::downgrade(&shared);
         let thread = std::thread::Builder::new()
             .name("store-writer".to_owned())
             .spawn(move || {
-                writer::run(&database, ahead, file.as_deref(), &receiver, |_| {
-                    poisoned.store(true, Ordering::SeqCst);
+                writer::run(&database, ahead, file.as_deref(), &receiver, |cause| {
                     if let Some(shared) = weak.upgrade() {
+                        shared.failure.set(cause);
                         shared.release();
                     }
                 });
@@ -123,7 +138,18 @@ impl Store {
 
     /// Whether an earlier failure closed this handle.
     pub fn is_poisoned(&self) -> bool {
-        self.shared.poisoned.load(Ordering::SeqCst)
+        self.shared.failure.cause().is_some()
+    }
+
+    /// The failure that closed this handle, if there was one.
+    pub fn failure(&self) -> Option<Error> {
+        self.shared.failure.cause().cloned()
+    }
+
+    /// Completes with the failure that closes this handle, also if no caller waits for the failed operation. It is meant for
+    /// the owner of the store: each call keeps a little memory until the store fails or is dropped.
+    pub fn failed(&self) -> Pending<Infallible> {
+        self.shared.failure.wait()
     }
 
     /// The state of `group` as of the last commit.

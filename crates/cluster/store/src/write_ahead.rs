@@ -8,12 +8,16 @@
 //! record has the name of its own. Opening the store copies the records of the current round into the database. A store that
 //! was closed has no round, and does not need this file.
 //!
-//! The first block names the *opening* of the store, which is also the first half of each round's name. So the file of another
-//! node or of an earlier start is refused.
+//! Both halves of the first block name the *opening* of the store, which is also the first half of each round's name. So the
+//! file of another node or of an earlier start is refused.
 //!
 //! A record starts at a block, so a torn write cannot damage an earlier one. It has two equal halves, each
 //! `digest ‖ round ‖ start ‖ length ‖ rows`. So a flipped bit loses nothing, also in the last record, where damage looks like a
 //! torn write.
+//!
+//! No block consists of zeroes: unused ones have a filler, and rows with many zeroes in a row get a checkpoint instead of a
+//! record. So zeroes after the last record are damage, and not the end of the round. Earlier releases filled the file with
+//! zeroes; their files name the opening only once.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,6 +28,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Error;
 use crate::database::{self, Tables};
+use crate::lost_entries::{Decide, LostEntries};
 
 /// Size of the file, bytes. It never changes, so a sync has no metadata to write.
 pub(crate) const FILE_BYTES: usize = 4 * 1024 * 1024;
@@ -36,6 +41,10 @@ const ROUND_ROW: &str = "write_ahead_round";
 const DIGEST_BYTES: usize = 32;
 const HEAD_BYTES: usize = DIGEST_BYTES + size_of::<Round>() + 2 * size_of::<u32>();
 const OPENING_BYTES: usize = 16;
+/// The position of the second copy of the opening's name.
+const SECOND_NAME_AT: usize = BLOCK_BYTES / 2;
+/// The content of unused blocks.
+const FILLER: u8 = 0xA5;
 
 /// The name of a round. Nobody can guess it, so the content of an entry cannot imitate a record.
 type Round = [u8; 2 * OPENING_BYTES];
@@ -56,6 +65,12 @@ impl Rows {
         let encoded = postcard::to_extend(&(table, Whole(key), Whole(value)), std::mem::take(&mut self.0));
         self.0 = encoded.map_err(|error| Error::io("encode a row of the log", io::Error::other(error)))?;
         Ok(())
+    }
+
+    /// Whether their record could have a block of zeroes. Its padding is shorter than half a block, so the rows would need
+    /// more than half a block of zeroes, and one of their quarters of a block would be among them.
+    fn has_many_zeroes(&self) -> bool {
+        self.0.chunks(BLOCK_BYTES / 4).any(|chunk| chunk.len() == BLOCK_BYTES / 4 && is_zeroes(chunk))
     }
 }
 
@@ -79,21 +94,36 @@ pub(crate) struct WriteAhead {
 }
 
 impl WriteAhead {
-    /// Copies the rows that a crash has left only in `file` into `database`, and ends their round.
-    pub(crate) fn recover(database: &Database, file: Box<dyn StorageBackend>, capacity: usize) -> Result<Self, Error> {
+    /// Copies the rows that a crash has left only in `file` into `database`, and ends their round. If some may be lost,
+    /// `decide` must accept that; otherwise both files stay as they are.
+    pub(crate) fn recover(
+        database: &Database,
+        file: Box<dyn StorageBackend>,
+        capacity: usize,
+        decide: Decide<'_>,
+    ) -> Result<Self, Error> {
         let ahead = Self { file, capacity, round: None, next: BLOCK_BYTES, rows: Rows::default() };
         let Some(round) = database::read_meta(database, ROUND_ROW)? else { return Ok(ahead) };
+
         let unreadable = |error| Error::io("read the write-ahead file", error);
-        if ahead.file.len().map_err(unreadable)? != capacity as u64 {
-            return Err(Error::EntriesLost("is missing or incomplete"));
-        }
-        let mut content = vec![0; capacity];
+        let length = ahead.file.len().map_err(unreadable)?;
+        let mut content = vec![0; usize::try_from(length).map_or(capacity, |length| length.min(capacity))];
         ahead.file.read(0, &mut content).map_err(unreadable)?;
+        let Records { whole, damage } = records(&content, &round);
+        let damage = if length == capacity as u64 { damage } else { Some("is missing or incomplete") };
+        let facts = match damage {
+            Some(problem) => decide(&LostEntries::new(database, &round))?.ok_or(Error::EntriesLost(problem))?,
+            None => Vec::new(),
+        };
+
         let operation = "recover the log";
         let transaction = database.begin_write().map_err(|error| Error::database(operation, error))?;
         let mut copies = Rows::default();
         let mut tables = Tables::new(&transaction, &mut copies);
-        for mut rows in records(&content, &round)? {
+        for (name, value) in facts {
+            database::write_meta_row(&mut tables.meta()?, &name, &value)?;
+        }
+        for mut rows in whole {
             while !rows.is_empty() {
                 let ((table, key, value), rest) = postcard::take_from_bytes(rows)
                     .map_err(|error| Error::corrupt("row of the write-ahead file", error.to_string()))?;
@@ -114,7 +144,7 @@ impl WriteAhead {
 
     /// Whether [`Self::sync_rows`] is possible. Otherwise the rows need a checkpoint.
     pub(crate) fn has_room(&self) -> bool {
-        self.has_round() && self.next + record_bytes(&self.rows.0) <= self.capacity
+        self.has_round() && self.next + record_bytes(&self.rows.0) <= self.capacity && !self.rows.has_many_zeroes()
     }
 
     /// Makes the rows durable.
@@ -150,9 +180,11 @@ impl WriteAhead {
         round[..OPENING_BYTES].copy_from_slice(NodeId::generate().as_bytes());
         self.file.set_len(self.capacity as u64)?;
         for start in (0..self.capacity as u64).step_by(BLOCK_BYTES) {
-            self.file.write(start, &[0; BLOCK_BYTES])?;
+            self.file.write(start, &[FILLER; BLOCK_BYTES])?;
         }
-        self.file.write(0, &round[..OPENING_BYTES])?;
+        for position in [0, SECOND_NAME_AT] {
+            self.file.write(position as u64, &round[..OPENING_BYTES])?;
+        }
         self.file.sync_data().map(|()| round)
     }
 }
@@ -160,6 +192,10 @@ impl WriteAhead {
 fn end_round(tables: &Tables<'_>) -> Result<(), Error> {
     let removed = tables.meta()?.remove(ROUND_ROW).map(drop);
     removed.map_err(|error| Error::database("end a round of the write-ahead file", error))
+}
+
+fn is_zeroes(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| *byte == 0)
 }
 
 /// The size of the record with `rows`: whole blocks.
@@ -194,22 +230,41 @@ fn half<'a>(bytes: &'a [u8], round: &[u8]) -> Option<(usize, &'a [u8])> {
     (Digest::of(covered).0 == digest).then_some((number(start)?, rows))
 }
 
-/// The rows of each record of `round`, in order.
+/// What the file has of one round.
+#[derive(Debug, PartialEq, Eq)]
+struct Records<'a> {
+    /// The rows of each record before the first gap, in order.
+    whole: Vec<&'a [u8]>,
+    /// The reason why acknowledged records may have followed them.
+    damage: Option<&'static str>,
+}
+
+/// The records of `round`.
 ///
-/// A last record without a whole half is taken for a torn write, which was never acknowledged. One with a successor was
-/// acknowledged, because a record is written only after the sync of the one before.
-fn records<'a>(content: &'a [u8], round: &[u8]) -> Result<Vec<&'a [u8]>, Error> {
-    if content.get(..OPENING_BYTES) != round.get(..OPENING_BYTES) {
-        return Err(Error::EntriesLost("is damaged, or belongs to another node or an earlier start"));
-    }
+/// A last record without a whole half is taken for a torn write, which was never acknowledged, unless it begins with a block
+/// of zeroes. One with a successor was acknowledged, because a record is written only after the sync of the one before.
+fn records<'a>(content: &'a [u8], round: &[u8]) -> Records<'a> {
     let halves = (BLOCK_BYTES..content.len()).step_by(BLOCK_BYTES / 2);
     let mut by_start: BTreeMap<_, _> = halves.filter_map(|at| half(&content[at..], round)).collect();
-    let (mut found, mut next) = (Vec::new(), BLOCK_BYTES);
+    let mut whole = Vec::new();
+    let mut next = BLOCK_BYTES;
     while let Some(rows) = by_start.remove(&next) {
-        found.push(rows);
+        whole.push(rows);
         next += record_bytes(rows);
     }
-    if by_start.is_empty() { Ok(found) } else { Err(Error::EntriesLost("is damaged")) }
+
+    let names_opening = |at: usize| content.get(at..at + OPENING_BYTES) == round.get(..OPENING_BYTES);
+    let has_filler = names_opening(SECOND_NAME_AT);
+    let damage = if !names_opening(0) && !names_opening(SECOND_NAME_AT) {
+        Some("is damaged, or belongs to another node or an earlier start")
+    } else if !by_start.is_empty() {
+        Some("is damaged")
+    } else if has_filler && content.get(next..next + BLOCK_BYTES).is_some_and(is_zeroes) {
+        Some("was overwritten with zeroes")
+    } else {
+        None
+    };
+    Records { whole, damage }
 }
 
 #[cfg(test)]

@@ -5,8 +5,9 @@
 //! - An operation succeeds only after its commit is readable and, on request, durable.
 //! - An unsynced commit is synced after a pause of [`PAUSE_MAX`], and within [`SYNC_DELAY_MAX`].
 //! - The first failure ends the thread: its transaction is dropped, all waiting operations fail, and the handle is
-//!   poisoned. No operation succeeds after a failure.
+//!   poisoned. No operation succeeds after a failure. A panic is a failure too, and so is a read that the disk refused.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -26,6 +27,8 @@ pub(crate) const BATCH_BYTES_MAX: usize = 4 * 1024 * 1024;
 const SYNC_DELAY_MAX: Duration = Duration::from_secs(1);
 /// The time without operations after which the writer syncs.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
+/// How often an idle writer checks whether a reader has met a failure of the disk.
+const IDLE_CHECK_EVERY: Duration = Duration::from_secs(2);
 
 /// From this file size on, bytes, a synced commit also saves the list of free pages. It is slower then, but recovery
 /// after a crash does not have to read the whole file.
@@ -76,7 +79,7 @@ pub(crate) fn run(
     while let Some(mut batch) = writer.next_batch(queue) {
         // Before the commit too: the database cannot reuse the pages that a view needs.
         database.drop_view();
-        let written = writer.write(&mut batch);
+        let written = catch_unwind(AssertUnwindSafe(|| writer.write(&mut batch))).unwrap_or(Err(Error::Panicked));
         database.drop_view();
         if let Err(error) = written {
             tracing::error!(error = %fleet_core::error::chain(&error), "the store failed and is closed");
@@ -119,7 +122,11 @@ impl Writer<'_> {
                 // A caller waits: commit now.
                 _ if batch.urgency > Urgency::Whenever => queue.try_recv().map_err(|_| RecvTimeoutError::Timeout),
                 Some(since) => queue.recv_timeout(SYNC_DELAY_MAX.saturating_sub(since.elapsed()).min(PAUSE_MAX)),
-                None => queue.recv().map_err(|_| RecvTimeoutError::Disconnected),
+                None => match queue.recv_timeout(IDLE_CHECK_EVERY) {
+                    // After a failed read, the database refuses every transaction. The empty batch then reports that.
+                    Err(RecvTimeoutError::Timeout) if self.database.begin_write().is_ok() => continue,
+                    next => next,
+                },
             };
             match next {
                 Ok(queued) => {
