@@ -336,6 +336,13 @@ impl SiteLinks {
         }
     }
 
+    /// Drops the servers and the inlet, after the node has stopped. They have clones of this handle, so nothing that they
+    /// refer to would ever be freed.
+    pub fn release(&self) {
+        self.shared.servers.write().unwrap_or_else(PoisonError::into_inner).clear();
+        self.shared.inlet.write().unwrap_or_else(PoisonError::into_inner).take();
+    }
+
     /// Calls `site` over a link of this node only.
     ///
     /// # Errors
