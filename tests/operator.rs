@@ -37,3 +37,4 @@ mod terminals;
 mod viewer;
 mod webhooks;
 mod workers;
+mod write_ahead;

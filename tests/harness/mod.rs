@@ -7,6 +7,7 @@ pub(crate) mod clock;
 pub(crate) mod cluster;
 pub(crate) mod engine;
 pub(crate) mod history;
+pub(crate) mod holdings;
 pub(crate) mod jobs;
 pub(crate) mod judge;
 pub(crate) mod node;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use crate::harness::cluster::{Cluster, free_port};
+use crate::harness::holdings::Holdings;
 use crate::harness::node::{WITHOUT_THRESHOLDS, binary};
 use crate::harness::raw::http_get;
 use crate::harness::recorder::Recorder;
@@ -76,6 +77,23 @@ impl LimitedNode {
         let pid = Pid::from_raw(i32::try_from(self.child.id()).expect("a pid fits"));
         let limit = Rlimit { current: bytes, maximum: None };
         prlimit(pid, Resource::Fsize, limit).expect("the process is ours");
+    }
+
+    /// Lets a write fail that the group does not wait for: the check of the disk by `doctor`.
+    async fn fail_store(&self) {
+        self.limit_files(Some(0));
+        let doctor = Operator::at(format!("127.0.0.1:{}", self.port)).run(&["doctor"]).await;
+        assert_ne!(doctor.code, Some(0), "{doctor:#?}");
+    }
+
+    /// Waits until `/health` gives a reason with `text` for the closed store.
+    async fn until_down_because(&self, text: &str) {
+        until(&format!("`{text}` in /health"), BOUND, || async {
+            let (_, health) = get_json(self.http_port, "/health").await?;
+            let is_named = health["checks"]["store"]["detail"].as_str().is_some_and(|detail| detail.contains(text));
+            if is_named { Ok(()) } else { Err(health.to_string()) }
+        })
+        .await;
     }
 
     async fn health_is(&self, what: &str, status: u16, word: &str) -> serde_json::Value {
@@ -164,6 +182,53 @@ async fn full_disk_shows_in_health_until_space_returns() {
     node.health_is("a healed store", 200, "healthy").await;
     let done = operator.run_with(&["submit", "-", "--wait"], &workflows::set_only()).await;
     assert_eq!(done.code, Some(0), "{done:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn failed_restart_releases_its_threads_and_sockets() {
+    let node = LimitedNode::start();
+    let operator = Operator::at(format!("127.0.0.1:{}", node.port));
+    node.health_is("a healthy start", 200, "healthy").await;
+    let done = operator.run_with(&["submit", "-", "--wait"], &workflows::set_only()).await;
+    assert_eq!(done.code, Some(0), "{done:#?}");
+    let held = Holdings::of(node.child.id());
+
+    // The start needs this directory after it has opened the store, the ports and the group.
+    let guards = node.root.join("guards");
+    std::fs::remove_dir_all(&guards).expect("the node has made it");
+    std::fs::write(&guards, "").expect("the directory is writable");
+    node.fail_store().await;
+    node.until_down_because("File too large").await;
+    node.limit_files(None);
+    node.until_down_because("create the guard directory").await;
+
+    std::fs::remove_file(&guards).expect("the test has made it");
+    node.health_is("a healed node", 200, "healthy").await;
+    held.until_no_more_are_held(node.child.id()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for all restarts"]
+async fn process_exits_if_restarts_do_not_repair_its_store() {
+    let mut node = LimitedNode::start();
+    node.health_is("a healthy start", 200, "healthy").await;
+
+    // The disk has space, so waiting for it would not help.
+    node.fail_store().await;
+    let status = until("the process to exit", BOUND * 2, || {
+        let status = node.child.try_wait().expect("the process is ours");
+        async move { status.ok_or_else(|| "still running".to_owned()) }
+    });
+
+    assert_eq!(status.await.code(), Some(1));
+}
+
+#[test]
+fn packaged_unit_restarts_a_failed_node_for_ever() {
+    let unit: Vec<&str> = include_str!("../../deploy/fleetd.service").lines().collect();
+    for line in ["StartLimitIntervalSec=0", "Restart=on-failure", "RestartPreventExitStatus=5"] {
+        assert!(unit.contains(&line), "{line} is missing");
+    }
 }
 
 /// The reserve is larger than any disk, so this node always has too little free space.

@@ -1,5 +1,5 @@
-//! Starts and stops a node. `run_on` starts the parts in order; they stop in reverse order. [`keep()`] restarts the
-//! node in the same process after its store or group failed.
+//! Starts and stops a node. `run_on` starts the parts in order, and gives each to `Started`, which stops them in reverse order,
+//! also after a failed start. [`keep()`] restarts the node in the same process after its store or group failed.
 
 mod health;
 mod identity;
@@ -23,8 +23,8 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SystemClock};
 use fleet_grpc_server::TASK_EVENTS_WAITING_MAX;
-use fleet_job_runtime::{EffectsPort, Intake, InterpreterPort, Workflows};
-use fleet_listener::{Listener, RunningListener, Runtimes};
+use fleet_job_runtime::{Intake, InterpreterPort, Workflows};
+use fleet_listener::{Listener, Runtimes};
 use fleet_membership::NodeState;
 use fleet_node::catalog::SiteCatalogSync;
 use fleet_site_access::keeper::TrustKeeper;
@@ -33,7 +33,7 @@ use fleet_store::Store;
 use fleet_trust::identity::DataDir;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::JoinHandle;
 
 use crate::config::Settings;
 use health::facts::NodeFacts;
@@ -41,6 +41,7 @@ use health::process_status::{HttpRoutes, ProcessStatus};
 use identity::enrollment::Enrolled;
 use identity::founding_data::Foundation;
 use start::parts::{Outside, Parts};
+use start::started::Started;
 use tasks::observer::{Load, Observer};
 
 /// Time limit for running calls when the node stops.
@@ -48,11 +49,9 @@ const LISTENER_GRACE: Duration = Duration::from_secs(2);
 /// The same for a requested restart. The response to `site recover` has no leader, so it first waits two seconds for
 /// the audit log.
 const REQUESTED_RESTART_GRACE: Duration = Duration::from_secs(4);
-/// Time limit for detached processes to exit when the node stops.
-const DETACHED_GRACE: Duration = Duration::from_secs(2);
 
 /// Runs a node until it ends, then stops it in order. Client requests run on the caller's runtime, traffic between
-/// nodes on `peer`. The store is always closed at the end, so the same file can be opened again.
+/// nodes on `peer`. All parts are stopped and the store is closed at the end, so the same ports and files can be opened again.
 ///
 /// # Errors
 /// Any failure of the start.
@@ -68,14 +67,20 @@ async fn run(
     let directory = DataDir::open(&settings.data_dir)?;
     recovery::restoring::check_finished(&directory)?;
     start::parts::check_start(&settings)?;
-    let store = start::parts::open_store(&directory, settings.cache_bytes).await?;
+    let store = start::parts::open_store(&directory, settings.cache_bytes, settings.accepted_wal_loss.clone()).await?;
     let around = Around { settings, process, directory, peer, standing, store: store.clone(), is_restart };
-    let ended = Box::pin(run_on(&around, &beginning, stop)).await;
+
+    let mut started = Started::default();
+    let ended = Box::pin(run_on(&around, &mut started, &beginning, stop)).await;
+    // A part that fails because of the store reports only that the store is closed.
+    let ended = ended.map_err(|error| store.failure().map_or(error, store_failed));
+    started.stop(Duration::ZERO, LISTENER_GRACE).await;
     around.standing.down("the node stopped");
     store.close();
+
     match ended {
         // The caller executes the program file again, or ends the process.
-        Ok(End::Restart) if around.process.program.is_leaving() => Ok(End::Stopped),
+        Ok(End::Restart | End::Failed(_)) if around.process.program.is_leaving() => Ok(End::Stopped),
         // Other nodes have taken over its replicas.
         Ok(End::Expelled) => stop_host(&around.settings).await.map(|_| End::Expelled),
         ended => ended,
@@ -114,7 +119,12 @@ struct Around {
     is_restart: bool,
 }
 
-async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receiver<bool>) -> Result<End, Error> {
+async fn run_on(
+    around: &Around,
+    started: &mut Started,
+    beginning: &Beginning,
+    mut stop: watch::Receiver<bool>,
+) -> Result<End, Error> {
     let Around { settings, directory, peer, standing, store, .. } = around;
     let boot = start::parts::raise_boot_number(store).await?;
     let Some(enrolled) = enroll_unless_stopped(around, beginning, &mut stop).await? else { return Ok(End::Stopped) };
@@ -123,8 +133,10 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let peers = start::parts::peers(&tls, peer);
     let listener = Listener::bind(settings.listen, start::parts::listener_options(&tls, identity.dev))?;
     let membership = start::parts::start_membership(settings, &identity, store).await?;
+    started.membership = Some(membership.clone());
     recovery::lost_majority::carry_out(store, identity.group_id, directory).await?;
     let group = start::parts::open_group(&identity, store, &peers, peer, settings.clock_probation).await?;
+    started.group = Some(group.clone());
     let site = Site::new(group, store.clone(), peers.clone(), identity.site.as_str());
     let site_rules = start::parts::site_rules(settings, &identity);
     let catalog = tasks::catalog::open(store, &tls, site_rules.clone()).await?;
@@ -133,16 +145,19 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let workflows = Workflows::new(catalog.clone(), Intake::new(identity.site.clone(), interpreter.clone()));
     let services = fleet_services::Local::open(site.clone(), directory.path())?;
     let effects = start::parts::open_effects(settings, directory, &site, &trust, workflows, services.clone()).await?;
+    started.effects = Some(effects.port.clone());
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
     let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
+    started.sites = Some(sites.clone());
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
     let other_sites = Arc::new(sites.clone());
     let outside = Outside { site: site.clone(), interpreter, effects: effects.clone(), other_sites, task_events };
     let interpreter = outside.interpreter.clone();
     let node = start::parts::start_node(peer, settings, &identity, boot, outside).await?;
+    started.node = Some(node.clone());
     let answerer = tasks::actor_mesh::answerer(&identity, &site, &node, Arc::clone(&services));
     let links = tasks::actor_mesh::start(settings.actor_links, &identity, &site, answerer, &membership, peer).await;
-    let (restart, mut restarts) = watch::channel(false);
+    started.links.clone_from(&links);
     let parts = Parts {
         site,
         node,
@@ -165,24 +180,42 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         home,
         reserve_bytes: settings.reserve_bytes,
         standing: standing.clone(),
-        restart,
+        restart: watch::Sender::new(false),
     };
-    let (running, api, _operations) = serve(&parts, listener, enrolled.foundation.as_ref(), around).await?;
-    let ((state, states), (load, loads)) = (watch::channel(NodeState::Starting), watch::channel(Load::default()));
-    parts.standing.up(NodeFacts::new(&parts, settings.reserve_bytes, states.clone(), loads), parts.events(), api);
-    let mut tasks = background(around, beginning, &parts, observer(&parts, around, states, load));
-    tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
-    tasks.push(peer.spawn(effects.clone().follow_settings(parts.node.clone(), around.process.settings.subscribe())));
-    tasks.push(peer.spawn(tasks::mail_triggers::run(parts.clone(), effects.effects.clone())));
-    state.send_replace(NodeState::Running);
-    start::welcome::greet(&parts, settings, directory).await;
+    let api = serve(&parts, started, listener, enrolled.foundation.as_ref(), around).await?;
+    started.tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
+    started.tasks.push(peer.spawn(tasks::mail_triggers::run(parts.clone(), effects.effects.clone())));
+    started.tasks.push(peer.spawn(effects.follow_settings(parts.node.clone(), around.process.settings.subscribe())));
+    Ok(work(around, started, beginning, &parts, api, &mut stop).await)
+}
 
-    let end = wait_for_end(&parts, &mut stop, &mut restarts).await;
-    tracing::info!(node = %parts.identity.name, ?end, "stopping");
+/// Runs the started node until an event ends it, then drains and stops it.
+async fn work(
+    around: &Around,
+    started: &mut Started,
+    beginning: &Beginning,
+    parts: &Parts,
+    api: HttpRoutes,
+    stop: &mut watch::Receiver<bool>,
+) -> End {
+    let Around { settings, directory, store, .. } = around;
+    let (state, states) = watch::channel(NodeState::Starting);
+    let (load, loads) = watch::channel(Load::default());
+    parts.standing.up(NodeFacts::new(parts, settings.reserve_bytes, states.clone(), loads), parts.events(), api);
+    started.tasks.extend(background(around, beginning, parts, observer(parts, around, states, load)));
+    state.send_replace(NodeState::Running);
+    start::welcome::greet(parts, settings, directory).await;
+
+    let end = wait_for_end(parts, stop).await;
+    tracing::info!(node = %parts.identity.name, end = %end.name(), "stopping");
     state.send_replace(NodeState::Stopping);
-    let listener_grace = if *restarts.borrow() { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
-    stop_all(&parts, &effects.port, running, &tasks, settings.grace, listener_grace).await;
-    Ok(end)
+
+    // Without a store no running job can write its journal, so it ends with its lease.
+    let grace = if store.is_poisoned() { Duration::ZERO } else { settings.grace };
+    let listener_grace = if *parts.restart.borrow() { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
+    started.stop(grace, listener_grace).await;
+    tracing::info!(node = %parts.identity.name, "stopped");
+    end
 }
 
 /// The identity of this node; `None` if a stop was requested first. A later start repeats a join with the same keys.
@@ -199,28 +232,27 @@ async fn enroll_unless_stopped(
     }
 }
 
-/// Starts to serve other nodes, and founds the site if that is this node's task. Returns the HTTP API for the plain port, and
-/// the tasks of the operations.
+/// Starts to serve other nodes, and founds the site if that is this node's task. Returns the HTTP API for the plain port.
 async fn serve(
     parts: &Parts,
+    started: &mut Started,
     listener: Listener,
     foundation: Option<&Foundation>,
     around: &Around,
-) -> Result<(RunningListener, HttpRoutes, JoinSet<()>), Error> {
+) -> Result<HttpRoutes, Error> {
     let runtimes = Runtimes { client: Handle::current(), peer: around.peer.clone() };
-    let serving = async {
-        let mut operations = operations::start(around, parts)?;
-        let (services, api) = parts.services(around, operations.services.routes(), &mut operations.tasks)?;
-        let running = listener.start(services, &runtimes)?;
-        identity::first_entries::found_site(parts, foundation, &around.settings).await?;
-        Ok((running, api, operations.tasks))
-    };
-    // Actors outlive their handle.
-    serving.await.inspect_err(|_: &Error| parts.node.abandon())
+    let operations = operations::start(around, parts)?;
+    started.operations = operations.tasks;
+    let (services, api) = parts.services(around, operations.services.routes(), &mut started.operations)?;
+    started.listener = Some(listener.start(services, &runtimes)?);
+    identity::first_entries::found_site(parts, foundation, &around.settings).await?;
+    Ok(api)
 }
 
 /// Waits for an event that ends the node's run.
-async fn wait_for_end(parts: &Parts, stop: &mut watch::Receiver<bool>, restarts: &mut watch::Receiver<bool>) -> End {
+async fn wait_for_end(parts: &Parts, stop: &mut watch::Receiver<bool>) -> End {
+    let store = parts.site.store();
+    let mut restarts = parts.restart.subscribe();
     let mut failed = parts.node.failed();
     let (mut status, mut epochs) = (parts.site.group().status(), parts.site.group().status());
     tokio::select! {
@@ -228,11 +260,12 @@ async fn wait_for_end(parts: &Parts, stop: &mut watch::Receiver<bool>, restarts:
         _ = stop.wait_for(|stop| *stop) => return End::Stopped,
         () = identity::removal::noticed(parts) => return End::Expelled,
         _ = restarts.wait_for(|restart| *restart) => return End::Restart,
-        _ = status.wait_for(fleet_replication::Status::is_stopped) => return End::Restart,
+        Err(cause) = store.failed() => return End::Failed(store_failed(cause)),
+        _ = status.wait_for(fleet_replication::Status::is_stopped) => return after_failure(store.failure(), true),
         _ = epochs.wait_for(|status| status.superseded_by.is_some()) => {}
         _ = failed.wait_for(|failed| *failed) => {
             let is_stopped = parts.site.group().status().borrow().is_stopped();
-            return after_failure(parts.site.store().is_poisoned() || is_stopped);
+            return after_failure(store.failure(), is_stopped);
         }
     }
     let later = epochs.borrow().superseded_by;
@@ -246,23 +279,47 @@ async fn wait_for_end(parts: &Parts, stop: &mut watch::Receiver<bool>, restarts:
     End::Restart
 }
 
-/// The consequence of an actor that failed too often. If the store or the group is gone, that is the cause, and a
-/// restart within the process repairs it.
-fn after_failure(is_ground_gone: bool) -> End {
-    if is_ground_gone { End::Restart } else { End::GaveUp }
+/// The consequence of a group that stopped, or of an actor that failed too often. If the store or the group is gone, that
+/// is the cause, and a restart within the process may repair it.
+fn after_failure(store_failure: Option<fleet_store::Error>, has_group_stopped: bool) -> End {
+    match store_failure {
+        Some(cause) => End::Failed(store_failed(cause)),
+        None if has_group_stopped => End::Failed(Error::new(ErrorKind::Internal, "the site's group stopped")),
+        None => End::GaveUp,
+    }
+}
+
+fn store_failed(cause: fleet_store::Error) -> Error {
+    Error::new(ErrorKind::Internal, "the store failed")
+        .with_next_step("Check the disk and its free space.")
+        .with_source(cause)
 }
 
 /// The reason why a node's run ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 enum End {
     /// A stop was requested.
     Stopped,
-    /// The node must restart in this process.
+    /// A restart in this process was requested, or the node has a new address or epoch.
     Restart,
+    /// Its store or group failed. A restart in this process may repair that.
+    Failed(Error),
     /// Its actors fail repeatedly.
     GaveUp,
     /// It was removed from the fleet.
     Expelled,
+}
+
+impl End {
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Stopped => "Stopped",
+            Self::Restart => "Restart",
+            Self::Failed(_) => "Failed",
+            Self::GaveUp => "GaveUp",
+            Self::Expelled => "Expelled",
+        }
+    }
 }
 
 fn observer(parts: &Parts, around: &Around, state: watch::Receiver<NodeState>, load: watch::Sender<Load>) -> Observer {
@@ -280,7 +337,7 @@ fn observer(parts: &Parts, around: &Around, state: watch::Receiver<NodeState>, l
     }
 }
 
-/// The tasks besides the actors. Their owner, [`run_on`], ends them. The panic hook reports a task that panics.
+/// The tasks besides the actors. Their owner, [`Started`], ends them. The panic hook reports a task that panics.
 fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: Observer) -> Vec<JoinHandle<()>> {
     let places = tasks::seeds::places(&parts.identity, &around.settings, beginning);
     // Seeds of a later site usually belong to the first one, whose nodes cannot read this site's gossip.
@@ -317,36 +374,6 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
     tasks
 }
 
-/// Stops everything that [`run_on`] started, in reverse order.
-async fn stop_all(
-    parts: &Parts,
-    effects: &EffectsPort,
-    running: RunningListener,
-    tasks: &[JoinHandle<()>],
-    grace: Duration,
-    listener_grace: Duration,
-) {
-    // Without a store no running job can write its journal, so it ends with its lease.
-    let grace = if parts.site.store().is_poisoned() { Duration::ZERO } else { grace };
-    stop_work(parts, effects, grace).await;
-    running.shutdown(listener_grace).await;
-    parts.membership.leave().await;
-    tasks.iter().for_each(JoinHandle::abort);
-    parts.site.group().shutdown().await;
-    tracing::info!(node = %parts.identity.name, "stopped");
-}
-
-/// Ends the jobs, then the detached processes, then the links. The guard of a process that does not exit in time ends
-/// it with the lease.
-async fn stop_work(parts: &Parts, effects: &EffectsPort, grace: Duration) {
-    parts.node.stop(grace).await;
-    if tokio::time::timeout(DETACHED_GRACE, effects.end_all()).await.is_err() {
-        tracing::warn!("detached processes did not exit in time: their guards end them");
-    }
-    tasks::actor_mesh::stop(parts.links.as_ref()).await;
-    sites::between_sites::stop(&parts.sites).await;
-}
-
 /// The machine's clock, for certificates and for the catalog, which all sites share.
 fn clock() -> Arc<SystemClock> {
     Arc::new(SystemClock)
@@ -358,7 +385,8 @@ mod tests {
 
     #[test]
     fn node_restarts_when_actors_fail_without_a_store() {
-        assert_eq!(after_failure(true), End::Restart);
-        assert_eq!(after_failure(false), End::GaveUp);
+        assert!(matches!(after_failure(Some(fleet_store::Error::Panicked), false), End::Failed(_)));
+        assert!(matches!(after_failure(None, true), End::Failed(_)));
+        assert!(matches!(after_failure(None, false), End::GaveUp));
     }
 }

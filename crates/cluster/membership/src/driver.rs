@@ -167,6 +167,8 @@ impl Driver {
             self.save_if_due();
             self.meters.turn_seconds.record(turn.elapsed().as_secs_f64());
         }
+        // The port is free before anybody learns of the end.
+        drop(self.socket);
         for waiting in self.waiting_for_leave {
             // The waiting task may have been cancelled.
             let _told = waiting.send(());

@@ -251,6 +251,8 @@ impl Membership {
         if tokio::time::timeout(LEAVE_MAX, leave).await.is_err() {
             tracing::warn!("gossip leave timed out; peers will mark this node failed");
         }
+        // The transport has a clone of this handle, so neither would ever be freed.
+        self.wan_transport.send_replace(None);
     }
 }
 

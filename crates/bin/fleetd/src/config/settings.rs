@@ -50,7 +50,7 @@ pub struct NodeFlags {
     /// Listen address for gRPC and gossip [default: 0.0.0.0:7000; 127.0.0.1:7000 with --dev].
     #[arg(long, env = "FLEET_LISTEN", value_name = "ADDRESS:PORT")]
     pub listen: Option<String>,
-    /// Address that other nodes use for this node [default: the listen address].
+    /// Address that other nodes use for this node [default: the listen address, or an address of this machine].
     #[arg(long, env = "FLEET_ADVERTISE", value_name = "HOST:PORT")]
     pub advertise: Option<String>,
     /// Listen address for health, metrics and the HTTP API [default: 0.0.0.0:8000; 127.0.0.1:8000 with --dev].
@@ -74,6 +74,9 @@ pub struct NodeFlags {
     /// Log format: text or json [default: text].
     #[arg(long, env = "FLEET_LOG_FORMAT", value_name = "FORMAT")]
     pub log_format: Option<String>,
+    /// Start the only node of a site although its write-ahead file is lost. The refused start prints the code.
+    #[arg(long, env = "FLEET_ACCEPT_WAL_LOSS", value_name = "CODE")]
+    pub accept_wal_loss: Option<String>,
     /// Check the settings and exit, without starting the node.
     #[arg(long)]
     pub check: bool,
@@ -230,7 +233,7 @@ pub struct Settings {
     pub data_dir: PathBuf,
     /// Address for gRPC and gossip.
     pub listen: SocketAddr,
-    /// `host:port` that others use; `None`: the local address used towards the seed, or that of the default route.
+    /// `host:port` that others use; `None`: the local address used towards the seed, or that of the machine.
     pub advertise: Option<String>,
     /// Address for health and metrics.
     pub http: SocketAddr,
@@ -290,6 +293,8 @@ pub struct Settings {
     pub reserve_bytes: u64,
     /// Memory for cached pages of the store, bytes.
     pub cache_bytes: u64,
+    /// The name of the one loss of the write-ahead file that the operator accepts.
+    pub accepted_wal_loss: Option<String>,
     /// Whether this node keeps actor links to others.
     pub actor_links: bool,
     /// Log level or directives.
@@ -378,6 +383,7 @@ impl Settings {
             no_proxy: file.no_proxy,
             reserve_bytes: file.reserve_bytes.unwrap_or(limits::STORE_RESERVE_BYTES),
             cache_bytes: file.cache_bytes.unwrap_or(64 << 20),
+            accepted_wal_loss: flags.accept_wal_loss.clone(),
             actor_links: file.actor_links.unwrap_or(true),
             log_level: given(&flags.log_level).or(given(&file.log_level)).unwrap_or("info").to_owned(),
             log_format: log_format.or(file.log_format).unwrap_or_default(),
@@ -504,18 +510,10 @@ fn shown(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::net::{IpAddr, Ipv4Addr};
-
     use super::*;
 
     fn host() -> HostFacts {
-        HostFacts {
-            name: "box".to_owned(),
-            cores: 4,
-            is_root: false,
-            home: Some(PathBuf::from("/home/ada")),
-            route: IpAddr::V4(Ipv4Addr::LOCALHOST),
-        }
+        HostFacts { name: "box".to_owned(), cores: 4, is_root: false, home: Some(PathBuf::from("/home/ada")), route: [127, 0, 0, 1].into() }
     }
 
     #[test]

@@ -50,6 +50,7 @@ use crate::config::Settings;
 use crate::daemon::Around;
 use crate::daemon::health::process_status::{HttpRoutes, ProcessStatus};
 use crate::daemon::identity::enrollment::Enrolled;
+use crate::daemon::start::wal_loss::WalLoss;
 use crate::daemon::tasks::seeds;
 
 /// The store's counter that numbers the boots of the data directory.
@@ -254,8 +255,12 @@ pub(crate) fn check_start(settings: &Settings) -> Result<(), Error> {
     std::net::UdpSocket::bind(address).map(drop).map_err(refused)
 }
 
-/// Opens the node's store on a blocking thread.
-pub(crate) async fn open_store(directory: &DataDir, cache_bytes: u64) -> Result<Store, Error> {
+/// Opens the node's store on a blocking thread. `accepted_loss` is the value of `--accept-wal-loss`.
+pub(crate) async fn open_store(
+    directory: &DataDir,
+    cache_bytes: u64,
+    accepted_loss: Option<String>,
+) -> Result<Store, Error> {
     let file = directory.store_file();
     let shown = file.display().to_string();
     let cache_bytes = usize::try_from(cache_bytes).unwrap_or(usize::MAX);
@@ -268,14 +273,15 @@ pub(crate) async fn open_store(directory: &DataDir, cache_bytes: u64) -> Result<
     for file in [&file, &file.with_extension("wal")] {
         make_secret(file).map_err(|source| failed(source.into()))?;
     }
-    let opened = tokio::task::spawn_blocking(move || Store::open_with_cache(&file, cache_bytes)).await;
-    opened.map_err(|source| failed(source.into()))?.map_err(|source| match source {
+
+    let mut loss = WalLoss::new(directory.load_identity()?.as_ref(), accepted_loss);
+    let opening = move || (Store::open_deciding(&file, cache_bytes, |lost| loss.decide(lost)), loss);
+    let (opened, loss) = tokio::task::spawn_blocking(opening).await.map_err(|source| failed(source.into()))?;
+    opened.map_err(|source| match source {
         fleet_store::Error::NewerSchema { .. } => Error::new(source.kind(), format!("use {shown}"))
             .with_next_step("Install the release that the other nodes run. The data is unchanged.")
             .with_source(source),
-        fleet_store::Error::EntriesLost(_) => failed(source.into()).with_next_step(
-            "If you copied the data directory, copy `fleet.wal` too. Otherwise join with an empty directory, or restore a backup.",
-        ),
+        fleet_store::Error::EntriesLost(_) => failed(source.into()).with_next_step(loss.next_step()),
         _ => failed(source.into()),
     })
 }
@@ -598,7 +604,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let directory = DataDir::open(root.path()).unwrap();
         for _ in 0..2 {
-            open_store(&directory, 1 << 20).await.unwrap().close();
+            open_store(&directory, 1 << 20, None).await.unwrap().close();
             let file = std::fs::metadata(directory.store_file()).unwrap();
             assert_eq!(file.permissions().mode() & 0o777, 0o600);
             std::fs::set_permissions(directory.store_file(), std::fs::Permissions::from_mode(0o644)).unwrap();

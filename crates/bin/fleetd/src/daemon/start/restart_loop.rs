@@ -1,8 +1,10 @@
 //! Keeps a node running. HTTP starts first and stops last; the node is restarted when its store or group failed.
 //!
-//! A failure of the first start is returned to the user. Later only a stop request, or actors that fail repeatedly, end
-//! the process: a full disk recovers when space returns, and `/health` reports the state until then.
+//! A failure of the first start is returned to the user. Later, a full disk is waited for without a limit, and `/health`
+//! reports the state until space returns. Any other failure that restarts do not repair ends the process with an error, so
+//! that its service manager can act.
 
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -19,16 +21,13 @@ use crate::config::Settings;
 use crate::daemon::health::probes::Probes;
 use crate::daemon::health::process_status::ProcessStatus;
 use crate::daemon::identity::removal::expelled;
+use crate::daemon::start::restarts::{Next, PAUSE_MIN, Reason, Restarts};
 use crate::daemon::{Beginning, End, Process, run};
 
-/// Shortest pause before a restart within the process, so that a failing disk is not overloaded.
-const PAUSE_MIN: Duration = Duration::from_millis(500);
-/// Longest pause. It ends early if space returns to a full disk.
-const PAUSE_MAX: Duration = Duration::from_secs(15);
-/// Free bytes that must be gained before space counts as returned.
+/// Free bytes that must be gained before space counts as returned. A disk with fewer is full, whatever error it caused.
 const RETURNED_BYTES_MIN: u64 = 1024 * 1024;
-/// A run of at least this length resets the pause.
-const WELL_AFTER: Duration = Duration::from_secs(60);
+/// The reason for a restart without a failure.
+const REQUESTED: &str = "a restart was requested, or the node has a new address or its site was recovered";
 /// Interval of histogram maintenance.
 const METRICS_UPKEEP_EVERY: Duration = Duration::from_secs(5);
 
@@ -36,7 +35,7 @@ const METRICS_UPKEEP_EVERY: Duration = Duration::from_secs(5);
 /// caller's runtime, traffic between nodes on `peer`.
 ///
 /// # Errors
-/// Any failure of the first start; later only actors that fail repeatedly.
+/// Any failure of the first start; later only failures that restarts do not repair.
 pub async fn keep(
     process: Process,
     beginning: Beginning,
@@ -91,49 +90,82 @@ where
     Running: Future<Output = Result<End, Error>>,
 {
     let mut was_up = false;
-    let mut failures = 0;
+    let mut restarts = Restarts::default();
     loop {
         let began = Instant::now();
-        let why = match run().await {
+        let free_before = free_bytes();
+        let ended = run().await;
+        let free_after = free_bytes();
+
+        let has_started = ended.is_ok();
+        let failure = match ended {
             Ok(End::Stopped) => return Ok(()),
             Ok(End::GaveUp) => return Err(gave_up()),
             Ok(End::Expelled) => return Err(expelled()),
-            Ok(End::Restart) => "its store or group stopped, or its address changed".to_owned(),
             Err(error) if !was_up => return Err(error),
-            Err(error) => chain(&error),
+            Ok(End::Restart) => None,
+            Ok(End::Failed(error)) | Err(error) => Some(error),
         };
         was_up = true;
-        failures = if began.elapsed() >= WELL_AFTER { 0 } else { failures + 1 };
-        let pause = pause_after(failures);
-        // On a disk with enough space, changes of free space are unrelated to the failure.
-        let is_full = free_bytes().is_some_and(|free| free < reserve_bytes);
+
+        let is_full = free_after.is_some_and(|free| free < RETURNED_BYTES_MIN);
+        let reason = match &failure {
+            None => Reason::Request,
+            Some(error) if is_full || is_lack_of_space(error) => Reason::FullDisk { has_started },
+            Some(_) => Reason::Failure,
+        };
+        let why = failure.as_ref().map_or_else(|| REQUESTED.to_owned(), |error| chain(error));
+        let pause = match restarts.after(reason, if has_started { began.elapsed() } else { Duration::ZERO }) {
+            Next::RestartAfter(pause) => pause,
+            Next::Exit { failures } => return Err(not_repaired(failures, &why)),
+        };
         tracing::warn!(why, ?pause, "restarting the node in this process");
         standing.down(why);
+
+        // Space may have returned while the start was failing. On a disk with enough space, changes of free space are
+        // unrelated to the failure.
+        let least_free = free_before.into_iter().chain(free_after).min().filter(|free| *free < reserve_bytes);
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
-            () = space_returned(&free_bytes), if is_full => {}
+            () = space_returned(&free_bytes, least_free) => {}
             _ = stop.wait_for(|stop| *stop) => return Ok(()),
         }
     }
 }
 
-/// Resolves when free space has clearly grown: a node that failed because of a full disk can then restart at once.
-async fn space_returned(free_bytes: impl Fn() -> Option<u64>) {
-    let mut least = u64::MAX;
+/// Resolves when free space has clearly grown above `least_free`: a node that failed because of a full disk can then
+/// restart at once. Never resolves without that value.
+async fn space_returned(free_bytes: impl Fn() -> Option<u64>, least_free: Option<u64>) {
+    let Some(mut least) = least_free else { return std::future::pending().await };
     loop {
+        tokio::time::sleep(PAUSE_MIN).await;
         if let Some(free) = free_bytes() {
             least = least.min(free);
             if free - least >= RETURNED_BYTES_MIN {
                 return;
             }
         }
-        tokio::time::sleep(PAUSE_MIN).await;
     }
 }
 
-/// The pause after `failures` short runs in a row: it doubles up to a limit.
-fn pause_after(failures: u32) -> Duration {
-    PAUSE_MIN.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(PAUSE_MAX)
+/// Whether a full disk or an exhausted quota is among the causes of `error`.
+fn is_lack_of_space(error: &Error) -> bool {
+    let causes = std::iter::successors(std::error::Error::source(error), |&cause| cause.source());
+    causes
+        .filter_map(|cause| match cause.downcast_ref::<fleet_store::Error>() {
+            Some(of_store) => of_store.io_cause(),
+            None => cause.downcast_ref::<io::Error>(),
+        })
+        .any(|cause| matches!(cause.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
+}
+
+/// Its kind is never that of the cause, because the unit for systemd does not restart after the exit code for "denied".
+fn not_repaired(failures: u32, why: &str) -> Error {
+    Error::new(
+        ErrorKind::Internal,
+        format!("the node failed {failures} times in a row, and restarts did not help: {why}"),
+    )
+    .with_next_step("Check the disk of the data directory, then restart fleetd (systemd does this automatically).")
 }
 
 fn gave_up() -> Error {
@@ -156,11 +188,27 @@ mod tests {
     use fleet_http_server::FactsSource;
 
     use super::*;
+    use crate::daemon::start::restarts::FAILURES_MAX;
 
     const RESERVE_BYTES: u64 = 64 * 1024 * 1024;
 
     fn failed() -> Result<End, Error> {
-        Err(Error::new(ErrorKind::Internal, "open the store").with_source(std::io::Error::other("no space left")))
+        Err(Error::new(ErrorKind::Internal, "open the store")
+            .with_source(io::Error::new(io::ErrorKind::StorageFull, "no space left")))
+    }
+
+    fn denied() -> Result<End, Error> {
+        Err(Error::new(ErrorKind::PermissionDenied, "listen on port 7000"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn process_exits_if_restarts_do_not_help() {
+        let mut ends: Vec<_> = (0..FAILURES_MAX).map(|_| denied()).collect();
+        ends.push(Ok(End::Restart));
+
+        let error = kept(ends).await.0.expect_err("the node gave up");
+        assert!(error.message.ends_with("restarts did not help: listen on port 7000"), "{error}");
+        assert_eq!(error.kind.exit_code(), 1, "systemd restarts after this code");
     }
 
     /// Runs a node whose runs end as listed in `ends`, last first. Returns the result and the number of runs.
@@ -178,7 +226,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn reopening_a_store_is_retried_until_it_succeeds() {
+    async fn full_disk_is_retried_until_the_store_opens() {
         let mut ends = vec![Ok(End::Stopped)];
         ends.extend((0..20).map(|_| failed()));
         ends.push(Ok(End::Restart));
@@ -232,7 +280,7 @@ mod tests {
             .await
             .expect("a stop was requested");
         let late = began.elapsed() - Duration::from_secs(100);
-        assert!(late <= PAUSE_MIN, "the restart came {late:?} after the space; the longest pause is {PAUSE_MAX:?}");
+        assert!(late <= PAUSE_MIN, "the restart came {late:?} after the space");
     }
 
     #[tokio::test(start_paused = true)]
@@ -253,13 +301,6 @@ mod tests {
         keep_running(stopped, &ProcessStatus::starting(), (free_bytes, RESERVE_BYTES), run)
             .await
             .expect("a stop was requested");
-        assert!(began.elapsed() >= (1..=5).map(pause_after).sum::<Duration>(), "{:?}", began.elapsed());
-    }
-
-    #[test]
-    fn pauses_grow_and_are_bounded() {
-        assert_eq!(pause_after(1), PAUSE_MIN);
-        assert_eq!(pause_after(2), PAUSE_MIN * 2);
-        assert_eq!(pause_after(u32::MAX), PAUSE_MAX);
+        assert!(began.elapsed() >= PAUSE_MIN * (1 + 2 + 4 + 8 + 16), "{:?}", began.elapsed());
     }
 }
