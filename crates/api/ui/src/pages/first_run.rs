@@ -74,6 +74,9 @@ fn join_command(visit: &Visit, token: &CreatedToken, _: &Filled) -> Markup {
             (parts::copyable(&format!("fleetd join --dev --seed {seed} {SECOND_NODE}")))
         } @else {
             (parts::copyable(&format!("fleetd join --seed {seed} --token {}", token.token)))
+            @if seed.parse::<std::net::SocketAddr>().is_ok_and(|address| address.ip().is_loopback()) {
+                p { "That loopback address works only on the node's own machine. For other machines, start the node with " code { "--advertise HOST:PORT" } "." }
+            }
             p { "The token is shown only now. It expires " (time::relative(time_ms(&token.expires_at), visit.now_ms())) "." }
         }
     }

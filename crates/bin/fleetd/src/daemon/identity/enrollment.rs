@@ -18,7 +18,7 @@ use fleet_workflow::text;
 use super::founding_data::Foundation;
 use super::{founding_clock, joining};
 use crate::cli::Secret;
-use crate::config::{HostFacts, Settings};
+use crate::config::Settings;
 use crate::daemon::tasks::own_address::{self, advertised, receives, source_address};
 use crate::daemon::tasks::seeds;
 
@@ -197,7 +197,7 @@ fn found(
         group_id: GroupId::generate(),
         epoch: 1,
         dev: settings.dev,
-        advertise: advertised(settings, HostFacts::read().route),
+        advertise: advertised(settings, own_address::of_machine(settings.listen)),
         gossip_keys: vec![StoredGossipKey { key_id: 1, key: random_key()? }],
         keyring_generation: 0,
         link_secret: None,
@@ -210,11 +210,11 @@ fn found(
     Ok(Enrolled { identity, key, sealing_key, foundation: Some(foundation) })
 }
 
-/// The local address that the kernel would use towards `seed`, or that of the default route if the seed cannot be
+/// The local address that the kernel would use towards `seed`, or that of the machine if the seed cannot be
 /// resolved.
 pub(crate) async fn address_towards(seed: &str, listen: SocketAddr) -> IpAddr {
     let found = tokio::net::lookup_host(seed).await.into_iter().flatten();
-    found.filter_map(source_address).find(|ip| receives(listen, *ip)).unwrap_or_else(|| HostFacts::read().route)
+    found.filter_map(source_address).find(|ip| receives(listen, *ip)).unwrap_or_else(|| own_address::of_machine(listen))
 }
 
 pub(crate) fn random_key() -> Result<[u8; 32], Error> {

@@ -1,5 +1,6 @@
 //! Connects `fleet-diagnostics`, and the `doctor` of `fleet-checks`, to the node.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use fleet_checks::doctor::Doctor;
@@ -9,6 +10,7 @@ use fleet_grpc_server::RunDoctor;
 use fleet_http_server::FactsSource;
 use fleet_membership::Membership;
 use fleet_monitor::Monitor;
+use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
 use futures_util::FutureExt;
 use futures_util::future::{OptionFuture, join};
@@ -17,6 +19,7 @@ use super::{Around, Operations, Parts};
 use crate::config::HostFacts;
 use crate::daemon::Process;
 use crate::daemon::health::process_status::ProcessStatus;
+use crate::daemon::tasks::own_address::{LOOPBACK_PROBLEM, LOOPBACK_REMEDY, is_unreachable};
 use crate::platform;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
@@ -40,15 +43,21 @@ pub(in crate::daemon) fn doctor(around: &Around, parts: &Parts) -> RunDoctor {
     // A development fleet allows everything on purpose.
     let monitor = (!parts.identity.dev).then(|| super::monitor::monitor(around, parts));
     let standing = parts.standing.clone();
+    let loopback = loopback_warning(parts.membership.address(), around.settings.listen);
     Arc::new(move |local_only| {
-        let credentials = standing.credential_checks();
+        let own = standing.credential_checks().into_iter().chain(loopback.clone()).collect();
         let risks = OptionFuture::from(monitor.clone().map(Monitor::risk_checks));
         let both = join(service.clone().checks(local_only), risks);
-        let further =
-            both.map(move |(checks, risks)| [credentials, checks, risks.unwrap_or_default()].concat()).boxed();
+        let further = both.map(move |(checks, risks)| [own, checks, risks.unwrap_or_default()].concat()).boxed();
         let doctor = Arc::clone(&doctor);
         async move { doctor.run(local_only, further).await }.boxed()
     })
+}
+
+/// The warning of a node that `announces` an address which other machines cannot reach.
+fn loopback_warning(announces: SocketAddr, listen: SocketAddr) -> Option<Check> {
+    let detail = format!("{LOOPBACK_PROBLEM}: {announces}");
+    is_unreachable(announces, listen).then(|| Check::warn("own address", detail, LOOPBACK_REMEDY))
 }
 
 fn service(process: &Process, parts: &Parts) -> DiagnosticsService {

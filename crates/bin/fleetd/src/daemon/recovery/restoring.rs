@@ -17,12 +17,12 @@ use fleet_trust::identity::{DataDir, FORMAT_VERSION, Identity, StoredGossipKey, 
 use fleet_trust::node_key::NodeKey;
 
 use crate::cli::RestoreFlags;
-use crate::config::{HostFacts, Settings};
+use crate::config::Settings;
 use crate::daemon::identity::enrollment::random_key;
 use crate::daemon::identity::founding_clock;
 use crate::daemon::identity::founding_data::Foundation;
 use crate::daemon::start::parts::proxies;
-use crate::daemon::tasks::own_address::advertised;
+use crate::daemon::tasks::own_address::{advertised, of_machine};
 use crate::terminal::say;
 
 /// The directory in which the archive is unpacked, in the data directory.
@@ -235,7 +235,7 @@ fn identity(backup: &Unpacked, settings: &Settings, fleet_id: FleetId, epoch: u6
         group_id: founding.group,
         epoch,
         dev: founding.dev,
-        advertise: advertised(settings, HostFacts::read().route),
+        advertise: advertised(settings, of_machine(settings.listen)),
         gossip_keys: vec![StoredGossipKey { key_id: 1, key: random_key()? }],
         keyring_generation: 0,
         link_secret: keys.and_then(|keys| keys.link_secret.as_slice().try_into().ok()),
