@@ -19,8 +19,8 @@ node:
   data-dir: null
   # Address for gRPC (TCP) and gossip (UDP). (--listen, FLEET_LISTEN)
   listen: 0.0.0.0:7000
-  # `host:port` at which other nodes reach this one. Default: `listen`, or the address of the default route.
-  # (--advertise, FLEET_ADVERTISE)
+  # `host:port` at which other nodes reach this one. Default: `listen`, or the address towards the seed, of the default route,
+  # or of a network interface. (--advertise, FLEET_ADVERTISE)
   advertise: null
   # Address for health, metrics and the HTTP API. (--http, FLEET_HTTP)
   http: 0.0.0.0:8000

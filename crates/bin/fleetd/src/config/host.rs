@@ -1,6 +1,5 @@
 //! Facts about this machine that determine defaults. They are read once, so the settings are a pure function of values.
 
-use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::path::PathBuf;
 
 use crate::platform;
@@ -16,8 +15,6 @@ pub struct HostFacts {
     pub is_root: bool,
     /// The user's home directory.
     pub home: Option<PathBuf>,
-    /// Address of the default route, loopback if there is none.
-    pub route: IpAddr,
 }
 
 impl HostFacts {
@@ -29,7 +26,6 @@ impl HostFacts {
             cores: Self::cores(),
             is_root: platform::is_root(),
             home: std::env::var_os("HOME").map(PathBuf::from),
-            route: default_route_address().unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),
         }
     }
 
@@ -37,11 +33,4 @@ impl HostFacts {
     pub(crate) fn cores() -> u32 {
         std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(u32::MAX))
     }
-}
-
-/// The source address that the kernel would use towards a documentation address (RFC 5737); nothing is sent.
-fn default_route_address() -> Option<IpAddr> {
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    socket.connect((Ipv4Addr::new(192, 0, 2, 1), 9)).ok()?;
-    socket.local_addr().ok().map(|address| address.ip()).filter(|address| !address.is_unspecified())
 }

@@ -513,7 +513,7 @@ mod tests {
     use super::*;
 
     fn host() -> HostFacts {
-        HostFacts { name: "box".to_owned(), cores: 4, is_root: false, home: Some(PathBuf::from("/home/ada")), route: [127, 0, 0, 1].into() }
+        HostFacts { name: "box".to_owned(), cores: 4, is_root: false, home: Some(PathBuf::from("/home/ada")) }
     }
 
     #[test]

@@ -9,10 +9,14 @@ use fleet_trust::identity::DataDir;
 use super::parts::{Parts, admin_file};
 use crate::config::Settings;
 use crate::daemon::identity::founding_data::Foundation;
+use crate::daemon::tasks::own_address::{LOOPBACK_PROBLEM, LOOPBACK_REMEDY, is_unreachable};
 use crate::terminal::say;
 
 /// Number of machines that the first token admits.
 const FIRST_JOINERS_MAX: u32 = 9;
+/// The next step for a founder that listens only on loopback.
+const LISTEN_REMEDY: &str =
+    "To add other machines, start fleetd with another address in `--listen`, and in `--advertise` if that is set.";
 
 /// Greets the founder of a fleet once, regardless of restarts and of the credential file. A failure is logged, and
 /// the next start tries again. A development fleet has no credential; its nodes print their web address at every start.
@@ -25,6 +29,10 @@ pub(crate) async fn greet(parts: &Parts, settings: &Settings, directory: &DataDi
         http = %settings.http,
         "ready for work"
     );
+    let address = parts.membership.address();
+    if is_unreachable(address, settings.listen) {
+        tracing::warn!(%address, next = LOOPBACK_REMEDY, "{LOOPBACK_PROBLEM}");
+    }
     if identity.dev {
         say(format_args!("The web UI is at http://{}/", settings.http));
     }
@@ -33,13 +41,13 @@ pub(crate) async fn greet(parts: &Parts, settings: &Settings, directory: &DataDi
     }
     // Only the root signs operators' credentials, so only the first site issues them.
     let is_written = identity.dev || !identity.keeps_registry() || admin_file(directory).exists();
-    let greeted = if is_written { Ok(()) } else { write_welcome(parts, directory).await };
+    let greeted = if is_written { Ok(()) } else { write_welcome(parts, settings, directory).await };
     if let Err(error) = greeted.and_then(|()| Foundation::forget(directory)) {
         tracing::warn!(error = fleet_core::error::chain(&error), "the founding was not completed; restart fleetd");
     }
 }
 
-async fn write_welcome(parts: &Parts, directory: &DataDir) -> Result<(), Error> {
+async fn write_welcome(parts: &Parts, settings: &Settings, directory: &DataDir) -> Result<(), Error> {
     let identity = &parts.identity;
     let authority = parts.trust.authority(&parts.site.reader()?)?;
     let (credential, facts) = authority.issue_credential(vec![identity.advertise.clone()], parts.trust.now())?;
@@ -50,6 +58,10 @@ async fn write_welcome(parts: &Parts, directory: &DataDir) -> Result<(), Error> 
     let path = admin_file(directory);
     credential.write(&path)?;
     tell(&path.display().to_string(), &identity.advertise, &token);
+    if parts.membership.address().ip().is_loopback() {
+        say(format_args!("Warning: that command works only on this machine, because {LOOPBACK_PROBLEM}."));
+        say(if settings.listen.ip().is_loopback() { LISTEN_REMEDY } else { LOOPBACK_REMEDY });
+    }
     Ok(())
 }
 

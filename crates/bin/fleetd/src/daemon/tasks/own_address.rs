@@ -1,13 +1,18 @@
 //! The address that other nodes use for this one. A machine may receive another address at any time, for example with a
 //! new DHCP lease. The node then restarts within its process and announces the address.
+//!
+//! Without a setting, the address is that of the route to the other nodes, else that of the default route, else that of a
+//! network interface. A machine with none of these announces loopback, warns, and changes as soon as its network is up.
 
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+mod interfaces;
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use fleet_trust::identity::Identity;
 use tokio::sync::watch;
 
-use crate::config::{HostFacts, Settings};
+use crate::config::Settings;
 
 /// How often the machine's addresses are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
@@ -16,6 +21,38 @@ const CHECK_EVERY: Duration = Duration::from_secs(5);
 const CHECKS_MIN: u32 = 8;
 /// Time limit for resolving a name.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(3);
+/// An address for documentation (RFC 5737). Only a default route leads there.
+const ELSEWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 9);
+
+/// The problem of a node that announces loopback.
+pub(crate) const LOOPBACK_PROBLEM: &str = "this node announces a loopback address, which other machines cannot reach";
+/// The next step for such a node.
+pub(crate) const LOOPBACK_REMEDY: &str = "Connect this machine to a network, or start fleetd with `--advertise HOST:PORT` and an address that others can reach.";
+
+/// Whether a node that is open to other machines `announces` an address that they cannot reach.
+pub(crate) fn is_unreachable(announces: SocketAddr, listen: SocketAddr) -> bool {
+    announces.ip().to_canonical().is_loopback() && !listen.ip().is_loopback()
+}
+
+/// The address of this machine for a node that knows no other node; loopback if the machine has no network.
+pub(crate) fn of_machine(listen: SocketAddr) -> IpAddr {
+    let found = machine_addresses(listen);
+    if found.len() > 1 && listen.ip().is_unspecified() {
+        tracing::info!(
+            ?found,
+            "no default route: unless --advertise is set, the node announces the first of these addresses"
+        );
+    }
+    found.first().copied().unwrap_or(Ipv4Addr::LOCALHOST.into())
+}
+
+/// The address of the default route, else those of the interfaces, best first.
+fn machine_addresses(listen: SocketAddr) -> Vec<IpAddr> {
+    match source_address(ELSEWHERE).filter(|ip| !ip.is_unspecified() && !ip.is_loopback()) {
+        Some(ip) => vec![ip],
+        None => interfaces::addresses().into_iter().filter(|ip| receives(listen, *ip)).collect(),
+    }
+}
 
 /// `host:port` for other nodes: the configured address, else the listen address, else `ip` with the listening port.
 pub(crate) fn advertised(settings: &Settings, ip: IpAddr) -> String {
@@ -30,10 +67,14 @@ fn is_configured(settings: &Settings) -> bool {
     settings.advertise.is_some() || !settings.listen.ip().is_unspecified()
 }
 
-/// The address after a start: the previous one, unless the settings have another host or port.
+/// The address after a start: the previous one, unless the settings have another host or port, or the fleet was founded
+/// without a network.
 pub(crate) fn at_start(settings: &Settings, identity: &Identity) -> String {
     match ip_of(&identity.advertise) {
         None if !is_configured(settings) => identity.advertise.clone(),
+        Some(ip) if ip.is_loopback() && identity.contacts.is_empty() => {
+            advertised(settings, of_machine(settings.listen))
+        }
         ip => advertised(settings, ip.unwrap_or(settings.listen.ip())),
     }
 }
@@ -87,7 +128,7 @@ fn ip_of(address: &str) -> Option<IpAddr> {
     address.rsplit_once(':').and_then(|(host, _)| host.trim_matches(['[', ']']).parse().ok())
 }
 
-/// The address that this machine sends from towards the first of `places` that has a route, else of the default route.
+/// The address that this machine sends from towards the first of `places` that has a route, else its own.
 async fn outgoing(places: &[String], listen: SocketAddr) -> Option<IpAddr> {
     let is_usable = |ip: &IpAddr| !ip.is_loopback() && receives(listen, *ip);
     for place in places {
@@ -98,7 +139,7 @@ async fn outgoing(places: &[String], listen: SocketAddr) -> Option<IpAddr> {
             return Some(ip);
         }
     }
-    Some(HostFacts::read().route).filter(is_usable)
+    machine_addresses(listen).first().copied()
 }
 
 /// Whether a node that listens on `listen` receives the protocol of `ip`. With 0.0.0.0, it does not receive IPv6.
@@ -106,14 +147,16 @@ pub(crate) fn receives(listen: SocketAddr, ip: IpAddr) -> bool {
     ip.is_ipv4() || listen.is_ipv6()
 }
 
-/// Sets `restart` when the machine has had another address than the advertised one for some time.
+/// Sets `restart` when the machine has had another address than the advertised one for some time. Loopback is replaced at
+/// once.
 pub(crate) async fn watch(settings: Settings, identity: Identity, places: Vec<String>, restart: watch::Sender<bool>) {
     let (mut seen, mut checks) = (identity.advertise.clone(), 0);
+    let checks_min = if ip_of(&identity.advertise).is_some_and(|ip| ip.is_loopback()) { 1 } else { CHECKS_MIN };
     while !is_configured(&settings) {
         tokio::time::sleep(CHECK_EVERY).await;
         let now = current(&settings, &identity, &places).await;
         checks = if now == seen { checks + 1 } else { 1 };
-        if now != identity.advertise && checks >= CHECKS_MIN {
+        if now != identity.advertise && checks >= checks_min {
             tracing::warn!(
                 before = identity.advertise,
                 now,

@@ -11,8 +11,8 @@ use fleet_site_access::Site;
 use fleet_store::record::{NodeRecord, NodeStanding};
 use fleet_trust::identity::Identity;
 
-use super::own_address::receives;
-use crate::config::{HostFacts, Settings};
+use super::own_address::{of_machine, receives};
+use crate::config::Settings;
 use crate::daemon::identity::enrollment::Beginning;
 
 /// Pause between two searches.
@@ -22,7 +22,7 @@ const NAME_TIMEOUT: Duration = Duration::from_secs(3);
 /// Most addresses contacted per name.
 const ADDRESSES_PER_NAME_MAX: usize = 4;
 
-/// This node's gossip address for others: `advertise`, or the address of the default route while that name does not
+/// This node's gossip address for others: `advertise`, or the address of the machine while that name does not
 /// resolve.
 pub(crate) async fn own_address(advertise: &str, listen: SocketAddr) -> SocketAddr {
     if let Ok(address) = advertise.parse() {
@@ -32,8 +32,8 @@ pub(crate) async fn own_address(advertise: &str, listen: SocketAddr) -> SocketAd
         return address;
     }
     let port = advertise.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).unwrap_or_default();
-    let address = SocketAddr::new(HostFacts::read().route, port);
-    tracing::warn!(advertise, %address, "this node's name does not resolve: using the address of the default route");
+    let address = SocketAddr::new(of_machine(listen), port);
+    tracing::warn!(advertise, %address, "this node's name does not resolve: using the address of the machine");
     address
 }
 
