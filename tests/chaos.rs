@@ -20,9 +20,11 @@ mod load;
 mod many;
 mod narrow;
 mod network;
+mod no_gateway;
 mod outcome;
 mod overload;
 mod plan;
+mod refills;
 mod run;
 mod saturated;
 mod scenarios;
@@ -81,6 +83,34 @@ fn power_cut_loses_unsynced_data() {
 fn jobs_continue_with_warnings_on_full_disks() {
     let _machine = lock_machine();
     block_on(full_disk::check_that_jobs_continue_with_warnings());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn node_recovers_from_three_full_disks() {
+    let _machine = lock_machine();
+    block_on(refills::check_that_the_node_recovers(3, seed_for("refills")));
+}
+
+#[test]
+#[ignore = "slow: chaos, needs root"]
+fn node_recovers_from_fifty_full_disks() {
+    let _machine = lock_machine();
+    block_on(refills::check_that_the_node_recovers(50, seed_for("fifty refills")));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn nodes_without_a_gateway_find_their_addresses() {
+    let _machine = lock_machine();
+    block_on(no_gateway::check_that_two_nodes_find_their_addresses());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn loopback_address_warns_until_the_network_is_up() {
+    let _machine = lock_machine();
+    block_on(no_gateway::check_that_loopback_warns_until_the_network_is_up());
 }
 
 #[test]
