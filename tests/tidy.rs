@@ -339,8 +339,8 @@ fn is_test_file(path: &Path) -> bool {
     stem == "tests" || stem.ends_with("_tests") || path.iter().any(|part| part == "tests" || part == "fixtures")
 }
 
-/// The lines of a file without what is there for tests only, each with its number: wherever that stands, what comes after
-/// it counts.
+/// The lines of production code in a file, each with its number. Blank lines, comments and items for tests are left out, so
+/// that no limit discourages them.
 fn production_lines(text: &str) -> Vec<(usize, &str)> {
     let mut numbered = (1..).zip(text.lines());
     let mut lines = Vec::new();
@@ -348,7 +348,7 @@ fn production_lines(text: &str) -> Vec<(usize, &str)> {
         if line.trim() == "#[cfg(test)]" {
             let indent = &line[..line.len() - line.trim_start().len()];
             skip_item(&mut numbered, indent);
-        } else {
+        } else if !line.trim().is_empty() && !line.trim_start().starts_with("//") {
             lines.push((number, line));
         }
     }
@@ -368,11 +368,17 @@ fn skip_item<'a>(numbered: &mut impl Iterator<Item = (usize, &'a str)>, indent: 
 fn what_stands_after_a_test_module_is_seen() {
     let text = "mod a;\n#[cfg(test)]\nmod a_tests;\nmod b;\n\n#[cfg(test)]\n#[path = \"c.rs\"]\nmod c {\n    fn d() {}\n}\n\
                 fn e() {\n    f();\n}\nimpl G {\n    #[cfg(test)]\n    fn h() {\n        i();\n    }\n}";
-    let seen: Vec<_> = production_lines(text).into_iter().filter(|(_, line)| !line.is_empty()).collect();
     let expected =
         [(1, "mod a;"), (4, "mod b;"), (11, "fn e() {"), (12, "    f();"), (13, "}"), (14, "impl G {"), (19, "}")];
-    assert_eq!(seen, expected);
+    assert_eq!(production_lines(text), expected);
     assert_eq!(functions(text), [(11, "e".to_owned(), 3)]);
+}
+
+#[test]
+fn blank_lines_and_comments_are_not_counted() {
+    let text = "//! A module.\n\n/// A function.\nfn a() {\n    b(); // Why.\n    \n    // Why.\n    c();\n}";
+    assert_eq!(production_lines(text), [(4, "fn a() {"), (5, "    b(); // Why."), (8, "    c();"), (9, "}")]);
+    assert_eq!(functions(text), [(4, "a".to_owned(), 4)]);
 }
 
 /// Names under `[section]` of a manifest.
