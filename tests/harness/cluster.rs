@@ -1,9 +1,7 @@
 //! A fleet of real `fleetd` processes on loopback, with its own directory. Dropping it ends the processes; data and
 //! logs are kept if the test failed.
 
-use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use fleet_core::ErrorKind;
@@ -11,6 +9,7 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::{ClientOptions, Credential, FleetConnection};
 
 use super::node::{Machine, TestNode};
+pub(crate) use super::ports::free_port;
 use super::wait::until;
 
 /// Time limit for a node to respond, and a group to get its voters, on a busy machine.
@@ -292,24 +291,4 @@ pub(crate) fn voter_count(nodes: usize) -> usize {
         3 | 4 => 3,
         _ => 5,
     }
-}
-
-/// Ports for nodes. They are below the range for outgoing connections, which could take a node's port while the node is
-/// not listening.
-const NODE_PORTS: std::ops::Range<u16> = 20_000..32_000;
-
-/// A loopback port that is free for TCP and UDP. This process returns it only once until it has used all ports.
-pub(crate) fn free_port() -> u16 {
-    static GIVEN: AtomicU32 = AtomicU32::new(0);
-    let count = NODE_PORTS.len() as u32;
-    // Test programs that run at the same time start at different ports.
-    let first = std::process::id().wrapping_mul(97);
-    for _ in 0..count {
-        let offset = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed)) % count;
-        let port = NODE_PORTS.start + u16::try_from(offset).expect("the range is one of ports");
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() && UdpSocket::bind(("127.0.0.1", port)).is_ok() {
-            return port;
-        }
-    }
-    panic!("no port of {NODE_PORTS:?} is free");
 }

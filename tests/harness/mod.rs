@@ -11,6 +11,7 @@ pub(crate) mod holdings;
 pub(crate) mod jobs;
 pub(crate) mod judge;
 pub(crate) mod node;
+mod ports;
 pub(crate) mod processes;
 pub(crate) mod raw;
 pub(crate) mod recorder;

@@ -6,5 +6,7 @@ mod command_line;
 mod desktop;
 mod http;
 mod office;
+#[path = "../../../../tests/harness/ports.rs"]
+mod ports;
 mod recorder;
 mod reserved;

@@ -4,4 +4,6 @@ mod calls;
 mod closed_port;
 mod http;
 mod messages;
+#[path = "../../../../tests/harness/ports.rs"]
+mod ports;
 mod tls;

@@ -1,22 +1,19 @@
 //! Runs a server of another project on loopback, in a temporary folder and never as root.
 
 use std::fs::{self, File};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
 use crate::client::{eventually, installed};
+pub(super) use crate::ports::free_port;
 
 const NOBODY: u32 = 65_534;
-/// Below the ports of outgoing connections.
-const FIRST_PORT: u16 = 11_000;
-const PORTS: u16 = 3000;
 
 /// A folder with `ca.pem`, and `cert.pem` and `key.pem` for 127.0.0.1. Dropping it stops its server.
 pub(super) struct Daemon {
@@ -32,13 +29,6 @@ pub(super) fn find(name: &str) -> PathBuf {
     let folders =
         versions.map(|version| version.path().join("bin")).chain(["/usr/sbin", "/usr/bin"].map(PathBuf::from));
     folders.map(|folder| folder.join(name)).find(|path| path.is_file()).unwrap_or_else(|| installed(name))
-}
-
-pub(super) fn free_port() -> u16 {
-    static GIVEN: AtomicU16 = AtomicU16::new(0);
-    let first = (std::process::id() % u32::from(PORTS)) as u16;
-    let mut ports = (0..PORTS).map(|_| FIRST_PORT + (first + GIVEN.fetch_add(1, Ordering::Relaxed)) % PORTS);
-    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).expect("a port is free")
 }
 
 impl Daemon {

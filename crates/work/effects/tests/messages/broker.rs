@@ -1,17 +1,15 @@
 //! Starts brokers for tests. Each has its own port and directory.
 
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-/// A range of ports below those for outgoing connections and those of test nodes.
-const FIRST_PORT: u16 = 14_000;
-const PORTS: u16 = 6_000;
+pub(crate) use crate::ports::free_port;
+
 /// Timeout for a broker to start. RabbitMQ needs twenty seconds on a machine that does nothing else.
 const BOUND: Duration = Duration::from_secs(100);
 
@@ -70,17 +68,6 @@ pub(crate) fn find(program: &str) -> PathBuf {
     let folders = folders.chain(["/usr/sbin", "/usr/local/sbin"].map(PathBuf::from));
     let found = folders.map(|folder| folder.join(program)).find(|file| file.is_file());
     found.unwrap_or_else(|| panic!("`{program}` is not installed; run .ci/install"))
-}
-
-/// A loopback port that is free. This process returns it only once until it has used all ports.
-pub(crate) fn free_port() -> u16 {
-    static GIVEN: AtomicU16 = AtomicU16::new(0);
-    let first = (std::process::id() % u32::from(PORTS)) as u16;
-    let free = |_: &u16| {
-        let port = FIRST_PORT + (first + GIVEN.fetch_add(1, Ordering::Relaxed)) % PORTS;
-        TcpListener::bind(("127.0.0.1", port)).is_ok().then_some(port)
-    };
-    (0..PORTS).find_map(|place| free(&place)).expect("a port is free")
 }
 
 impl Broker {
