@@ -284,7 +284,8 @@ fn root() -> &'static Path {
 }
 
 /// The folders in `crates`, from the lowest layer to the highest. Each holds crates, except `node`, which is one.
-const LAYERS: [&str; 10] = ["base", "language", "cluster", "node", "work", "services", "api", "ops", "bin", "testing"];
+const LAYERS: [&str; 11] =
+    ["base", "language", "cluster", "node", "site", "work", "services", "api", "ops", "bin", "testing"];
 
 /// The folders of all crates.
 fn crates() -> Vec<PathBuf> {
@@ -429,6 +430,27 @@ fn crates_use_only_whom_they_may() {
         }
     }
     report("an edge between crates that the architecture does not have", problems);
+}
+
+/// The position of a crate's layer in [`LAYERS`].
+fn layer(name: &str) -> usize {
+    let folder = folder(name);
+    LAYERS.iter().position(|layer| folder.starts_with(root().join("crates").join(layer))).expect("it is in a layer")
+}
+
+#[test]
+fn no_crate_may_use_a_higher_layer() {
+    let mut problems = Vec::new();
+    for (name, allowed) in EDGES {
+        for higher in allowed.iter().filter(|used| layer(used) > layer(name)) {
+            problems.push(format!(
+                "{name} in `{}` may use {higher} in `{}`",
+                LAYERS[layer(name)],
+                LAYERS[layer(higher)]
+            ));
+        }
+    }
+    report("EDGES contradicts the order of the layers; move a crate, or invert the dependency", problems);
 }
 
 #[test]

@@ -71,7 +71,8 @@ mod tests {
     use super::*;
 
     /// The crates whose errors reach the callers of a node.
-    const SERVERS: [&str; 6] = ["api/grpc-server", "api/operations", "cluster", "node", "ops", "work/job-runtime"];
+    const SERVERS: [&str; 8] =
+        ["api/grpc-server", "api/listener", "api/operations", "cluster", "node", "ops", "site", "work/job-runtime"];
     /// The flags of `fleetd` that its messages name.
     const OF_FLEETD: [&str; 6] = ["config", "data-dir", "dev", "name", "site", "token"];
 
