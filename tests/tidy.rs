@@ -14,12 +14,13 @@ const EDGES: &[(&str, &[&str])] = &[
     ("effect-api", &["core", "journal"]),
     ("tables", &[]),
     ("smtp", &[]),
-    ("tool-server", &["tables"]),
+    ("tool-api", &[]),
+    ("tool-server", &["tables", "tool-api"]),
     ("fleet-tools", &["smtp", "tables", "tool-server"]),
     ("import", &["core", "workflow", "schedule"]),
     ("batch", &["core", "tables", "workflow", "import"]),
     ("code", &["core", "workflow"]),
-    ("effects", &["core", "workflow", "code", "effect-api", "tool-server"]),
+    ("effects", &["core", "workflow", "code", "effect-api", "tool-api"]),
     ("store", &["core", "journal", "contracts"]),
     ("membership", &["core"]),
     ("replication", &["core", "store"]),
@@ -30,7 +31,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("http-server", &["core", "protocol", "operations", "journal"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
     ("operations", &["core", "contracts", "protocol", "schedule"]),
-    ("rest", &["core", "contracts", "protocol", "operations", "http-server", "tool-server", "schedule"]),
+    ("rest", &["core", "contracts", "protocol", "operations", "http-server", "tool-api", "schedule"]),
     ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
     (
@@ -105,6 +106,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "import",
             "compose",
             "batch",
+            "tool-server",
         ],
     ),
     ("features", &[]),
@@ -200,6 +202,7 @@ const FLEETD_USES: &[&str] = &[
     "maintenance",
     "monitor",
     "secrets",
+    "tool-server",
 ];
 
 const GRPC_USERS: &[&str] = &[

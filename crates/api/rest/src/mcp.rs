@@ -8,7 +8,7 @@ mod message;
 mod tools;
 
 use fleet_core::Error;
-use fleet_tool_server::protocol::agreed_version;
+use fleet_tool_api::protocol::agreed_version;
 use serde_json::{Value, json};
 
 use fleet_operations::Calls;

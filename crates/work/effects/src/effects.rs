@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use fleet_core::{Clock, JobId, Timestamp, site_clock};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-use fleet_tool_server::files::reserved::ReservedFolders;
+use fleet_tool_api::reserved::ReservedFolders;
 use fleet_workflow::dsl::call::code::CodeLanguage;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};

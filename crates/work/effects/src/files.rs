@@ -7,8 +7,8 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use fleet_tool_server::Failure;
-use fleet_tool_server::files::reserved::{Extent, ReservedFolders};
+use fleet_tool_api::Failure;
+use fleet_tool_api::reserved::{Extent, ReservedFolders};
 use fleet_workflow::machine::effect::{Authentication, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
 

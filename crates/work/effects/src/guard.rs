@@ -25,7 +25,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use crate::error::Error;
-use crate::{platform, tools};
+use crate::platform;
 
 /// First argument of a guard.
 const GUARD_WORD: &str = "__fleet-guard";
@@ -34,15 +34,13 @@ const LOCK_NAME: &str = "guards.lock";
 /// Interval between attempts to take the lock.
 const LOCK_POLL: Duration = Duration::from_millis(20);
 
-/// Runs this process as a guard or as the tool server `files` if `args` (with the program's name first) request it, and returns its exit code. Every
-/// binary that runs effects must call this at the beginning of `main`, before it starts a thread or reads its
-/// arguments.
+/// Runs this process as a guard if `args` (with the program's name first) request it, and returns its exit code. Every
+/// binary that runs effects must call this at the beginning of `main`, before it starts a thread or reads its arguments.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Option<ExitCode> {
     let mut args = args.into_iter().skip(1);
     match args.next()?.to_str()? {
         GUARD_WORD => Some(run_guard(args.next().map(PathBuf::from))),
         platform::LAUNCH_WORD => Some(platform::exec_program(args)),
-        tools::FILES_WORD => Some(tools::serve_files()),
         _ => None,
     }
 }

@@ -35,8 +35,8 @@ pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
 pub use fleet_code::language_of;
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, LeaseKeeper};
-pub use fleet_tool_server::BrowserDefaults;
-pub use fleet_tool_server::files::reserved::{Extent, ReservedFolders};
+pub use fleet_tool_api::BrowserDefaults;
+pub use fleet_tool_api::reserved::{Extent, ReservedFolders};
 
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;

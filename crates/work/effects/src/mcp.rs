@@ -15,7 +15,7 @@ mod remote_session;
 pub(crate) use over_http::Server;
 pub(crate) use remote_session::RemoteSession;
 
-use fleet_tool_server::protocol::SESSIONLESS;
+use fleet_tool_api::protocol::SESSIONLESS;
 use fleet_workflow::machine::effect::call::McpRequest;
 use fleet_workflow::machine::event::ErrorObject;
 use serde_json::{Map, Value, json};

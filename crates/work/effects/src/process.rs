@@ -27,7 +27,7 @@ use std::time::Duration;
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-use fleet_tool_server::files::reserved::Extent;
+use fleet_tool_api::reserved::Extent;
 use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::Value;

@@ -20,14 +20,13 @@ use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
 use self::connection::Connector;
 pub use self::installed::InstalledTools;
-pub(crate) use self::installed::{FILES_WORD, serve_files};
 use self::session::{Call, Session};
 use crate::effects::{Options, while_allowed};
 use crate::http::HttpClient;
 use crate::secrets::Mask;
 
 /// Largest message of a server, bytes: its files in Base64, and its result as text and as JSON.
-pub(crate) const MESSAGE_BYTES_MAX: usize = fleet_tool_server::FILE_BYTES_MAX / 2 * 3;
+pub(crate) const MESSAGE_BYTES_MAX: usize = fleet_tool_api::FILE_BYTES_MAX / 2 * 3;
 
 /// The session of one job and server. A call holds the lock while it runs.
 type Slot = Arc<tokio::sync::Mutex<Option<Session>>>;

@@ -3,25 +3,39 @@
 //! The public modules also serve the other servers that read and write files or tables.
 
 mod content;
-pub mod disk;
 mod folders;
 mod pack;
 mod records;
-pub mod reserved;
 pub mod table;
 mod unpack;
 
+use std::ffi::OsString;
+use std::io;
+use std::process::ExitCode;
+
+use fleet_tool_api::FILES_WORD;
 use serde_json::Value;
 
-pub use content::media_type;
+pub use fleet_tool_api::{disk, media_type, reserved};
 pub use folders::matcher;
 
-use crate::{Call, Failure, Server, Toolset};
+use crate::{Call, Failure, Server, Toolset, stdio};
 
 /// Largest result of a tool, in bytes of JSON. Every job can take it, so a tool can undo its work before it refuses a larger one.
 pub const RESULT_BYTES_MAX: usize = 1_000_000;
 /// The same for the content of a file, whose reading changes nothing. A message has it twice, and may have 48 MiB.
 pub const CONTENT_BYTES_MAX: usize = 20_000_000;
+
+/// Runs this process as the server `files` if `args` (with the program's name first) request it, and returns its exit code.
+/// Every program that runs effects must call this at the beginning of `main`.
+pub fn main(args: impl IntoIterator<Item = OsString>) -> Option<ExitCode> {
+    if args.into_iter().nth(1)? != FILES_WORD {
+        return None;
+    }
+
+    let served = stdio::serve("files", &mut *server(), io::stdin().lock(), io::stdout().lock());
+    Some(if served.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
 
 /// A new session.
 pub fn server() -> Box<dyn Server> {

@@ -1,6 +1,6 @@
 //! The messages of the protocol (JSON-RPC 2.0) and its versions. Pure.
 
-use fleet_tool_server::protocol::{SESSIONLESS, VERSIONS_WITH_SESSIONS};
+use fleet_tool_api::protocol::{SESSIONLESS, VERSIONS_WITH_SESSIONS};
 use serde_json::{Value, json};
 
 use super::Reply;
@@ -128,7 +128,7 @@ impl Refusal {
 
 #[cfg(test)]
 mod tests {
-    use fleet_tool_server::protocol::agreed_version;
+    use fleet_tool_api::protocol::agreed_version;
 
     use super::*;
 

@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use fleet_core::limits::EARLY_RESULT_BYTES_MAX;
-use fleet_tool_server::files::media_type;
+use fleet_tool_api::media_type;
 use fleet_workflow::machine::effect::{Authentication, HttpFiles, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
 use reqwest::header::{

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fleet_core::BootInstant;
-use fleet_tool_server::files::reserved::Extent;
+use fleet_tool_api::reserved::Extent;
 use serde_json::Value;
 
 use super::container::configures_client;

@@ -1,8 +1,8 @@
 //! The connection to a tool server, a child process or a server over HTTP, with the handshake before its first call.
 
 use fleet_effect_api::{EffectContext, EffectReport};
-use fleet_tool_server::files::reserved;
-use fleet_tool_server::protocol::IDEMPOTENCY_KEY;
+use fleet_tool_api::protocol::IDEMPOTENCY_KEY;
+use fleet_tool_api::reserved;
 use fleet_workflow::machine::effect::call::{McpRequest, McpTransport};
 use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::ErrorObject;

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{ExitCode, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
+use fleet_tool_api::FILES_WORD;
 use fleet_workflow::dsl::tools::{STANDARD_SERVERS, TOOL_WORD};
 use fleet_workflow::machine::event::ErrorObject;
 use serde::Deserialize;
@@ -16,8 +16,6 @@ use crate::effects::BaseEnvironment;
 use crate::platform;
 use crate::process::Server;
 
-/// First argument of this program as the server `files`.
-pub(crate) const FILES_WORD: &str = "__fleet-files";
 const FILES: &str = "files";
 const PROGRAM: &str = "fleet-tools";
 /// Time for `fleet-tools` to list its servers.
@@ -142,11 +140,4 @@ impl InstalledTools {
         let listing: Listing = serde_json::from_slice(&output.stdout).map_err(|why| failed(&why))?;
         Ok((program, listing.servers))
     }
-}
-
-/// Runs this process as the server `files`.
-pub(crate) fn serve_files() -> ExitCode {
-    let mut server = fleet_tool_server::files::server();
-    let served = fleet_tool_server::stdio::serve(FILES, &mut *server, io::stdin().lock(), io::stdout().lock());
-    if served.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

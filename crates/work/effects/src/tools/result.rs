@@ -7,7 +7,7 @@ use fleet_core::Digest;
 use fleet_core::limits::JOB_FILE_BYTES_MAX;
 use fleet_core::text::cut;
 use fleet_effect_api::EffectReport;
-use fleet_tool_server::protocol::{ERROR, FILE_URI, HAS_STATE};
+use fleet_tool_api::protocol::{ERROR, FILE_URI, HAS_STATE};
 use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::{ErrorObject, JobFile, Outcome, ToolSession};
 use serde_json::{Value, json};
@@ -16,7 +16,7 @@ use crate::secrets::Mask;
 use crate::{mcp, rpc};
 
 // The toolkit has its own constant, because it uses no other crate of this project.
-const _: () = assert!(fleet_tool_server::FILE_BYTES_MAX == JOB_FILE_BYTES_MAX);
+const _: () = assert!(fleet_tool_api::FILE_BYTES_MAX == JOB_FILE_BYTES_MAX);
 
 /// Most files in one result.
 const FILES_MAX: usize = 64;

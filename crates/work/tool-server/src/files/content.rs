@@ -14,34 +14,11 @@ use serde_json::{Value, json};
 
 use super::disk::{self, cannot, refuse};
 use super::table::explain;
-use super::{CONTENT_BYTES_MAX, exceeds};
+use super::{CONTENT_BYTES_MAX, exceeds, media_type};
 use crate::{FILE_BYTES_MAX, Failure, File, Reply};
 
 /// How much of a file `append` reads to detect its encoding.
 const SAMPLE_BYTES: usize = 1 << 20;
-
-const MEDIA_TYPES: [(&[&str], &str); 20] = [
-    (&["csv"], "text/csv"),
-    (&["docx"], "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
-    (&["eml"], "message/rfc822"),
-    (&["gif"], "image/gif"),
-    (&["gz", "tgz"], "application/gzip"),
-    (&["htm", "html"], "text/html"),
-    (&["jpeg", "jpg"], "image/jpeg"),
-    (&["json"], "application/json"),
-    (&["md"], "text/markdown"),
-    (&["ods"], "application/vnd.oasis.opendocument.spreadsheet"),
-    (&["pdf"], "application/pdf"),
-    (&["png"], "image/png"),
-    (&["svg"], "image/svg+xml"),
-    (&["tar"], "application/x-tar"),
-    (&["log", "tsv", "txt"], "text/plain"),
-    (&["xls"], "application/vnd.ms-excel"),
-    (&["xlsx"], "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"),
-    (&["xml"], "application/xml"),
-    (&["yaml", "yml"], "application/yaml"),
-    (&["zip"], "application/zip"),
-];
 
 #[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -97,13 +74,6 @@ pub(super) struct Keep {
     content: Option<Value>,
     /// The name among the job's files. Default: the name of `path`.
     name: Option<String>,
-}
-
-/// The media type that belongs to the extension of `path`.
-pub fn media_type(path: &Path) -> &'static str {
-    let extension = disk::extension(path);
-    let row = MEDIA_TYPES.iter().find(|(extensions, _)| extensions.contains(&extension.as_str()));
-    row.map_or("application/octet-stream", |(_, media_type)| media_type)
 }
 
 pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Value, Failure> {

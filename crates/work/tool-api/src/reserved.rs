@@ -9,8 +9,8 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
-use super::disk::cannot;
 use crate::Failure;
+use crate::disk::cannot;
 
 /// The variable in which a robot names the folders for its tool servers, as JSON.
 pub const VARIABLE: &str = "FLEET_RESERVED_FOLDERS";

@@ -6,19 +6,20 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use super::reserved::{self, Extent};
 use crate::Failure;
+use crate::reserved::{self, Extent};
 
 /// Most files and folders in one listing, copy or archive.
-pub(super) const ENTRIES_MAX: usize = 100_000;
+pub const ENTRIES_MAX: usize = 100_000;
 
 /// A file, folder or link below a folder.
-pub(super) struct Entry {
-    pub(super) path: PathBuf,
+pub struct Entry {
+    /// Its whole path.
+    pub path: PathBuf,
     /// The path below the folder, with `/` between its parts.
-    pub(super) relative: String,
+    pub relative: String,
     /// Of a link itself, not of its target.
-    pub(super) metadata: Metadata,
+    pub metadata: Metadata,
 }
 
 /// Converts the error of `verb` on `path`, for `map_err`.
@@ -123,7 +124,7 @@ impl Replacement {
 }
 
 /// The metadata of `path` if it exists. Fails unless it is a regular file that may be changed.
-pub(super) fn writable(path: &Path) -> Result<Option<Metadata>, Failure> {
+pub fn writable(path: &Path) -> Result<Option<Metadata>, Failure> {
     reserved::check("write", path, Extent::Entry)?;
     let Ok(metadata) = fs::metadata(path) else { return Ok(None) };
     require_regular("write", path, &metadata)?;
@@ -134,14 +135,14 @@ pub(super) fn writable(path: &Path) -> Result<Option<Metadata>, Failure> {
 }
 
 /// Creates the folder that contains `path`, and returns it.
-pub(super) fn make_parent(path: &Path) -> Result<&Path, Failure> {
+pub fn make_parent(path: &Path) -> Result<&Path, Failure> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     make_folder(parent)?;
     Ok(parent)
 }
 
 /// Creates a folder and those above it.
-pub(super) fn make_folder(path: &Path) -> Result<(), Failure> {
+pub fn make_folder(path: &Path) -> Result<(), Failure> {
     // With `..` in the path, a missing folder on the way may be somewhere else than the last one.
     let missing = path.ancestors().skip(1).take_while(|folder| !folder.exists());
     for folder in std::iter::once(path).chain(missing) {
@@ -161,7 +162,7 @@ pub fn extension(path: &Path) -> String {
 }
 
 /// The content of `folder`, sorted so that a folder precedes its content. Links are not followed.
-pub(super) fn walk(folder: &Path, recursive: bool) -> Result<Vec<Entry>, Failure> {
+pub fn walk(folder: &Path, recursive: bool) -> Result<Vec<Entry>, Failure> {
     reserved::check("list", folder, if recursive { Extent::Tree } else { Extent::Entry })?;
     let (mut entries, mut pending) = (Vec::new(), vec![(folder.to_owned(), String::new())]);
     while let Some((current, prefix)) = pending.pop() {

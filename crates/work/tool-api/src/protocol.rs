@@ -1,0 +1,27 @@
+//! The constants of the Model Context Protocol that its servers and clients in Fleet share.
+//!
+//! Robots and tool servers exchange three additional values in `_meta`. Other clients ignore them.
+
+use serde_json::Value;
+
+/// In a request: the same text for all runs of one task.
+pub const IDEMPOTENCY_KEY: &str = "fleet/idempotencyKey";
+/// In a result: `false` if no later call depends on this session.
+pub const HAS_STATE: &str = "fleet/hasState";
+/// In a failed result: `type` and `status` of the workflow's error.
+pub const ERROR: &str = "fleet/error";
+/// The beginning of the URI of a file in a result. Its name follows.
+pub const FILE_URI: &str = "fleet-file:";
+
+/// Largest request, in bytes.
+pub const REQUEST_BYTES_MAX: usize = 16 << 20;
+
+/// The versions of the protocol in which a session begins with `initialize`, the latest first.
+pub const VERSIONS_WITH_SESSIONS: [&str; 4] = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"];
+/// The version in which each request names its version. Tool servers have state, so they do not offer it.
+pub const SESSIONLESS: &str = "2026-07-28";
+
+/// The version of a session whose client asks for `wanted`.
+pub fn agreed_version(wanted: &Value) -> &'static str {
+    VERSIONS_WITH_SESSIONS.into_iter().find(|version| wanted == version).unwrap_or(VERSIONS_WITH_SESSIONS[0])
+}
