@@ -10,5 +10,8 @@ fn main() -> ExitCode {
     if let Some(code) = fleet_effects::guard::main(std::env::args_os()) {
         return code;
     }
+    if let Some(code) = fleet_tool_server::files::main(std::env::args_os()) {
+        return code;
+    }
     fleet_service_host::main(std::env::args_os()).unwrap_or_else(fleetd::command::run)
 }
