@@ -58,6 +58,12 @@ jobs:
         run: .ci/run
       - if: github.event_name == 'schedule'
         run: .ci/full
+      # The times of all tests, and the output of the failed ones.
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-reports
+          path: target/test-reports
 
   # `.ci/lint` leaves out this check, because it downloads the advisory database from the internet.
   advisories:
