@@ -8,10 +8,19 @@ use serde_json::{Value, json};
 use super::broker::Rabbit;
 use super::{BOUND, Channel, robot};
 
+/// The scenarios share one test, because RabbitMQ starts slowly and tests may have separate processes.
 #[tokio::test]
 #[ignore = "needs rabbitmq-server"]
-async fn amqp_queue_redelivers_unacknowledged_messages() {
-    let broker = Rabbit::shared();
+async fn scenarios_pass_with_rabbitmq() {
+    let broker = Rabbit::start();
+    Box::pin(amqp_queue_redelivers_unacknowledged_messages(&broker)).await;
+    Box::pin(amqp_exchange_delivers_messages_by_routing_key(&broker)).await;
+    Box::pin(subscription_to_a_deleted_queue_fails(&broker)).await;
+    Box::pin(cancelled_subscription_is_renewed(&broker)).await;
+    Box::pin(reason_of_a_closed_connection_is_reported(&broker)).await;
+}
+
+async fn amqp_queue_redelivers_unacknowledged_messages(broker: &Rabbit) {
     let channel = Channel::new(Protocol::Amqp, broker.uri(), "redelivered");
     let (first, second) = (robot(&["*"]), robot(&["*"]));
     for number in 1..=3 {
@@ -33,10 +42,7 @@ async fn amqp_queue_redelivers_unacknowledged_messages() {
     assert!(sent.expect_err("no queue").detail.expect("a detail").contains("no such queue"));
 }
 
-#[tokio::test]
-#[ignore = "needs rabbitmq-server"]
-async fn amqp_exchange_delivers_messages_by_routing_key() {
-    let broker = Rabbit::shared();
+async fn amqp_exchange_delivers_messages_by_routing_key(broker: &Rabbit) {
     let exchange = Some("amq.topic".to_owned());
     let channel = Channel { exchange, ..Channel::new(Protocol::Amqp, broker.uri(), "plant.line") };
     let robot = robot(&["*"]);
@@ -51,10 +57,7 @@ async fn amqp_exchange_delivers_messages_by_routing_key() {
     assert!(channel.acknowledge(&robot, true).await);
 }
 
-#[tokio::test]
-#[ignore = "needs rabbitmq-server"]
-async fn subscription_to_a_deleted_queue_fails() {
-    let broker = Rabbit::shared();
+async fn subscription_to_a_deleted_queue_fails(broker: &Rabbit) {
     let channel = Channel::new(Protocol::Amqp, broker.uri(), "deleted");
     let robot = robot(&["*"]);
     channel.subscribe(&robot).await;
@@ -64,10 +67,7 @@ async fn subscription_to_a_deleted_queue_fails() {
     assert!(detail.contains("404 NOT_FOUND - no queue 'deleted'"), "{detail}");
 }
 
-#[tokio::test]
-#[ignore = "needs rabbitmq-server"]
-async fn cancelled_subscription_is_renewed() {
-    let broker = Rabbit::shared();
+async fn cancelled_subscription_is_renewed(broker: &Rabbit) {
     let channel = Channel::new(Protocol::Amqp, broker.uri(), "moved");
     let robot = robot(&["*"]);
     channel.subscribe(&robot).await;
@@ -83,10 +83,7 @@ async fn cancelled_subscription_is_renewed() {
     assert!(channel.acknowledge(&robot, true).await);
 }
 
-#[tokio::test]
-#[ignore = "needs rabbitmq-server"]
-async fn reason_of_a_closed_connection_is_reported() {
-    let broker = Rabbit::shared();
+async fn reason_of_a_closed_connection_is_reported(broker: &Rabbit) {
     let channel = Channel::new(Protocol::Amqp, format!("{}/nowhere", broker.uri()), "a");
     let robot = robot(&["*"]);
     let sent = channel.step(&robot, MessageStep::Send { payload: None.into(), headers: Vec::new().into() });

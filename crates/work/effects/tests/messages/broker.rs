@@ -3,7 +3,6 @@
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
@@ -23,7 +22,7 @@ pub(crate) struct Broker {
     directory: TempDir,
 }
 
-/// A RabbitMQ node that all tests share, because it starts slowly. It has the queues `redelivered`,
+/// A RabbitMQ node. It has the queues `redelivered`,
 /// `deleted` and `moved`, and supports MQTT 3.1.1. It requests small frames and frequent heartbeats.
 pub(crate) struct Rabbit {
     // This order ends the node first.
@@ -121,19 +120,7 @@ fn queue(name: &str) -> String {
 }
 
 impl Rabbit {
-    /// The shared node.
-    pub(crate) fn shared() -> Arc<Self> {
-        static SHARED: Mutex<Weak<Rabbit>> = Mutex::new(Weak::new());
-        let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = shared.upgrade() {
-            return known;
-        }
-        let started = Arc::new(Self::start());
-        *shared = Arc::downgrade(&started);
-        started
-    }
-
-    fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let program = find("rabbitmq-server");
         // Without this, Erlang would start a service that remains when the node ends.
         let names = Broker::start(&find("epmd"), |command, port, _| {

@@ -113,7 +113,7 @@ async fn client_id_begins_with_that_of_the_document() {
 #[tokio::test]
 #[ignore = "needs rabbitmq-server"]
 async fn broker_without_mqtt_5_is_used_with_version_3() {
-    let broker = Rabbit::shared();
+    let broker = Rabbit::start();
     for is_mqtt_3 in [false, true] {
         let bindings = Bindings { is_mqtt_3, ..Bindings::default() };
         let address = if is_mqtt_3 { "plant/old" } else { "plant/either" };
