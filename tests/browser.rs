@@ -112,7 +112,7 @@ async fn pages_about_work_fit_and_are_accessible() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: visits many pages; needs chromium, node and playwright-core"]
 async fn pages_for_management_fit_and_are_accessible() {
     run_on_fleet("busy", 2, json!({ "half": "management" })).await;
 }
@@ -140,7 +140,7 @@ async fn disconnected_site_is_shown_from_both_sides() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: visits many pages; needs chromium, node and playwright-core"]
 async fn user_text_never_becomes_markup() {
     run_on_fleet("user-text", 1, json!({})).await;
 }

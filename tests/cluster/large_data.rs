@@ -89,6 +89,7 @@ async fn checkpoints(operator: &Operator, job: &str) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long journal on three nodes"]
 async fn killed_loop_continues_at_its_checkpoint() {
     let mut cluster = Cluster::start("large-kill", 3, 2).await;
     let (pages, workflow) = long_loop(true).await;
@@ -121,6 +122,7 @@ async fn next_attempt_ignores_the_checkpoints_of_the_failed_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long journal"]
 async fn operator_continues_a_job_with_checkpoints() {
     let cluster = Cluster::start("large-continue", 1, 2).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

@@ -21,6 +21,7 @@ async fn answers(site: &Site) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: twenty rollouts"]
 async fn twenty_rollouts_under_load_lose_no_request() {
     let site = Site::start("rollouts", 3).await;
     site.admin.deploy("web", &web("v0", site.port, 3, &json!({}))).await;

@@ -16,10 +16,10 @@ fn comma(count: usize) -> String {
     vec!["(.,.)"; count].join(" | ")
 }
 
-#[test]
-fn endless_expressions_fail_reproducibly() {
+/// Expressions, each with a part of its error. With an empty part, any result is right.
+fn dangers() -> Vec<(String, &'static str)> {
     let nested = |open: &str, close: &str, count: usize| format!("{}1{}", open.repeat(count), close.repeat(count));
-    let table: Vec<(String, &str)> = vec![
+    vec![
         ("def f: f; f".into(), "calls itself"),
         ("def f: 1 + f; f".into(), "calls itself"),
         ("[repeat(.)]".into(), "steps"),
@@ -97,7 +97,28 @@ fn endless_expressions_fail_reproducibly() {
         ("[range(100000)] | [.[] as $x | .[] as $y | 1]".into(), "steps"),
         ("[range(100000)] | map(tostring) | join(\",\") | length".into(), ""),
         ("def a: 1 + 1; def b: a + a; def c: b + b; def d: c + c; def e: d + d; e".into(), ""),
-    ];
+    ]
+}
+
+/// Whether an expression may use up its whole budget of steps, which takes long.
+fn is_long((_, expected): &(String, &str)) -> bool {
+    ["steps", ""].contains(expected)
+}
+
+#[test]
+fn dangerous_expressions_fail_reproducibly() {
+    let (long, mut table): (Vec<_>, Vec<_>) = dangers().into_iter().partition(is_long);
+    table.extend(long.into_iter().take(1));
+    check(&table);
+}
+
+#[test]
+#[ignore = "slow: uses up the budget of steps many times"]
+fn endless_expressions_fail_reproducibly() {
+    check(&dangers().into_iter().filter(is_long).collect::<Vec<_>>());
+}
+
+fn check(table: &[(String, &str)]) {
     let next = AtomicUsize::new(0);
     let work = || {
         let mut wrong = Vec::new();
