@@ -94,10 +94,10 @@ impl Shop {
 
     async fn check_nothing_is_lost(&self, node: usize) -> Result<(), String> {
         let operator = self.operator(node);
-        for job in [&self.later, &self.asking] {
+        for (job, state) in [(&self.later, "waiting"), (&self.asking, "awaiting_approval")] {
             let shown = operator.try_run(&["job", "get", job, "-o", "json"]).await?;
             let job: Value = serde_json::from_str(&shown).expect("it is JSON");
-            if job["state"] != "waiting" {
+            if job["state"] != state {
                 return Err(shown);
             }
         }
