@@ -365,15 +365,14 @@ impl FleetService {
         let known = self.nodes()?;
         let health = self.health.facts().document();
         let voters = voters::check(&known, &self.identity.name);
-        let forewarnings = self.health.forewarnings();
+        let mut warnings = self.health.forewarnings();
+        warnings.extend(site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok()));
         let status = match health.status {
-            HealthStatus::Healthy if !voters.is_ok() || !forewarnings.is_empty() => HealthStatus::Degraded,
+            HealthStatus::Healthy if !voters.is_ok() || !warnings.is_empty() => HealthStatus::Degraded,
             status => status,
         };
         let pause = pause::check(&self.site, &self.identity.name);
-        let problems = site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok());
-        let warnings = pause.into_iter().chain(problems).chain(forewarnings);
-        let checks = messages(health.checks_at(&self.identity.name).chain([voters]).chain(warnings));
+        let checks = messages(health.checks_at(&self.identity.name).chain([voters]).chain(pause).chain(warnings));
         let mut nodes = std::collections::HashMap::new();
         for node in known {
             *nodes.entry(node.state).or_default() += 1;

@@ -92,10 +92,8 @@ pub trait Clock: Send + Sync + 'static {
     }
 }
 
-/// The earliest time that a right clock can show to this program, milliseconds since 1970: 2026-01-01T00:00:00Z.
-pub const fn earliest_possible_ms() -> u64 {
-    1_767_225_600_000
-}
+/// The earliest time that a right clock can show to this program: 2026-01-01T00:00:00Z.
+pub const EARLIEST_POSSIBLE: Timestamp = Timestamp(1_767_225_600_000);
 
 /// The machine's clocks.
 #[derive(Clone, Copy, Debug, Default)]

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::site_clock::{Reading, SAME_TIME_WITHIN, SiteTime};
-use fleet_core::time::earliest_possible_ms;
+use fleet_core::time::EARLIEST_POSSIBLE;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, NodeId, Timestamp};
 use fleet_store::record::{Gap, Timeline};
@@ -109,7 +109,7 @@ pub struct Timekeeper {
 
 /// Whether a right clock can show this time.
 pub fn is_possible(reading: Reading) -> bool {
-    reading.time.0 >= earliest_possible_ms()
+    reading.time >= EARLIEST_POSSIBLE
 }
 
 /// How far `clock` is ahead of `reference`, milliseconds; negative if it is behind.

@@ -3,11 +3,9 @@
 //! A clock before the release of this program is certainly wrong, so it founds nothing. A clock that is ahead cannot be
 //! recognized, so a new root is valid from that release on, and stays valid when the clock is corrected.
 
+use fleet_core::time::EARLIEST_POSSIBLE;
 use fleet_core::{Error, ErrorKind, FleetId, Timestamp};
 use fleet_trust::authority::Authority;
-
-/// No right clock shows an earlier time: 2026-01-01.
-const EARLIEST_POSSIBLE: Timestamp = Timestamp(1_767_225_600_000);
 
 /// Refuses `operation` if the clock that shows `now` is certainly wrong.
 ///
