@@ -161,8 +161,8 @@ impl FleetConnection {
     }
 
     /// The same client, which waits for an overloaded node. If a call that only reads was sent and times out, its deadline is
-    /// extended once by `read_patience`, and each further attempt gets twice the time of the one before. An address without
-    /// a node is still noticed within the normal deadline.
+    /// extended once by `read_patience`, and each endpoint gets an equal share of the remaining time for its attempt. An
+    /// address without a node is still noticed within the normal deadline.
     #[must_use]
     pub fn with_read_patience(&self, read_patience: Duration) -> Self {
         Self { read_patience, ..self.clone() }

@@ -69,7 +69,9 @@ impl<'a> Attempts<'a> {
         }
         if let Some(extended) = self.extended_deadline.filter(|_| error.kind == ErrorKind::DeadlineExceeded) {
             self.deadline = extended;
-            self.try_timeout = self.try_timeout.saturating_mul(2);
+            // Short attempts would only add to the load of the node, which begins its work again for each.
+            let endpoints = u32::try_from(self.shared.endpoints.len()).unwrap_or(u32::MAX).max(1);
+            self.try_timeout = self.try_timeout.max(self.time_left() / endpoints);
         }
         self.wait_for_next(Reach::Sent, error).await
     }
