@@ -160,7 +160,7 @@ impl FleetConnection {
         Self { refused_max, ..self.clone() }
     }
 
-    /// The same client, which waits for an overloaded node. If a call that only reads was sent and times out, its deadline is
+    /// The same client, which waits for an overloaded node. If a node is too slow for a call that only reads, its deadline is
     /// extended once by `read_patience`, and each endpoint gets an equal share of the remaining time for its attempt. An
     /// address without a node is still noticed within the normal deadline.
     #[must_use]
@@ -278,7 +278,7 @@ impl Shared {
         if let Some(channel) = self.channels.lock().unwrap_or_else(PoisonError::into_inner).get(address) {
             return Ok(channel.clone());
         }
-        let connector = self.connector.clone().with_timeout(timeout.min(crate::connect::CONNECT_TIMEOUT));
+        let connector = self.connector.clone().with_timeout(timeout);
         let channel = connector.channel(address).await?;
         self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert(address.to_owned(), channel.clone());
         Ok(channel)

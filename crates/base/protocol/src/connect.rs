@@ -19,6 +19,7 @@ use rustls::ClientConfig;
 use rustls_pki_types::ServerName;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::TcpStream;
+use tokio::time::timeout_at;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tonic::transport::{Channel, Endpoint, Uri};
@@ -94,27 +95,32 @@ impl Connector {
         self
     }
 
-    /// Connects to `address`, `host:port`.
+    /// Connects to `address`, `host:port`. If only the handshake is too slow, the cause of the error is `TimedOut`.
     pub async fn dial(&self, address: &str) -> Result<NodeStream, Error> {
-        match tokio::time::timeout(self.timeout, self.dial_unbounded(address)).await {
-            Ok(outcome) => outcome,
-            Err(_) => Err(Error::new(
-                ErrorKind::Unavailable,
-                format!("connect to {address}: timed out after {} ms", self.timeout.as_millis()),
-            )),
-        }
+        let deadline = tokio::time::Instant::now() + self.timeout;
+        let timed_out = || {
+            let message = format!("connect to {address}: timed out after {} ms", self.timeout.as_millis());
+            Error::new(ErrorKind::Unavailable, message)
+        };
+        let slow = || io::Error::new(io::ErrorKind::TimedOut, "the node has accepted the connection, but is silent");
+
+        let tcp = timeout_at(deadline, self.open_socket(address)).await.map_err(|_| timed_out())??;
+        timeout_at(deadline, self.shake_hands(address, tcp)).await.map_err(|_| timed_out().with_source(slow()))?
     }
 
-    async fn dial_unbounded(&self, address: &str) -> Result<NodeStream, Error> {
-        let unreachable =
-            |source: io::Error| Error::new(ErrorKind::Unavailable, format!("connect to {address}")).with_source(source);
+    async fn open_socket(&self, address: &str) -> Result<TcpStream, Error> {
+        let unreachable = |source: io::Error| not_connected(address, source);
         let resolved: Vec<SocketAddr> = tokio::net::lookup_host(address).await.map_err(unreachable)?.collect();
         if matches!(self.tls.trust, Trust::Shown) && !resolved.iter().all(|target| target.ip().is_loopback()) {
             return Err(needs_credential(address));
         }
         let tcp = first_to_finish(|| TcpStream::connect(&resolved[..])).await.map_err(unreachable)?;
         tune_socket(&tcp, self.silence_max).map_err(unreachable)?;
-        let name = ServerName::from(tcp.peer_addr().map_err(unreachable)?.ip());
+        Ok(tcp)
+    }
+
+    async fn shake_hands(&self, address: &str, tcp: TcpStream) -> Result<NodeStream, Error> {
+        let name = ServerName::from(tcp.peer_addr().map_err(|source| not_connected(address, source))?.ip());
         let broken = |source: io::Error| broken_tls(address, source);
         let unproven = |source: io::Error| without_revocation(address, broken_tls(address, source));
         let stream = TlsConnector::from(Arc::clone(&self.config)).connect(name, tcp).await.map_err(unproven)?;
@@ -176,6 +182,10 @@ impl tower::Service<Uri> for Dialling {
             async move { connector.dial(&address).await.map(TokioIo::new) }
         }))
     }
+}
+
+fn not_connected(address: &str, source: io::Error) -> Error {
+    Error::new(ErrorKind::Unavailable, format!("connect to {address}")).with_source(source)
 }
 
 /// The error for a missing credential.

@@ -254,6 +254,30 @@ async fn patient_read_waits_for_an_overloaded_node() {
 }
 
 #[tokio::test]
+async fn patient_read_waits_for_a_slow_handshake() {
+    let fleet = Fleet::found();
+    let node = start(&fleet, Setup { policy: Policy::Development, answer: status_answer("slow"), ..Setup::default() });
+    let door = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let endpoints = vec![door.local_addr().unwrap().to_string()];
+    let target = node.address;
+    let forwarding = tokio::spawn(async move {
+        while let Ok((mut near, _)) = door.accept().await {
+            tokio::spawn(async move {
+                tokio::time::sleep(SLOW_ANSWER).await;
+                let mut far = tokio::net::TcpStream::connect(target).await?;
+                tokio::io::copy_bidirectional(&mut near, &mut far).await
+            });
+        }
+    });
+
+    let options = ClientOptions { endpoints, deadline: SLOW_ANSWER / 2, ..ClientOptions::default() };
+    let client = FleetConnection::new(options).unwrap();
+    assert_eq!(ask(&client).await.unwrap_err().kind, ErrorKind::Unavailable);
+    assert_eq!(ask(&client.with_read_patience(Duration::from_secs(60))).await.unwrap(), "slow");
+    forwarding.abort();
+}
+
+#[tokio::test]
 async fn only_a_change_that_timed_out_may_still_take_effect() {
     let fleet = Fleet::found();
     let node = overloaded(&fleet);

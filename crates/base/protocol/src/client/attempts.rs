@@ -11,7 +11,7 @@ use tonic::transport::Channel;
 
 use super::retry::{Failure, Next, Reach, Retries};
 use super::{FleetConnection, Shared};
-use crate::connect::needs_credential;
+use crate::connect::{CONNECT_TIMEOUT, needs_credential};
 use crate::methods::Method;
 use crate::status::{error_of, is_from_fleet};
 
@@ -48,9 +48,18 @@ impl<'a> Attempts<'a> {
     pub(super) async fn connect(&mut self) -> Result<(Channel, Duration), Error> {
         loop {
             let (started, timeout) = (Instant::now(), self.time_left().min(self.try_timeout));
-            match self.shared.channel(&self.address, timeout).await {
+            let is_extended = self.extended_deadline == Some(self.deadline);
+            let connect_timeout = if is_extended { timeout } else { timeout.min(CONNECT_TIMEOUT) };
+            match self.shared.channel(&self.address, connect_timeout).await {
                 Ok(channel) => return Ok((channel, timeout.saturating_sub(started.elapsed()))),
-                Err(error) => self.wait_for_next(reach_of(&error), error).await?,
+                Err(error) => {
+                    let cause = io_cause(&error);
+                    if cause == Some(io::ErrorKind::TimedOut) {
+                        self.become_patient();
+                    }
+                    let is_refused = cause == Some(io::ErrorKind::ConnectionRefused);
+                    self.wait_for_next(if is_refused { Reach::Refused } else { Reach::NotSent }, error).await?;
+                }
             }
         }
     }
@@ -67,13 +76,20 @@ impl<'a> Attempts<'a> {
         if is_temporary && (!is_from_fleet(&status) || self.shared.should_reconnect()) {
             self.shared.forget(&self.address);
         }
-        if let Some(extended) = self.extended_deadline.filter(|_| error.kind == ErrorKind::DeadlineExceeded) {
-            self.deadline = extended;
-            // Short attempts would only add to the load of the node, which begins its work again for each.
-            let endpoints = u32::try_from(self.shared.endpoints.len()).unwrap_or(u32::MAX).max(1);
-            self.try_timeout = self.try_timeout.max(self.time_left() / endpoints);
+        if error.kind == ErrorKind::DeadlineExceeded {
+            self.become_patient();
         }
         self.wait_for_next(Reach::Sent, error).await
+    }
+
+    /// Extends the time limits of a read, because a node is there but slow.
+    fn become_patient(&mut self) {
+        let Some(extended) = self.extended_deadline else { return };
+        self.deadline = extended;
+
+        // Short attempts would only add to the load of the node, which begins its work again for each.
+        let endpoints = u32::try_from(self.shared.endpoints.len()).unwrap_or(u32::MAX).max(1);
+        self.try_timeout = self.try_timeout.max(self.time_left() / endpoints);
     }
 
     async fn wait_for_next(&mut self, reach: Reach, error: Error) -> Result<(), Error> {
@@ -114,9 +130,7 @@ impl<'a> Attempts<'a> {
     }
 }
 
-/// Whether a failed connection was refused.
-fn reach_of(error: &Error) -> Reach {
-    let cause = std::error::Error::source(error).and_then(|cause| cause.downcast_ref::<io::Error>());
-    let is_refused = cause.is_some_and(|cause| cause.kind() == io::ErrorKind::ConnectionRefused);
-    if is_refused { Reach::Refused } else { Reach::NotSent }
+/// The reason of the operating system, or of the handshake, why a connection failed.
+fn io_cause(error: &Error) -> Option<io::ErrorKind> {
+    std::error::Error::source(error)?.downcast_ref::<io::Error>().map(io::Error::kind)
 }
