@@ -241,8 +241,8 @@ struct Records<'a> {
 
 /// The records of `round`.
 ///
-/// A last record without a whole half is taken for a torn write, which was never acknowledged, unless it begins with a block
-/// of zeroes. One with a successor was acknowledged, because a record is written only after the sync of the one before.
+/// A last record without a whole half is taken for a torn write, which was never acknowledged, unless a block of zeroes
+/// follows. One with a successor was acknowledged, because a record is written only after the sync of the one before.
 fn records<'a>(content: &'a [u8], round: &[u8]) -> Records<'a> {
     let halves = (BLOCK_BYTES..content.len()).step_by(BLOCK_BYTES / 2);
     let mut by_start: BTreeMap<_, _> = halves.filter_map(|at| half(&content[at..], round)).collect();
@@ -259,7 +259,7 @@ fn records<'a>(content: &'a [u8], round: &[u8]) -> Records<'a> {
         Some("is damaged, or belongs to another node or an earlier start")
     } else if !by_start.is_empty() {
         Some("is damaged")
-    } else if has_filler && content.get(next..next + BLOCK_BYTES).is_some_and(is_zeroes) {
+    } else if has_filler && content.chunks_exact(BLOCK_BYTES).skip(next / BLOCK_BYTES).any(is_zeroes) {
         Some("was overwritten with zeroes")
     } else {
         None

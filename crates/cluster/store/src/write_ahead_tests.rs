@@ -83,7 +83,7 @@ fn lost_block_and_file_of_another_opening_are_refused() {
 #[test]
 fn zeroed_last_records_are_refused() {
     let (_, content) = file();
-    for start in STARTS {
+    for start in STARTS.into_iter().chain([STARTS[1] + 512, STARTS[1] + BLOCK_BYTES]) {
         let mut zeroed = content.clone();
         zeroed[start..].fill(0);
         assert_eq!(read(&zeroed, &ROUND), Err("was overwritten with zeroes"), "from {start}");
