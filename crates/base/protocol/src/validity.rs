@@ -12,6 +12,11 @@ use std::time::Duration;
 use fleet_core::{Clock, SystemClock, Timestamp};
 use rustls_pki_types::UnixTime;
 
+/// The time for which a voter revives its site.
+pub const REVIVAL: Duration = Duration::from_secs(30 * 86_400);
+/// The largest correction of the clock backwards that a revival outlasts.
+const CORRECTION_MAX: Duration = Duration::from_secs(86_400);
+
 /// A cheap handle to the clock for the validity of certificates.
 #[derive(Clone)]
 pub struct ValidityClock {
@@ -41,9 +46,10 @@ impl ValidityClock {
         self.revives_until_ms.store(end.0, Ordering::Relaxed);
     }
 
-    /// Whether this node revives its site now.
+    /// Whether this node revives its site now. A revival that a clock began while it was ahead does not count.
     pub fn is_reviving(&self) -> bool {
-        self.now().0 < self.revives_until_ms.load(Ordering::Relaxed)
+        let end = Timestamp(self.revives_until_ms.load(Ordering::Relaxed));
+        (end.saturating_sub(REVIVAL + CORRECTION_MAX)..end).contains(&self.now())
     }
 
     /// The current time.

@@ -230,6 +230,9 @@ fn revival_admits_old_certificates_only_for_renewal() {
     trust.validity.revive_until(now);
     assert!(!passes(Demand::Node), "that revival is over");
 
+    trust.validity.revive_until(now.saturating_add(fleet_protocol::validity::REVIVAL * 2));
+    assert!(!passes(Demand::Node), "a clock that was ahead began that revival");
+
     trust.validity.revive_until(Timestamp(now.0 + 1));
     assert!(passes(Demand::Node));
     assert!(!passes(Demand::Optional), "clients gain nothing");

@@ -25,8 +25,6 @@ pub const RETRY_MAX: Duration = Duration::from_secs(3_600);
 
 /// The pause after the first failed renewal of an expired certificate; it doubles up to [`RETRY_MIN`]. The node cannot work meanwhile.
 const EXPIRED_RETRY_MIN: Duration = Duration::from_secs(1);
-/// How long a voter revives its site: the time for switching on the other machines.
-pub const REVIVAL: Duration = Duration::from_secs(30 * 86_400);
 
 /// The permitted uses of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -126,7 +126,7 @@ async fn run_stopped(request: OwnerRequest, directory: &DataDir, settings: &Sett
     let missing = || Error::new(ErrorKind::NotFound, format!("{} has no node", directory.path().display()));
     let identity = directory.load_identity()?.ok_or_else(missing)?;
 
-    let store = open_store(directory, settings.cache_bytes).await?;
+    let store = open_store(directory, settings.cache_bytes, None).await?;
     let outcome = run_on_store(request, directory.path(), &identity, &store);
     store.close();
     outcome
@@ -159,7 +159,7 @@ fn needs_first_leader(site: &SiteName, reason: &str) -> Error {
 /// # Errors
 /// `Internal` if it cannot be read.
 pub(super) fn files_in(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, Error> {
-    let failed = |source| Error::new(ErrorKind::Internal, format!("read {}", folder.display())).with_source(source);
+    let failed = |source| failed("read", folder).with_source(source);
     let entries = match std::fs::read_dir(folder) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.map_err(failed)?,
@@ -168,4 +168,9 @@ pub(super) fn files_in(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, E
     let mut files = entries.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<_>>>().map_err(failed)?;
     files.retain(|file| file.extension().is_some_and(|found| found == extension));
     Ok(files)
+}
+
+/// The error of a file in the data directory.
+pub(super) fn failed(verb: &str, path: &Path) -> Error {
+    Error::new(ErrorKind::Internal, format!("{verb} {}", path.display()))
 }

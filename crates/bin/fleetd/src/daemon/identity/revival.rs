@@ -1,6 +1,6 @@
 //! The revival of a site whose certificates expired more than a year ago.
 //!
-//! Nodes refuse such certificates, so that a forgotten disk does not open the fleet forever. The owner of a voter lifts this
+//! Nodes refuse such certificates, so that the forgotten disk of a robot is no key forever. The owner of a voter lifts this
 //! limit for a while with `fleetd revive`. That voter then renews the certificates of all members that call it, with or without
 //! a leader. Removed nodes stay out. A file in the data directory has the end of the revival, so it survives restarts.
 

@@ -15,10 +15,9 @@ use fleet_site_access::{Site, has_principals};
 use fleet_trust::authority::validity_in_pem;
 use fleet_trust::platform::create_private_dir;
 
-use crate::daemon::start::parts::Parts;
+use super::owner::{failed, files_in};
+use crate::daemon::start::parts::{ADMIN_FILE, Parts};
 
-/// The credential in the data directory.
-pub(super) const ADMIN_FILE: &str = "admin.json";
 /// The folder of the copies, in the data directory. Each has its serial number as its name.
 const FOLDER: &str = "unrecorded-credentials";
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -72,7 +71,7 @@ fn keep_admin_file(parts: &Parts, data_dir: &Path) -> Result<(), Error> {
 }
 
 async fn record_all(parts: &Parts, folder: &Path) -> Result<(), Error> {
-    for file in super::owner::files_in(folder, "json")? {
+    for file in files_in(folder, "json")? {
         let Some(leader) = leader_address(&parts.site)? else { return Ok(()) };
         let credential = Credential::read(&file)?;
         let (_, not_after) = validity_in_pem(credential.certificate.as_bytes())?;
@@ -101,8 +100,4 @@ async fn record(credential: Credential, leader: String, serial: &str) -> Result<
         return Ok(());
     }
     Err(Error::new(ErrorKind::Unavailable, format!("record the credential {serial}: the leader has changed")))
-}
-
-fn failed(verb: &str, path: &Path) -> Error {
-    Error::new(ErrorKind::Internal, format!("{verb} {}", path.display()))
 }

@@ -588,9 +588,12 @@ pub(crate) fn environment() -> BaseEnvironment {
     }
 }
 
+/// The credential in the data directory.
+pub(crate) const ADMIN_FILE: &str = "admin.json";
+
 /// Path of the first admin's credential.
 pub(crate) fn admin_file(directory: &DataDir) -> PathBuf {
-    directory.path().join("admin.json")
+    directory.path().join(ADMIN_FILE)
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::voter::Voter;
-use super::{Outcome, OwnerRequest, files_in, needs_first_leader};
+use super::{Outcome, OwnerRequest, failed, files_in, needs_first_leader};
 use crate::daemon::identity::revival;
 use crate::daemon::start::parts::Parts;
 
@@ -78,6 +78,10 @@ pub(crate) async fn serve(parts: Parts, data_dir: PathBuf) {
         tracing::warn!(error = chain(&error), "the revival of the site does not continue; run `fleetd revive` again");
     }
 
+    if let Err(error) = discard_abandoned(&data_dir) {
+        tracing::warn!(error = chain(&error), "an interrupted command of the data directory's owner was not discarded");
+    }
+
     loop {
         if let Err(error) = respond_to_all(&parts, &data_dir).await {
             tracing::warn!(error = chain(&error), "a command of the data directory's owner got no response");
@@ -90,6 +94,18 @@ pub(crate) async fn serve(parts: Parts, data_dir: PathBuf) {
 fn continue_revival(parts: &Parts, data_dir: &Path) -> Result<(), Error> {
     if let Some(end) = revival::load(data_dir)? {
         parts.tls.trust.validity.revive_until(end);
+    }
+    Ok(())
+}
+
+/// Deletes the requests and responses for which no command waits any longer.
+fn discard_abandoned(data_dir: &Path) -> Result<(), Error> {
+    let folder = data_dir.join(FOLDER);
+    for file in [files_in(&folder, REQUEST)?, files_in(&folder, RESPONSE)?].concat() {
+        let modified = std::fs::metadata(&file).and_then(|facts| facts.modified());
+        if modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > RESPONSE_TIMEOUT)) {
+            take::<serde::de::IgnoredAny>(&file)?;
+        }
     }
     Ok(())
 }
@@ -151,8 +167,4 @@ fn take<Content: DeserializeOwned>(file: &Path) -> Result<Option<Content>, Error
         taken => taken.map_err(|source| failed("read", file).with_source(source))?,
     };
     serde_json::from_slice(&text).map(Some).map_err(|source| failed("read", file).with_source(source))
-}
-
-fn failed(verb: &str, path: &Path) -> Error {
-    Error::new(ErrorKind::Internal, format!("{verb} {}", path.display()))
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_protocol::api_key::Allowed;
 use fleet_protocol::roles::{Rights, Role};
+use fleet_protocol::validity::REVIVAL;
 use fleet_site_access::keeper::{TrustKeeper, sealed_for};
 use fleet_site_access::read_failed;
 use fleet_sites::vouching::AuthoritySignatures;
@@ -17,12 +18,12 @@ use fleet_trust::api_key;
 use fleet_trust::authority::{Authority, site_end_advice};
 use fleet_trust::identity::Identity;
 use fleet_trust::node_key::NodeKey;
-use fleet_trust::renewal::REVIVAL;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
 
 use super::Outcome;
 use crate::daemon::identity::{founding_clock, revival, unrecorded_credentials};
+use crate::daemon::start::parts::ADMIN_FILE;
 
 /// The lifetime of the API key of a later site. It is short, because the site's list of keys lacks it.
 const SITE_KEY_LIFETIME: Duration = Duration::from_secs(86_400);
@@ -53,7 +54,7 @@ impl Voter<'_> {
         }
 
         let (credential, facts) = authority.issue_credential(self.endpoints()?, now)?;
-        let file = self.data_dir.join(unrecorded_credentials::ADMIN_FILE);
+        let file = self.data_dir.join(ADMIN_FILE);
         unrecorded_credentials::keep(self.data_dir, &facts.serial, &credential)?;
         credential.write(&file)?;
         Ok(Outcome::Credential { file, key_id: facts.serial, expires_at: facts.not_after.to_string() })
