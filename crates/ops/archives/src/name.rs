@@ -44,7 +44,7 @@ impl ArchiveName {
     /// The name for a backup of `site`, whose group is `group`, at the time `at`.
     pub fn new(site: SiteName, group: GroupId, at: Timestamp, origin: Origin) -> Self {
         let group = group.as_bytes()[12..].iter().map(|byte| format!("{byte:02x}")).collect();
-        Self { time: at.to_string().replace(['-', ':'], ""), site, group, origin }
+        Self { time: compact(at), site, group, origin }
     }
 
     /// The name in `text`; `None` for any other file.
@@ -69,10 +69,20 @@ impl ArchiveName {
         self.origin
     }
 
+    /// Whether it has a later time than `time`.
+    pub fn is_after(&self, time: Timestamp) -> bool {
+        self.time > compact(time)
+    }
+
     /// Whether both are of the same site of the same fleet.
     pub fn is_of_same_site(&self, other: &Self) -> bool {
         (&self.site, &self.group) == (&other.site, &other.group)
     }
+}
+
+/// `time` as a part of a name.
+fn compact(time: Timestamp) -> String {
+    time.to_string().replace(['-', ':'], "")
 }
 
 impl fmt::Display for ArchiveName {

@@ -5,8 +5,9 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use reqwest::Client;
 
 use crate::s3::Folder;
@@ -89,6 +90,12 @@ impl Storage {
         if archives.iter().any(|(name, _)| !name.is_of_same_site(newest)) {
             return Err(Error::new(ErrorKind::InvalidInput, format!("{place} has backups of several sites or fleets"))
                 .with_next_step(format!("Use `--site`, or name an archive from `fleetctl backup list {place}`.")));
+        }
+        let tomorrow = SystemClock.now().saturating_add(Duration::from_secs(86_400));
+        if newest.is_after(tomorrow) && archives.iter().any(|(name, _)| !name.is_after(tomorrow)) {
+            let message = format!("the newest backup in {place} is unknown: {newest} has a time in the future");
+            return Err(Error::new(ErrorKind::InvalidInput, message)
+                .with_next_step(format!("Check the clock, or name an archive from `fleetctl backup list {place}`.")));
         }
         Ok((storage, newest.to_string()))
     }

@@ -24,7 +24,7 @@ pub struct Attempt {
 pub fn due(schedule: &Schedule, attempts: &[Attempt], since: Timestamp, now: Timestamp) -> Option<Timestamp> {
     // An attempt by a clock that was ahead must not delay backups.
     let last = attempts.iter().filter(|attempt| attempt.at <= now).max_by_key(|attempt| attempt.at);
-    let next = schedule.next_after(last.map_or(since.min(now), |last| last.at));
+    let next = schedule.next_after(last.map_or(since, |last| last.at));
     let retry = last.filter(|last| !last.is_good).map(|last| last.at.saturating_add(RETRY_AFTER));
     next.into_iter().chain(retry).min()
 }
@@ -32,8 +32,8 @@ pub fn due(schedule: &Schedule, attempts: &[Attempt], since: Timestamp, now: Tim
 /// The archives to delete from a folder after `verified` was stored there and passed its verification. `archives` are newest
 /// first. Only those of the same site and origin count: `verified` and the next good ones stay, `keep` in all.
 ///
-/// Archives with a later time than `verified` were made by a clock that was ahead. They are counted on their own, so that they never
-/// displace the backups that were really made last.
+/// Archives with a later time than `verified` were made by a clock that was ahead. They count as the oldest, so that they do
+/// not displace the backups that were really made last.
 pub fn expired(
     archives: impl IntoIterator<Item = ArchiveName>,
     verified: &ArchiveName,
@@ -42,13 +42,13 @@ pub fn expired(
 ) -> Vec<ArchiveName> {
     let is_rival =
         |name: &ArchiveName| name != verified && name.is_of_same_site(verified) && name.origin() == verified.origin();
-    let mut kept_earlier = 1;
-    let mut kept_later = 1;
+    let (later, earlier): (Vec<_>, Vec<_>) = archives.into_iter().filter(is_rival).partition(|name| name > verified);
+
+    let mut kept = 1;
     let is_expired = |name: &ArchiveName| {
-        let kept = if name > verified { &mut kept_later } else { &mut kept_earlier };
-        let is_expired = *kept >= keep;
-        *kept += usize::from(!is_bad(name));
+        let is_expired = kept >= keep;
+        kept += usize::from(!is_bad(name));
         is_expired
     };
-    archives.into_iter().filter(is_rival).filter(is_expired).collect()
+    earlier.into_iter().chain(later).filter(is_expired).collect()
 }

@@ -4,6 +4,7 @@ mod creating;
 mod opening;
 mod timer;
 
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
 use fleet_archives::{ArchiveName, Origin, Passphrase, Place};
@@ -49,7 +50,7 @@ pub(crate) struct Worker {
     pub(crate) context: Arc<Context>,
     pub(crate) tasks: Tasks,
     queue: mpsc::Sender<(Uuid, Work)>,
-    started_at: Timestamp,
+    started_at_ms: AtomicU64,
     /// This node's last scheduled backup. The site's list may lack it.
     last_attempt: Mutex<Option<Attempt>>,
 }
@@ -61,8 +62,13 @@ impl Worker {
         let _absent = std::fs::remove_dir_all(&context.scratch);
         let (queue, mut waiting) = mpsc::channel(OPEN_MAX);
         let (tasks, context) = (Tasks::new(context.scratch.clone()), Arc::new(context));
-        let worker =
-            Arc::new(Self { context, tasks, queue, started_at: site_clock().now(), last_attempt: Mutex::default() });
+        let worker = Arc::new(Self {
+            context,
+            tasks,
+            queue,
+            started_at_ms: site_clock().now().0.into(),
+            last_attempt: Mutex::default(),
+        });
         let own = Arc::clone(&worker);
         let running = async move {
             let working = async {

@@ -38,5 +38,5 @@ fn retention_keeps_good_backups_and_those_of_others() {
     // The clock was set back, so the new archive has the oldest name.
     assert_eq!(expired(archives(), &own(1), |_| true, 1), [own(5), own(4), own(3), own(2)]);
     // Two archives are from a clock that was ahead. They do not displace the two before the new one.
-    assert_eq!(expired(archives(), &own(3), |_| false, 3), []);
+    assert_eq!(expired(archives(), &own(3), |_| false, 3), [own(5), own(4)]);
 }

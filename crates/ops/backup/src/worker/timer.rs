@@ -1,6 +1,7 @@
 //! Starts scheduled backups on the leader, records interrupted ones as failed, and keeps the gauges current.
 
 use std::sync::PoisonError;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use fleet_archives::Origin;
@@ -58,7 +59,7 @@ impl Worker {
             self.context.settings_from(|| plan.get(site.group().applied_index(), || self.context.stored_plan()))?;
         let records = known.get(site.group().applied_index(), || records::all(site))?;
         let is_running = || self.tasks.running().iter().any(|record| record.origin() == Some(Origin::Scheduled));
-        if !is_running() && self.due(&settings, &records)?.is_some_and(|due| due <= now) {
+        if !is_running() && self.due(&settings, &records)?.is_some_and(|due| due <= site_clock().due_until()) {
             let id = Uuid::now_v7();
             let record = self.new_record(id, Origin::Scheduled, settings.encrypt);
             self.submit(id, Work::Store(record, settings.place()?.clone()))?;
@@ -68,10 +69,12 @@ impl Worker {
         }
         // An export must not hide that the schedule stores nothing.
         let counts = |record: &Record| settings.schedule.is_none() || record.origin() != Some(Origin::Exported);
-        let newest = records.iter().find(|record| record.is_good() && counts(record));
-        let newest = newest.map_or(self.started_at, |record| record.started_at);
+        // Neither must a backup from a time that was ahead.
+        let mut past = records.iter().filter(|record| record.started_at <= now);
+        let newest = past.clone().find(|record| record.is_good() && counts(record));
+        let newest = newest.map_or(self.watching_since(now), |record| record.started_at);
         // The caller of an export has seen its failure.
-        let last = records.iter().find(|record| record.ended_at.is_some() && record.origin() != Some(Origin::Exported));
+        let last = past.find(|record| record.ended_at.is_some() && record.origin() != Some(Origin::Exported));
         Ok(Some((
             now.saturating_since(newest),
             last.is_some_and(|record| !record.is_good() || record.has_retention_failed),
@@ -102,6 +105,12 @@ impl Worker {
         }
         let own = *self.last_attempt.lock().unwrap_or_else(PoisonError::into_inner);
         let attempts: Vec<_> = records.iter().filter_map(|record| record.attempt()).chain(own).collect();
-        Ok(plan::due(schedule, &attempts, self.started_at, site_clock().now()))
+        let now = site_clock().now();
+        Ok(plan::due(schedule, &attempts, self.watching_since(now), now))
+    }
+
+    /// The start of this worker, or the earliest time to which the site's time was set back since.
+    fn watching_since(&self, now: Timestamp) -> Timestamp {
+        Timestamp(self.started_at_ms.fetch_min(now.0, Ordering::Relaxed)).min(now)
     }
 }
