@@ -89,8 +89,7 @@ impl JobFiles {
             self.index().admit(job, digest, size, free_bytes)
         };
         if admit().is_err() {
-            // Room is needed, so the wall time is evidence enough.
-            self.delete(|index| index.expired(|age| Timestamp(now.0 + 1).saturating_sub(age)));
+            self.delete(|index| index.expired_at(now));
             admit()?;
         }
         // The name of the file depends on its retention, and a job has one name for each content.

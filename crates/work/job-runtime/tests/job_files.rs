@@ -105,6 +105,17 @@ fn shorter_retention_applies_also_after_a_restart() {
 }
 
 #[test]
+fn jump_of_the_time_neither_hides_nor_deletes_a_file() {
+    let root = root();
+    let files = open(&root, FileLimits { node_bytes: 4096, ..FileLimits::default() });
+    files.put(&new(JOB, b"a", None), START).expect("it fits");
+
+    let next_year = after(365 * 86_400_000);
+    files.put(&new(OTHER, b"b", None), next_year).expect_err("there is no room");
+    assert_eq!(files.read(&[JOB], Digest::of(b"a"), 0, next_year).expect("the disk works"), Some(b"a".to_vec()));
+}
+
+#[test]
 fn expired_files_and_deleted_jobs_make_room() {
     let root = root();
     let files = open(&root, FileLimits { node_bytes: 2 * 4096, ..FileLimits::default() });

@@ -9,6 +9,9 @@ use fleet_core::limits::{
 };
 use fleet_core::{Digest, Error, ErrorKind, JobId, Timestamp};
 
+/// The longest retention that ends by the site's time. Its counted time advances in steps that are too coarse for it.
+const SHORT_RETENTION_MAX: Duration = Duration::from_secs(60 * 60);
+
 /// The unit of disk space. A small file needs a whole block.
 const BLOCK_BYTES: u64 = 4096;
 
@@ -109,6 +112,11 @@ impl Index {
         expired.map(|(key, _)| *key).collect()
     }
 
+    /// The files with a short retention that has ended at `now`.
+    pub(super) fn expired_at(&self, now: Timestamp) -> Vec<(JobId, Digest)> {
+        self.files.iter().filter(|(_, stored)| self.is_expired(stored, now)).map(|(key, _)| *key).collect()
+    }
+
     pub(super) fn files_of(&self, job: JobId) -> impl Iterator<Item = (JobId, Digest)> {
         self.of_job(job).map(|(key, _)| *key)
     }
@@ -134,7 +142,8 @@ impl Index {
     }
 
     fn is_expired(&self, stored: &Stored, now: Timestamp) -> bool {
-        now.saturating_since(stored.at) >= self.retention(stored)
+        let retention = self.retention(stored);
+        retention <= SHORT_RETENTION_MAX && now.saturating_since(stored.at) >= retention
     }
 
     fn retention(&self, stored: &Stored) -> Duration {
