@@ -126,10 +126,10 @@ groups:
           summary: "{{ $value }} jobs wait for a robot"
           description: "Run `fleetctl queue list`."
       - alert: TooManyDeadLetters
-        expr: max(fleet_jobs{state="dead_lettered"}) >= 80000
+        expr: max(fleet_dead_letters_open) >= 80000
         labels: { severity: critical }
         annotations:
-          summary: "The site has {{ $value }} dead letters"
+          summary: "The site has {{ $value }} open dead letters"
           description: "Beyond 100,000, the oldest are deleted without a decision. Run `fleetctl deadletter list`."
       - alert: StreamLag
         expr: fleet_stream_lag > 1000

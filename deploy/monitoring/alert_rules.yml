@@ -54,9 +54,9 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "The robot of node {{ $labels.instance }} loses its leases; see `fleetctl site patience`" }
       - alert: TooManyDeadLetters
-        expr: fleet_jobs{state="dead_lettered"} >= 80000 and on (instance) fleet_leader == 1
+        expr: fleet_dead_letters_open >= 80000 and on (instance) fleet_leader == 1
         labels: { severity: critical }
-        annotations: { summary: "The site has {{ $value }} dead letters" }
+        annotations: { summary: "The site has {{ $value }} open dead letters" }
       - alert: HighMemoryUsage
         expr: memory_usage_percent{job="fleet"} > 90
         for: 3m

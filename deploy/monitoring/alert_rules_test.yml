@@ -38,9 +38,9 @@ tests:
       - { series: 'fleet_clock_probation{instance="c"}', values: 1x70 }
       - { series: 'fleet_robot_leases_lost{instance="a"}', values: 3x70 }
       - { series: 'fleet_robot_leases_lost{instance="b"}', values: 2x70 }
-      - { series: 'fleet_jobs{instance="a",state="dead_lettered"}', values: 80000x70 }
-      - { series: 'fleet_jobs{instance="b",state="dead_lettered"}', values: 79999x70 }
-      - { series: 'fleet_jobs{instance="c",state="dead_lettered"}', values: 80000x70 }
+      - { series: 'fleet_dead_letters_open{instance="a"}', values: 80000x70 }
+      - { series: 'fleet_dead_letters_open{instance="b"}', values: 79999x70 }
+      - { series: 'fleet_dead_letters_open{instance="c"}', values: 80000x70 }
       - { series: 'fleet_credentials_expiring{instance="a",kind="admin"}', values: 1x70 }
       - { series: 'fleet_credentials_expiring{instance="a",kind="root"}', values: 0x70 }
       - { series: 'error_rate{instance="a"}', values: 11x70 }
@@ -222,5 +222,5 @@ tests:
       - alertname: TooManyDeadLetters
         eval_time: 1m
         exp_alerts:
-          - exp_labels: { severity: critical, instance: a, state: dead_lettered }
-            exp_annotations: { summary: "The site has 80000 dead letters" }
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations: { summary: "The site has 80000 open dead letters" }

@@ -299,7 +299,10 @@ impl Timekeeper {
             return Some(TimeCommand::Count { from_ms: counted_ms, added_ms });
         }
 
-        let gap = logged.gap()?;
+        let Some(gap) = logged.gap() else {
+            let is_unproven = logged.timeline.is_some_and(|timeline| timeline.unproven_ms > 0);
+            return (is_unproven && self.is_confirmed).then_some(TimeCommand::Confirm);
+        };
         let is_proven = self.has_proof_since(gap.from);
         let is_over = now.saturating_since(gap.to) >= self.probation;
         (is_proven || is_over).then_some(TimeCommand::AcceptGap { to: gap.to, is_proven })

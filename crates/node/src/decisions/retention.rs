@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::Action;
-use fleet_store::record::{JobState, Site};
+use fleet_store::record::{JobState, Site, Timeline};
 use fleet_store::state::queue::{self, Place};
-use fleet_store::state::retention::{ENDED_LOOKED_AT_MAX, Expiry};
+use fleet_store::state::retention::{ENDED_LOOKED_AT_MAX, Expiry, open_dead_letters};
 use fleet_store::state::{jobs, members, moves, time};
 use fleet_store::{Error, StateRead};
 
@@ -24,7 +24,7 @@ const KEPT_AT_LEAST: Duration = Duration::from_secs(60 * 60);
 pub struct RetentionLimits {
     /// Retention of ended jobs.
     pub kept: Duration,
-    /// Most ended jobs to keep, besides dead letters.
+    /// Most ended jobs to keep, besides open dead letters.
     pub count_max: Option<u64>,
 }
 
@@ -41,33 +41,32 @@ impl Retention {
     /// The next deletion, if there is expired data. The group deletes a bounded part.
     pub fn next_deletion(&mut self, state: &impl StateRead, limits: RetentionLimits) -> Result<Option<Action>, Error> {
         // Until all nodes are upgraded, the site counts no time.
-        if time::timeline(state)?.is_none_or(|timeline| timeline.gap.is_some()) {
-            return Ok(None);
-        }
+        let Some(timeline) = time::timeline(state)?.filter(|timeline| timeline.gap.is_none()) else { return Ok(None) };
         let site = jobs::site(state)?;
         let counted = time::counted(state)?;
+        let expiry = |before| Expiry::at(&site, Some(timeline), before);
 
-        let surplus = limits.count_max.map_or(0, |kept_max| count_surplus(&site, kept_max));
+        let surplus = limits.count_max.map_or(0, |kept_max| count_surplus(&site, timeline, kept_max));
         let mut before = counted.older_than(limits.kept);
         if surplus > 0 {
             before = before.max(self.surplus_before);
         }
-        if has_expired_data(state, Expiry::at(&site, before))? {
+        if has_expired_data(state, expiry(before))? {
             return Ok(Some(Action::Forget { before }));
         }
 
-        let may_go = Expiry::at(&site, counted.older_than(KEPT_AT_LEAST));
+        let may_go = expiry(counted.older_than(KEPT_AT_LEAST));
         if let Some(surplus_before) = find_surplus(state, surplus, may_go)? {
             self.surplus_before = surplus_before;
             return Ok(Some(Action::Forget { before: before.max(surplus_before) }));
         }
 
-        let jobs = self.search_further(state, Expiry::at(&site, before))?;
+        let jobs = self.search_further(state, expiry(before))?;
         Ok((!jobs.is_empty()).then_some(Action::ForgetJobs { before, jobs }))
     }
 
     /// The expired jobs on the next page of all ended ones. They may stand behind many open dead letters, or behind jobs
-    /// that ended while the site's time was ahead.
+    /// that ended much later.
     fn search_further(&mut self, state: &impl StateRead, expiry: Expiry) -> Result<Vec<JobId>, Error> {
         let final_states: Vec<JobState> = JobState::ALL.into_iter().filter(|state| state.is_ended()).collect();
         let (index, after) = self.search;
@@ -97,11 +96,11 @@ fn has_expired_data(state: &impl StateRead, expiry: Expiry) -> Result<bool, Erro
     Ok(tokens.iter().any(|(_, token)| token.expires_at < expiry.before))
 }
 
-/// Number of ended jobs beyond the `kept_max` to keep. Dead letters have their own limit.
-fn count_surplus(site: &Site, kept_max: u64) -> u64 {
+/// Number of ended jobs beyond the `kept_max` to keep. Open dead letters have their own limit.
+fn count_surplus(site: &Site, timeline: Timeline, kept_max: u64) -> u64 {
     let counters = site.counters;
     let ended = counters.jobs.iter().sum::<u64>() - counters.unfinished();
-    (ended - counters.jobs_in(JobState::DeadLettered)).saturating_sub(kept_max)
+    (ended - open_dead_letters(site, timeline)).saturating_sub(kept_max)
 }
 
 /// The time before which jobs must be deleted so that `surplus` fewer are left; `None` if no job can be deleted. Only
@@ -112,8 +111,7 @@ fn find_surplus(state: &impl StateRead, surplus: u64, may_go: Expiry) -> Result<
     }
     let mut times = Vec::new();
     for job in may_go.first_jobs(state, JobState::ALL.len() * ENDED_LOOKED_AT_MAX)? {
-        let row = jobs::job(state, job)?.filter(|row| row.state != JobState::DeadLettered);
-        times.extend(row.and_then(|row| row.ended_at));
+        times.extend(may_go.expired_job_ages_since(state, job)?);
     }
     Ok(surplus_before(times, surplus, may_go.before))
 }
@@ -185,8 +183,9 @@ mod tests {
         }
         let reader = store.reader(GROUP).unwrap();
         let site = jobs::site(&reader).unwrap();
-        assert_eq!([0, 3, 4].map(|kept_max| count_surplus(&site, kept_max)), [4, 1, 0]);
-        let before = |surplus, latest| find_surplus(&reader, surplus, Expiry::at(&site, Timestamp(latest))).unwrap();
+        assert_eq!([0, 3, 4].map(|kept_max| count_surplus(&site, Timeline::default(), kept_max)), [4, 1, 0]);
+        let before =
+            |surplus, latest| find_surplus(&reader, surplus, Expiry::at(&site, None, Timestamp(latest))).unwrap();
         assert_eq!(before(1, 100), Some(Timestamp(21)), "only the first job ended earlier");
         assert_eq!(before(4, 30), Some(Timestamp(30)), "later jobs are too young");
         assert_eq!(before(0, 100), None);

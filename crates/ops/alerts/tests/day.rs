@@ -41,7 +41,7 @@ const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 22] = [
     ("ServiceErrors", "fleet_service_failed_percent{service=\"a/b\"}", 5.0, 5.1, 14..17),
     ("ClockNotBelieved", "fleet_clock_error_seconds", 0.0, -4e3, 3..6),
     ("ClockOnProbation", "fleet_clock_probation", 0.0, 1.0, 6..7),
-    ("TooManyDeadLetters", "fleet_jobs{state=\"dead_lettered\"}", 79_999.0, 8e4, 17..19),
+    ("TooManyDeadLetters", "fleet_dead_letters_open", 79_999.0, 8e4, 17..19),
     ("LeasesLost", "fleet_robot_leases_lost", 2.0, 3.0, 22..23),
     ("BackupFailed", "fleet_backup_failed", 0.0, 1.0, 4..14),
     ("BackupTooOld", "fleet_backup_age_seconds", 8e4, 9e4, 11..18),

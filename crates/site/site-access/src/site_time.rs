@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use fleet_core::site_clock::Reading;
 use fleet_core::{Error, Timestamp, site_clock};
-use fleet_replication::timekeeper::TOLERANCE;
+use fleet_replication::timekeeper::{TOLERANCE, lead_ms};
 use fleet_store::record::Timeline;
 use fleet_store::state::time;
 
@@ -31,14 +32,9 @@ impl TimeFacts {
     /// If the store failed.
     pub fn read(site: &Site) -> Result<Self, Error> {
         let report = site.group().site_time();
-        let own = site_clock().machine_reading().time;
-        let distance = own.distance_to(report.time);
-        let size_ms = i64::try_from(distance.as_millis()).unwrap_or(i64::MAX);
-        let own_lead_ms = match distance > TOLERANCE {
-            true if own > report.time => size_ms,
-            true => -size_ms,
-            false => 0,
-        };
+        let own = site_clock().machine_reading();
+        let is_wrong = own.time.distance_to(report.time) > TOLERANCE;
+        let own_lead_ms = if is_wrong { lead_ms(own, Reading { time: report.time, ..own }) } else { 0 };
 
         let mut leads = report.wrong_clocks;
         leads.insert(site.group().node(), own_lead_ms);

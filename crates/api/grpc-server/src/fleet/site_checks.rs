@@ -7,8 +7,8 @@ use fleet_core::time::age;
 use fleet_protocol::check::Check;
 use fleet_site_access::Site;
 use fleet_site_access::site_time::TimeFacts;
-use fleet_store::record::JobState;
-use fleet_store::state::jobs;
+use fleet_store::state::retention::open_dead_letters;
+use fleet_store::state::{jobs, time};
 
 const TIME: &str = "site time";
 /// How long a correction backwards is reported, at most.
@@ -64,8 +64,9 @@ fn set_back(facts: &TimeFacts) -> Option<Check> {
 
 /// Other checks report a store that cannot be read.
 fn dead_letters(site: &Site) -> Option<Check> {
-    let count = jobs::site(&site.reader().ok()?).ok()?.counters.jobs_in(JobState::DeadLettered);
-    let detail = format!("the site has {count}; beyond {DEAD_LETTERS_MAX}, the oldest are deleted without a decision");
+    let reader = site.reader().ok()?;
+    let count = open_dead_letters(&jobs::site(&reader).ok()?, time::timeline(&reader).ok()??);
+    let detail = format!("{count} are open; beyond {DEAD_LETTERS_MAX}, the oldest are deleted without a decision");
     let next_step = "Retry, resolve or discard them: see `fleetctl deadletter list`.";
     (count >= DEAD_LETTERS_WARNING).then(|| Check::warn("dead letters", detail, next_step))
 }

@@ -54,6 +54,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_courier_moves_under_way", "Jobs in messages to another `site` without a reply"),
     ("fleet_courier_sent_bytes_total", "Bytes of messages that another `site` acknowledged"),
     ("fleet_credentials_expiring", "Credentials that do not renew themselves and expire soon or have expired, by `kind`"),
+    ("fleet_dead_letters_open", "Dead letters of the site that wait for a decision"),
     ("fleet_disk_free_bytes", "Free space on the disk with the data directory"),
     ("fleet_dropped_journals", "Refused journals that were deleted to save space"),
     ("fleet_events_total", "Events that the site stored. Add up all nodes"),

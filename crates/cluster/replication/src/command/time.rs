@@ -25,6 +25,8 @@ pub enum TimeCommand {
         /// The site's time so far.
         from: Timestamp,
     },
+    /// Notes that more than one clock has confirmed the site's time, and so all its earlier jumps.
+    Confirm,
 }
 
 /// A command about slow machines.

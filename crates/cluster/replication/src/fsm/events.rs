@@ -136,7 +136,7 @@ fn forget_old(scope: &mut Scope<'_, '_>, log: &mut EventLog) -> Result<(), Error
 /// Whether `event` is old enough to be deleted. Earlier releases have no timeline, and go by the time of the command.
 fn has_expired(scope: &Scope<'_, '_>, event: &KeptEvent) -> bool {
     match scope.timeline {
-        Some(timeline) => event.at < timeline.events_expired_before,
+        Some(timeline) => timeline.ages_since(event.at, scope.now) < timeline.events_expired_before,
         None => event.at.saturating_add(EVENT_RETENTION) <= scope.now,
     }
 }

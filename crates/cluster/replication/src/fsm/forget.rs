@@ -52,11 +52,8 @@ pub(super) fn forget_listed(scope: &mut Scope<'_, '_>, before: Timestamp, listed
 
 /// The rule for a deletion; `None` during a probation, in which nothing is deleted.
 fn expiry(scope: &Scope<'_, '_>, before: Timestamp) -> Option<Expiry> {
-    match scope.timeline {
-        Some(timeline) => timeline.gap.is_none().then(|| Expiry::at(&scope.site, before)),
-        // Earlier releases apply the same command.
-        None => Some(Expiry { before, keeps_open_dead_letters: false }),
-    }
+    let is_on_probation = scope.timeline.is_some_and(|timeline| timeline.gap.is_some());
+    (!is_on_probation).then(|| Expiry::at(&scope.site, scope.timeline, before))
 }
 
 /// Deletes the first of the `expired` jobs. Returns their number, and whether some are left.

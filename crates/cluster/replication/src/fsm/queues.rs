@@ -214,6 +214,9 @@ fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Re
         Some(_) => Err(Refusal::JobResolved(job).into()),
         None => {
             scope.transaction.put(&RESOLUTIONS, &job, resolution)?;
+            if let Some(timeline) = scope.timeline.as_mut().filter(|_| state == JobState::DeadLettered) {
+                timeline.decided_dead_letters += 1;
+            }
             Ok(Outcome::Done)
         }
     }

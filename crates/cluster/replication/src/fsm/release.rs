@@ -44,11 +44,12 @@ pub(super) fn lose(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Re
     // A worker outside the fleet has no session, and earlier releases count every loss.
     let assignment = transition.job.assignment.filter(|_| scope.site.gate >= TIME_VERSION);
     let losses = assignment.map(|assignment| losses::count(scope, transition, assignment.session)).transpose()?;
-    let lost = match &losses {
-        Some(losses) => u32::try_from(losses.ended.len()).unwrap_or(u32::MAX),
-        None => transition.job.lost,
-    };
     let lost_max = jobs::spec(scope.transaction, transition.id)?.map_or(0, |spec| spec.lost_max);
+    let lost = match &losses {
+        // With a limit of 0, the author wants no step to be repeated, whatever has caused the loss.
+        Some(losses) if lost_max > 0 => u32::try_from(losses.ended.len()).unwrap_or(u32::MAX),
+        _ => transition.job.lost,
+    };
     let must_end = matches!(transition.job.stop, Some(StopCause::Cancel | StopCause::TimeOut));
     if lost > lost_max && !must_end {
         transition.end(scope, JobState::DeadLettered, Some(Reason::LostTooOften { lost, lost_max }));

@@ -167,7 +167,11 @@ pub(super) fn enforce_time_limits(scope: &mut Scope<'_, '_>) -> Result<(u32, boo
 
 /// Deletes the rows of an ended job. Returns the number of its failed attempts.
 pub(super) fn forget(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<usize, Error> {
-    scope.transaction.remove(&RESOLUTIONS, &id)?;
+    let was_decided = scope.transaction.take(&RESOLUTIONS, &id)?.is_some();
+    if let Some(timeline) = scope.timeline.as_mut().filter(|_| was_decided && job.state == JobState::DeadLettered) {
+        timeline.decided_dead_letters = timeline.decided_dead_letters.saturating_sub(1);
+    }
+
     let Some(terms) = scope.transaction.take(&TERMS, &id)? else { return Ok(0) };
     change_place(scope, &terms.queue, (id, job.number), Some(job.state), None)?;
     scope.transaction.remove(&TERMS_USES, &id)?;

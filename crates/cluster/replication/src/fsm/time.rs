@@ -26,6 +26,10 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: TimeCommand, at: Timesta
             count(scope, timeline, added_ms, at)
         }
         (TimeCommand::AcceptGap { to, is_proven }, Some(timeline)) => Ok(accept_gap(scope, timeline, to, is_proven)),
+        (TimeCommand::Confirm, Some(timeline)) => {
+            scope.timeline = Some(Timeline { unproven_ms: 0, ..timeline });
+            Ok(Outcome::Done)
+        }
         (TimeCommand::SetBack { from }, Some(timeline)) if from == scope.site.latest && at < from => {
             set_back(scope, timeline, at)
         }
@@ -35,9 +39,9 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: TimeCommand, at: Timesta
 
 /// Begins the timeline. All data has the age zero, and a wrong clock of the past no longer counts.
 fn begin(scope: &mut Scope<'_, '_>, at: Timestamp) -> Result<Outcome, Halt> {
-    scope.site.latest = at;
+    let set_back = large_set_back(std::mem::replace(&mut scope.site.latest, at), at);
     scope.emit(Event::TimeSetBack);
-    count(scope, Timeline::default(), 0, at)
+    count(scope, Timeline { set_back, ..Timeline::default() }, 0, at)
 }
 
 fn count(scope: &mut Scope<'_, '_>, mut timeline: Timeline, added_ms: u64, at: Timestamp) -> Result<Outcome, Halt> {
@@ -73,12 +77,14 @@ fn set_back(scope: &mut Scope<'_, '_>, mut timeline: Timeline, to: Timestamp) ->
         Some(gap) => timeline.gap = Gap::between(gap.from, to),
         None => timeline.unproven_ms = timeline.unproven_ms.saturating_sub(from.0 - to.0),
     }
-    if from.saturating_since(to) > REPORTED_SET_BACK_MIN {
-        timeline.set_back = Some(SetBack { from, to });
-    }
+    timeline.set_back = large_set_back(from, to).or(timeline.set_back);
     timeline.events_expired_before = timeline.events_expired_before.min(to);
     scope.timeline = Some(timeline);
 
     scope.emit(Event::TimeSetBack);
     Ok(Outcome::Done)
+}
+
+fn large_set_back(from: Timestamp, to: Timestamp) -> Option<SetBack> {
+    (from.saturating_since(to) > REPORTED_SET_BACK_MIN).then_some(SetBack { from, to })
 }

@@ -8,7 +8,7 @@ use fleet_core::{JobId, Timestamp};
 use fleet_store::Error;
 use fleet_store::record::{Assignment, Ending, Job, JobState, JournalMark, JournalRecord, Reason, StopCause};
 use fleet_store::state::index::{state_key, timer_due};
-use fleet_store::state::tables::{JOBS, JOBS_BY_STATE, JOURNAL, TIMERS};
+use fleet_store::state::tables::{JOBS, JOBS_BY_STATE, JOURNAL, LOSSES, TIMERS};
 use fleet_store::state::{jobs, moves};
 
 use super::scope::{Halt, Scope};
@@ -186,6 +186,7 @@ impl Transition {
         debug_assert_eq!(before.state, JobState::Transferring, "job {}: only a moving job can leave", self.id);
         scope.transaction.remove(&JOBS_BY_STATE, &before.key)?;
         scope.transaction.remove(&JOBS, &self.id)?;
+        scope.transaction.remove(&LOSSES, &self.id)?;
         scope.site.counters.jobs[usize::from(before.state.number())] -= 1;
         Ok(())
     }

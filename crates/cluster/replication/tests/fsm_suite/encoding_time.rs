@@ -15,6 +15,7 @@ fn time_commands_keep_their_bytes() {
         ("time-count", Action::Time(TimeCommand::Count { from_ms: 5, added_ms: 6 })),
         ("time-accept-gap", Action::Time(TimeCommand::AcceptGap { to: late, is_proven: true })),
         ("time-set-back", Action::Time(TimeCommand::SetBack { from: late })),
+        ("time-confirm", Action::Time(TimeCommand::Confirm)),
         ("time-patience", Action::Patience(PatienceCommand::Set { factor: 5, changes: 2 })),
         ("time-end-longer-leases", Action::Patience(PatienceCommand::EndLongerLeases { changes: 2 })),
         ("time-reopened", Action::Patience(PatienceCommand::Reopened(session(1, 2)))),
@@ -34,6 +35,7 @@ fn time_rows_keep_their_bytes() {
         gap: Some(Gap { from: early, to: late }),
         unproven_ms: 6,
         set_back: Some(SetBack { from: late, to: early }),
+        decided_dead_letters: 7,
     };
     let mut counted = CountedTime::default();
     counted.mark(5, early);

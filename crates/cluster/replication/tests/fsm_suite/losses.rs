@@ -6,7 +6,7 @@ use fleet_core::{JobId, SessionId};
 use fleet_replication::command::{Action, Next, Outcome, PatienceCommand, ReleaseCause, TIME_VERSION};
 use fleet_store::record::JobState;
 
-use crate::fsm_suite::test_site::{TestSite, record, session};
+use crate::fsm_suite::test_site::{TestSite, record, session, submission};
 
 fn site_with_job() -> (TestSite, JobId) {
     let mut site = TestSite::new();
@@ -52,6 +52,20 @@ fn job_that_ends_six_processes_is_a_dead_letter() {
         // The next process needed several attempts to reach the leader.
         site.must(Action::Patience(PatienceCommand::Reopened(SessionId { boot: boot + 1, ..session(1, 3) })));
     }
+    assert_eq!(site.state(job), JobState::DeadLettered);
+}
+
+#[test]
+fn job_that_allows_no_loss_is_a_dead_letter_after_a_stall() {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TIME_VERSION });
+    let mut careful = submission(1);
+    careful.spec.lost_max = 0;
+    let job = careful.job;
+    site.must(Action::Submit(Box::new(careful)));
+
+    site.must(Action::Patience(PatienceCommand::Reopened(session(1, 2))));
+    lose(&mut site, job, session(1, 1), &["+pay"]);
     assert_eq!(site.state(job), JobState::DeadLettered);
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::{Action, Outcome, QueueCommand, ScheduleCommand, TIME_VERSION, TimeCommand};
 use fleet_store::record::{JobState, OccurrenceResult, Overlap, Resolution, ResolutionKind, Timeline, Timing};
+use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, schedules, time};
 
 use crate::fsm_suite::schedules::{ID, NAME, command, plan, put, tick};
@@ -98,13 +99,15 @@ fn dead_letter_ages_from_its_resolution() {
     site.must(Action::Forget { before: Timestamp(u64::MAX) });
     site.must(Action::ForgetJobs { before: Timestamp(u64::MAX), jobs: vec![job] });
     assert!(exists(&site, job), "it is open");
+    assert_eq!(open_dead_letters(&site.row(), timeline(&site)), 1);
 
     let resolution = Resolution::of_operator(ResolutionKind::Resolved, Timestamp(9_000), "paid by hand".to_owned());
     site.must(Action::Queue(Box::new(QueueCommand::Resolve { job, resolution })));
     site.must(Action::Forget { before: Timestamp(9_000) });
     assert!(exists(&site, job), "its resolution is young");
+    assert_eq!(open_dead_letters(&site.row(), timeline(&site)), 0);
     site.must(Action::ForgetJobs { before: Timestamp(9_001), jobs: vec![job, job] });
-    assert!(!exists(&site, job));
+    assert_eq!((exists(&site, job), timeline(&site).decided_dead_letters), (false, 0));
 }
 
 #[test]
@@ -127,4 +130,31 @@ fn ticks_that_fired_early_are_listed_and_skipped() {
     let results: Vec<_> = recent.into_iter().map(|occurrence| (occurrence.tick, occurrence.result)).collect();
     let started = |at| (at, OccurrenceResult::Started(JobId::of_tick(ID, at)));
     assert_eq!(results, [started(5_000), started(4_000), (5_000, OccurrenceResult::FiredEarly), started(6_000)]);
+}
+
+#[test]
+fn job_from_a_time_that_was_ahead_ages_from_the_correction() {
+    let mut site = TestSite::new();
+    site.now = Timestamp(10 * YEAR_MS);
+    begin_timeline(&mut site);
+    let (job, _) = site.job_in(1, JobState::Completed);
+
+    set_back(&mut site, YEAR_MS);
+    site.must(Action::Forget { before: Timestamp(YEAR_MS) });
+    assert!(exists(&site, job));
+    site.must(Action::Forget { before: Timestamp(YEAR_MS + 1) });
+    assert!(!exists(&site, job));
+}
+
+#[test]
+fn confirmation_ends_the_doubt_about_an_earlier_gap() {
+    let mut site = TestSite::new();
+    begin_timeline(&mut site);
+    site.now = Timestamp(YEAR_MS);
+    site.must(Action::FireTimers);
+    accept_gap(&mut site);
+    assert!(timeline(&site).unproven_ms > 0);
+
+    site.must(Action::Time(TimeCommand::Confirm));
+    assert_eq!(timeline(&site).unproven_ms, 0);
 }

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 /// Old marks are thinned out until a row seems younger by at most one part in this many.
 const AGE_PRECISION: u64 = 16;
+/// A row that is this far ahead is from before the last large correction, because small ones do not add up to so much.
+const AHEAD_MIN: Duration = Duration::from_secs(86_400);
 
 /// The part of the record that every command needs. A site has it from its first count on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +26,17 @@ pub struct Timeline {
     pub unproven_ms: u64,
     /// The last large correction backwards.
     pub set_back: Option<SetBack>,
+    /// Dead letters that age again, because somebody has decided about them. Decisions from before the first count are missing.
+    pub decided_dead_letters: u64,
+}
+
+impl Timeline {
+    /// The time from which a row with the time `written_at` ages, at a site whose time is `latest`. A row from a time that
+    /// was ahead ages from the correction.
+    pub fn ages_since(&self, written_at: Timestamp, latest: Timestamp) -> Timestamp {
+        let was_ahead = written_at.saturating_since(latest) > AHEAD_MIN;
+        self.set_back.filter(|_| was_ahead).map_or(written_at, |set_back| set_back.to)
+    }
 }
 
 /// A large step between the times of two commands. The site may have been off, or a clock may be wrong.
@@ -42,11 +55,6 @@ impl Gap {
     /// The gap between two times, if they are far enough apart.
     pub fn between(from: Timestamp, to: Timestamp) -> Option<Self> {
         (to.saturating_since(from) > Self::MIN).then_some(Self { from, to })
-    }
-
-    /// Its length.
-    pub fn length(self) -> Duration {
-        self.to.saturating_since(self.from)
     }
 }
 

@@ -5,7 +5,7 @@ use fleet_core::{JobId, Timestamp};
 
 use super::tables::{JOBS, RESOLUTIONS};
 use super::{moves, queue};
-use crate::record::{JobState, Site};
+use crate::record::{JobState, Site, Timeline};
 use crate::{Error, StateRead};
 
 /// Most ended jobs per state that are checked for their age.
@@ -17,29 +17,42 @@ pub struct Expiry {
     /// Jobs that ended before this time have expired.
     pub before: Timestamp,
     /// Whether a dead letter begins to age only when somebody decides about it.
-    pub keeps_open_dead_letters: bool,
+    keeps_open_dead_letters: bool,
+    timeline: Timeline,
+    /// The site's time.
+    latest: Timestamp,
+}
+
+/// Number of dead letters that wait for a decision.
+pub fn open_dead_letters(site: &Site, timeline: Timeline) -> u64 {
+    site.counters.jobs_in(JobState::DeadLettered).saturating_sub(timeline.decided_dead_letters)
 }
 
 impl Expiry {
-    /// The rule of a site with a timeline.
-    pub fn at(site: &Site, before: Timestamp) -> Self {
-        Self { before, keeps_open_dead_letters: site.counters.jobs_in(JobState::DeadLettered) <= DEAD_LETTERS_MAX }
+    /// The rule of `site`. Without a timeline, it is that of earlier releases, which apply the same commands.
+    pub fn at(site: &Site, timeline: Option<Timeline>, before: Timestamp) -> Self {
+        let keeps_open_dead_letters =
+            timeline.is_some_and(|timeline| open_dead_letters(site, timeline) <= DEAD_LETTERS_MAX);
+        Self { before, keeps_open_dead_letters, timeline: timeline.unwrap_or_default(), latest: site.latest }
     }
 
-    /// Whether `job` may be deleted. A job stays until its source site has acknowledged its end.
+    /// Whether `job` may be deleted.
     pub fn covers(self, state: &impl StateRead, job: JobId) -> Result<bool, Error> {
-        let Some(row) = state.get(&JOBS, &job)? else { return Ok(false) };
-        if row.ended_at.is_none_or(|at| at >= self.before) {
-            return Ok(false);
-        }
+        Ok(self.expired_job_ages_since(state, job)?.is_some())
+    }
+
+    /// The time from which `job` ages, if it may be deleted. A job stays until its source site has acknowledged its end.
+    pub fn expired_job_ages_since(self, state: &impl StateRead, job: JobId) -> Result<Option<Timestamp>, Error> {
+        let if_expired = |at: Timestamp| Some(self.timeline.ages_since(at, self.latest)).filter(|at| *at < self.before);
+        let Some(row) = state.get(&JOBS, &job)? else { return Ok(None) };
+        let Some(mut since) = row.ended_at.and_then(if_expired) else { return Ok(None) };
 
         if row.state == JobState::DeadLettered && self.keeps_open_dead_letters {
             let resolution = state.get(&RESOLUTIONS, &job)?;
-            if resolution.is_none_or(|resolution| resolution.at >= self.before) {
-                return Ok(false);
-            }
+            let Some(decided_at) = resolution.and_then(|resolution| if_expired(resolution.at)) else { return Ok(None) };
+            since = since.max(decided_at);
         }
-        Ok(row.generation == 0 || moves::origins(state, job)?.is_empty())
+        Ok((row.generation == 0 || moves::origins(state, job)?.is_empty()).then_some(since))
     }
 
     /// At most `limit` jobs that may be deleted, among the [`ENDED_LOOKED_AT_MAX`] first submitted jobs of each final state.

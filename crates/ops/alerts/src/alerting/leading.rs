@@ -106,7 +106,7 @@ impl Alerting {
     }
 
     async fn escalate(&self) -> Result<(), Error> {
-        let now = site_clock().now();
+        let now = site_clock().due_until();
         let late = |incidents: &[Incident]| incidents.iter().find_map(|incident| incident.escalated(now));
         // The first look needs no quorum.
         while self.site.reader().and_then(|state| all(&state)).map(|known| late(&known))?.is_some() {

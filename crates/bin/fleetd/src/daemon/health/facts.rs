@@ -8,7 +8,8 @@ use fleet_site_access::Site;
 use fleet_site_access::site_time::TimeFacts;
 use fleet_sites::SiteLinks;
 use fleet_store::record::{JobState, NodeStanding};
-use fleet_store::state::{jobs, members};
+use fleet_store::state::retention::open_dead_letters;
+use fleet_store::state::{jobs, members, time};
 use metrics::gauge;
 use tokio::sync::watch;
 
@@ -125,6 +126,8 @@ impl FactsSource for NodeFacts {
         let Ok(reader) = self.site.reader() else { return };
         let Ok(site) = jobs::site(&reader) else { return };
         gauge!("casare_jobs_queue_depth").set(site.counters.jobs_in(JobState::Queued) as f64);
+        let Ok(timeline) = time::timeline(&reader) else { return };
+        gauge!("fleet_dead_letters_open").set(open_dead_letters(&site, timeline.unwrap_or_default()) as f64);
         for state in JobState::ALL {
             gauge!("fleet_jobs", "state" => state.as_str()).set(site.counters.jobs_in(state) as f64);
         }

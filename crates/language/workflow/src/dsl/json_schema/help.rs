@@ -20,7 +20,7 @@ const HELP: &[(&str, &str, &str)] = &[
     ("metadata-fleet", "tags", "Tags that a robot must have."),
     ("metadata-fleet", "site", "The site that runs the jobs."),
     ("metadata-fleet", "priority", "Jobs with a higher priority run first. The default is normal (10)."),
-    ("metadata-fleet", "maxLost", "How many robots may be lost while they run the job. The default is 5."),
+    ("metadata-fleet", "maxLost", "How many robots may end in a row while they run the job. The default is 5. With 0, any lost robot ends the job."),
     ("metadata-fleet", "onDisconnect", "Whether a disconnected robot stops the job or finishes it."),
     ("metadata-fleet", "schedule", "How the schedule starts jobs: time zone, input, overlap and missed times."),
     ("metadata-fleet", "tools", "Tool servers that the robot keeps running for the job."),
