@@ -18,6 +18,8 @@ const PREFIXES: [&str; 6] =
     ["", "/api", "/api/v1", "/api/casare/api/v1", "/api/tenants/{tenant}", "/api/v1/rituals/{ritual}"];
 /// Members that have names of the user's choice as their keys.
 const MAPS: [&str; 2] = ["started", "labels"];
+/// Members that appear only some time after the start of a node.
+const LATE_MEMBERS: [&str; 2] = ["json service list: services[].load.", "json service list: services[].replicas[]."];
 
 /// Commands of `fleetctl`, with their arguments after `:`. The name of a job in the office stands for its id.
 const COMMANDS: [&str; 46] = [
@@ -98,6 +100,7 @@ pub(super) fn add_interfaces(office: &Office, recorded: Option<&str>, names: &mu
         answers.iter().for_each(|answer| add_keys(&format!("json {verb}: "), answer, names));
     }
     names.retain(|name| !name.starts_with("json ") || !MAPS.iter().any(|map| name.contains(&format!("{map}."))));
+    names.retain(|name| !LATE_MEMBERS.iter().any(|member| name.starts_with(member)));
 }
 
 fn recorded_paths(recorded: &str) -> BTreeSet<String> {
