@@ -1,6 +1,6 @@
 //! The threads and open files of a node's process, to find what a restart within the process leaves behind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use super::cluster::START_BOUND;
@@ -9,7 +9,7 @@ use super::wait::until;
 /// The threads of the runtimes. Their number changes with the load.
 const POOLS: [&str; 2] = ["fleet-client", "fleet-peer"];
 
-/// The number of threads by name, of sockets, and of open files by path.
+/// The number of threads by name, of sockets other than TCP connections, and of open files by path.
 #[derive(Debug)]
 pub(crate) struct Holdings(BTreeMap<String, usize>);
 
@@ -20,6 +20,8 @@ impl Holdings {
         let threads = entries("task").filter_map(|task| fs::read_to_string(task.path().join("comm")).ok());
         let threads = threads.map(|name| name.trim().to_owned()).filter(|name| !POOLS.contains(&name.as_str()));
         let files = entries("fd").filter_map(|file| fs::read_link(file.path()).ok());
+        let connections = connections(pid);
+        let files = files.filter(|target| !connections.contains(&*target.to_string_lossy()));
         let files = files.map(|target| target.to_string_lossy().split(":[").next().unwrap_or_default().to_owned());
 
         let mut counts = BTreeMap::new();
@@ -38,4 +40,11 @@ impl Holdings {
         })
         .await;
     }
+}
+
+/// The established TCP connections, as their descriptors are named. Jobs keep as many for reuse as they once needed together.
+fn connections(pid: u32) -> BTreeSet<String> {
+    let table = fs::read_to_string(format!("/proc/{pid}/net/tcp")).expect("the process runs");
+    let rows = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
+    rows.filter(|columns| columns[3] == "01").map(|columns| format!("socket:[{}]", columns[9])).collect()
 }
