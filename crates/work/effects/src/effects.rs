@@ -497,7 +497,7 @@ mod tests {
     /// test blocks the runtime's only thread.
     #[tokio::test]
     async fn work_woken_after_its_lease_is_not_polled() {
-        let end = SystemClock.boot_now().saturating_add(Duration::from_secs(1));
+        let end = fleet_core::SystemClock.boot_now().saturating_add(Duration::from_secs(1));
         let lease = Lease::until(end).1;
         let steps = AtomicUsize::new(0);
         let work = poll_fn(|_| {
