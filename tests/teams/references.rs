@@ -89,9 +89,9 @@ async fn keys_and_ids_of_other_jobs_are_conflicts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the fleetd of release 69654e6f in FLEET_EARLIER_FLEETD"]
+#[ignore = "needs the fleetd of release 69654e6f in FLEET_PRE_TEAMS_FLEETD"]
 async fn references_and_events_survive_an_upgrade() {
-    let earlier = PathBuf::from(std::env::var_os("FLEET_EARLIER_FLEETD").expect("FLEET_EARLIER_FLEETD is set"));
+    let earlier = PathBuf::from(std::env::var_os("FLEET_PRE_TEAMS_FLEETD").expect("FLEET_PRE_TEAMS_FLEETD is set"));
     let mut cluster = Cluster::new_secured("teams-upgrade", 4);
     for node in 0..2 {
         let token = if node == 0 { None } else { Some(cluster.token(1).await) };
