@@ -221,6 +221,23 @@ async fn impossible_clock_founds_no_fleet_and_no_site() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs libfaketime"]
+async fn young_site_works_after_a_start_in_1970() {
+    let mut fleet = Fleet::new("young-1970");
+    fleet.add_nodes("default", 3).await;
+    fleet.cluster.wait_for_voters(3).await;
+    let owner = admin(&fleet.cluster, 0);
+    run_job(&owner, &[]).await;
+
+    fleet.power_off_until(0);
+    fleet.clock.reset_to_1970();
+    for node in 0..3 {
+        fleet.cluster.start_node(node);
+    }
+    run_job(&owner, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs libfaketime"]
 async fn fleet_founded_ahead_works_after_the_correction() {
     let mut fleet = Fleet::new("clock-ahead");
     fleet.clock.shift(2 * DAY);

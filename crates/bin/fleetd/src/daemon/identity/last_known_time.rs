@@ -1,16 +1,19 @@
 //! The last known time, stored so that a machine whose clock restarts at the epoch still judges certificates correctly.
-//! It comes only from this node's own clock, so wrong clocks of other nodes have no effect.
+//! It comes only from this node's own clock, so wrong clocks of other nodes have no effect. Only a clock that is certainly wrong
+//! also takes the time of the site's log.
 //!
 //! Invariants: a time is stored only after the clock has held it for a whole interval, because a stored time is
 //! permanent; and never a time at which the certificates of regularly renewing nodes have expired.
 
 use std::time::Duration;
 
+use fleet_core::time::EARLIEST_POSSIBLE;
 use fleet_core::{Clock, Error, SystemClock, Timestamp};
 use fleet_protocol::ValidityClock;
-use fleet_site_access::Site;
-use fleet_store::Store;
+use fleet_site_access::{Site, read_failed};
 use fleet_store::record::{NodeRecord, NodeStanding};
+use fleet_store::state::jobs;
+use fleet_store::{StateReader, Store};
 use fleet_trust::authority::NODE_LIFETIME;
 use fleet_trust::renewal::RENEWAL_AGE;
 
@@ -25,7 +28,7 @@ const STORED_EVERY: Duration = Duration::from_secs(3_600);
 ///
 /// # Errors
 /// If the store cannot be read.
-pub(crate) fn load(store: &Store, nodes: &[NodeRecord]) -> Result<ValidityClock, Error> {
+pub(crate) fn load(store: &Store, state: &StateReader, nodes: &[NodeRecord]) -> Result<ValidityClock, Error> {
     let row =
         store.meta(ROW).map_err(|source| Error::new(source.kind(), "read the last known time").with_source(source))?;
     let floor = row.as_deref().and_then(decode).unwrap_or_else(|| {
@@ -34,8 +37,12 @@ pub(crate) fn load(store: &Store, nodes: &[NodeRecord]) -> Result<ValidityClock,
         }
         Timestamp(0)
     });
-    let floor = latest(nodes).map_or(floor, |latest| floor.min(latest));
+
+    // A machine that has never run for a whole interval has stored no time.
     let clock = SystemClock.now();
+    let logged = if clock < EARLIEST_POSSIBLE { jobs::site(state).map_err(read_failed)?.latest } else { Timestamp(0) };
+    let floor = floor.max(logged);
+    let floor = latest(nodes).map_or(floor, |latest| floor.min(latest));
     if clock < floor {
         tracing::warn!(%clock, last_known = %floor, "the system clock is behind: using the last known time for certificates");
     }
@@ -144,17 +151,18 @@ mod tests {
     async fn last_known_time_is_read_at_the_next_start() {
         let store = Store::in_memory().unwrap();
         let system = SystemClock.now();
-        assert!(load(&store, &[]).unwrap().now() >= system);
+        let state = store.reader(fleet_core::GroupId::from_bytes([1; 16])).unwrap();
+        assert!(load(&store, &state, &[]).unwrap().now() >= system);
         let later = system.saturating_add(Duration::from_secs(30 * 86_400));
         store.put_meta(ROW, encode(later)).await.unwrap();
-        assert_eq!(load(&store, &[]).unwrap().now(), later, "the clock lost its time");
+        assert_eq!(load(&store, &state, &[]).unwrap().now(), later, "the clock lost its time");
         let issued = |days: u64| Timestamp(system.0 - days * DAY_MS).saturating_add(NODE_LIFETIME);
-        let judged = load(&store, &[node(Some(issued(1)))]).unwrap().now();
+        let judged = load(&store, &state, &[node(Some(issued(1)))]).unwrap().now();
         assert!(
             judged < system.saturating_add(Duration::from_secs(9 * 86_400 + 60)),
             "stored by a clock that was wrong"
         );
         store.put_meta(ROW, vec![9, 9]).await.unwrap();
-        assert!(load(&store, &[]).unwrap().now() < later, "an unknown format is ignored");
+        assert!(load(&store, &state, &[]).unwrap().now() < later, "an unknown format is ignored");
     }
 }

@@ -134,7 +134,7 @@ async fn run_stopped(request: OwnerRequest, directory: &DataDir, settings: &Sett
 
 fn run_on_store(request: OwnerRequest, data_dir: &Path, identity: &Identity, store: &Store) -> Result<Outcome, Error> {
     let state = store.reader(identity.group_id).map_err(read_failed)?;
-    let validity = last_known_time::load(store, &members::nodes(&state).map_err(read_failed)?)?;
+    let validity = last_known_time::load(store, &state, &members::nodes(&state).map_err(read_failed)?)?;
     let trust = TrustKeeper::new(identity.node_id, load_or_generate_sealing_key(data_dir)?, validity);
     if let [_leaf, authority, _root] = NodeKey::load_or_generate(data_dir)?.chain() {
         trust.note_shown_authority(authority.to_vec().into());

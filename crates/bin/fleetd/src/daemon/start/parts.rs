@@ -304,7 +304,7 @@ pub(crate) fn tls(enrolled: &Enrolled, store: &Store) -> Result<Tls, Error> {
     let state = store.reader(enrolled.identity.group_id).map_err(read_failed)?;
     let nodes = members::nodes(&state).map_err(read_failed)?;
     revocations.extend(revoked::read(&state, &nodes)?);
-    let validity = crate::daemon::identity::last_known_time::load(store, &nodes)?;
+    let validity = crate::daemon::identity::last_known_time::load(store, &state, &nodes)?;
     let trust = FleetTrust {
         root,
         own_site: enrolled.identity.site.clone(),
