@@ -196,6 +196,7 @@ impl Group {
         let pace =
             Pace { member: Arc::clone(&member), raft: raft.clone(), store: store.clone(), status: status.clone() };
         let timekeeping = Timekeeping {
+            remembered: crate::Remembered::default(),
             member: Arc::clone(&member),
             raft: raft.clone(),
             store: store.clone(),

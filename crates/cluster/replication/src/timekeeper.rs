@@ -102,6 +102,8 @@ pub struct Timekeeper {
     steady_since: Timestamp,
     /// Since when the wall clock has been behind by an amount that an unconfirmed gap explains.
     behind_since: Option<BootInstant>,
+    /// A gap at the start that the log cannot hold yet, because it has no timeline: its beginning, and the moment of the start.
+    first_gap: Option<(Timestamp, BootInstant)>,
     /// The counted time of the log, and when this node first saw it.
     counted: Option<(u64, BootInstant)>,
     wrong_clocks: BTreeMap<NodeId, i64>,
@@ -129,6 +131,7 @@ impl Timekeeper {
             majority: None,
             steady_since: logged.latest,
             behind_since: None,
+            first_gap: (logged.latest >= EARLIEST_POSSIBLE).then_some((logged.latest, own.at)),
             counted: None,
             wrong_clocks: BTreeMap::new(),
         };
@@ -206,6 +209,7 @@ impl Timekeeper {
         self.believe([own, self.site.reading].into_iter().find(fits).unwrap_or(leaders));
         self.observe(own.at, logged);
 
+        self.first_gap = self.first_gap.filter(|_| reply.probation_from.is_some());
         self.site.is_set = true;
         self.site.probation_from = reply.probation_from;
         self.is_guess = reply.is_guess;
@@ -216,6 +220,8 @@ impl Timekeeper {
     pub fn follow_silence(&mut self, own: Reading, logged: &LoggedTime) {
         if !logged.is_supported {
             self.believe(own);
+            self.first_gap = None;
+            self.site.probation_from = None;
             self.site.is_set = true;
         }
     }
@@ -267,7 +273,8 @@ impl Timekeeper {
 
     /// Updates what follows from the log: the start of the count, and the probation.
     fn observe(&mut self, now: BootInstant, logged: &LoggedTime) {
-        let Some(timeline) = logged.timeline else { return };
+        let Some(timeline) = logged.timeline else { return self.observe_first_gap(now, logged) };
+        self.first_gap = None;
         if self.counted.is_none_or(|(counted_ms, _)| counted_ms != timeline.counted_ms) {
             self.counted = Some((timeline.counted_ms, now));
         }
@@ -277,6 +284,15 @@ impl Timekeeper {
         self.site.probation_from = timeline.gap.or(coming).map(|gap| gap.from);
     }
 
+    /// Keeps the probation after the first start with data of an earlier release. With a timeline, the log takes it over.
+    fn observe_first_gap(&mut self, now: BootInstant, logged: &LoggedTime) {
+        self.first_gap = self.first_gap.filter(|(from, started_at)| {
+            let is_over = !logged.is_supported && now.saturating_since(*started_at) >= self.probation;
+            !self.is_confirmed && !is_over && Gap::between(*from, self.site.reading.time_at(now)).is_some()
+        });
+        self.site.probation_from = self.first_gap.map(|(from, _)| from);
+    }
+
     /// Whether more than one reading of one wall clock says that the time since `from` has passed.
     fn has_proof_since(&self, from: Timestamp) -> bool {
         self.is_confirmed || self.steady_since <= from.saturating_add(TOLERANCE)
@@ -284,7 +300,8 @@ impl Timekeeper {
 
     fn command(&self, own: Reading, logged: &LoggedTime) -> Option<TimeCommand> {
         let Some((counted_ms, counted_at)) = self.counted else {
-            return logged.is_supported.then_some(TimeCommand::Count { from_ms: 0, added_ms: 0 });
+            let after_gap = self.first_gap.map(|(from, _)| TimeCommand::BeginAfterGap { from });
+            return logged.is_supported.then_some(after_gap.unwrap_or(TimeCommand::Count { from_ms: 0, added_ms: 0 }));
         };
 
         let now = self.site.now(own);

@@ -142,3 +142,22 @@ fn follower_takes_the_leaders_time_before_it_runs_jobs() {
     assert!(follower.site_time().is_set);
     assert_eq!(follower.site_time().now(own), reply.time.saturating_add(Duration::from_secs(1)));
 }
+
+#[test]
+fn first_start_after_an_upgrade_has_a_probation() {
+    let ahead = |seconds| clock(LATEST.saturating_add(YEAR), seconds);
+    let earlier = LoggedTime { latest: LATEST, timeline: None, is_supported: false };
+    let started = || Timekeeper::start(PROBATION, ahead(0), &earlier);
+    assert_eq!(started().site_time().probation_from, Some(LATEST));
+
+    let upgraded = LoggedTime { latest: ahead(1).time, is_supported: true, ..earlier };
+    let verdict = started().lead(&voters(&[ahead(2)]), None, &upgraded);
+    assert_eq!(verdict.command, Some(TimeCommand::BeginAfterGap { from: LATEST }));
+
+    // While the site has older nodes, a majority, a correction or the end of the probation ends it.
+    for clocks in [vec![ahead(2); 3], vec![clock(LATEST, 2)], vec![ahead(PROBATION.as_secs())]] {
+        let mut keeper = started();
+        keeper.lead(&voters(&clocks), None, &earlier);
+        assert_eq!((keeper.site_time().probation_from, keeper.report(clocks[0]).time), (None, clocks[0].time));
+    }
+}

@@ -59,18 +59,17 @@ pub(crate) struct Timekeeping {
     pub(crate) store: Store,
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) synchronized_time: Option<SynchronizedTime>,
+    pub(crate) remembered: Remembered<LoggedTime>,
 }
 
 impl Timekeeping {
     pub(crate) async fn run(mut self) {
-        let mut remembered = Remembered::default();
         let mut last_round: Option<(Roles, BootInstant)> = None;
         let mut synchronization_asked_at = None;
         loop {
             let roles = Roles::of(&self.status.borrow());
-            let logged = remembered.get(applied_index(&self.raft), || self.read_log());
             // The node restarts after a failure of its store.
-            let Ok(logged) = logged else { return };
+            let Ok(logged) = self.logged() else { return };
 
             let own = self.member.clock.machine_reading();
             let has_doubt = self.member.timekeeper().has_doubt(own, &logged);
@@ -79,8 +78,9 @@ impl Timekeeping {
                 last_round = Some((roles, own.at));
                 match roles {
                     Roles { serving_term: Some(term), .. } => {
+                        let has_changed = self.lead(term, &mut synchronization_asked_at).await;
                         // One command often makes the next one due.
-                        if self.lead(term, &mut synchronization_asked_at).await {
+                        if has_changed {
                             last_round = None;
                             continue;
                         }
@@ -98,16 +98,18 @@ impl Timekeeping {
         }
     }
 
-    fn read_log(&self) -> Result<LoggedTime, fleet_store::Error> {
-        let logged = self.store.reader(self.member.group).and_then(|reader| LoggedTime::read(&reader));
+    /// The log's time. An idle site does not read its store for it.
+    fn logged(&mut self) -> Result<LoggedTime, fleet_store::Error> {
+        let read = || LoggedTime::read(&self.store.reader(self.member.group)?);
+        let logged = self.remembered.get(applied_index(&self.raft), read);
         logged.inspect_err(|error| tracing::error!(%error, "the site's time cannot be read"))
     }
 
     /// One round of the leader. Returns whether it has changed the log's time.
-    async fn lead(&self, term: u64, synchronization_asked_at: &mut Option<BootInstant>) -> bool {
+    async fn lead(&mut self, term: u64, synchronization_asked_at: &mut Option<BootInstant>) -> bool {
         let others = self.ask_members().await;
         let synchronized = self.ask_synchronization(synchronization_asked_at).await;
-        let Ok(logged) = self.read_log() else { return false };
+        let Ok(logged) = self.logged() else { return false };
 
         let status = self.status.borrow().clone();
         let witnesses = Witnesses {
@@ -128,14 +130,16 @@ impl Timekeeping {
         announce(command, &logged, self.member.clock.now());
         // A failed proposal is repeated in the next round.
         let is_applied = propose_own(&self.raft, &self.member, Action::Time(command)).await.is_some();
-        is_applied && self.read_log().is_ok_and(|later| later.timeline != logged.timeline)
+        // The index of the last applied entry may not be published yet.
+        self.remembered = Remembered::default();
+        is_applied && self.logged().is_ok_and(|later| later.timeline != logged.timeline)
     }
 
-    async fn follow(&self, leader: NodeId) {
+    async fn follow(&mut self, leader: NodeId) {
         let asked_at = self.member.clock.boot_now();
         let reply = exchange(&self.member, leader, Request::SiteTime, self.member.timing().group_lease).await;
         let own = self.member.clock.machine_reading();
-        let Ok(logged) = self.read_log() else { return };
+        let Ok(logged) = self.logged() else { return };
         self.member.keep_time(|keeper| match reply {
             Ok(Response::SiteTime(Some(reply))) => keeper.follow(reply, asked_at, own, &logged),
             Ok(Response::SiteTime(None)) => {}

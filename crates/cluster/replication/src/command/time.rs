@@ -27,6 +27,11 @@ pub enum TimeCommand {
     },
     /// Notes that more than one clock has confirmed the site's time, and so all its earlier jumps.
     Confirm,
+    /// Begins the site's timeline with a gap on probation, which ends at the time of this command.
+    BeginAfterGap {
+        /// The time of the log before the leader started.
+        from: Timestamp,
+    },
 }
 
 /// A command about slow machines.

@@ -21,7 +21,8 @@ const REPORTED_SET_BACK_MIN: Duration = Duration::from_secs(60);
 /// Applies a command that was proposed at `at`.
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: TimeCommand, at: Timestamp) -> Result<Outcome, Halt> {
     match (command, scope.timeline) {
-        (TimeCommand::Count { .. }, None) => begin(scope, at),
+        (TimeCommand::Count { .. }, None) => begin(scope, None, at),
+        (TimeCommand::BeginAfterGap { from }, None) => begin(scope, Gap::between(from, at), at),
         (TimeCommand::Count { from_ms, added_ms }, Some(timeline)) if timeline.counted_ms == from_ms => {
             count(scope, timeline, added_ms, at)
         }
@@ -38,10 +39,10 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: TimeCommand, at: Timesta
 }
 
 /// Begins the timeline. All data has the age zero, and a wrong clock of the past no longer counts.
-fn begin(scope: &mut Scope<'_, '_>, at: Timestamp) -> Result<Outcome, Halt> {
+fn begin(scope: &mut Scope<'_, '_>, gap: Option<Gap>, at: Timestamp) -> Result<Outcome, Halt> {
     let set_back = large_set_back(std::mem::replace(&mut scope.site.latest, at), at);
     scope.emit(Event::TimeSetBack);
-    count(scope, Timeline { set_back, ..Timeline::default() }, 0, at)
+    count(scope, Timeline { gap, set_back, ..Timeline::default() }, 0, at)
 }
 
 fn count(scope: &mut Scope<'_, '_>, mut timeline: Timeline, added_ms: u64, at: Timestamp) -> Result<Outcome, Halt> {

@@ -16,6 +16,7 @@ fn time_commands_keep_their_bytes() {
         ("time-accept-gap", Action::Time(TimeCommand::AcceptGap { to: late, is_proven: true })),
         ("time-set-back", Action::Time(TimeCommand::SetBack { from: late })),
         ("time-confirm", Action::Time(TimeCommand::Confirm)),
+        ("time-begin-after-gap", Action::Time(TimeCommand::BeginAfterGap { from: early })),
         ("time-patience", Action::Patience(PatienceCommand::Set { factor: 5, changes: 2 })),
         ("time-end-longer-leases", Action::Patience(PatienceCommand::EndLongerLeases { changes: 2 })),
         ("time-reopened", Action::Patience(PatienceCommand::Reopened(session(1, 2)))),

@@ -140,9 +140,10 @@ fn job_from_a_time_that_was_ahead_ages_from_the_correction() {
     let (job, _) = site.job_in(1, JobState::Completed);
 
     set_back(&mut site, YEAR_MS);
-    site.must(Action::Forget { before: Timestamp(YEAR_MS) });
+    let corrected_at = timeline(&site).set_back.unwrap().to;
+    site.must(Action::Forget { before: corrected_at });
     assert!(exists(&site, job));
-    site.must(Action::Forget { before: Timestamp(YEAR_MS + 1) });
+    site.must(Action::Forget { before: Timestamp(corrected_at.0 + 1) });
     assert!(!exists(&site, job));
 }
 
