@@ -18,8 +18,9 @@ const CONFIRM_POLL: Duration = Duration::from_millis(100);
 
 /// The time and patience in the state of this node.
 pub(crate) fn status(site: &Site) -> Result<v1::SiteTiming, Error> {
-    let facts = TimeFacts::read(site)?;
-    let patience = time::patience(&site.reader()?).map_err(read_failed)?.factor;
+    let state = site.reader()?;
+    let facts = TimeFacts::read(site, &state)?;
+    let patience = time::patience(&state).map_err(read_failed)?.factor;
     Ok(v1::SiteTiming {
         site: site.name().to_owned(),
         time_ms: facts.time.0,
@@ -42,7 +43,7 @@ pub(crate) async fn confirm_time(site: &Site) -> Result<v1::SiteTiming, Error> {
     if !site.group().confirm_time() {
         let message = format!("cannot confirm the time: most voters disagree with the leader's clock, {}", own.time);
         return Err(Error::new(ErrorKind::FailedPrecondition, message)
-            .with_next_step("Set the wrong clocks. The site then follows them by itself."));
+            .with_next_step("Correct the clocks that are wrong. The site then follows them by itself."));
     }
 
     let settling = async {
@@ -61,8 +62,9 @@ pub(crate) async fn confirm_time(site: &Site) -> Result<v1::SiteTiming, Error> {
 }
 
 fn is_settled(site: &Site) -> Result<bool, Error> {
-    let facts = TimeFacts::read(site)?;
-    let latest = jobs::site(&site.reader()?).map_err(read_failed)?.latest;
+    let state = site.reader()?;
+    let facts = TimeFacts::read(site, &state)?;
+    let latest = jobs::site(&state).map_err(read_failed)?.latest;
     Ok(facts.probation_from.is_none() && facts.own_lead_ms == 0 && latest <= facts.time.saturating_add(TOLERANCE))
 }
 

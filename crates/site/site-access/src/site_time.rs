@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use fleet_core::site_clock::Reading;
 use fleet_core::{Error, Timestamp, site_clock};
 use fleet_replication::timekeeper::{TOLERANCE, lead_ms};
+use fleet_store::StateReader;
 use fleet_store::record::Timeline;
-use fleet_store::state::time;
+use fleet_store::state::{jobs, time};
 
 use crate::{Site, read_failed};
 
@@ -23,14 +24,16 @@ pub struct TimeFacts {
     pub wrong_clocks: BTreeMap<String, i64>,
     /// The log's record of time.
     pub timeline: Timeline,
+    /// Whether the site has jobs that a correction of its time may have affected.
+    pub has_unfinished_jobs: bool,
 }
 
 impl TimeFacts {
-    /// Reads the facts on this node.
+    /// Reads the facts on this node, whose state is `state`.
     ///
     /// # Errors
     /// If the store failed.
-    pub fn read(site: &Site) -> Result<Self, Error> {
+    pub fn read(site: &Site, state: &StateReader) -> Result<Self, Error> {
         let report = site.group().site_time();
         let own = site_clock().machine_reading();
         let is_wrong = own.time.distance_to(report.time) > TOLERANCE;
@@ -40,14 +43,21 @@ impl TimeFacts {
         leads.insert(site.group().node(), own_lead_ms);
         leads.retain(|_, lead_ms| *lead_ms != 0);
         let nodes = if leads.is_empty() { Vec::new() } else { site.nodes()? };
-        let wrong_clocks = nodes.into_iter().filter_map(|node| Some((node.profile.name, *leads.get(&node.id)?)));
+        let wrong_clocks =
+            nodes.into_iter().filter_map(|node| Some((node.profile.name, rounded(*leads.get(&node.id)?))));
 
         Ok(Self {
             time: report.time,
             probation_from: report.probation_from,
             own_lead_ms,
             wrong_clocks: wrong_clocks.collect(),
-            timeline: time::timeline(&site.reader()?).map_err(read_failed)?.unwrap_or_default(),
+            timeline: time::timeline(state).map_err(read_failed)?.unwrap_or_default(),
+            has_unfinished_jobs: jobs::site(state).map_err(read_failed)?.counters.unfinished() > 0,
         })
     }
+}
+
+/// `lead_ms` to the nearest ten seconds, so that three days less a moment are not shown as two days.
+fn rounded(lead_ms: i64) -> i64 {
+    lead_ms.saturating_add(5_000).div_euclid(10_000).saturating_mul(10_000)
 }

@@ -16,7 +16,7 @@ const SET_BACK_REPORTED: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The checks of the node `own`.
 pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> + use<'a> {
-    let time = match TimeFacts::read(site) {
+    let time = match site.reader().and_then(|state| TimeFacts::read(site, &state)) {
         Ok(facts) => judge_time(&facts),
         Err(error) => vec![Check::fail(TIME, error.to_string(), "Check the disk of the data directory.")],
     };
@@ -35,7 +35,8 @@ fn wrong_clocks(facts: &TimeFacts) -> Option<Check> {
     };
     let clocks: Vec<String> = facts.wrong_clocks.iter().map(describe).collect();
     let detail = format!("the site's time is {}; it does not believe the clock of {}", facts.time, clocks.join(", "));
-    let next_step = "Set the wrong clock. If the leader's clock is right, run `fleetctl site confirm-time`.";
+    let next_step =
+        "Correct the clocks that are wrong. If the site's time is wrong instead, run `fleetctl site confirm-time`.";
     (!clocks.is_empty()).then(|| Check::warn(TIME, detail, next_step))
 }
 
@@ -57,9 +58,10 @@ fn set_back(facts: &TimeFacts) -> Option<Check> {
         set_back.to,
         age(size)
     );
-    let next_step = "Check `fleetctl job list --state waiting`, and cancel and retry the jobs that wait too long.";
+    let next_step = "Check `fleetctl job list --state waiting`. A retry of such a job repeats its finished steps with new \
+                     idempotency keys, so cancel it and submit only the work that is left.";
     let is_recent = facts.time.saturating_since(set_back.to) < size.min(SET_BACK_REPORTED);
-    is_recent.then(|| Check::warn(TIME, detail, next_step))
+    (is_recent && facts.has_unfinished_jobs).then(|| Check::warn(TIME, detail, next_step))
 }
 
 /// Other checks report a store that cannot be read.
@@ -93,7 +95,12 @@ mod tests {
         let warns = |size_days: u64, later_days: u64| {
             let set_back = Some(SetBack { from: Timestamp(size_days * DAY_MS), to: Timestamp(0) });
             let timeline = Timeline { set_back, ..Timeline::default() };
-            !judge_time(&TimeFacts { time: Timestamp(later_days * DAY_MS), timeline, ..TimeFacts::default() })[0]
+            !judge_time(&TimeFacts {
+                time: Timestamp(later_days * DAY_MS),
+                timeline,
+                has_unfinished_jobs: true,
+                ..TimeFacts::default()
+            })[0]
                 .is_ok()
         };
         assert_eq!([warns(365, 6), warns(365, 7), warns(2, 1), warns(2, 2)], [true, false, true, false]);

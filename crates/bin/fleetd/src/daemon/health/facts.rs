@@ -9,7 +9,7 @@ use fleet_site_access::site_time::TimeFacts;
 use fleet_sites::SiteLinks;
 use fleet_store::record::{JobState, NodeStanding};
 use fleet_store::state::retention::open_dead_letters;
-use fleet_store::state::{jobs, members, time};
+use fleet_store::state::{jobs, members};
 use metrics::gauge;
 use tokio::sync::watch;
 
@@ -119,15 +119,14 @@ impl FactsSource for NodeFacts {
         gauge!("fleet_refused_records").set(load.refused_records as f64);
         gauge!("fleet_dropped_journals").set(load.dropped_journals as f64);
 
-        let Ok(time) = TimeFacts::read(&self.site) else { return };
+        let Ok(reader) = self.site.reader() else { return };
+        let Ok(time) = TimeFacts::read(&self.site, &reader) else { return };
         gauge!("fleet_clock_error_seconds").set((time.own_lead_ms / 1_000) as f64);
         gauge!("fleet_clock_probation").set(u8::from(time.probation_from.is_some()));
 
-        let Ok(reader) = self.site.reader() else { return };
         let Ok(site) = jobs::site(&reader) else { return };
         gauge!("casare_jobs_queue_depth").set(site.counters.jobs_in(JobState::Queued) as f64);
-        let Ok(timeline) = time::timeline(&reader) else { return };
-        gauge!("fleet_dead_letters_open").set(open_dead_letters(&site, timeline.unwrap_or_default()) as f64);
+        gauge!("fleet_dead_letters_open").set(open_dead_letters(&site, time.timeline) as f64);
         for state in JobState::ALL {
             gauge!("fleet_jobs", "state" => state.as_str()).set(site.counters.jobs_in(state) as f64);
         }
