@@ -5,8 +5,6 @@ use std::ops::Range;
 use std::process::Command;
 use std::time::Duration;
 
-use serde_json::Value;
-
 use crate::chaos::plan::Fault;
 use crate::chaos::testbed::{Layout, Testbed};
 use crate::harness::clock::{DAY, WallClock};
@@ -25,6 +23,8 @@ const QUARTERS: i64 = 41;
 const OUTAGE: Range<i64> = 11..14;
 /// The quarter that begins with a power-off of the second site.
 const POWER_OFF: i64 = 22;
+/// The quarters by which the second site must have renewed its authority: before and after the power-off.
+const AUTHORITY_RENEWED: [i64; 2] = [16, 30];
 /// The quarter in which a payment from the first day is due.
 const PAYMENT_DUE: i64 = 30;
 /// Time limit for a site to work after a jump. A node tries to renew its certificate once a minute at least.
@@ -33,7 +33,6 @@ const RECOVERY_BOUND: Duration = Duration::from_secs(180);
 struct Decade {
     testbed: Testbed,
     clock: WallClock,
-    renewals: u32,
 }
 
 impl Decade {
@@ -71,24 +70,35 @@ impl Decade {
         .await;
     }
 
-    async fn renew_credential_if_asked(&mut self) {
+    /// Waits until `status` asks for a new credential, or no longer does.
+    async fn until_renewal_is_due(&self, is_due: bool) {
         let owner = self.owner(0);
-        let status: Value = until("the status", RECOVERY_BOUND, || async {
+        until("the status of the credential", RECOVERY_BOUND, || async {
             let output = owner.run(&words("status -o json")).await;
-            serde_json::from_str(&output.stdout).map_err(|_| output.stderr)
+            let is_expected = output.stdout.contains("fleetd issue-credential") == is_due && !output.stdout.is_empty();
+            if is_expected { Ok(()) } else { Err(format!("{output:?}")) }
         })
         .await;
-        let mut checks = status["checks"].as_array().expect("a list").iter();
-        if !checks.any(|check| check["nextStep"].as_str().is_some_and(|step| step.contains("fleetd issue-credential")))
-        {
-            return;
-        }
+    }
 
+    async fn renew_credential(&self) {
+        self.until_renewal_is_due(true).await;
         let mut command = Command::new(binary("fleetd"));
         command.args(words("issue-credential --json --data-dir")).arg(&self.testbed.cluster.nodes[0].data_dir);
         Output::from(command.env_clear().envs(self.clock.environment()).output().expect("fleetd can be started"))
             .json(0);
-        self.renewals += 1;
+        self.until_renewal_is_due(false).await;
+    }
+
+    /// Waits until the second site has renewed its authority since its nodes started. It looks once a minute.
+    async fn until_authority_is_renewed(&self) {
+        until("a new authority", RECOVERY_BOUND, || async {
+            let mut logs = self.testbed.cluster.nodes[PLANT..].iter().map(|node| node.log());
+            logs.any(|log| log.contains("site's authority renewed"))
+                .then_some(())
+                .ok_or("no node has logged it".to_owned())
+        })
+        .await;
     }
 
     async fn begin_quarter(&mut self, quarter: i64) {
@@ -124,7 +134,7 @@ impl Decade {
 pub(crate) async fn live() {
     let testbed = Testbed::with_layout("decade", &Layout { sites: &SITES, has_clock: true, ..Layout::default() }).await;
     let clock = testbed.clock.clone().expect("the layout has one");
-    let mut decade = Decade { testbed, clock, renewals: 0 };
+    let mut decade = Decade { testbed, clock };
     let sites = [("default", 0), ("plant", PLANT)];
 
     // One tick falls into each quarter, and starts late.
@@ -147,7 +157,12 @@ pub(crate) async fn live() {
         for (site, node) in sites {
             decade.check_site(site, node, quarter).await;
         }
-        decade.renew_credential_if_asked().await;
+        if quarter % 4 == 0 {
+            decade.renew_credential().await;
+        }
+        if AUTHORITY_RENEWED.contains(&quarter) {
+            decade.until_authority_is_renewed().await;
+        }
         if !OUTAGE.contains(&quarter) {
             decade.check_link(quarter).await;
         }
@@ -159,7 +174,7 @@ pub(crate) async fn live() {
 
     let counts = ["job-default0", "job-plant0", "tick-default0", "tick-plant0"].map(|step| decade.count(step));
     assert_eq!(counts, [QUARTERS as usize; 4]);
-    assert_eq!((decade.count("pay"), decade.count("across0"), decade.renewals), (1, 1, 10));
+    assert_eq!((decade.count("pay"), decade.count("across0")), (1, 1));
     for node in 0..decade.testbed.len() {
         decade.until_done(node, &words("job list")).await;
     }
