@@ -239,7 +239,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::MaintenanceIsolateNode, change("node.isolate").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceGetCommandVersions, read("node.list").remote().shared().patient()),
     (Method::MaintenanceGetSiteTiming, read("maintenance.status").remote().shared().patient()),
-    (Method::MaintenanceConfirmTime, change("site.confirm-time").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceConfirmTime, change("time.confirm").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceSetPatience, change("site.patience").by_nodes().remote().idempotent().patient()),
 
     // Monitor

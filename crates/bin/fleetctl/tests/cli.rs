@@ -137,7 +137,7 @@ fn help_lists_every_command() {
         ("trigger", "create list get set enable disable delete"),
         ("approval", "list get grant deny"),
         ("node", "list get drain resume wait restart stop verify isolate remove"),
-        ("site", "list get remove recover"),
+        ("site", "list get remove recover time confirm-time patience"),
         ("event", "publish list subscribe unsubscribe subscriptions"),
         ("outbox", "list abandon"),
         ("workflow", "deploy list get delete convert export import"),

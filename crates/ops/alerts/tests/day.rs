@@ -165,6 +165,6 @@ fn every_built_in_alert_fires_and_resolves_once_in_a_day() {
         log.notices.sort();
         log.notices.dedup();
         assert_eq!(log.notices.len(), 2 * (rules.len() - 1), "all but ContainerDown notify");
-        assert!(log.incidents.len() == 2 && log.incidents.iter().all(Incident::is_over), "{:#?}", log.incidents);
+        assert!(log.incidents.len() == 3 && log.incidents.iter().all(Incident::is_over), "{:#?}", log.incidents);
     }
 }
