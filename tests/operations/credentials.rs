@@ -130,6 +130,7 @@ async fn expiring_admin_credential_warns_and_is_replaced() {
     fleet.power_off_until(334);
     fleet.cluster.start_node(0);
     run_job(&owner, &[]).await;
+    owner.until_accepted(&words("site confirm-time --yes")).await;
     assert_eq!(warnings(&owner, "doctor").await, Ok(Vec::new()));
     assert_eq!(owner.json(&["status"]).await["health"], "healthy");
 
@@ -223,7 +224,8 @@ async fn impossible_clock_founds_no_fleet_and_no_site() {
 #[ignore = "needs libfaketime"]
 async fn young_site_works_after_a_start_in_1970() {
     let mut fleet = Fleet::new("young-1970");
-    fleet.add_nodes("default", 3).await;
+    fleet.add_nodes("default", 1).await;
+    fleet.add_nodes("default", 2).await;
     fleet.cluster.wait_for_voters(3).await;
     let owner = admin(&fleet.cluster, 0);
     run_job(&owner, &[]).await;

@@ -82,7 +82,9 @@ async fn container_of_a_service_is_killed_with_its_lease() {
     fs::remove_file(engine.path("docker"))
         .and_then(|()| std::os::unix::fs::symlink("podman", engine.path("docker")))
         .expect("it is ours");
-    let fleet = engine.node("container-lease", &[&address]).await;
+    let mut fleet = engine.node("container-lease", &[&address]).await;
+    // The only node of a site never loses its lease. This one may run no containers.
+    fleet.cluster.add_node(&[]).await;
     fleet.submit(&engine.task(STUBBORN), &[]).await;
     until_exists(&engine.path("volume/ticks")).await;
     fleet.node().freeze();

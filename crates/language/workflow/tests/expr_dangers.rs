@@ -130,7 +130,7 @@ fn check(table: &[(String, &str)]) {
     let count = std::thread::available_parallelism().map_or(1, NonZero::get);
     let wrong: Vec<String> = std::thread::scope(|scope| {
         let workers: Vec<_> = (0..count).map(|_| scope.spawn(work)).collect();
-        workers.into_iter().flat_map(|worker| worker.join().expect("it is valid")).collect()
+        workers.into_iter().flat_map(|worker| worker.join().expect("no worker panics")).collect()
     });
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
