@@ -12,6 +12,9 @@ use serde_json::json;
 use super::{Partner, content, names};
 use crate::office::with;
 
+/// Most uploads in one test.
+const ROUNDS_MAX: usize = 200;
+
 /// Passes `count` requests. It returns when the server has handled them and closed the connection.
 fn relay(listener: &TcpListener, port: u16, count: usize) -> io::Result<()> {
     let (robot, server) = (listener.accept()?.0, TcpStream::connect(("127.0.0.1", port))?);
@@ -43,8 +46,10 @@ pub(super) fn check_interrupted_uploads(partner: &mut Partner, has_receipts: boo
     let server = format!("{}://{}", partner.tools, listener.local_addr().expect("a port"));
     let (mut partial, mut unconfirmed) = (0, 0);
     partner.make_folder("sent");
-    for count in 1.. {
-        let folder = format!("inbox-{has_receipts}-{count}");
+    let mut count = 0_usize;
+    for round in 1..=ROUNDS_MAX {
+        count += 1;
+        let folder = format!("inbox-{has_receipts}-{round}");
         partner.make_folder(&folder);
         let (folder, target) = (partner.remote(&folder), format!("{folder}/a.xml"));
         let upload = json!({"from": "a.xml", "to": target, "receiptFolder": has_receipts.then_some("sent")});
@@ -60,8 +65,13 @@ pub(super) fn check_interrupted_uploads(partner: &mut Partner, has_receipts: boo
         assert_eq!(partner.call("upload", upload)["uploaded"], delivered.is_none(), "after {count} requests");
         assert_eq!(names(&folder), ["a.xml"][usize::from(is_taken)..], "after {count} requests");
         assert!(is_taken || fs::read(folder.join("a.xml")).expect("it exists") == bytes);
-        if first.error.is_empty() {
+        if first.error.is_empty() && unconfirmed > 0 {
             break;
+        }
+        if first.error.is_empty() {
+            // On a busy machine, one read can have several requests, so the cuts may have passed over the last ones.
+            count = count.saturating_sub(4);
+            continue;
         }
         assert_eq!(first.error, "communication 503", "after {count} requests: {}", first.message);
         unconfirmed += usize::from(delivered.is_some());
