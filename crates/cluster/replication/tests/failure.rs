@@ -21,6 +21,8 @@ async fn group_stops_on_a_full_disk_and_can_be_reopened() {
     node.disk.set_failing(false);
     node.group.shutdown().await;
     drop(node.group);
+    // Otherwise the old database may still shrink the file of the new one.
+    node.store.close();
     let node = site.boot(node.disk, 1).await;
     site.nodes.push(node);
     site.write(3).await;
