@@ -98,13 +98,18 @@ impl Recurrence {
         None
     }
 
-    /// The number of ticks after `after` and up to `upto`, at most `max`.
-    pub fn count_between(&self, after: Timestamp, upto: Timestamp, max: u64) -> u64 {
-        let (mut count, mut last) = (0, after);
-        while let Some(tick) = self.next_after(last).filter(|tick| count < max && *tick <= upto) {
-            (count, last) = (count + 1, tick);
+    /// The number of ticks after `after` and up to `upto`, and the last of them, or `after` if there is none. The count of a
+    /// cron expression or a calendar ends after `searches_max` ticks, because each of them needs a search.
+    pub fn count_between(&self, after: Timestamp, upto: Timestamp, searches_max: u64) -> (u64, Timestamp) {
+        let next = |last: Timestamp| self.next_after(last).filter(|tick| *tick <= upto);
+        if let (Timing::Every { interval_ms, .. }, None, Some(first)) = (&self.timing, &self.calendar, next(after)) {
+            let end_ms = self.ends_at.map_or(upto.0, |end| upto.0.min(end.0 - 1));
+            let further = (end_ms - first.0) / interval_ms;
+            return (1 + further, Timestamp(first.0 + further * interval_ms));
         }
-        count
+
+        let ticks = std::iter::successors(next(after), |last| next(*last));
+        (1..=searches_max).zip(ticks).last().unwrap_or((0, after))
     }
 
     /// Describes how a clock change affects `tick`; empty if it does not.

@@ -14,8 +14,8 @@ use fleet_workflow::consumption::Consumption;
 
 /// How late a tick may be before it counts as missed.
 const LATE_MAX: Duration = Duration::from_secs(60);
-/// Most missed ticks that are counted at once.
-const MISSED_COUNTED_MAX: u64 = 1_000;
+/// Most missed ticks that one decision searches. Further ones stay due, so the next decision counts them.
+const MISSED_SEARCHED_MAX: u64 = 5_000;
 /// The steps in which the calendar of an `after` schedule is searched.
 const AFTER_STEP: Duration = Duration::from_secs(60);
 
@@ -65,8 +65,9 @@ pub fn due_tick(schedule: &Schedule, now: Timestamp) -> Result<Option<DueTick>, 
         return Ok(Some(DueTick { tick, starts: true, missed: 0, next: recurrence.next_after(tick) }));
     }
     let before = first.map_or(now, |first| Timestamp(first.0.saturating_sub(1)).min(now));
-    let missed = 1 + recurrence.count_between(tick, before, MISSED_COUNTED_MAX);
-    Ok(Some(DueTick { tick, starts: false, missed, next: first }))
+    let (further, last) = recurrence.count_between(tick, before, MISSED_SEARCHED_MAX);
+    let uncounted = recurrence.next_after(last).filter(|next| *next <= before);
+    Ok(Some(DueTick { tick, starts: false, missed: 1 + further, next: uncounted.or(first) }))
 }
 
 /// The next tick of `schedule` at `now`, if it waits for a later one or for none. That happens when the site's time is set
@@ -294,6 +295,17 @@ mod tests {
         let often = SchedulePlan { catch_up: CatchUp::All, catch_up_within_ms: 2 * HOUR, ..plan(Timing::Every(HOUR)) };
         let expected = (vec![8 * HOUR, 9 * HOUR, 10 * HOUR], 7, Some(11 * HOUR));
         assert_eq!(run(schedule(often, HOUR), 10 * HOUR), expected);
+    }
+
+    #[test]
+    fn every_tick_of_a_long_outage_is_counted() {
+        let minutely =
+            [Timing::Every(MINUTE), Timing::Cron { expression: "* * * * *".to_owned(), zone: String::new() }];
+        for timing in minutely {
+            let never_late = SchedulePlan { catch_up: CatchUp::None, ..plan(timing) };
+            let expected = (vec![9 * DAY], 9 * 24 * 60 - 1, Some(9 * DAY + MINUTE));
+            assert_eq!(run(schedule(never_late, MINUTE), 9 * DAY + 1), expected);
+        }
     }
 
     #[test]

@@ -12,13 +12,15 @@ mod starting;
 
 pub(super) use starting::{inherit_time, is_replaced, job_ended};
 
+use std::time::Duration;
+
 use fleet_core::limits::{QUEUE_JOBS_MAX, QUEUES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::Error;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
-    Content, DEFAULT_QUEUE, EventPlace, JobState, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules, Schedule,
-    SchedulePlan, Timing,
+    Content, DEFAULT_QUEUE, EventPlace, JobState, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules,
+    Schedule, SchedulePlan, Timing,
 };
 use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS};
 use fleet_store::state::{events, queues, schedules};
@@ -28,7 +30,7 @@ use super::control::cancel;
 use super::definitions;
 use super::scope::{Halt, Scope};
 use super::site::check_site;
-use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, ScheduleCommand};
+use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, ScheduleCommand, TIME_VERSION};
 use starting::{Cause, Start, accept, begin, next_after_end, note};
 
 /// Applies a command about schedules.
@@ -278,6 +280,9 @@ fn start_tick(
     Ok(Outcome::Submitted { job, created: true })
 }
 
+/// Missed ticks that are reported within this time of each other belong to one outage.
+const SAME_OUTAGE_WITHIN: Duration = Duration::from_secs(60);
+
 /// Moves to the next tick without a job.
 fn miss(
     scope: &mut Scope<'_, '_>,
@@ -287,8 +292,18 @@ fn miss(
     tick: Timestamp,
     count: u64,
 ) -> Result<Outcome, Halt> {
-    if count > 0 {
-        note(&mut schedule, tick.0, scope.now, OccurrenceResult::Missed { count });
+    // The ticks of one long outage come in several commands. Members of an earlier release list each of them.
+    let joins = scope.site.gate >= TIME_VERSION;
+    let recent =
+        schedule.recent.last_mut().filter(|last| joins && scope.now.saturating_since(last.at) < SAME_OUTAGE_WITHIN);
+    match recent {
+        _ if count == 0 => {}
+        Some(Occurrence { at, result: OccurrenceResult::Missed { count: earlier }, .. }) => {
+            *at = scope.now;
+            *earlier += count;
+            schedule.counts.missed += count;
+        }
+        _ => note(&mut schedule, tick.0, scope.now, OccurrenceResult::Missed { count }),
     }
     save(scope, name, Some(known), schedule)?;
     Ok(Outcome::Done)

@@ -269,6 +269,19 @@ fn missed_ticks_are_counted_and_start_nothing() {
 }
 
 #[test]
+fn parts_of_one_outage_are_listed_together() {
+    let mut site = site_with(every(Overlap::Queue));
+    site.must(Action::Gate { version: fleet_replication::command::TIME_VERSION });
+    for (tick, missed, next) in [(2_000, 3, 5_000), (5_000, 4, 9_000)] {
+        let next = Some(Timestamp(next));
+        let name = NAME.to_owned();
+        site.must(command(ScheduleCommand::Tick { name, id: ID, tick: Timestamp(tick), starts: false, missed, next }));
+    }
+    assert_eq!(results(&site), [(2_000, OccurrenceResult::Missed { count: 7 })]);
+    assert_eq!(schedule(&site).counts.missed, 7);
+}
+
+#[test]
 fn after_counts_from_the_end_of_the_last_job() {
     let mut site = site_with(plan(Timing::After(500), Overlap::Queue));
     site.must(tick(2_000, None));

@@ -222,8 +222,23 @@ fn intervals_count_elapsed_time_from_their_anchor() {
     let expected = ["2026-03-28T13:00:00+01:00", "2026-03-29T01:00:00+01:00", "2026-03-29T14:00:00+02:00"];
     assert_eq!(ticks(&recurrence, BERLIN, "2026-01-01T00:00:00Z", 3), expected);
     assert!(Recurrence::every(Duration::from_millis(999), Timestamp(0)).is_err());
-    assert_eq!(recurrence.count_between(time("2026-04-01T00:00:00Z"), time("2026-04-03T00:00:00Z"), 100), 4);
-    assert_eq!(recurrence.count_between(time("2026-04-01T00:00:00Z"), time("2027-04-03T00:00:00Z"), 100), 100);
+}
+
+#[test]
+fn intervals_are_counted_without_a_search() {
+    let begin = time("2026-04-01T00:00:00Z");
+    let end = time("2026-04-03T00:00:00Z");
+    let interval = Recurrence::every(Duration::from_secs(43_200), time("2026-03-28T12:00:00Z")).unwrap();
+    let cron = Recurrence::cron("0 0,12 * * *", "").unwrap();
+
+    for recurrence in [interval.clone(), cron.clone()] {
+        assert_eq!(recurrence.count_between(begin, end, 100), (4, end));
+        assert_eq!(recurrence.count_between(begin, begin, 100), (0, begin));
+        let ending = recurrence.between(None, Some(end));
+        assert_eq!(ending.count_between(begin, end, 100), (3, time("2026-04-02T12:00:00Z")));
+    }
+    assert_eq!(interval.count_between(begin, end, 2), (4, end));
+    assert_eq!(cron.count_between(begin, end, 2), (2, time("2026-04-02T00:00:00Z")));
 }
 
 #[test]
