@@ -233,6 +233,27 @@ fn packaged_unit_restarts_a_failed_node_for_ever() {
 
 /// The reserve is larger than any disk, so this node always has too little free space.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leader_with_little_space_hands_over() {
+    let mut cluster = Cluster::new("op-reserve-leader", 4);
+    let thresholds = std::fs::read_to_string(WITHOUT_THRESHOLDS).expect("the file exists");
+    let config = cluster.write_config(&format!("{thresholds}\nstore: {{reserve-bytes: {}}}\n", u64::MAX));
+    cluster.add_node(&["--config", &config]).await;
+    let founder = Operator::at(cluster.nodes[0].endpoint());
+    let refused = founder.run_with(&["submit", "-"], &workflows::set_only()).await;
+    assert!(refused.stderr.contains("on the leader's disk, at node node-1"), "{refused:#?}");
+
+    for _ in 0..2 {
+        cluster.add_node(&[]).await;
+    }
+    cluster.wait_for_voters(3).await;
+    until("another leader", BOUND, || async {
+        if cluster.leader(&[0, 1, 2]).await == 0 { Err("the founder leads".to_owned()) } else { Ok(()) }
+    })
+    .await;
+    founder.submit(&workflows::set_only()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn low_disk_space_stops_submits_and_retries() {
     let mut cluster = Cluster::start("op-reserve", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

@@ -137,6 +137,7 @@ async fn run_on(
     recovery::lost_majority::carry_out(store, identity.group_id, directory).await?;
     let group = start::parts::open_group(&identity, store, &peers, peer, settings.clock_probation).await?;
     started.group = Some(group.clone());
+    group.keep_reserve(settings.reserve_bytes);
     let site = Site::new(group, store.clone(), peers.clone(), identity.site.as_str());
     let site_rules = start::parts::site_rules(settings, &identity);
     let catalog = tasks::catalog::open(store, &tls, site_rules.clone()).await?;

@@ -32,6 +32,7 @@ use crate::pace::Pace;
 use crate::proposer::{self, Proposal, Proposer};
 use crate::read_index::{self, Confirmations, Confirmed, Question};
 use crate::recover::stored_epoch;
+use crate::room::RoomKeeper;
 use crate::server::Server;
 use crate::site_view::SiteView;
 use crate::state_machine::{AppliedEntry, ApplyCommands, StateMachine};
@@ -333,6 +334,14 @@ impl Group {
     /// Lets the other voters elect a successor, if this node leads. Returns whether it started to; the status shows the result.
     pub fn step_down(&self) -> bool {
         self.serving_term().is_some_and(|term| self.inner.member.step_down(term))
+    }
+
+    /// From now on, this node hands over its leadership if fewer than `reserve_bytes` are free on its disk.
+    pub fn keep_reserve(&self, reserve_bytes: u64) {
+        let Inner { member, store, status, tasks, .. } = &*self.inner;
+        member.set_reserve_bytes(reserve_bytes);
+        let keeper = RoomKeeper { member: Arc::clone(member), store: store.clone(), status: status.clone() };
+        tasks.lock().unwrap_or_else(PoisonError::into_inner).push(tokio::spawn(keeper.run()));
     }
 
     /// The site's time as this node knows it, and the clocks that the site does not believe.

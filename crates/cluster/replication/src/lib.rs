@@ -26,6 +26,7 @@ mod proposer;
 mod read_index;
 mod recover;
 mod remembered;
+mod room;
 mod server;
 mod site_view;
 mod snapshot;

@@ -31,6 +31,8 @@ pub(crate) struct Member {
     /// The times of a site without patience.
     pub(crate) base_timing: Timing,
     patience: AtomicU32,
+    /// The free bytes below which this node accepts no work.
+    reserve_bytes: AtomicU64,
     pub(crate) clock: Arc<SiteClock>,
     timekeeper: Mutex<Timekeeper>,
     solitudes: Arc<()>,
@@ -69,6 +71,7 @@ impl Member {
             run,
             base_timing,
             patience: AtomicU32::new(1),
+            reserve_bytes: AtomicU64::new(0),
             clock,
             timekeeper: Mutex::new(timekeeper),
             solitudes: Arc::default(),
@@ -93,6 +96,14 @@ impl Member {
 
     pub(crate) fn set_patience(&self, factor: u32) {
         self.patience.store(factor, Ordering::Relaxed);
+    }
+
+    pub(crate) fn reserve_bytes(&self) -> u64 {
+        self.reserve_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_reserve_bytes(&self, reserve_bytes: u64) {
+        self.reserve_bytes.store(reserve_bytes, Ordering::Relaxed);
     }
 
     pub(crate) fn timekeeper(&self) -> MutexGuard<'_, Timekeeper> {

@@ -113,6 +113,10 @@ impl Server {
             Request::BlobsHeld => Response::BlobsHeld(self.member.blobs().held),
             Request::WallClock => Response::WallClock(self.member.clock.machine_reading().time),
             Request::SiteTime => Response::SiteTime(self.site_time()),
+            Request::HasRoom => match self.store.is_below_reserve(self.member.reserve_bytes()) {
+                Ok(is_below) => Response::HasRoom(!is_below),
+                Err(error) => failed(&error),
+            },
         }
     }
 

@@ -77,6 +77,8 @@ pub(crate) enum Request {
     WallClock,
     /// A request to the leader for the site's time.
     SiteTime,
+    /// The leader's question whether the node's disk has more free space than its reserve.
+    HasRoom,
 }
 
 impl Request {
@@ -117,6 +119,8 @@ pub(crate) enum Response {
     WallClock(Timestamp),
     /// To [`Request::SiteTime`]; `None` if the node does not serve, or has not compared the clocks yet.
     SiteTime(Option<LeaderTime>),
+    /// To [`Request::HasRoom`].
+    HasRoom(bool),
 }
 
 /// Why a request was refused.

@@ -214,10 +214,12 @@ pub fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
     if !site.store().is_below_reserve(reserve_bytes).map_err(read_failed)? {
         return Ok(());
     }
-    let message = format!("accept work: less than {reserve_bytes} bytes are free on the leader's disk");
-    Err(Error::new(ErrorKind::ResourceExhausted, message)
-        .with_retry_after(Duration::from_secs(10))
-        .with_next_step("Free space on the leader's disk; it then accepts work automatically."))
+
+    let node = crate::nodes::name_of(&site.nodes()?, site.group().node());
+    let message = format!("accept work: less than {reserve_bytes} bytes are free on the leader's disk, at node {node}");
+    Err(Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(Duration::from_secs(10)).with_next_step(
+        "Try again: the leader hands over if the other voters have space. Otherwise free space on its disk.",
+    ))
 }
 
 /// Whether all nodes of the site can read the principal of a job.

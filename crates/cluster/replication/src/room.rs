@@ -1,0 +1,76 @@
+//! A leader whose disk is almost full refuses work for its whole site. So it hands over to a voter that has space.
+//!
+//! It cannot choose its successor. If another voter lacks space too, it stays, or the two would depose each other in turn.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_core::NodeId;
+use fleet_store::Store;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::member::Member;
+use crate::network::exchange;
+use crate::status::Status;
+use crate::wire::{Request, Response};
+
+/// Time between two looks at the disk.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+
+/// The task.
+pub(crate) struct RoomKeeper {
+    pub(crate) member: Arc<Member>,
+    pub(crate) store: Store,
+    pub(crate) status: watch::Receiver<Status>,
+}
+
+impl RoomKeeper {
+    pub(crate) async fn run(self) {
+        while !self.status.borrow().is_stopped() {
+            tokio::time::sleep(LOOK_EVERY).await;
+            let Some(term) = self.member.serving_term(&self.status) else { continue };
+            // The check `disk` reports a disk that cannot be measured.
+            if !self.store.is_below_reserve(self.member.reserve_bytes()).unwrap_or(false) {
+                continue;
+            }
+
+            let mut others = self.status.borrow().voters();
+            let voters = others.len();
+            others.remove(&self.member.node);
+            let calls: JoinSet<_> = others.into_iter().map(|node| ask(Arc::clone(&self.member), node)).collect();
+            let replies: Vec<bool> = calls.join_all().await.into_iter().flatten().collect();
+
+            if has_successor(voters, &replies) && self.member.step_down(term) {
+                tracing::warn!("this node's disk is below its reserve, and the other voters have space");
+            }
+        }
+    }
+}
+
+/// Whether `node` has more free space than its reserve. `None` if it does not tell, as an earlier release.
+async fn ask(member: Arc<Member>, node: NodeId) -> Option<bool> {
+    match exchange(&member, node, Request::HasRoom, member.timing().group_lease).await {
+        Ok(Response::HasRoom(has_room)) => Some(has_room),
+        _ => None,
+    }
+}
+
+/// Whether the other voters, of which those that have replied have room or not, can elect a leader with room.
+fn has_successor(voters: usize, replies: &[bool]) -> bool {
+    replies.len() > voters / 2 && replies.iter().all(|has_room| *has_room)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn leader_stays_unless_every_possible_successor_has_room() {
+        assert!(has_successor(3, &[true, true]));
+        assert!(has_successor(5, &[true, true, true]));
+        assert!(!has_successor(1, &[]));
+        assert!(!has_successor(3, &[true]), "one voter elects nobody");
+        assert!(!has_successor(5, &[true, true, true, false]));
+    }
+}
