@@ -64,7 +64,8 @@ fn next_step(error: &Error) -> Option<String> {
     }
     let text = match error.kind {
         ErrorKind::Unavailable => {
-            "Check that a node runs at this address, or select another one with `--endpoint HOST:PORT`."
+            "Check that a node runs at this address, or select another one with `--endpoint HOST:PORT`. \
+             If `fleetd` runs there, its log and `/health` name what stops the node, such as a full disk."
         }
         ErrorKind::DeadlineExceeded => "Check the load of the node, or select another one with `--endpoint HOST:PORT`.",
         ErrorKind::ResourceExhausted => "Try again later.",

@@ -109,9 +109,11 @@ where
         was_up = true;
 
         let is_full = free_after.is_some_and(|free| free < RETURNED_BYTES_MIN);
+        let had_space = has_started && free_before.max(free_after).is_none_or(|free| free >= reserve_bytes);
         let reason = match &failure {
             None => Reason::Request,
-            Some(error) if is_full || is_lack_of_space(error) => Reason::FullDisk { has_started },
+            Some(_) if is_full => Reason::NoSpace,
+            Some(error) if is_lack_of_space(error) => Reason::FullDisk { had_space },
             Some(_) => Reason::Failure,
         };
         let why = failure.as_ref().map_or_else(|| REQUESTED.to_owned(), |error| chain(error));
@@ -124,7 +126,8 @@ where
 
         // Space may have returned while the start was failing. On a disk with enough space, changes of free space are
         // unrelated to the failure.
-        let least_free = free_before.into_iter().chain(free_after).min().filter(|free| *free < reserve_bytes);
+        let least_free = free_before.into_iter().chain(free_after).min();
+        let least_free = least_free.filter(|free| is_full || *free < reserve_bytes);
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
             () = space_returned(&free_bytes, least_free) => {}
@@ -281,6 +284,21 @@ mod tests {
             .expect("a stop was requested");
         let late = began.elapsed() - Duration::from_secs(100);
         assert!(late <= PAUSE_MIN, "the restart came {late:?} after the space");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn node_does_not_run_again_while_its_disk_stays_full() {
+        let freed_at = Instant::now() + Duration::from_secs(300);
+        let free_bytes = || Some(if Instant::now() < freed_at { 4_096 } else { RESERVE_BYTES });
+        let (_stop, stopped) = watch::channel(false);
+        let runs = Mutex::new(0);
+        let run = || {
+            *runs.lock().expect("not poisoned") += 1;
+            async move { Ok(if Instant::now() < freed_at { End::Failed(failed().unwrap_err()) } else { End::Stopped }) }
+        };
+
+        keep_running(stopped, &ProcessStatus::starting(), (free_bytes, RESERVE_BYTES), run).await.unwrap();
+        assert_eq!(*runs.lock().expect("not poisoned"), 2, "each run would send the open calls again");
     }
 
     #[tokio::test(start_paused = true)]

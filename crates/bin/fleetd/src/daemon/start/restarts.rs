@@ -6,6 +6,9 @@ use std::time::Duration;
 pub(super) const PAUSE_MIN: Duration = Duration::from_millis(500);
 /// Longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
+/// The pause while the disk has no space at all. Each start would send the running calls again, and could not record their results.
+/// Returning space ends the pause early.
+const PAUSE_WITHOUT_SPACE: Duration = Duration::from_secs(10 * 60);
 /// After a run of at least this length, earlier failures no longer count.
 const WELL_AFTER: Duration = Duration::from_secs(60);
 /// The number of failures in a row at which the process exits. The pauses between them add up to 45 seconds.
@@ -16,10 +19,12 @@ pub(super) const FAILURES_MAX: u32 = 8;
 pub(super) enum Reason {
     /// Nothing failed.
     Request,
-    /// The disk was full. A new process would not help.
+    /// The disk is still full.
+    NoSpace,
+    /// The disk was full, or has a little space now. A new process would not help.
     FullDisk {
-        /// Whether the node had started, so that the disk had space for some time.
-        has_started: bool,
+        /// Whether the node had started, and the disk had its reserve before or after the run.
+        had_space: bool,
     },
     /// Any other failure of the store, of the group or of the start.
     Failure,
@@ -44,7 +49,11 @@ pub(super) struct Restarts {
 impl Restarts {
     /// The decision after a run in which the node was up for `length`.
     pub(super) fn after(&mut self, reason: Reason, length: Duration) -> Next {
-        if length >= WELL_AFTER || matches!(reason, Reason::FullDisk { has_started: true }) {
+        if matches!(reason, Reason::NoSpace) {
+            *self = Self::default();
+            return Next::RestartAfter(PAUSE_WITHOUT_SPACE);
+        }
+        if length >= WELL_AFTER || matches!(reason, Reason::FullDisk { had_space: true }) {
             *self = Self::default();
         }
         self.failures = if matches!(reason, Reason::Failure) { self.failures + 1 } else { 0 };
@@ -77,7 +86,7 @@ mod tests {
 
     #[test]
     fn full_disk_and_requests_never_end_the_process() {
-        for reason in [Reason::Request, Reason::FullDisk { has_started: false }] {
+        for reason in [Reason::Request, Reason::FullDisk { had_space: false }] {
             assert_eq!(decisions(reason, Duration::ZERO, 100).pop(), Some(Next::RestartAfter(PAUSE_MAX)));
         }
     }
@@ -86,6 +95,6 @@ mod tests {
     fn node_that_worked_in_between_restarts_at_once() {
         let at_once = [Next::RestartAfter(PAUSE_MIN); 100];
         assert_eq!(decisions(Reason::Failure, WELL_AFTER, 100), at_once);
-        assert_eq!(decisions(Reason::FullDisk { has_started: true }, Duration::ZERO, 100), at_once);
+        assert_eq!(decisions(Reason::FullDisk { had_space: true }, Duration::ZERO, 100), at_once);
     }
 }
