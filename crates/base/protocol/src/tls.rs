@@ -365,7 +365,7 @@ pub fn error_of_tls(address: &str, error: &rustls::Error) -> Error {
         }
         rustls::Error::InvalidCertificate(cause) => denied(format!("verify the node at {address}: {cause}")),
         rustls::Error::AlertReceived(Alert::CertificateExpired) => {
-            denied(format!("the node at {address} refused our certificate: it has expired or is not valid yet"))
+            denied(format!("the node at {address} refused our certificate: it has expired or is not valid yet, or that node's clock is wrong"))
                 .with_next_step(OWN_EXPIRED_ADVICE)
         }
         rustls::Error::AlertReceived(Alert::CertificateRevoked) => {

@@ -26,6 +26,9 @@ pub const RETRY_MAX: Duration = Duration::from_secs(3_600);
 /// The pause after the first failed renewal of an expired certificate; it doubles up to [`RETRY_MIN`]. The node cannot work meanwhile.
 const EXPIRED_RETRY_MIN: Duration = Duration::from_secs(1);
 
+/// The next step for a node whose certificate is [`CertificateUse::Dead`].
+pub const REVIVAL_ADVICE: &str = "Check the clock. Then run `fleetd revive` on a voter of the site.";
+
 /// The permitted uses of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateUse {

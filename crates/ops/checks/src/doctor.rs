@@ -125,7 +125,8 @@ async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<Check> {
     let failed = |detail: String, next_step: &str| vec![Check::fail("answers", detail, next_step).at(name)];
     match tokio::time::timeout(OTHER_PATIENCE, ask_active(site, node.id)).await {
         Ok(Ok(checks)) => checks,
-        Ok(Err(error)) => failed(error.to_string(), "Check 7000/tcp between the nodes, and its log."),
+        Ok(Err(error)) if pairs::is_refusal(&error) => failed(error.to_string(), pairs::CHECK_CLOCKS),
+        Ok(Err(error)) => failed(error.to_string(), pairs::CHECK_CONNECTION),
         Err(_) => failed(format!("timed out after {OTHER_PATIENCE:?}"), "Check the node's load and log."),
     }
 }

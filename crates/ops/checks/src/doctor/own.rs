@@ -12,7 +12,7 @@ use fleet_site_access::Site;
 use fleet_site_access::nodes::name_of;
 use fleet_store::Store;
 use fleet_store::record::{NodeRecord, NodeStanding};
-use fleet_trust::renewal::{CertificateUse, permitted_use, renewal_in};
+use fleet_trust::renewal::{CertificateUse, REVIVAL_ADVICE, permitted_use, renewal_in};
 
 use crate::platform;
 
@@ -55,7 +55,7 @@ fn leadership(leader: Option<String>, voters: usize, needs_reserve: bool, down: 
         return Check::ok("quorum", format!("{voters}, led by {leader}"));
     }
     if down.is_empty() {
-        let next_step = "A leader is elected within two seconds. If not, check 7000/tcp between the voters.";
+        let next_step = "A leader is elected within two seconds. If not, check TCP between the voters.";
         return Check::fail("quorum", format!("{voters}, no leader"), next_step);
     }
     let next_step = "Restart them or repair their network until a majority is up. Only if that is impossible: \
@@ -87,7 +87,7 @@ fn reachability(own_address: &str, is_anyone_active: bool, places: &[String]) ->
 }
 
 pub(super) fn actor_links(links: Option<&Links>, are_wanted: bool, view: &View, site_name: &str) -> Check {
-    let next_step = "Not urgent: the status of other nodes may lag. Check 7000/tcp between the nodes.";
+    let next_step = "Not urgent: the status of other nodes may lag. Check TCP between the nodes.";
     let Some(links) = links else {
         if !are_wanted {
             return Check::ok("actor links", "disabled by `actors.links`");
@@ -144,7 +144,7 @@ fn validity(not_after: Timestamp, now: Timestamp) -> Check {
     let next_step = "The leader renews it: check the connection to the leader.";
     if permitted_use(not_after, now) == CertificateUse::Dead {
         let detail = format!("it expired at {not_after}, more than a year ago");
-        return Check::fail("certificate", detail, "Check the clock. Then run `fleetd revive` on a voter of the site.");
+        return Check::fail("certificate", detail, REVIVAL_ADVICE);
     }
     if now >= not_after {
         return Check::fail("certificate", format!("it expired at {not_after}"), next_step);

@@ -4,11 +4,12 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use fleet_core::{Clock, NodeId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
 use fleet_membership::Membership;
 use fleet_protocol::check::{Check, Verdict};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::status::error_of;
 use fleet_site_access::Site;
 use fleet_site_access::forward::client_of;
 use futures_util::{StreamExt, stream};
@@ -24,6 +25,11 @@ const OFFSET_WARN: Duration = Duration::from_millis(500);
 const OFFSET_FAIL: Duration = Duration::from_secs(600);
 /// The next step for clocks that differ.
 pub(super) const SYNCHRONIZE: &str = "Synchronize the wrong clock with a time service. Leases do not depend on it.";
+/// The next step for a node that does not respond.
+pub(super) const CHECK_CONNECTION: &str = "Check TCP to the nodes' port (default: 7000), in both directions.";
+/// The next step for a node that is reached, but refuses or is refused.
+pub(super) const CHECK_CLOCKS: &str =
+    "The network works, but a certificate is refused. Check the clocks of both machines, and their logs.";
 /// Largest number of names in a check.
 const NAMES_MAX: usize = 10;
 
@@ -35,6 +41,8 @@ struct Found {
     udp: bool,
     /// Its response over TCP.
     answer: Option<Answer>,
+    /// The reason, if one of the two nodes has refused the other's certificate.
+    refusal: Option<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -66,30 +74,43 @@ async fn look(site: &Site, membership: &Membership, node: NodeId, name: String, 
             None => false,
         }
     };
-    let tcp = async { tokio::time::timeout(PATIENCE, ask(site, node)).await.ok().flatten() };
-    let (udp, answer) = tokio::join!(udp, tcp);
-    Found { name, udp, answer }
+    let (udp, tcp) = tokio::join!(udp, tokio::time::timeout(PATIENCE, ask(site, node)));
+    match tcp {
+        Ok(Ok(answer)) => Found { name, udp, answer: Some(answer), refusal: None },
+        Ok(Err(error)) if is_refusal(&error) => Found { name, udp, answer: None, refusal: Some(error.to_string()) },
+        Ok(Err(_)) | Err(_) => Found { name, udp, answer: None, refusal: None },
+    }
 }
 
-async fn ask(site: &Site, node: NodeId) -> Option<Answer> {
-    let mut client: FleetClient = client_of(site, node).ok()?;
+/// Whether `error` means that the connection works, but a certificate was refused.
+pub(super) fn is_refusal(error: &Error) -> bool {
+    error.kind == ErrorKind::Unauthenticated
+}
+
+async fn ask(site: &Site, node: NodeId) -> Result<Answer, Error> {
+    let mut client: FleetClient = client_of(site, node)?;
     // The first call may include the connection setup, so only the second one is measured.
-    client.get_status(v1::GetStatusRequest {}).await.ok()?;
+    client.get_status(v1::GetStatusRequest {}).await.map_err(|status| error_of(&status))?;
     let (sent_at, sent) = (SystemClock.now(), Instant::now());
-    let status = client.get_status(v1::GetStatusRequest {}).await.ok()?.into_inner();
+    let status = client.get_status(v1::GetStatusRequest {}).await.map_err(|status| error_of(&status))?.into_inner();
     let half_ms = u64::try_from(sent.elapsed().as_millis() / 2).unwrap_or(u64::MAX);
     let midpoint = i64::try_from(sent_at.0.saturating_add(half_ms)).unwrap_or(i64::MAX);
     let offset_ms = i64::try_from(status.now_ms).unwrap_or(i64::MAX).saturating_sub(midpoint);
-    Some(Answer { version: status.version, offset_ms, doubt_ms: half_ms + 1 })
+    Ok(Answer { version: status.version, offset_ms, doubt_ms: half_ms + 1 })
 }
 
 fn judge(found: &[Found]) -> Vec<Check> {
-    vec![
-        reached("tcp", found, |node| node.answer.is_some(), "Check 7000/tcp between the nodes, in both directions."),
-        reached("udp", found, |node| node.udp, "Check 7000/udp between the nodes, in both directions."),
-        clocks(found),
-        versions(found),
-    ]
+    let udp =
+        reached("udp", found, |node| node.udp, "Check UDP to the nodes' port (default: 7000), in both directions.");
+    vec![tcp(found), udp, clocks(found), versions(found)]
+}
+
+fn tcp(found: &[Found]) -> Check {
+    let check = reached("tcp", found, |node| node.answer.is_some(), CHECK_CONNECTION);
+    match found.iter().find_map(|node| node.refusal.as_ref()) {
+        Some(refusal) => Check::fail("tcp", format!("{}; {refusal}", check.detail), CHECK_CLOCKS),
+        None => check,
+    }
 }
 
 fn reached(name: &str, found: &[Found], answers: impl Fn(&Found) -> bool, next_step: &str) -> Check {
@@ -139,11 +160,19 @@ mod tests {
 
     fn node(name: &str, udp: bool, offset_ms: i64, version: &str) -> Found {
         let answer = Answer { version: version.to_owned(), offset_ms, doubt_ms: 5 };
-        Found { name: name.to_owned(), udp, answer: Some(answer) }
+        Found { name: name.to_owned(), udp, answer: Some(answer), refusal: None }
     }
 
     fn results(found: &[Found]) -> Vec<&'static str> {
         judge(found).into_iter().map(|check| check.verdict.as_str()).collect()
+    }
+
+    #[test]
+    fn refused_certificate_is_not_blamed_on_the_network() {
+        let refusal = Some("it refused our certificate".to_owned());
+        let check = tcp(&[Found { answer: None, refusal, ..node("b", true, 0, "") }]);
+        assert_eq!(check.detail, "no response from b; it refused our certificate");
+        assert_eq!(check.next_step, CHECK_CLOCKS);
     }
 
     #[test]

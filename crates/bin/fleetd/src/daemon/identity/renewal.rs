@@ -17,7 +17,7 @@ use fleet_site_access::keeper::{TrustKeeper, site_certificate};
 use fleet_site_access::{Purpose, Site, put_to_use};
 use fleet_store::record::Payload;
 use fleet_trust::node_key::NodeKey;
-use fleet_trust::renewal::{Attempts, CertificateUse, RETRY_MIN, permitted_use};
+use fleet_trust::renewal::{Attempts, CertificateUse, RETRY_MIN, REVIVAL_ADVICE, permitted_use};
 use rustls_pki_types::CertificateDer;
 
 use super::peer_calls::{ask_in_turn, candidates};
@@ -109,8 +109,7 @@ async fn renew(parts: &Parts, data_dir: &Path, not_after: Timestamp) -> Result<(
 
 fn needs_revival(not_after: Timestamp) -> Error {
     let message = format!("this node's certificate expired at {not_after}, more than a year ago");
-    Error::new(ErrorKind::FailedPrecondition, message)
-        .with_next_step("Check the clock. Then run `fleetd revive` on a voter of the site.")
+    Error::new(ErrorKind::FailedPrecondition, message).with_next_step(REVIVAL_ADVICE)
 }
 
 async fn renewed_by_leader(parts: &Parts, csr: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
