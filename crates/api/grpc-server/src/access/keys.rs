@@ -30,8 +30,6 @@ const EXPIRED_KEPT: Duration = Duration::from_secs(30 * 86_400);
 /// Expired keys that are deleted when a key is created.
 const DELETED_AT_ONCE: usize = 10;
 const NAME_BYTES_MAX: usize = 63;
-/// Most addresses of nodes in a credential file.
-const ENDPOINTS_MAX: usize = 5;
 /// Hexadecimal digits of a complete serial number.
 const SERIAL_DIGITS: usize = 32;
 /// Interval at which the leader revokes rotated keys.
@@ -252,7 +250,7 @@ pub(crate) async fn rotate(
 
 /// A new credential file for an operator, with the addresses of the site's nodes.
 async fn new_credential(site: &Site, keeper: &TrustKeeper, name: &str) -> Result<v1::CreateKeyResponse, Error> {
-    let endpoints = site.nodes()?.into_iter().take(ENDPOINTS_MAX).map(|node| node.profile.address).collect();
+    let endpoints = fleet_site_access::endpoints::for_credential(site.nodes()?, site.group().node());
     let (credential, facts) = keeper.authority(&site.reader()?)?.issue_credential(endpoints, keeper.now())?;
     note_certificate(site, &facts.serial, name, facts.not_after).await?;
     let key = serde_json::to_string_pretty(&credential)

@@ -27,8 +27,6 @@ use crate::daemon::start::parts::ADMIN_FILE;
 
 /// The lifetime of the API key of a later site. It is short, because the site's list of keys lacks it.
 const SITE_KEY_LIFETIME: Duration = Duration::from_secs(86_400);
-/// Most addresses of nodes in a credential.
-const ENDPOINTS_MAX: usize = 5;
 
 /// A node that should hold the key of its site's authority.
 pub(super) struct Voter<'a> {
@@ -121,11 +119,12 @@ impl Voter<'_> {
 
     /// The addresses of this node and of some others.
     fn endpoints(&self) -> Result<Vec<String>, Error> {
-        let mut others = members::nodes(&self.state).map_err(read_failed)?;
-        others.retain(|node| node.id != self.identity.node_id && node.standing != NodeStanding::Removed);
-
-        let others = others.into_iter().map(|node| node.profile.address);
-        Ok(std::iter::once(self.identity.advertise.clone()).chain(others).take(ENDPOINTS_MAX).collect())
+        let mut nodes = members::nodes(&self.state).map_err(read_failed)?;
+        // The log may still have an earlier address of this node.
+        for own in nodes.iter_mut().filter(|node| node.id == self.identity.node_id) {
+            own.profile.address.clone_from(&self.identity.advertise);
+        }
+        Ok(fleet_site_access::endpoints::for_credential(nodes, self.identity.node_id))
     }
 }
 
