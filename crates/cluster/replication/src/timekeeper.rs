@@ -74,8 +74,21 @@ pub struct LeaderTime {
     pub probation_from: Option<Timestamp>,
     /// Whether the time only continues that of the log, because no clock was believable at the start.
     pub is_guess: bool,
+    /// The last such guess that turned out to be behind.
+    pub wrong_guess: Option<WrongGuess>,
     /// The clocks that the site does not believe, each with its lead over the site's time in milliseconds.
     pub wrong_clocks: BTreeMap<NodeId, i64>,
+}
+
+/// A period in which the site ran on the time of its log, and its correction. Waits that began in it end early.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WrongGuess {
+    /// The beginning of the period.
+    pub since: Timestamp,
+    /// Its end, before the correction.
+    pub until: Timestamp,
+    /// The time after the correction.
+    pub corrected_to: Timestamp,
 }
 
 /// What the leader must do after a round.
@@ -94,6 +107,9 @@ pub struct Timekeeper {
     site: SiteTime,
     /// See [`LeaderTime::is_guess`].
     is_guess: bool,
+    /// Since when jobs have run on a guess.
+    guessed_since: Option<Timestamp>,
+    wrong_guess: Option<WrongGuess>,
     /// Whether more than this machine's wall clock has confirmed the time since its last jump.
     is_confirmed: bool,
     /// The time of most voters in this node's last round as the leader.
@@ -127,6 +143,8 @@ impl Timekeeper {
             probation,
             site: SiteTime { reading: Reading { time: logged.latest, ..own }, probation_from: None, is_set: false },
             is_guess: true,
+            guessed_since: None,
+            wrong_guess: None,
             is_confirmed: false,
             majority: None,
             steady_since: logged.latest,
@@ -154,6 +172,7 @@ impl Timekeeper {
             time: self.site.now(own),
             probation_from: self.site.probation_from,
             is_guess: self.is_guess,
+            wrong_guess: self.wrong_guess,
             wrong_clocks: self.wrong_clocks.clone(),
         }
     }
@@ -191,6 +210,10 @@ impl Timekeeper {
             None => self.consider_own_clock(own, logged),
         }
 
+        if self.is_guess {
+            self.guessed_since.get_or_insert(self.site.reading.time_at(own.at));
+        }
+
         self.site.is_set = true;
         self.wrong_clocks = witnesses.others_than(self.site.reading).take(NAMED_MAX).collect();
         self.observe(own.at, logged);
@@ -204,6 +227,7 @@ impl Timekeeper {
             return;
         }
 
+        let guessed_since = reply.is_guess.then_some(self.guessed_since.unwrap_or(reply.time));
         let leaders = Reading { time: reply.time.saturating_add(uncertainty), at: own.at };
         let fits = |reading: &Reading| reading.distance_to(leaders) <= uncertainty + SAME_TIME_WITHIN / 2;
         self.believe([own, self.site.reading].into_iter().find(fits).unwrap_or(leaders));
@@ -213,6 +237,8 @@ impl Timekeeper {
         self.site.is_set = true;
         self.site.probation_from = reply.probation_from;
         self.is_guess = reply.is_guess;
+        self.guessed_since = guessed_since;
+        self.wrong_guess = reply.wrong_guess;
         self.wrong_clocks = reply.wrong_clocks;
     }
 
@@ -263,6 +289,13 @@ impl Timekeeper {
     }
 
     fn believe(&mut self, reading: Reading) {
+        let until = self.site.reading.time_at(reading.at);
+        if let Some(since) = self.guessed_since.take()
+            && reading.time.saturating_since(until) > TOLERANCE
+        {
+            self.wrong_guess = Some(WrongGuess { since, until, corrected_to: reading.time });
+        }
+
         if self.site.reading.distance_to(reading) > TOLERANCE {
             self.steady_since = reading.time;
             self.is_confirmed = false;

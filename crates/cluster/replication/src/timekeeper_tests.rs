@@ -43,6 +43,20 @@ fn running() -> Timekeeper {
 }
 
 #[test]
+fn correction_of_a_guess_is_reported_only_if_jobs_have_run_on_it() {
+    let right = clock(LATEST.saturating_add(HOUR), 60);
+    let mut keeper = Timekeeper::start(PROBATION, clock(Timestamp(0), 0), &logged(None));
+    let mut unused = keeper.clone();
+    unused.lead(&voters(&[right]), None, &logged(None));
+    assert_eq!(unused.report(right).wrong_guess, None);
+
+    keeper.lead(&voters(&[clock(Timestamp(0), 0)]), None, &logged(None));
+    keeper.lead(&voters(&[right]), None, &logged(None));
+    let expected = WrongGuess { since: LATEST, until: clock(LATEST, 60).time, corrected_to: right.time };
+    assert_eq!(keeper.report(right).wrong_guess, Some(expected));
+}
+
+#[test]
 fn lone_jump_is_not_believed_but_named() {
     for wrong in [LATEST.saturating_add(YEAR), LATEST.saturating_sub(HOUR), Timestamp(0)] {
         let mut keeper = running();

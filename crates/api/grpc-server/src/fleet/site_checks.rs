@@ -5,14 +5,15 @@ use std::time::Duration;
 use fleet_core::limits::{DEAD_LETTERS_MAX, DEAD_LETTERS_WARNING};
 use fleet_core::time::age;
 use fleet_protocol::check::Check;
+use fleet_replication::timekeeper::WrongGuess;
 use fleet_site_access::Site;
 use fleet_site_access::site_time::TimeFacts;
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, time};
 
 const TIME: &str = "site time";
-/// How long a correction backwards is reported, at most.
-const SET_BACK_REPORTED: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+/// How long a correction is reported, at most.
+const CORRECTION_REPORTED: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The checks of the node `own`.
 pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> + use<'a> {
@@ -24,7 +25,8 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
 }
 
 fn judge_time(facts: &TimeFacts) -> Vec<Check> {
-    let problems: Vec<Check> = [wrong_clocks(facts), probation(facts), set_back(facts)].into_iter().flatten().collect();
+    let problems = [wrong_clocks(facts), probation(facts), set_back(facts), wrong_guess(facts)];
+    let problems: Vec<Check> = problems.into_iter().flatten().collect();
     if problems.is_empty() { vec![Check::ok(TIME, "the site believes the clocks of its nodes")] } else { problems }
 }
 
@@ -34,7 +36,9 @@ fn wrong_clocks(facts: &TimeFacts) -> Option<Check> {
         format!("{node} ({} {direction})", age(Duration::from_millis(lead_ms.unsigned_abs())))
     };
     let clocks: Vec<String> = facts.wrong_clocks.iter().map(describe).collect();
-    let detail = format!("the site's time is {}; it does not believe the clock of {}", facts.time, clocks.join(", "));
+    let guess = if facts.is_guess { ", continued from its log, so waits that begin now may end early" } else { "" };
+    let detail =
+        format!("the site's time is {}{guess}; it does not believe the clock of {}", facts.time, clocks.join(", "));
     let next_step =
         "Correct the clocks that are wrong. If the site's time is wrong instead, run `fleetctl site confirm-time`.";
     (!clocks.is_empty()).then(|| Check::warn(TIME, detail, next_step))
@@ -58,10 +62,24 @@ fn set_back(facts: &TimeFacts) -> Option<Check> {
         set_back.to,
         age(size)
     );
-    let next_step = "Check `fleetctl job list --state waiting`. A retry of such a job repeats its finished steps with new \
-                     idempotency keys, so cancel it and submit only the work that is left.";
-    let is_recent = facts.time.saturating_since(set_back.to) < size.min(SET_BACK_REPORTED);
+    let next_step = "Check `fleetctl job list --state waiting`. Cancel such a job, and continue it with \
+                     `fleetctl job retry ID --from failed-task`: it keeps its finished steps, and its wait begins again.";
+    let is_recent = facts.time.saturating_since(set_back.to) < size.min(CORRECTION_REPORTED);
     (is_recent && facts.has_unfinished_jobs).then(|| Check::warn(TIME, detail, next_step))
+}
+
+fn wrong_guess(facts: &TimeFacts) -> Option<Check> {
+    let WrongGuess { since, until, corrected_to } = facts.wrong_guess?;
+    let size = corrected_to.saturating_since(until);
+    let detail = format!(
+        "from {since} to {until}, the site continued the time of its log, which was {} behind; waits and approvals that began \
+         then end that much earlier",
+        age(size)
+    );
+    let next_step = "Check the jobs of that period. Give the machine a clock with a battery, or start fleetd after its time \
+                     synchronization.";
+    let is_recent = facts.time.saturating_since(corrected_to) < size.min(CORRECTION_REPORTED);
+    is_recent.then(|| Check::warn(TIME, detail, next_step))
 }
 
 /// Other checks report a store that cannot be read.
@@ -88,6 +106,15 @@ mod tests {
         let checks = judge_time(&TimeFacts { wrong_clocks, ..TimeFacts::default() });
         assert!(checks[0].detail.ends_with("the clock of a (3 days ahead), b (1 min behind)"), "{checks:?}");
         assert!(judge_time(&TimeFacts::default())[0].is_ok());
+    }
+
+    #[test]
+    fn waits_that_end_early_are_reported() {
+        let corrected_to = Timestamp(3 * DAY_MS);
+        let wrong_guess = Some(WrongGuess { since: Timestamp(0), until: Timestamp(0), corrected_to });
+        let check_at = |time| judge_time(&TimeFacts { time, wrong_guess, ..TimeFacts::default() }).remove(0);
+        assert!(check_at(corrected_to).detail.contains("3 days behind; waits and approvals"));
+        assert!(check_at(Timestamp(6 * DAY_MS)).is_ok());
     }
 
     #[test]
