@@ -47,7 +47,7 @@ WITHOUT_TESTS = ("benches", "docs", ".github", "README.md", "LICENSE")
 LINTED_SUFFIXES = (".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".pyi", ".toml")
 SOURCE_SUFFIXES = (".rs", ".mjs", ".py", ".sh")
 # It reads the whole repository, and always runs.
-TIDY = "tests/tidy.rs"
+TIDY = "tests/tidy/"
 
 
 @dataclass(frozen=True)
@@ -240,7 +240,7 @@ def read_project(changed: list[str]) -> Project:
     files = output_of("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0")[:-1]
     paths = {str(path) for file in files + changed for path in [Path(file), *Path(file).parents]}
     sources = [file for file in files if is_within(file, "crates", "tests") and file.endswith(SOURCE_SUFFIXES)]
-    texts = {source: Path(source).read_text() for source in sources if source != TIDY and Path(source).exists()}
+    texts = {source: Path(source).read_text() for source in sources if not source.startswith(TIDY) and Path(source).exists()}
 
     project = Project(read_crates(), read_suites(texts), [])
     for source, text in texts.items():
