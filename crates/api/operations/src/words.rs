@@ -2,6 +2,7 @@
 //!
 //! JSON, filters and flags have the names of the protocol instead, which never change.
 
+use fleet_journal::code_path::{StepPath, task_of_turn};
 use serde_json::Value;
 
 /// The word for a state of a job, task, approval, site or other object.
@@ -22,7 +23,7 @@ pub fn state(state: &str) -> String {
 pub fn record(event: &Value) -> &str {
     let has_failed = !event["outcome"]["err"].is_null();
     let path = event["path"].as_str().unwrap_or_default();
-    let is_turn = path.contains("/~turn-");
+    let is_turn = task_of_turn(path).is_some();
     match event["event"].as_str().unwrap_or_default() {
         "started" => "job started",
         "effectStarted" => "step started",
@@ -55,7 +56,10 @@ fn timer(path: &str) -> &'static str {
     let mut parts = path.rsplit('/');
     let (last, parent) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     // The path of a task ends with its position and its name. A step of code has no position, but its name may be a number.
-    let is_task = parent == "~steps" || (parent.parse::<usize>().is_ok() && parts.next() != Some("~steps"));
+    let is_task = match StepPath::of(path) {
+        Some(step) if !step.below.contains('/') => step.below.is_empty(),
+        _ => parent.parse::<usize>().is_ok(),
+    };
     match last {
         _ if is_task => "wait ended",
         "timeout" => "timed out",

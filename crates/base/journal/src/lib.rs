@@ -4,6 +4,7 @@
 //! So this crate has no expressions, schemas or YAML. All types are stored as JSON, and every later release must read them.
 
 pub mod cloud_event;
+pub mod code_path;
 pub mod error;
 pub mod event;
 pub mod kept;

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use fleet_core::JobId;
+use fleet_journal::code_path::StepPath;
 use fleet_protocol::pb::v1;
 use percent_encoding::percent_decode_str;
 
@@ -71,8 +72,8 @@ impl Timings {
 /// effect belongs to no task.
 pub fn task_of(path: &str) -> String {
     // The steps of code have no list around them.
-    if let Some((_, step)) = path.split_once("/~steps/") {
-        return percent_decode_str(step.split('/').next().unwrap_or(step)).decode_utf8_lossy().into_owned();
+    if let Some(step) = StepPath::of(path) {
+        return percent_decode_str(step.name).decode_utf8_lossy().into_owned();
     }
     let mut segments = path.split('/').map(|segment| segment.split('~').next().unwrap_or_default());
     let mut names = Vec::new();

@@ -4,34 +4,29 @@
 //! `/do/2/fetch` is a task; a suffix `~n` marks the n-th visit of a task to which `then` jumps back;
 //! `/do/0/each/4/do/…` is iteration 4 of a loop; `/try~3/…` is the third attempt. In names, all characters except
 //! letters, digits, `_`, `.` and `-` are percent-encoded. So a path is ASCII without spaces, and a name cannot contain
-//! separators. In a workflow that is written as code, `/~turn-2` is a turn and `/~steps/book` a step.
+//! separators. [`code_path`] has the parts for workflows in code.
+
+pub(super) use fleet_journal::code_path::turn;
+use fleet_journal::code_path::{self, StepPath};
 
 use super::command::EffectPath;
 
 /// Follows the number of an iteration in a parallel loop.
 pub(super) const LANE: &str = "~lane";
 
-const TURN: &str = "/~turn-";
-const STEPS: &str = "/~steps/";
-
 /// The segment of a task: its index in the scope and its name.
 pub(super) fn segment(index: usize, name: &str) -> String {
     with_name(format!("{index}/"), name)
 }
 
-/// What the path of a turn adds to that of its task.
-pub(super) fn turn(number: u32) -> String {
-    format!("{TURN}{number}")
-}
-
 /// The path of the step `name` in the task at `code`.
 pub(super) fn step(code: &str, name: &str) -> String {
-    with_name(format!("{code}{STEPS}"), name)
+    code_path::step(code, &with_name(String::new(), name))
 }
 
 /// The path of the task that has a turn at `path`, if that is one.
 pub(super) fn task_of_turn(path: &EffectPath) -> Option<&str> {
-    path.0.split_once(TURN).map(|(task, _)| task)
+    code_path::task_of_turn(&path.0)
 }
 
 /// Whether the effect at `path` is a turn of a workflow function. A turn changes nothing outside of the job.
@@ -41,8 +36,7 @@ pub fn is_turn(path: &EffectPath) -> bool {
 
 /// The path of the step to which `path` belongs. It is the same for all attempts.
 pub fn step_of(path: &EffectPath) -> Option<EffectPath> {
-    let (code, rest) = path.0.split_once(STEPS)?;
-    Some(EffectPath(format!("{code}{STEPS}{}", rest.split('/').next()?)))
+    StepPath::of(&path.0).map(|step| EffectPath(code_path::step(step.code, step.name)))
 }
 
 fn with_name(mut segment: String, name: &str) -> String {

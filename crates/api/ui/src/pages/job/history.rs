@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use fleet_journal::code_path::StepPath;
 use fleet_operations::views::job::{JournalRecord, Task};
 use fleet_operations::views::time_ms;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
@@ -138,8 +139,8 @@ impl<'a> History<'a> {
 
     /// The task of an effect. Its `path` is the task's pointer with numbers of iterations and attempts, and with encoded names.
     pub(super) fn task_of(&self, path: &str) -> Option<&'a Task> {
-        if let Some((code, step)) = path.split_once("/~steps/") {
-            return self.task(&format!("{}/steps/{}", self.task_of(code)?.task, token(step.split('/').next()?)));
+        if let Some(step) = StepPath::of(path) {
+            return self.task(&format!("{}/steps/{}", self.task_of(step.code)?.task, token(step.name)));
         }
         let (mut pointer, mut task) = (String::new(), None);
         for segment in path.split('/').skip(1) {
