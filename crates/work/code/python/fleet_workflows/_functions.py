@@ -3,7 +3,7 @@
 import dis
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from copy import deepcopy
 from functools import cached_property, lru_cache, partial
 from inspect import Parameter
@@ -15,6 +15,9 @@ from ._hints import resolve, shape_of, with_default
 from ._shapes import Record, Shape
 from ._step import Step, current_step
 from ._values import Place, encode, require_same
+
+# Runs a coroutine to its end, and returns its result.
+Complete = Callable[[Coroutine[Any, Any, Any]], Any]
 
 _ANY_ARGUMENTS = inspect.signature(lambda *args, **kwargs: None)
 
@@ -85,15 +88,13 @@ class Function:
             advice = "" if self.takes_context else "; a function receives the step if its first parameter is `step`"
             raise UsageError(f"cannot call `{self.name}`: {error}{advice}") from None
 
-    def run(self, step: Step, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        """Calls the function as `step`, and returns its result as JSON."""
+    def run(self, step: Step, args: tuple[Any, ...], kwargs: dict[str, Any], complete: Complete) -> Any:
+        """Calls the function as `step`, and returns its result as JSON. `complete` runs an `async` function."""
         token = current_step.set(step.name)
         try:
             value = self.function(step, *args, **kwargs) if self.takes_context else self.function(*args, **kwargs)
             if inspect.iscoroutine(value):
-                import asyncio
-
-                value = asyncio.run(value)
+                value = complete(value)
         finally:
             current_step.reset(token)
         place = (f"the result of `{step.name}`",)

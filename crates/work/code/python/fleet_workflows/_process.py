@@ -6,19 +6,14 @@ Steps run on other threads.
 
 import json
 import os
-from collections import deque
-from collections.abc import Callable
-from contextvars import Context
-from functools import partial
-from queue import SimpleQueue
-from threading import Thread
+from contextvars import Context, copy_context
 from typing import IO, Any, NoReturn
 
 from ._channel import Channel, Log
 from ._definitions import Workflow
 from ._job import Job
 from ._load import load, new_folder
-from ._run import Message, Run
+from ._run import Host, Message, Run
 
 
 def main(first: Message, messages: IO[bytes]) -> NoReturn:
@@ -44,8 +39,7 @@ class _Process:
         self._root = self._working_directory = os.sep
         self._workflows: dict[str, Workflow[Any]] = {}
         self._run: Run | None = None
-        # An entry for each thread that waits for a step. The thread that ended last is used first.
-        self._idle: deque[SimpleQueue[Callable[[], Message]]] = deque()
+        self._imported = Context()
 
     def prepare(self, message: Message) -> None:
         """Answers `pack` or `load`."""
@@ -68,6 +62,7 @@ class _Process:
         self._root = new_folder()
         offered = load(self._root, message["files"], message["main"], message["installs"])
         self._working_directory = os.getcwd()
+        self._imported = copy_context()
         self._workflows = {workflow.name: workflow for workflow in offered}
         return {"type": "loaded", "workflows": [workflow._entry for workflow in offered]}
 
@@ -105,23 +100,12 @@ class _Process:
     def _start(self, message: Message) -> None:
         # A step of the previous job may have changed it.
         os.chdir(self._working_directory)
-        self._run = Run(self._workflows[message["workflow"]], message, self._root, self._exchange)
+        host = Host(self._root, self._imported, self._exchange)
+        self._run = Run(self._workflows[message["workflow"]], message, host)
 
     def _dispatch(self, message: Message) -> None:
         assert self._run is not None, "`start` must precede `run`"
-        if self._idle:
-            inbox = self._idle.pop()
-        else:
-            inbox = SimpleQueue()
-            Thread(target=self._work, args=(inbox,), daemon=True).start()
-        inbox.put(partial(self._run.attempt, message))
-
-    def _work(self, inbox: "SimpleQueue[Callable[[], Message]]") -> None:
-        while True:
-            # A new context, so that the context variables of one step do not reach the next one.
-            outcome = Context().run(inbox.get())
-            self._idle.append(inbox)
-            self._send({"type": "ran"} | outcome, outcome["name"])
+        self._run.start_attempt(message, lambda outcome: self._send({"type": "ran"} | outcome, outcome["name"]))
 
     def _send(self, message: Message, step: str | None = None) -> None:
         for log in self._logs:

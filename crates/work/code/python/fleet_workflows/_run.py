@@ -6,16 +6,19 @@ blocks until there are new results. So a turn needs no other thread, and the fun
 
 import os
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
+from contextvars import Context
 from copy import deepcopy
+from functools import partial
 from threading import get_ident
-from typing import Any, Generic, NoReturn, TypeVar
+from typing import Any, Generic, NamedTuple, NoReturn, TypeVar
 
 from ._definitions import Workflow
 from ._errors import StepError, UsageError
 from ._functions import Function
 from ._shapes import Shape
 from ._step import Step, current_step
+from ._threads import independent_copy, run_on_thread
 
 _T = TypeVar("_T", covariant=True)
 
@@ -52,15 +55,23 @@ class Future(Generic[_T]):
         self.__bool__()
 
 
-class Run:
-    """The state of one job in this process. `start` is the message of that name, and `root` the folder of the code."""
+class Host(NamedTuple):
+    """The surroundings of a run: the process of a robot, or `testing.run`."""
 
-    def __init__(
-        self, workflow: Workflow[Any], start: Message, root: str, exchange: Callable[[list[Message]], list[Message]]
-    ) -> None:
+    root: str
+    """The folder of the code. It ends with a separator."""
+    context: Context
+    """The context variables after the import. The workflow function and each attempt start from a copy."""
+    exchange: Callable[[list[Message]], list[Message]]
+
+
+class Run:
+    """The state of one job in this process. `start` is the message of that name."""
+
+    def __init__(self, workflow: Workflow[Any], start: Message, host: Host) -> None:
         self.workflow, self.start = workflow, start
         self.now_ms: int = start["startedMs"]
-        self._root, self._exchange = root, exchange
+        self._host, self._root = host, host.root
         self._thread: int | None = None
         self._requests: list[Message] = []
         self._names: set[str] = set()
@@ -71,6 +82,10 @@ class Run:
     def execute(self, job: object, results: list[Message]) -> Message:
         """Runs the function to its end, and returns the last turn."""
         self._receive(results)
+        end = independent_copy(self._host.context).run(self._end, job)
+        return {"requests": self._requests, "end": end}
+
+    def _end(self, job: object) -> Message:
         self._thread = get_ident()
         try:
             value = self.workflow._call(job, deepcopy(self.start.get("input")))
@@ -79,7 +94,7 @@ class Run:
         except BaseException as error:
             end = {"error": self._report(error)}
         self._thread = None
-        return {"requests": self._requests, "end": end}
+        return end
 
     def _require_all_awaited(self) -> None:
         for future in self._unawaited.values():
@@ -142,23 +157,31 @@ class Run:
 
     def _next_turn(self) -> None:
         requests, self._requests = self._requests, []
-        self._receive(self._exchange(requests))
+        self._receive(self._host.exchange(requests))
 
     def _receive(self, results: list[Message]) -> None:
         for result in results:
             self._results.setdefault(result["name"], (len(self._results), result))
             self._calls.pop(result["name"], None)
 
-    def attempt(self, message: Message) -> Message:
-        """Runs the function that the message `run` names, on any thread. Returns its `value` or `error`."""
+    def start_attempt(self, message: Message, deliver: Callable[[Message], None]) -> None:
+        """Starts the function that the message `run` names. `deliver` gets its `value` or `error` on another thread."""
+        run_on_thread(partial(independent_copy(self._host.context).run, self._attempt, message), deliver)
+
+    def _attempt(self, message: Message) -> Message:
         name = message["name"]
         step = Step(name, message["key"], message["attempt"], self.start["id"], message.get("secrets") or {})
         at = None
         try:
             (function, args, kwargs), at = self._calls[name]
-            value = function.run(step, *deepcopy((args, kwargs)))
+            value = function.run(step, *deepcopy((args, kwargs)), self._complete)
             return {"name": name, "value": value} | ({"read": step._read} if step._read else {})
         except BaseException as error:
             from ._reports import report
 
             return {"name": name, "error": report(error, self._root, at=at)}
+
+    def _complete(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        from ._loop import complete
+
+        return complete(coroutine)

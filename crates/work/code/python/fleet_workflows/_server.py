@@ -1,15 +1,18 @@
 """Offers tasks as the tools of an MCP server on standard input and output. Calls run one after the other."""
 
+import asyncio
 import json
 import os
 import sys
 from collections.abc import Callable
+from contextlib import closing
+from contextvars import copy_context
 from typing import Any
 
 from ._channel import Channel
 from ._definitions import TASK_SETTINGS
 from ._errors import UsageError
-from ._functions import Function
+from ._functions import Complete, Function
 from ._reports import report
 from ._run import Message
 from ._step import Step
@@ -19,8 +22,10 @@ _VERSIONS = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 
 def serve(*tasks: Callable[..., Any]) -> None:
     """Serves `tasks` until standard input ends. Each tool has the name of its function."""
-    server = _Server(tasks)
-    with open(os.dup(0), "rb") as messages:
+    # All calls share one event loop, so that they can share clients. It starts with the first `async` task.
+    runner = asyncio.Runner()
+    server = _Server(tasks, lambda coroutine: runner.run(coroutine, context=copy_context()))
+    with closing(runner), open(os.dup(0), "rb") as messages:
         channel = Channel()
         # Standard output now leads to standard error. Buffered text would be lost when the robot stops the server.
         sys.stdout.flush()
@@ -31,12 +36,13 @@ def serve(*tasks: Callable[..., Any]) -> None:
 
 
 class _Server:
-    def __init__(self, tasks: tuple[Callable[..., Any], ...]) -> None:
+    def __init__(self, tasks: tuple[Callable[..., Any], ...], complete: Complete) -> None:
         if not tasks or not all(hasattr(task, TASK_SETTINGS) for task in tasks):
             raise UsageError("`serve` takes functions that are marked with `@task`, as in `serve(book, cancel)`")
         self._functions = {function.name: function for function in map(Function, tasks)}
         if len(self._functions) < len(tasks):
             raise UsageError("two tasks have the same name; rename one of them")
+        self._complete = complete
         self._tools = [_tool(function) for function in self._functions.values()]
         self._root = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), "")
 
@@ -73,8 +79,9 @@ class _Server:
             keywords = function.keywords({} if arguments is None else arguments, ("the input",))
         except Exception as error:
             return _failure("validation", 400, str(error))
+        step = Step(name, (parameters.get("_meta") or {}).get("fleet/idempotencyKey"))
         try:
-            value = function.run(Step(name, (parameters.get("_meta") or {}).get("fleet/idempotencyKey")), (), keywords)
+            value = function.run(step, (), keywords, self._complete)
         except (Exception, SystemExit) as error:
             problem = report(error, self._root)
             kind = ("validation", 400) if problem.get("final") else ("runtime", 500)

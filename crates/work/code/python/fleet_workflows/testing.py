@@ -11,15 +11,17 @@ import os
 import re
 from collections.abc import Callable, Mapping
 from contextlib import redirect_stderr, redirect_stdout
+from contextvars import copy_context
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import zip_longest
+from queue import SimpleQueue
 from typing import Any, NoReturn
 
 from ._definitions import Workflow
 from ._errors import StepError
 from ._job import Job
-from ._run import Message, Run
+from ._run import Host, Message, Run
 from ._settings import epoch_ms
 from ._values import encode
 
@@ -89,7 +91,7 @@ class _Stop(BaseException):
 
 def _new_run(workflow: Workflow[Any], start: Message, exchange: Callable[[list[Message]], list[Message]]) -> Run:
     folder = os.path.dirname(inspect.getfile(inspect.unwrap(workflow._function.function)))
-    return Run(workflow, json.loads(json.dumps(start)), os.path.join(folder, ""), exchange)
+    return Run(workflow, json.loads(json.dumps(start)), Host(os.path.join(folder, ""), copy_context(), exchange))
 
 
 class _Robot:
@@ -164,8 +166,10 @@ class _Robot:
 
     def _attempts(self, request: Message) -> Message:
         message = {"name": request["name"], "key": f"test/{request['name']}", "secrets": self._secrets}
+        outcomes: SimpleQueue[Message] = SimpleQueue()
         for attempt in range(1, request.get("retries", 0) + 2):
-            ran = self._run.attempt(message | {"attempt": attempt})
+            self._run.start_attempt(message | {"attempt": attempt}, outcomes.put)
+            ran = outcomes.get()
             if "value" in ran:
                 return ran
             if ran["error"].get("final"):

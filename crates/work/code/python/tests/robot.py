@@ -12,6 +12,7 @@ from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parent.parent
 SDK = {file.relative_to(PROJECT).as_posix(): file.read_text() for file in PROJECT.glob("fleet_workflows/**/*.py")}
+HEADER = "from fleet_workflows import FinalError, StepError, task, workflow"
 
 
 class Process:
@@ -81,8 +82,7 @@ class ProcessTest(unittest.TestCase):
     def started(self, source, input=None):
         """A process with a job of the workflow `t/w`. Line 2 of its file is the first line of `source`."""
         process = self.process()
-        header = "from fleet_workflows import FinalError, StepError, task, workflow"
-        loaded = process.load({"main.py": header + textwrap.dedent(source)})
+        loaded = process.load({"main.py": HEADER + textwrap.dedent(source)})
         self.assertEqual(loaded["type"], "loaded", loaded)
         process.start(input)
         return process

@@ -1,0 +1,52 @@
+"""The one event loop of all `async` steps. It outlives them, so they can share clients and their connections."""
+
+import asyncio
+import os
+from collections.abc import Coroutine
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache
+from threading import Lock, Thread
+from typing import Any
+
+# A job has at most this many open steps, and each may wait in `asyncio.to_thread`.
+_THREADS_MAX = 1000
+
+_starting = Lock()
+
+
+def complete(coroutine: Coroutine[Any, Any, Any]) -> Any:
+    """Runs `coroutine` on the loop, in a copy of the caller's context, and waits for its result."""
+    with _starting:
+        loop = _running_loop()
+    value, error = asyncio.run_coroutine_threadsafe(_outcome(coroutine), loop).result()
+    if error is not None:
+        raise error
+    return value
+
+
+async def _outcome(coroutine: Coroutine[Any, Any, Any]) -> tuple[Any, BaseException | None]:
+    """Returns an exception, because `asyncio` would replace some classes and lose their stack traces."""
+    try:
+        return await coroutine, None
+    except BaseException as error:
+        return None, error
+
+
+@cache
+def _running_loop() -> asyncio.AbstractEventLoop:
+    loop = asyncio.new_event_loop()
+    loop.set_default_executor(ThreadPoolExecutor(_THREADS_MAX))
+    Thread(target=_keep_running, args=(loop,), daemon=True).start()
+    return loop
+
+
+os.register_at_fork(after_in_child=_running_loop.cache_clear)
+
+
+def _keep_running(loop: asyncio.AbstractEventLoop) -> None:
+    asyncio.set_event_loop(loop)
+    while True:
+        try:
+            loop.run_forever()
+        except (SystemExit, KeyboardInterrupt) as error:
+            loop.call_exception_handler({"message": "a task or callback has tried to exit", "exception": error})

@@ -1,0 +1,50 @@
+"""The threads and contexts in which the functions of steps run, on a robot and in `testing.run`.
+
+A function never runs on the thread that has imported its module, because that thread runs the workflow. It still sees
+the context variables of the import, such as the rounding of `decimal`, but only as a copy.
+"""
+
+import os
+import sys
+from collections import deque
+from collections.abc import Callable
+from contextvars import Context
+from queue import SimpleQueue
+from threading import Thread
+from typing import Any, TypeVar
+
+_T = TypeVar("_T")
+_Work = tuple[Callable[[], Any], Callable[[Any], None]]
+
+# An entry for each thread that waits for work. The thread that ended last is used first.
+_idle: deque[SimpleQueue[_Work]] = deque()
+os.register_at_fork(after_in_child=_idle.clear)
+
+
+def run_on_thread(function: Callable[[], _T], deliver: Callable[[_T], None]) -> None:
+    """Calls `function` on another thread, and then `deliver` with its result. Neither may raise an exception."""
+    try:
+        inbox = _idle.pop()
+    except IndexError:
+        inbox = SimpleQueue()
+        Thread(target=_work, args=(inbox,), daemon=True).start()
+    inbox.put((function, deliver))
+
+
+def _work(inbox: SimpleQueue[_Work]) -> None:
+    while True:
+        function, deliver = inbox.get()
+        result = function()
+        _idle.append(inbox)
+        deliver(result)
+
+
+def independent_copy(context: Context) -> Context:
+    """A copy whose changes do not reach `context`, not even those of `decimal`, which changes its value in place."""
+    copy = context.copy()
+    # Another thread may be in the middle of importing the module.
+    if get_settings := getattr(sys.modules.get("decimal"), "getcontext", None):
+        from decimal import setcontext
+
+        copy.run(lambda: setcontext(get_settings().copy()))
+    return copy

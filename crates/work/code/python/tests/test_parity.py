@@ -1,0 +1,99 @@
+"""A program behaves the same in the process of a robot and in `testing.run`."""
+
+import runpy
+import textwrap
+from contextvars import Context
+
+from fleet_workflows import testing
+from robot import HEADER, ProcessTest
+
+RUNTIME = {"type": "https://serverlessworkflow.io/spec/1.0.0/errors/runtime", "status": 500}
+
+
+class ParityTest(ProcessTest):
+    """Runs the workflow `t/w`, whose function is `w`, and which has only steps with functions."""
+
+    def on_robot(self, source):
+        """The end of the job, and the text of its log."""
+        process, pending = self.started(source), []
+        turn = process.advance()
+        while "end" not in turn:
+            pending += [request["name"] for request in turn["requests"]]
+            ran = process.run(pending.pop(0))
+            turn = process.advance(ran | {"error": RUNTIME | ran["error"]} if "error" in ran else ran)
+        return turn["end"], "".join(text for _, _, text in process.logs)
+
+    def in_test(self, source):
+        file = self.folder / "main.py"
+        file.write_text(HEADER + textwrap.dedent(source))
+        return Context().run(lambda: testing.run(runpy.run_path(str(file))["w"]).output)
+
+    def assert_output(self, source, expected):
+        self.assertEqual(self.on_robot(source), ({"value": expected}, ""))
+        self.assertEqual(self.in_test(source), expected)
+
+
+class Surroundings(ParityTest):
+    def test_each_step_starts_from_the_context_of_the_import(self):
+        source = """
+            import decimal
+            decimal.getcontext().rounding = decimal.ROUND_HALF_UP
+            def tax():
+                rounded = decimal.Decimal("0.285").quantize(decimal.Decimal("0.01"))
+                decimal.getcontext().rounding = decimal.ROUND_DOWN
+                return str(rounded)
+            async def async_tax():
+                return tax()
+            @workflow("t/w")
+            def w(job):
+                return [job.step("a", tax), job.step("b", async_tax), tax(), job.step("c", tax)]
+        """
+        self.assert_output(source, ["0.29"] * 4)
+
+    def test_async_steps_share_a_connection(self):
+        source = """
+            import asyncio, socket
+            streams = []
+            async def echo(text):
+                if not streams:
+                    streams.extend([await asyncio.open_connection(sock=end) for end in socket.socketpair()])
+                (reader, _), (_, writer) = streams
+                asyncio.get_running_loop().call_soon(writer.write, text.encode())
+                return (await reader.read(1)).decode()
+            async def close():
+                for _, writer in streams:
+                    writer.close()
+                    await writer.wait_closed()
+            @workflow("t/w")
+            def w(job):
+                return [job.step("a", echo, "a"), job.step("b", echo, "b"), job.step("close", close)]
+        """
+        self.assert_output(source, ["a", "b", None])
+
+    def test_exit_of_an_async_step_leaves_the_loop_running(self):
+        source = """
+            async def leave():
+                raise SystemExit
+            async def stay():
+                return "alive"
+            @workflow("t/w")
+            def w(job):
+                try:
+                    job.step("a", leave)
+                except StepError as error:
+                    return [error.title, job.step("b", stay)]
+        """
+        self.assert_output(source, ["SystemExit", "alive"])
+
+    def test_step_has_another_thread_than_the_import(self):
+        source = """
+            import sqlite3
+            database = sqlite3.connect(":memory:")
+            @workflow("t/w")
+            def w(job):
+                try:
+                    return job.step("a", lambda: database.execute("select 1").fetchone())
+                except StepError as error:
+                    return error.title
+        """
+        self.assert_output(source, "ProgrammingError")
