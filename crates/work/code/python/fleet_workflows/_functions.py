@@ -19,6 +19,7 @@ from ._values import Place, encode, require_same
 # Runs a coroutine to its end, and returns its result.
 Complete = Callable[[Coroutine[Any, Any, Any]], Any]
 
+_HAS_RUN = "the function has run, but its result cannot be stored"
 _ANY_ARGUMENTS = inspect.signature(lambda *args, **kwargs: None)
 
 
@@ -98,8 +99,13 @@ class Function:
         finally:
             current_step.reset(token)
         place = (f"the result of `{step.name}`",)
-        encoded = encode(value, place)
-        require_same(value, self.result.decode(encoded, place), place)
+        try:
+            encoded = encode(value, place)
+            require_same(value, self.result.decode(encoded, place), place)
+        except UsageError as error:
+            raise UsageError(f"{_HAS_RUN}: {error}") from None
+        except Exception as error:
+            raise UsageError(f"{_HAS_RUN}: {type(error).__name__}: {error}") from error
         return encoded
 
 

@@ -88,6 +88,7 @@ class Mistakes(unittest.TestCase):
             (lambda job: job.step("a", "result"), "needs a function, not its result"),
             (lambda job: job.step("a", lambda context: 1), "if its first parameter is `step`"),
             (lambda job: job.step("a", lambda: datetime.max), "would come back as a `str`"),
+            (lambda job: job.step("a", lambda: b"paid"), "the function has run, but its result cannot be stored"),
             (lambda job: job.step("a", str, job.secret("db")), "can only be a whole value"),
             (lambda job: job.call("a", "x.y", key=f"Bearer {job.secret('db')}"), "can only be a whole value"),
             (lambda job: job.secret("other"), "`other` is not declared"),

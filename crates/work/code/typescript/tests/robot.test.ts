@@ -193,7 +193,8 @@ test('mistakes of a step fail it without a retry', async (t) => {
     ['process.exit(1)', /process.exit\(\)/],
     ["void Promise.reject(new Error('lost'))", /^lost/],
     ["new Promise(() => setImmediate(() => { throw new Error('in a callback') }))", /^in a callback/],
-    ['({ rows: [new Map()] })', /result of step `a` at `.rows\[0\]`: JSON has no Map/],
+    ['({ rows: [new Map()] })', /^the function has run.*result of step `a` at `.rows\[0\]`: JSON has no Map/],
+    ["({ toJSON() { throw new Error('no form') } })", /^the function has run.*no form/],
     ['Object.assign([], { total: 3 })', /the array has the member `total`/],
   ];
   const bodies = mistakes.map(([code], index) => [index, `await job.step('a', () => ${code})`]);

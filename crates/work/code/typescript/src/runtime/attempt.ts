@@ -2,7 +2,7 @@
 
 import { UsageError } from '../errors.ts';
 import type { Attempt, Outcome, Request } from '../protocol.ts';
-import { toJson } from '../values.ts';
+import { type Json, toJson } from '../values.ts';
 import type { Execution } from './execution.ts';
 import { rejectionsReported, scopes } from './scope.ts';
 import { describe } from './traces.ts';
@@ -62,6 +62,17 @@ function unavailable(member: string): never {
   throw new UsageError(`\`step.${member}\` is not available, because the caller of this tool does not send it`);
 }
 
+/** The JSON for what the function of `owner` has returned. Its effects have happened, so no retry may follow. */
+export function storedResult(returned: unknown, owner: string): Json {
+  try {
+    return toJson(returned, `the result of ${owner}`);
+  } catch (cause) {
+    const message = 'the function has run, but its result cannot be stored';
+    if (cause instanceof UsageError) throw new UsageError(`${message}: ${cause.message}`);
+    throw new UsageError(`${message}: ${String(cause)}`, { cause });
+  }
+}
+
 /** Runs `body` with a new copy of the request's input. */
 export async function runAttempt(
   owner: Execution,
@@ -82,7 +93,7 @@ export async function runAttempt(
     const read: string[][] = [];
     const step = new Step(name, { ...attempt, jobId: owner.start.id, read });
     const returned = await body(step, structuredClone(input) as never);
-    const value = toJson(returned, `the result of step \`${name}\``);
+    const value = storedResult(returned, `step \`${name}\``);
     await rejectionsReported();
     // The robot masks the secrets in `read` in the result.
     return { value, ...(read.length > 0 ? { read } : {}) };

@@ -3,7 +3,7 @@
 import { dirname } from 'node:path';
 import { Channel } from '../channel.ts';
 import { UsageError } from '../errors.ts';
-import { Step } from '../runtime/attempt.ts';
+import { Step, storedResult } from '../runtime/attempt.ts';
 import { describe, setRoot } from '../runtime/traces.ts';
 import { isRecord, parseExactly, toJson } from '../values.ts';
 import { ArgumentError, type Task } from './task.ts';
@@ -82,7 +82,7 @@ async function call(tasks: Tasks, { name, arguments: input, _meta }: Members): P
   }
   try {
     const step = new Step(task.name, { key });
-    value = toJson(await task.body(step, value as never), `the result of task \`${name}\``);
+    value = storedResult(await task.body(step, value as never), `task \`${name}\``);
   } catch (error) {
     if (error instanceof ArgumentError) return failure(error.message);
     const { title, detail } = describe(error);
