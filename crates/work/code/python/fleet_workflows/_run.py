@@ -17,7 +17,7 @@ from ._definitions import Workflow
 from ._errors import StepError, UsageError
 from ._functions import Function
 from ._shapes import Shape
-from ._step import Step, current_step
+from ._step import Step, current_step, secrets_read
 from ._threads import independent_copy, run_on_thread
 
 _T = TypeVar("_T", covariant=True)
@@ -169,13 +169,14 @@ class Run:
         run_on_thread(partial(independent_copy(self._host.context).run, self._attempt, message), deliver)
 
     def _attempt(self, message: Message) -> Message:
-        name = message["name"]
-        step = Step(name, message["key"], message["attempt"], self.start["id"], message.get("secrets") or {})
+        name, secrets = message["name"], message.get("secrets") or {}
+        step = Step(name, message["key"], message["attempt"], self.start["id"], secrets)
         at = None
         try:
             (function, args, kwargs), at = self._calls[name]
             value = function.run(step, *deepcopy((args, kwargs)), self._complete)
-            return {"name": name, "value": value} | ({"read": step._read} if step._read else {})
+            read = secrets_read(secrets)
+            return {"name": name, "value": value} | ({"read": read} if read else {})
         except BaseException as error:
             from ._reports import report
 

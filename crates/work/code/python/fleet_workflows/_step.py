@@ -11,6 +11,9 @@ _T = TypeVar("_T")
 # The name of the step whose function is running.
 current_step: ContextVar[str | None] = ContextVar("current_step", default=None)
 
+# The name and keys of each secret that a step of this process has read. A variable may keep it for any later step.
+_read: set[tuple[str, ...]] = set()
+
 
 class Step:
     """One attempt of a step. A task that is called as a tool has only `name` and `idempotency_key`."""
@@ -25,8 +28,6 @@ class Step:
     ) -> None:
         self.name = name
         self._key, self._attempt, self._job_id, self._secrets = idempotency_key, attempt, job_id, secrets
-        # The robot masks these parts of secrets in the result.
-        self._read: list[list[str]] = []
 
     @property
     def idempotency_key(self) -> str:
@@ -53,8 +54,13 @@ class Step:
             if not isinstance(value, dict) or key not in value:
                 raise UsageError(f"the secret `{name}` has no member `{'.'.join(keys)}`")
             value = value[key]
-        self._read.append([name, *keys])
+        _read.add((name, *keys))
         return deepcopy(value)
+
+
+def secrets_read(secrets: dict[str, Any]) -> list[list[str]]:
+    """The parts of `secrets` that the robot must mask in a result."""
+    return [list(keys) for keys in sorted(_read) if keys[0] in secrets]
 
 
 def undeclared_secret(name: str) -> UsageError:

@@ -200,7 +200,7 @@ class Steps(ProcessTest):
         self.assertEqual(values, {"a": ["key-a", 2, "job-1", 1], "b": ["key-b", 1, "job-1", 2]})
         self.assertEqual(sorted(process.logs), [("a", "stdout", "a!\n"), ("b", "stdout", "b!\n")])
 
-    def test_ran_lists_only_the_secrets_that_were_read(self):
+    def test_ran_lists_the_secrets_that_the_process_has_read(self):
         process = self.started("""
             @workflow("t/w", secrets=["db", "mail", "unused"])
             def w(job):
@@ -212,8 +212,12 @@ class Steps(ProcessTest):
         process.advance()
         secrets = {"db": {"host": "h", "login": {"key": "k"}}, "mail": "m", "unused": "u"}
         read = [["db", "login", "key"], ["mail"]]
-        self.assertEqual(process.run("a", 1, secrets), {"type": "ran", "name": "a", "value": ["k", "m"], "read": read})
         self.assertEqual(process.run("b", 1, secrets), {"type": "ran", "name": "b", "value": 1})
+        self.assertEqual(process.run("a", 1, secrets), {"type": "ran", "name": "a", "value": ["k", "m"], "read": read})
+        self.assertEqual(process.run("b", 2, secrets)["read"], read)
+        process.start()
+        process.advance()
+        self.assertEqual(process.run("b", 1, {"mail": "m"})["read"], [["mail"]])
 
     def test_mutation_does_not_change_the_arguments(self):
         process = self.started("""

@@ -82,7 +82,7 @@ test('output reaches its step, and child processes cannot touch the protocol', a
   ]);
 });
 
-test('a result lists the secrets that its step has read', async (t) => {
+test('a result lists the secrets that the process has read', async (t) => {
   const robot = await loaded(t, {
     a: `await Promise.all([
       job.step('two', ({ secret }) => secret('erp', 'token') + secret('pin')), job.step('none', () => 1)])`,
@@ -91,7 +91,9 @@ test('a result lists the secrets that its step has read', async (t) => {
   await robot.start('a');
   const read = [['erp', 'token'], ['pin']];
   assert.deepEqual(await robot.run('two', secrets), { type: 'ran', name: 'two', value: 'abc123', read });
-  assert.deepEqual(await robot.run('none', secrets), { type: 'ran', name: 'none', value: 1 });
+  assert.deepEqual(await robot.run('none', secrets), { type: 'ran', name: 'none', value: 1, read });
+  await robot.start('a');
+  assert.deepEqual((await robot.run('none', { pin: '123' })).read, [['pin']]);
 });
 
 test('a long error is not cut inside a secret, because the robot could not mask the rest', async (t) => {

@@ -10,7 +10,10 @@ import { describe } from './traces.ts';
 /** The function of a step or a task. It may have any effects. */
 export type StepFunction<I, O> = (step: Step, input: I) => O | Promise<O>;
 
-type Facts = Partial<Attempt & { jobId: string; read: string[][] }>;
+type Facts = Partial<Attempt & { jobId: string }>;
+
+/** The name and keys of each secret that a step of this process has read. A variable may keep it for any later step. */
+const secretsRead = new Map<string, [string, ...string[]]>();
 
 /** One attempt of a step. A task that is called as a tool has only `name` and `idempotencyKey`. */
 export class Step {
@@ -53,7 +56,7 @@ export class Step {
       }
       value = (value as Record<string, unknown>)[key];
     }
-    this.#facts.read?.push([name, ...keys]);
+    secretsRead.set(JSON.stringify([name, ...keys]), [name, ...keys]);
     return toJson(value, `the secret \`${name}\``) as T;
   }
 }
@@ -90,12 +93,12 @@ export async function runAttempt(
   const fail = (error: unknown): void => (owner.running.has(abort) ? abort(error) : owner.fail(error));
   owner.running.add(abort);
   const call = async (): Promise<Outcome> => {
-    const read: string[][] = [];
-    const step = new Step(name, { ...attempt, jobId: owner.start.id, read });
+    const step = new Step(name, { ...attempt, jobId: owner.start.id });
     const returned = await body(step, structuredClone(input) as never);
     const value = storedResult(returned, `step \`${name}\``);
     await rejectionsReported();
     // The robot masks the secrets in `read` in the result.
+    const read = [...secretsRead.values()].filter(([secret]) => Object.hasOwn(attempt.secrets, secret));
     return { value, ...(read.length > 0 ? { read } : {}) };
   };
   try {
