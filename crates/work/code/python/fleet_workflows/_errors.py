@@ -1,6 +1,13 @@
-"""The exceptions that workflows raise and catch."""
+"""The exceptions that workflows raise and catch, and warnings about mistakes that do not fail a job."""
+
+import sys
 
 _RUNTIME = "https://serverlessworkflow.io/spec/1.0.0/errors/runtime"
+
+
+def warn(problem: str) -> None:
+    """Writes a warning to the job's log."""
+    print(f"warning: {problem}", file=sys.stderr)
 
 
 class FinalError(Exception):

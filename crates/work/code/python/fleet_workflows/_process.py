@@ -11,6 +11,8 @@ from typing import IO, Any, NoReturn
 
 from ._channel import Channel, Log
 from ._definitions import Workflow
+from ._determinism import mentions_chance
+from ._errors import warn
 from ._job import Job
 from ._load import load, new_folder
 from ._run import Host, Message, Run
@@ -40,6 +42,7 @@ class _Process:
         self._workflows: dict[str, Workflow[Any]] = {}
         self._run: Run | None = None
         self._imported = Context()
+        self._mentions_chance = False
 
     def prepare(self, message: Message) -> None:
         """Answers `pack` or `load`."""
@@ -63,6 +66,7 @@ class _Process:
         offered = load(self._root, message["files"], message["main"], message["installs"])
         self._working_directory = os.getcwd()
         self._imported = copy_context()
+        self._mentions_chance = mentions_chance(message["files"].values())
         self._workflows = {workflow.name: workflow for workflow in offered}
         return {"type": "loaded", "workflows": [workflow._entry for workflow in offered]}
 
@@ -100,7 +104,7 @@ class _Process:
     def _start(self, message: Message) -> None:
         # A step of the previous job may have changed it.
         os.chdir(self._working_directory)
-        host = Host(self._root, self._imported, self._exchange)
+        host = Host(self._root, self._imported, self._exchange, warn, self._mentions_chance)
         self._run = Run(self._workflows[message["workflow"]], message, host)
 
     def _dispatch(self, message: Message) -> None:

@@ -4,9 +4,9 @@ The function runs on the caller's thread. When it must wait, it calls `exchange`
 blocks until there are new results. So a turn needs no other thread, and the function never sees that its job is parked.
 """
 
-import os
 import sys
 from collections.abc import Callable, Coroutine, Sequence
+from contextlib import nullcontext
 from contextvars import Context
 from copy import deepcopy
 from functools import partial
@@ -14,8 +14,10 @@ from threading import get_ident
 from typing import Any, Generic, NamedTuple, NoReturn, TypeVar
 
 from ._definitions import Workflow
+from ._determinism import watching
 from ._errors import StepError, UsageError
 from ._functions import Function
+from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, current_step, secrets_read
 from ._threads import independent_copy, run_on_thread
@@ -25,8 +27,6 @@ _T = TypeVar("_T", covariant=True)
 Message = dict[str, Any]
 # A function with its positional and keyword arguments.
 Call = tuple[Function, tuple[Any, ...], dict[str, Any]]
-
-_PACKAGE = os.path.dirname(__file__) + os.sep
 
 
 class Future(Generic[_T]):
@@ -63,6 +63,10 @@ class Host(NamedTuple):
     context: Context
     """The context variables after the import. The workflow function and each attempt start from a copy."""
     exchange: Callable[[list[Message]], list[Message]]
+    complain: Callable[[str], None]
+    """Reports a broken rule. It fails a test, but a job that exists must be able to go on."""
+    watches_chance: bool = True
+    """Whether to look for the clock and random values in the workflow function."""
 
 
 class Run:
@@ -74,6 +78,7 @@ class Run:
         self._host, self._root = host, host.root
         self._thread: int | None = None
         self._requests: list[Message] = []
+        self._problems: set[str] = set()
         self._names: set[str] = set()
         self._calls: dict[str, tuple[Call, str]] = {}
         self._results: dict[str, tuple[int, Message]] = {}
@@ -82,7 +87,8 @@ class Run:
     def execute(self, job: object, results: list[Message]) -> Message:
         """Runs the function to its end, and returns the last turn."""
         self._receive(results)
-        end = independent_copy(self._host.context).run(self._end, job)
+        with watching(self._root, self._complain) if self._host.watches_chance else nullcontext():
+            end = independent_copy(self._host.context).run(self._end, job)
         return {"requests": self._requests, "end": end}
 
     def _end(self, job: object) -> Message:
@@ -95,6 +101,11 @@ class Run:
             end = {"error": self._report(error)}
         self._thread = None
         return end
+
+    def _complain(self, problem: str) -> None:
+        if problem not in self._problems:
+            self._problems.add(problem)
+            self._host.complain(problem)
 
     def _require_all_awaited(self) -> None:
         for future in self._unawaited.values():
@@ -120,7 +131,7 @@ class Run:
     def request(self, request: Message, shape: Shape, call: Call | None = None) -> Future[Any]:
         """Adds `request` to the current turn. `shape` is that of its result."""
         self.require_workflow()
-        name, request["at"] = request["name"], self._caller()
+        name, request["at"] = request["name"], place(caller_outside(sys._getframe()), self._root)
         self._requests.append(request)
         # The robot fails a job that repeats a name. With the earlier result, a loop might never end its turn.
         while name in self._names:
@@ -133,12 +144,6 @@ class Run:
         if request["kind"] not in ("sleep", "listen"):
             self._unawaited[name] = future
         return future
-
-    def _caller(self) -> str:
-        frame = sys._getframe(2)
-        while frame.f_back and frame.f_code.co_filename.startswith(_PACKAGE):
-            frame = frame.f_back
-        return f"{frame.f_code.co_filename.removeprefix(self._root)}:{frame.f_lineno}"
 
     def first(self, futures: Sequence[Future[Any]]) -> Future[Any]:
         """Waits for one of `futures`, and returns the one that ended first. All of them count as awaited."""

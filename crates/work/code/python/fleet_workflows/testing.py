@@ -89,14 +89,20 @@ class _Stop(BaseException):
     """Leaves the workflow function, past its `except Exception`."""
 
 
-def _new_run(workflow: Workflow[Any], start: Message, exchange: Callable[[list[Message]], list[Message]]) -> Run:
+def _new_run(
+    workflow: Workflow[Any],
+    start: Message,
+    exchange: Callable[[list[Message]], list[Message]],
+    complain: Callable[[str], None],
+) -> Run:
     folder = os.path.dirname(inspect.getfile(inspect.unwrap(workflow._function.function)))
-    return Run(workflow, json.loads(json.dumps(start)), Host(os.path.join(folder, ""), copy_context(), exchange))
+    host = Host(os.path.join(folder, ""), copy_context(), exchange, complain)
+    return Run(workflow, json.loads(json.dumps(start)), host)
 
 
 class _Robot:
     def __init__(self, workflow: Workflow[Any], start: Message, given: Mapping[str, Any], secrets: Message) -> None:
-        self._run = _new_run(workflow, start, self._exchange)
+        self._run = _new_run(workflow, start, self._exchange, self._note)
         self._given, self._secrets = given, secrets
         self._now_ms: int = start["startedMs"]
         self._due_ms: dict[str, int] = {}
@@ -116,8 +122,11 @@ class _Robot:
         """The error of the job. As on a robot, an uncaught failure of a step is that step's own error."""
         return error | self.results[error["step"]]["error"] if "step" in error else error
 
-    def _stop(self, problem: str) -> NoReturn:
+    def _note(self, problem: str) -> None:
         self._problem = self._problem or problem
+
+    def _stop(self, problem: str) -> NoReturn:
+        self._note(problem)
         raise _Stop
 
     def _exchange(self, requests: list[Message]) -> list[Message]:
@@ -198,9 +207,12 @@ def _require_same_replay(workflow: Workflow[Any], start: Message, robot: _Robot,
         requests.extend(added)
         raise _Stop
 
-    replay = _new_run(workflow, start, exchange)
+    problems: list[str] = []
+    replay = _new_run(workflow, start, exchange, problems.append)
     with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
         turn = replay.execute(Job(replay), list(robot.results.values()))
+    if problems:
+        raise AssertionError(problems[0])
     first = [*robot.requests.values(), _ending(end)]
     for before, after in zip_longest(first, [*requests, *turn["requests"], _ending(turn["end"])]):
         if before != after:

@@ -32,6 +32,13 @@ class ParityTest(ProcessTest):
         self.assertEqual(self.on_robot(source), ({"value": expected}, ""))
         self.assertEqual(self.in_test(source), expected)
 
+    def assert_complaint(self, source, expected, problem):
+        """The job ends with `expected` and one warning, and the test fails."""
+        end, log = self.on_robot(source)
+        self.assertEqual(end, {"value": expected})
+        self.assertRegex(log, rf"^warning: {problem}\n$")
+        self.assertRaisesRegex(AssertionError, problem, self.in_test, source)
+
 
 class Surroundings(ParityTest):
     def test_each_step_starts_from_the_context_of_the_import(self):
@@ -97,3 +104,37 @@ class Surroundings(ParityTest):
                     return error.title
         """
         self.assert_output(source, "ProgrammingError")
+
+
+class Chance(ParityTest):
+    def test_clock_and_random_values_are_reported(self):
+        for imports, call, problem in [
+            ("from uuid import uuid4", "uuid4()", "draws a random value"),
+            ("import random", "random.choice('ab')", "draws a random value"),
+            ("import random", "random.Random()", "draws a random value"),
+            ("import secrets", "secrets.token_hex()", "draws a random value"),
+            ("from time import time as read", "read()", "reads the clock"),
+            ("from datetime import datetime", "datetime.now()", "reads the clock"),
+            ("from datetime import date", "date.today()", "reads the clock"),
+        ]:
+            source = f"""
+                {imports}
+                @workflow("t/w")
+                def w(job):
+                    values = [{call} for _ in range(2)]
+                    return job.step("a", lambda: len(values))
+            """
+            with self.subTest(call):
+                self.assert_complaint(source, 2, rf"the workflow is not deterministic: it {problem}.*\(main.py:5\)")
+
+    def test_steps_seeds_and_log_lines_are_not_reported(self):
+        source = """
+            import logging, random, time, uuid
+            @workflow("t/w")
+            def w(job):
+                logging.Logger("quiet").makeRecord("quiet", 0, "", 0, "has the time", (), None)
+                random.seed(job.uuid())
+                values = [random.random(), random.Random(job.random()).random(), job.now()]
+                return job.step("a", lambda: len([*values, time.time(), uuid.uuid4()]))
+        """
+        self.assert_output(source, 5)

@@ -1,4 +1,4 @@
-// The errors that workflow code throws and catches.
+// The errors that workflow code throws and catches, and warnings about mistakes that do not fail a job.
 
 /** An error of the workflow language, with which a step has failed. */
 export interface Problem {
@@ -6,6 +6,11 @@ export interface Problem {
   status: number;
   title?: string;
   detail?: string;
+}
+
+/** Writes a warning to the job's log. */
+export function warn(problem: string): void {
+  process.stderr.write(`warning: ${problem}\n`);
 }
 
 /** Fails a step without further retries. */

@@ -5,15 +5,18 @@
 import { AssertionError } from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 import { type Problem, StepError } from './errors.ts';
-import type { Failure, Outcome, Request, Result, Start } from './protocol.ts';
+import type { Failure, Outcome, Request, Result } from './protocol.ts';
+import { watchChance } from './runtime/determinism.ts';
 import { Execution } from './runtime/execution.ts';
 import { setRoot, titleOf } from './runtime/traces.ts';
 import { type Stored, toJson } from './values.ts';
-import type { AnyWorkflow, Workflow } from './workflow.ts';
+import type { Workflow } from './workflow.ts';
 
 const ERRORS = 'https://serverlessworkflow.io/spec/1.0.0/errors/';
 const RUNTIME = { type: `${ERRORS}runtime`, status: 500 };
 const UNITS_MS: Record<string, number> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5 };
+
+watchChance();
 
 /** The result of an approval that a person denies. */
 export const DENIED = new StepError('', { type: `${ERRORS}authorization`, status: 403, title: 'Approval denied' });
@@ -51,7 +54,7 @@ export class WorkflowFailed extends Error {
   }
 }
 
-/** Rejects with `WorkflowFailed`, or with an `AssertionError` if `results` or the replay do not fit. */
+/** Rejects with `WorkflowFailed`, or with an `AssertionError` if it breaks a rule or `results` do not fit. */
 export async function run<I, O>(
   workflow: Workflow<I, O>,
   input: I = {} as I,
@@ -63,14 +66,17 @@ export async function run<I, O>(
   const start = { id: 'test', seed: 'test', startedMs: now.getTime(), input: toJson(input, 'the input') };
   const declared = (workflow.manifest as { secrets?: string[] }).secrets ?? [];
   const allowed = Object.fromEntries(Object.entries(secrets).filter(([name]) => declared.includes(name)));
-  const robot = new Robot(new Execution(workflow, start), results, allowed);
+  const problems: string[] = [];
+  const newExecution = (): Execution => new Execution(workflow, start, (problem) => problems.push(problem));
+  const robot = new Robot(newExecution(), results, allowed);
   const end = await robot.execute();
+  problems.forEach(refuse);
   const unused = Object.keys(results).find((name) => !robot.requests.has(name));
   if (unused !== undefined) {
     const failure = 'error' in end ? `; the workflow failed with ${end.error.title}: ${end.error.detail}` : '';
     refuse(`\`results\` has \`${unused}\`, but the workflow has no step of this name${failure}`);
   }
-  await requireSameReplay(workflow, start, robot, end);
+  await requireSameReplay(newExecution(), robot, end);
   const requests = Object.fromEntries(robot.requests);
   if ('value' in end) return { output: end.value as Stored<O>, requests };
   // As on a robot, an uncaught failure of a step is that step's own error.
@@ -158,10 +164,10 @@ function lengthMs({ duration, at }: Request): number {
   return Math.round(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNITS_MS[unit] ?? 0), 0));
 }
 
-async function requireSameReplay(workflow: AnyWorkflow, start: Start, robot: Robot, end: Outcome): Promise<void> {
+async function requireSameReplay(execution: Execution, robot: Robot, end: Outcome): Promise<void> {
   const ending = (outcome?: Outcome): unknown =>
     outcome && 'error' in outcome ? { error: outcome.error.title } : outcome;
-  const turn = await new Execution(workflow, start).advance([...robot.results.values()]);
+  const turn = await execution.advance([...robot.results.values()]);
   const first = [...robot.requests.values(), ending(end)];
   const replay = [...turn.requests, ending(turn.end)];
   const index = first.findIndex((item, position) => !isDeepStrictEqual(item, replay[position]));

@@ -1,8 +1,9 @@
 // The process that a robot starts. It answers the messages in `docs/internals/code.md`.
 
 import { Channel } from '../channel.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError, warn } from '../errors.ts';
 import type { Attempt, Files, Result, Start } from '../protocol.ts';
+import { watchChance } from '../runtime/determinism.ts';
 import { Execution } from '../runtime/execution.ts';
 import { scopes } from '../runtime/scope.ts';
 import { describe } from '../runtime/traces.ts';
@@ -58,7 +59,7 @@ class Session {
       if (workflow === undefined) throw new Error(`the program has no workflow \`${message.workflow}\``);
       // A step of the previous job may have changed it.
       if (this.#execution) process.chdir(this.#workingDirectory);
-      this.#execution = new Execution(workflow, message);
+      this.#execution = new Execution(workflow, message, warn);
     } else if (message.type === 'advance' && this.#execution) {
       const turn = await this.#execution.advance(message.results);
       const hasChildren = turn.end !== undefined && hasRunningChildren();
@@ -115,6 +116,7 @@ export async function main(first: First, received: Buffer, strip: Strip): Promis
   for (const name of ['require', 'module', 'exports', '__filename', '__dirname'])
     Reflect.deleteProperty(globalThis, name);
   Error.stackTraceLimit = 30;
+  watchChance();
   process.exit = () => {
     throw new UsageError('process.exit() would end the other steps too; return a value or throw an error');
   };

@@ -4,7 +4,7 @@ import { UsageError } from '../errors.ts';
 import type { Attempt, Outcome, Request } from '../protocol.ts';
 import { type Json, toJson } from '../values.ts';
 import type { Execution } from './execution.ts';
-import { rejectionsReported, scopes } from './scope.ts';
+import { rejectionsReported, type Scope, scopes } from './scope.ts';
 import { describe } from './traces.ts';
 
 /** The function of a step or a task. It may have any effects. */
@@ -101,8 +101,9 @@ export async function runAttempt(
     const read = [...secretsRead.values()].filter(([secret]) => Object.hasOwn(attempt.secrets, secret));
     return { value, ...(read.length > 0 ? { read } : {}) };
   };
+  const scope: Scope = { owner, step: name, fail, complain: (problem) => owner.complain(problem) };
   try {
-    return await Promise.race([stray.promise, scopes.run({ owner, step: name, fail }, call)]);
+    return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
     return { error: { ...describe(error, at), ...(isStray ? { final: true } : {}) } };
   } finally {

@@ -44,6 +44,8 @@ export class Execution {
   readonly running = new Set<(error: unknown) => void>();
 
   readonly #workflow: AnyWorkflow;
+  readonly #onProblem: (problem: string) => void;
+  readonly #problems = new Set<string>();
   readonly #entries = new Map<string, Entry>();
   /** The results that were not delivered yet, in the order in which their steps ended. */
   readonly #results: Result[] = [];
@@ -56,11 +58,14 @@ export class Execution {
   readonly #scope: Scope = {
     owner: this,
     fail: (error) => this.fail(error),
+    complain: (problem) => this.complain(problem),
     race: () => (this.#mayAbandon = true),
   };
 
-  constructor(workflow: AnyWorkflow, start: Start) {
+  /** `onProblem` receives each broken rule once. */
+  constructor(workflow: AnyWorkflow, start: Start, onProblem: (problem: string) => void) {
     watchWorkflows();
+    this.#onProblem = onProblem;
     this.#workflow = workflow;
     this.start = start;
     this.nowMs = start.startedMs;
@@ -126,6 +131,13 @@ export class Execution {
     if (this.#end === undefined || 'value' in this.#end) this.#end = { error: describeEnd(error, this.#workflow.at) };
     // Only a turn can report the error, and a step may be waiting for the callback that has failed.
     if (!this.#isInTurn) this.running.forEach((abort) => abort(error));
+  }
+
+  /** Reports a broken rule that does not end the workflow. */
+  complain(problem: string): void {
+    if (this.#problems.has(problem)) return;
+    this.#problems.add(problem);
+    this.#onProblem(problem);
   }
 
   async #begin(): Promise<void> {

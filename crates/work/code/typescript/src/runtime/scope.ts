@@ -13,6 +13,8 @@ export interface Scope {
   readonly step?: string;
   /** Ends the step or the workflow with an error that its code cannot catch. */
   fail(error: unknown): void;
+  /** Reports a broken rule. It fails a test, but a job that exists must be able to go on. */
+  complain(problem: string): void;
   /** Notes that the code may leave steps unfinished on purpose. */
   race?(): void;
 }

@@ -5,6 +5,7 @@ import { FinalError, StepError } from '../errors.ts';
 import type { Failure } from '../protocol.ts';
 
 const PACKAGE = new URL('..', import.meta.url).href;
+const BUILT_IN = /[ (](node:|\[eval\]|<anonymous>\)|index \d)/;
 const DETAIL_BYTES_MAX = 12 << 10;
 const MESSAGE_BYTES_MAX = 2 << 10;
 const CAUSES_MAX = 8;
@@ -21,12 +22,20 @@ export function relative(text: string): string {
   return roots.reduce((rest, root) => rest.replaceAll(root, ''), text);
 }
 
-/** The user's lines in the stack trace of `error`. */
-export function frames(error: { stack?: string }): string[] {
-  const isOwn = (line: string): boolean =>
-    line.includes(PACKAGE) || /[ (](node:|\[eval\]|<anonymous>\)|index \d)/.test(line);
+/** The lines in the stack trace of `error`, without those of this package. */
+export function rawFrames(error: { stack?: string }): string[] {
   const lines = String(error.stack).split('\n');
-  return lines.filter((line) => line.startsWith('    at ') && !isOwn(line));
+  return lines.filter((line) => line.startsWith('    at ') && !line.includes(PACKAGE));
+}
+
+/** The lines of the user and of libraries in the stack trace of `error`. */
+export function frames(error: { stack?: string }): string[] {
+  return rawFrames(error).filter((line) => !BUILT_IN.test(line));
+}
+
+/** Whether a line of `rawFrames` is in the user's own files. */
+export function isOwnFrame(line: string): boolean {
+  return !BUILT_IN.test(line) && !line.includes('/node_modules/');
 }
 
 /** The innermost file and line in `lines`, such as `invoice.ts:12`. Libraries count only if there is nothing else. */

@@ -1,0 +1,29 @@
+"""Tells the user's own code from libraries and from this package, and names places in it."""
+
+import os
+from types import FrameType
+
+PACKAGE = os.path.dirname(__file__) + os.sep
+
+
+def caller_outside(frame: FrameType, modules: tuple[str, ...] = ()) -> FrameType:
+    """The innermost frame from `frame` outwards that belongs neither to this package nor to `modules`."""
+    while frame.f_back and (frame.f_code.co_filename.startswith(PACKAGE) or _module(frame) in modules):
+        frame = frame.f_back
+    return frame
+
+
+def _module(frame: FrameType) -> str:
+    # Generated code, such as the constructor of a dataclass, has the globals of the user's module.
+    return "<string>" if frame.f_code.co_filename == "<string>" else frame.f_globals.get("__name__", "").split(".")[0]
+
+
+def is_own(frame: FrameType, root: str) -> bool:
+    """Whether `frame` runs a file of the program in `root`. A virtual environment may be in that folder too."""
+    file = frame.f_code.co_filename
+    return file.startswith(root) and "site-packages" not in file.removeprefix(root)
+
+
+def place(frame: FrameType, root: str) -> str:
+    """The file and line of `frame`, such as `invoice.py:12`."""
+    return f"{frame.f_code.co_filename.removeprefix(root)}:{frame.f_lineno}"

@@ -1,0 +1,68 @@
+// A program behaves the same in the process of a robot and in `run`. A broken rule fails only the test.
+
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { run } from '../src/testing.ts';
+import { folderWith, Process } from './support/robot.ts';
+
+/** A program whose workflow has the function `body` in line 3, after `top`. It may have only steps with functions. */
+function program(body: string, top = '', settings = ''): string {
+  return `import { task, workflow } from 'fleet-workflows';
+    ${top}
+    export const a = workflow('t/a', { version: '1.0.0', ${settings} }, async (job, input) => { ${body} });`;
+}
+
+/** The end of the job, and the text of its log. */
+async function onRobot(t: TestContext, source: string) {
+  const robot = new Process(t);
+  assert.equal((await robot.load({ 'main.mjs': source }, { main: 'main.mjs' })).error, undefined);
+  const pending: string[] = [];
+  let turn = await robot.start('a');
+  while (turn.end === undefined) {
+    pending.push(...turn.requests.map(({ name }) => name));
+    const name = pending.shift() as string;
+    const { value, error } = await robot.run(name);
+    turn = await robot.advance({ name, atMs: 1, value, error: error && { type: 'x', status: 500, ...error } });
+  }
+  return { end: turn.end, log: robot.logs.map(({ text }) => text).join('') };
+}
+
+async function inTest(source: string): Promise<unknown> {
+  const local = source.replace('fleet-workflows', import.meta.resolve('../src/authoring.ts'));
+  const { a } = await import(pathToFileURL(join(folderWith({ 'main.mjs': local }), 'main.mjs')).href);
+  return (await run(a)).output;
+}
+
+async function assertOutput(t: TestContext, source: string, value: unknown): Promise<void> {
+  assert.deepEqual(await onRobot(t, source), { end: { value }, log: '' });
+  assert.deepEqual(await inTest(source), value);
+}
+
+/** The job ends with `value` and one warning. */
+async function assertWarning(t: TestContext, source: string, value: unknown, problem: RegExp): Promise<void> {
+  const { end, log } = await onRobot(t, source);
+  assert.deepEqual(end, { value });
+  assert.match(log, /^warning: .*\n$/);
+  assert.match(log, problem);
+}
+
+test('the clock and random values are reported', async (t) => {
+  const top = "import { randomUUID } from 'node:crypto';";
+  const clocks = ['Date.now()', 'new Date()', 'Date()', 'performance.now()'];
+  for (const call of [...clocks, 'Math.random()', 'randomUUID()', 'crypto.randomUUID()']) {
+    const source = program(`const all = [1, 2].map(() => ${call}); return job.step('a', () => all.length);`, top);
+    const problem = new RegExp(`${clocks.includes(call) ? 'reads the clock' : 'draws a random value'}.*main.mjs:3\\)`);
+    await assertWarning(t, source, 2, problem);
+    await assert.rejects(inTest(source), problem);
+  }
+});
+
+test('dates of the job, and the clock in a step, are not reported', async (t) => {
+  const body = `class Day extends Date {}
+    const dates = [job.now(), new Date(0), new Day(0), structuredClone(new Date(0))];
+    await job.step('a', () => [Date.now(), new Date(), Math.random(), crypto.randomUUID()]);
+    return dates.map((date) => date instanceof Date && date.constructor === Date);`;
+  await assertOutput(t, program(body), [true, true, false, true]);
+});
