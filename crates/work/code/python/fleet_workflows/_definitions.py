@@ -8,6 +8,7 @@ from typing import Any, Generic, TypeVar, Unpack, overload
 from ._errors import UsageError
 from ._functions import Function
 from ._settings import Duration, Options, duration, step_settings, text, texts
+from ._task_options import guarded
 from ._values import encode
 
 _R = TypeVar("_R", covariant=True)
@@ -113,11 +114,11 @@ def task(function: Any = None, /, **options: Any) -> Any:
     given: Any = options
     settings = step_settings(given)
 
-    def mark(function: _F) -> _F:
+    def mark(function: Callable[..., Any]) -> Callable[..., Any]:
         if not inspect.isfunction(function):
             raise UsageError("`task` takes a function, or options by name, as in `@task(retries=3)`")
         setattr(function, TASK_SETTINGS, settings)
-        return function
+        return guarded(function, settings) if settings else function
 
     return mark if function is None else mark(function)
 

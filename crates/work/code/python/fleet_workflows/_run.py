@@ -20,6 +20,7 @@ from ._functions import Function
 from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, current_step, secrets_read
+from ._task_options import running_request
 from ._threads import independent_copy, run_on_thread
 
 _T = TypeVar("_T", covariant=True)
@@ -80,7 +81,7 @@ class Run:
         self._requests: list[Message] = []
         self._problems: set[str] = set()
         self._names: set[str] = set()
-        self._calls: dict[str, tuple[Call, str]] = {}
+        self._calls: dict[str, tuple[Call, Message]] = {}
         self._results: dict[str, tuple[int, Message]] = {}
         self._unawaited: dict[str, Future[Any]] = {}
 
@@ -139,7 +140,7 @@ class Run:
         self._names.add(name)
         if call and name not in self._results:
             function, args, kwargs = call
-            self._calls[name] = (function, deepcopy(args), deepcopy(kwargs)), request["at"]
+            self._calls[name] = (function, deepcopy(args), deepcopy(kwargs)), request
         future: Future[Any] = Future(self, request, shape)
         if request["kind"] not in ("sleep", "listen"):
             self._unawaited[name] = future
@@ -178,7 +179,9 @@ class Run:
         step = Step(name, message["key"], message["attempt"], self.start["id"], secrets)
         at = None
         try:
-            (function, args, kwargs), at = self._calls[name]
+            (function, args, kwargs), request = self._calls[name]
+            at = request["at"]
+            running_request.set((request, self._complain))
             value = function.run(step, *deepcopy((args, kwargs)), self._complete)
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})

@@ -10,12 +10,13 @@ from contextvars import copy_context
 from typing import Any
 
 from ._channel import Channel
-from ._definitions import TASK_SETTINGS
-from ._errors import UsageError
+from ._definitions import TASK_SETTINGS, task_settings
+from ._errors import UsageError, warn
 from ._functions import Complete, Function
 from ._reports import report
 from ._run import Message
 from ._step import Step
+from ._task_options import option_names
 
 _VERSIONS = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 
@@ -42,6 +43,9 @@ class _Server:
         self._functions = {function.name: function for function in map(Function, tasks)}
         if len(self._functions) < len(tasks):
             raise UsageError("two tasks have the same name; rename one of them")
+        for name, function in self._functions.items():
+            if options := option_names(task_settings(function.function)):
+                warn(f"the task `{name}` is a tool here, without its {options}; use `try` and `timeout` in YAML")
         self._complete = complete
         self._tools = [_tool(function) for function in self._functions.values()]
         self._root = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), "")

@@ -1,5 +1,6 @@
 """Checks the settings of workflows and steps, and gives them the form of the protocol. The robot checks the rest."""
 
+import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, TypeAlias, TypedDict
 
@@ -10,6 +11,10 @@ if TYPE_CHECKING:
     from datetime import timedelta
 
 Duration: TypeAlias = "str | timedelta"
+
+# The units of durations by one letter: `i` stands for milliseconds, and `o` for months.
+_SECONDS = {"i": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800, "o": 2_592_000, "y": 31_536_000}
+_PART = r"(\d+(?:\.\d+)?)([ismhdwoy])[a-z]*"
 
 
 class Options(TypedDict, total=False):
@@ -45,6 +50,19 @@ def duration(value: Any, name: str) -> str | int:
     if not isinstance(value, timedelta) or value < timedelta():
         raise UsageError(f'`{name}` must be a duration such as "30s", or a timedelta from 0, but is {value!r}')
     return -(-value // timedelta(milliseconds=1))
+
+
+def length_ms(length: str | int) -> int | None:
+    """The length of a `duration` such as `1h 30m` or `P1DT12H`. None for forms that only a robot can judge."""
+    if isinstance(length, int):
+        return length
+    parts = length.replace(" ", "")
+    if iso := re.fullmatch(r"P([\d.YMWD]*)(?:T([\d.HMS]+))?", parts):
+        parts = iso[1].replace("M", "O") + (iso[2] or "")
+    parts = re.sub("ms|milli", "i", parts.lower())
+    if not re.fullmatch(f"({_PART})+", parts):
+        return None
+    return round(sum(float(number) * _SECONDS[unit] for number, unit in re.findall(_PART, parts)) * 1000)
 
 
 def epoch_ms(value: Any, name: str) -> int:

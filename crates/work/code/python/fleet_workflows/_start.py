@@ -10,6 +10,7 @@ from ._run import Call, Future, Message, Run
 from ._settings import Duration, duration, epoch_ms, text, texts
 from ._shapes import Shape
 from ._step import Step
+from ._task_options import unguarded
 from ._values import Place, Secret, encode
 
 if TYPE_CHECKING:
@@ -106,7 +107,7 @@ class Start:
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> Future[_T]: ...
     def step(self, name: str, function: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Starts `job.step`."""
-        read = step_function(function)
+        read = step_function(unguarded(function))
         members = task_settings(function)
         if arguments := read.named(args, kwargs):
             members["input"] = encode(arguments, (f"the input of `{name}`",))

@@ -8,7 +8,6 @@ import inspect
 import io
 import json
 import os
-import re
 from collections.abc import Callable, Mapping
 from contextlib import redirect_stderr, redirect_stdout
 from contextvars import copy_context
@@ -22,15 +21,12 @@ from ._definitions import Workflow
 from ._errors import StepError
 from ._job import Job
 from ._run import Host, Message, Run
-from ._settings import epoch_ms
+from ._settings import epoch_ms, length_ms
 from ._values import encode
 
 __all__ = ["DENIED", "TIMED_OUT", "Outcome", "WorkflowFailed", "run"]
 
 _ERRORS = "https://serverlessworkflow.io/spec/1.0.0/errors/"
-# The units of durations by one letter: `i` stands for milliseconds, and `o` for months.
-_SECONDS = {"i": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800, "o": 2_592_000, "y": 31_536_000}
-_PART = r"(\d+(?:\.\d+)?)([ismhdwoy])[a-z]*"
 _START = datetime(2030, 1, 1, tzinfo=UTC)
 
 DENIED = StepError("", "Approval denied", type=_ERRORS + "authorization", status=403)
@@ -146,7 +142,12 @@ class _Robot:
             self._stop(f"the step name `{name}` is used twice, at {earlier['at']} and at {request['at']}")
         self.requests[name] = request
         if request["kind"] == "sleep":
-            self._due_ms[name] = request["untilMs"] if "untilMs" in request else self._now_ms + _length_ms(request)
+            self._due_ms[name] = request["untilMs"] if "untilMs" in request else self._now_ms + self._pause_ms(request)
+
+    def _pause_ms(self, sleep: Message) -> int:
+        if (length := length_ms(sleep["duration"])) is None:
+            self._stop(f"cannot read the duration `{sleep['duration']}`; write it like `90s` or `3d` ({sleep['at']})")
+        return length
 
     def _next(self) -> Message:
         """The step that ends next."""
@@ -184,20 +185,6 @@ class _Robot:
             if ran["error"].get("final"):
                 break
         return {"error": {"type": _ERRORS + "runtime", "status": 500} | ran["error"]}
-
-
-def _length_ms(request: Message) -> int:
-    """The length of a sleep, for forms such as `1h 30m` and `P1DT12H`. Only a robot validates it fully."""
-    length = request["duration"]
-    if isinstance(length, int):
-        return length
-    text = length.replace(" ", "")
-    if iso := re.fullmatch(r"P([\d.YMWD]*)(?:T([\d.HMS]+))?", text):
-        text = iso[1].replace("M", "O") + (iso[2] or "")
-    text = re.sub("ms|milli", "i", text.lower())
-    if not re.fullmatch(f"({_PART})+", text):
-        raise ValueError(f"cannot read the duration `{length}`; write it like `90s` or `3d` ({request['at']})")
-    return round(sum(float(number) * _SECONDS[unit] for number, unit in re.findall(_PART, text)) * 1000)
 
 
 def _require_same_replay(workflow: Workflow[Any], start: Message, robot: _Robot, end: Message) -> None:

@@ -138,3 +138,44 @@ class Chance(ParityTest):
                 return job.step("a", lambda: len([*values, time.time(), uuid.uuid4()]))
         """
         self.assert_output(source, 5)
+
+
+class TaskOptions(ParityTest):
+    def test_task_in_a_step_without_its_options_is_reported(self):
+        for kind in ("def", "async def"):
+            source = f"""
+                @task(once=True, retries=0, timeout="1h")
+                {kind} pay():
+                    return "paid"
+                @workflow("t/w")
+                def w(job):
+                    return job.step("a", lambda: pay())
+            """
+            problem = r"a step calls the task `pay` without its `once`, `timeout`; .*\(main.py:7\)"
+            self.assert_complaint(source, "paid", problem)
+
+    def test_task_fails_after_a_timeout_that_its_step_lacks(self):
+        end, _ = self.on_robot("""
+            import time
+            @task(timeout="1ms")
+            def slow():
+                time.sleep(0.01)
+            @workflow("t/w")
+            def w(job):
+                job.step("a", lambda: slow())
+        """)
+        self.assertIn("the task `slow` has run, but exceeded its timeout", end["error"]["detail"])
+
+    def test_step_with_the_options_may_call_the_task(self):
+        source = """
+            @workflow("t/w")
+            def w(job):
+                started = []
+                for name in "ab":
+                    @task(retries=2)
+                    def greet() -> tuple[str]:
+                        return (name,)
+                    started.append(job.start.step(name, greet))
+                return [repr(job.all(started)), job.options(retries=1).step("c", lambda: greet()), greet()]
+        """
+        self.assert_output(source, ["[('a',), ('b',)]", ["b"], ["b"]])

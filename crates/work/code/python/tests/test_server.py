@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -63,6 +64,7 @@ class Server(unittest.TestCase):
         environment = os.environ | {"PYTHONPATH": os.environ["FLEET_MCP_SDK_DIR"]}
         done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(re.findall("warning: the task `(.*)` is a tool.*`retries`", done.stderr), ["share"])
         listing, booked, shared, *failures = map(json.loads, done.stdout.splitlines())
 
         members = {"day": {"type": "string", "format": "date"}, "copies": {"type": "integer", "default": 1}}

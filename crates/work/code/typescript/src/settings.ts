@@ -50,6 +50,7 @@ export interface ApprovalSettings extends ApprovalLevel {
   form?: Schema;
 }
 
+const UNITS_MS: Record<string, number> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5 };
 const RETRY_SETTINGS = ['timeout', 'retries', 'retryDelay'];
 const DURATIONS = ['timeout', 'retryDelay', 'within', 'remind'];
 /** A misspelled member is `undefined` in JavaScript. It must not let any event match, or anybody decide. */
@@ -90,4 +91,13 @@ function expectation(name: string, value: unknown): string | undefined {
   if (name === 'retries' && !(Number.isInteger(value) && Number(value) >= 0)) return 'an integer from 0';
   if (name === 'once' && typeof value !== 'boolean') return 'true or false';
   return name === 'escalate' && !Array.isArray(value) ? 'a list of levels' : undefined;
+}
+
+/** The length of a duration such as `1h 30m` or `P1DT12H`. It is undefined for forms that only a robot can judge. */
+export function lengthMs(duration: Duration): number | undefined {
+  const iso = /^P([\d.WD]*)(?:T([\d.HMS]+))?$/.exec(duration);
+  const text = iso ? `${iso[1]}${iso[2] ?? ''}`.toLowerCase() : duration.replaceAll(' ', '');
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|[smhdw])/g)];
+  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) return undefined;
+  return Math.round(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNITS_MS[unit] ?? 0), 0));
 }

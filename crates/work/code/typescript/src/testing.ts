@@ -9,12 +9,12 @@ import type { Failure, Outcome, Request, Result } from './protocol.ts';
 import { watchChance } from './runtime/determinism.ts';
 import { Execution } from './runtime/execution.ts';
 import { setRoot, titleOf } from './runtime/traces.ts';
+import { lengthMs } from './settings.ts';
 import { type Stored, toJson } from './values.ts';
 import type { Workflow } from './workflow.ts';
 
 const ERRORS = 'https://serverlessworkflow.io/spec/1.0.0/errors/';
 const RUNTIME = { type: `${ERRORS}runtime`, status: 500 };
-const UNITS_MS: Record<string, number> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5 };
 
 watchChance();
 
@@ -117,7 +117,7 @@ class Robot {
     if (earlier) refuse(`the step name \`${name}\` is used twice, at ${earlier.at} and at ${at}`);
     this.requests.set(name, request);
     if (kind === 'sleep')
-      this.#dueMs.set(name, typeof untilMs === 'number' ? untilMs : this.#nowMs + lengthMs(request));
+      this.#dueMs.set(name, typeof untilMs === 'number' ? untilMs : this.#nowMs + pauseMs(request));
   }
 
   /** The step that ends next. */
@@ -153,15 +153,9 @@ function givenResult(name: string, given: unknown): { value: unknown } | { error
   return { error: { type, status, title, detail } };
 }
 
-/** The length of a sleep, for forms such as `1h 30m` and `P1DT12H`. The robot's parser is the one that counts. */
-function lengthMs({ duration, at }: Request): number {
-  const iso = /^P([\d.WD]*)(?:T([\d.HMS]+))?$/.exec(String(duration));
-  const text = iso ? `${iso[1]}${iso[2] ?? ''}`.toLowerCase() : String(duration).replaceAll(' ', '');
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|[smhdw])/g)];
-  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) {
-    refuse(`cannot read the duration \`${duration}\`; write it like \`90s\` or \`3d\` (${at})`);
-  }
-  return Math.round(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNITS_MS[unit] ?? 0), 0));
+function pauseMs({ duration, at }: Request): number {
+  const advice = 'write it like `90s` or `3d`';
+  return lengthMs(String(duration)) ?? refuse(`cannot read the duration \`${duration}\`; ${advice} (${at})`);
 }
 
 async function requireSameReplay(execution: Execution, robot: Robot, end: Outcome): Promise<void> {

@@ -66,3 +66,15 @@ test('dates of the job, and the clock in a step, are not reported', async (t) =>
     return dates.map((date) => date instanceof Date && date.constructor === Date);`;
   await assertOutput(t, program(body), [true, true, false, true]);
 });
+
+test('a task in a step without its settings is reported, and fails after its timeout', async (t) => {
+  const top = (timeout: string): string =>
+    `const pay = task('pay', { once: true, timeout: '${timeout}' }, () => new Promise((f) => setTimeout(f, 9, 1)));`;
+  const indirect = "return job.step('a', (step) => pay.body(step))";
+  const problem = /a step calls the task `pay` without its `once`, `timeout`; .*main.mjs:3\)/;
+  await assertWarning(t, program(indirect, top('1h')), 1, problem);
+  await assert.rejects(inTest(program(indirect, top('1h'))), problem);
+  const { end } = await onRobot(t, program(indirect, top('1ms')));
+  assert.match(end.error.detail, /the task `pay` has run, but exceeded its timeout/);
+  await assertOutput(t, program("return job.step('a', pay)", top('1h')), 1);
+});

@@ -79,10 +79,11 @@ export function storedResult(returned: unknown, owner: string): Json {
 /** Runs `body` with a new copy of the request's input. */
 export async function runAttempt(
   owner: Execution,
-  { name, at, input }: Request,
+  request: Request,
   body: StepFunction<never, unknown>,
   attempt: Attempt,
 ): Promise<Outcome> {
+  const { name, at, input } = request;
   const stray = Promise.withResolvers<never>();
   // The function may still be running after a stray error, so no retry may start beside it.
   let isStray = false;
@@ -101,7 +102,7 @@ export async function runAttempt(
     const read = [...secretsRead.values()].filter(([secret]) => Object.hasOwn(attempt.secrets, secret));
     return { value, ...(read.length > 0 ? { read } : {}) };
   };
-  const scope: Scope = { owner, step: name, fail, complain: (problem) => owner.complain(problem) };
+  const scope: Scope = { owner, step: name, request, fail, complain: (problem) => owner.complain(problem) };
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {

@@ -4,6 +4,7 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
 import { UsageError } from '../errors.ts';
+import type { Request } from '../protocol.ts';
 
 /** The owner of running code. */
 export interface Scope {
@@ -11,6 +12,8 @@ export interface Scope {
   readonly owner: object;
   /** The name of the step, if the code belongs to one. */
   readonly step?: string;
+  /** The request of that step. */
+  readonly request?: Request;
   /** Ends the step or the workflow with an error that its code cannot catch. */
   fail(error: unknown): void;
   /** Reports a broken rule. It fails a test, but a job that exists must be able to go on. */

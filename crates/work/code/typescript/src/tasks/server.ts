@@ -2,10 +2,11 @@
 
 import { dirname } from 'node:path';
 import { Channel } from '../channel.ts';
-import { UsageError } from '../errors.ts';
+import { UsageError, warn } from '../errors.ts';
 import { Step, storedResult } from '../runtime/attempt.ts';
 import { describe, setRoot } from '../runtime/traces.ts';
 import { isRecord, parseExactly, toJson } from '../values.ts';
+import { settingNames } from './settings.ts';
 import { ArgumentError, type Task } from './task.ts';
 
 /** The versions of MCP, the latest first. */
@@ -17,6 +18,10 @@ type Members = Record<string, unknown>;
 /** Answers requests until the input ends. */
 export async function serve(tasks: Tasks): Promise<void> {
   checkTasks(tasks);
+  for (const { name, settings } of tasks) {
+    const names = settingNames(settings);
+    if (names) warn(`the task \`${name}\` is a tool here, without its ${names}; use \`try\` and \`timeout\` in YAML`);
+  }
   setRoot(dirname(process.argv[1] ?? '/'));
   const channel = new Channel();
   process.stdout.write = process.stderr.write.bind(process.stderr);

@@ -6,6 +6,7 @@ import { SETTINGS, type StepSettings } from '../settings.ts';
 import { checkSettings } from '../values.ts';
 import { checkNotGenerator } from '../workflow.ts';
 import { close, type FromSchema, mismatch, type Schema } from './schema.ts';
+import { callChecked } from './settings.ts';
 
 /** The settings of a task. Those of steps apply only in `job.step`; a YAML workflow has its own. */
 export interface TaskSettings<S = Schema> extends StepSettings {
@@ -48,7 +49,7 @@ export function task<O, const S extends Schema = typeof NO_ARGUMENTS>(
   const checked: typeof body = (step, given = {} as FromSchema<S>) => {
     const cause = mismatch(input, given);
     if (cause !== undefined) throw new ArgumentError(`wrong arguments for task \`${name}\`: ${cause}`);
-    return body(step, given);
+    return callChecked(name, rest, () => body(step, given));
   };
   return { name, description, input, settings: rest, body: checked };
 }
