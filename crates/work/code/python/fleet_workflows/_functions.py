@@ -1,15 +1,14 @@
 """Reads what a user's function takes and returns, and calls it as a step."""
 
-import dis
 import inspect
-import sys
 from collections.abc import Callable, Coroutine
 from copy import deepcopy
 from functools import cached_property, lru_cache, partial
 from inspect import Parameter
-from types import CellType, FrameType, FunctionType, SimpleNamespace
+from types import FunctionType, SimpleNamespace
 from typing import Any
 
+from ._closures import may_be_in_loop, variables, with_variables
 from ._errors import UsageError
 from ._hints import resolve, shape_of, with_default
 from ._shapes import Record, Shape
@@ -115,35 +114,10 @@ def step_function(function: Callable[..., Any]) -> Function:
         return Function(function)
     if "<locals>" not in function.__qualname__:
         return _global_function(function)
-    may_be_in_loop = function.__name__ == "<lambda>" or _is_defined_by_caller(function)
-    return Function(_with_current_variables(function) if may_be_in_loop else function)
+    return Function(with_variables(function, variables(function)) if may_be_in_loop(function) else function)
 
 
 _global_function = lru_cache(maxsize=1024)(Function)
-
-
-def _is_defined_by_caller(function: FunctionType) -> bool:
-    frame: FrameType | None = sys._getframe()
-    while frame and not any(constant is function.__code__ for constant in frame.f_code.co_consts):
-        frame = frame.f_back
-    return frame is not None
-
-
-def _with_current_variables(function: FunctionType) -> FunctionType:
-    """A copy that keeps the values of the variables that it only reads.
-
-    Otherwise, all functions of a loop would see its last item.
-    """
-    code = function.__code__
-    assigned = {each.argval for each in dis.get_instructions(code) if each.opname == "STORE_DEREF"}
-    cells = tuple(
-        cell if name in assigned or cell == CellType() else CellType(cell.cell_contents)
-        for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True)
-    )
-    copy = FunctionType(code, function.__globals__, None, function.__defaults__, cells)
-    copy.__kwdefaults__, copy.__annotations__ = function.__kwdefaults__, function.__annotations__
-    copy.__dict__.update(function.__dict__)
-    return copy
 
 
 def _innermost(function: Any) -> Any:

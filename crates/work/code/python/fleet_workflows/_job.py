@@ -37,7 +37,7 @@ class Steps:
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T: ...
     def step(self, name: str, function: Any, /, *args: Any, **kwargs: Any) -> Any:
         """Calls `function`, and stores its result. If its first parameter is `step`, it receives a `Step`."""
-        return self.start.step(name, function, *args, **kwargs).result()
+        return self.start._step(name, function, args, kwargs, may_change=False).result()
 
     def call(self, name: str, tool: str, /, **arguments: Any) -> Any:
         """Calls a tool, such as `pdf.text`."""

@@ -13,10 +13,10 @@ from functools import partial
 from threading import get_ident
 from typing import Any, Generic, NamedTuple, NoReturn, TypeVar
 
+from ._call import Call
 from ._definitions import Workflow
 from ._determinism import watching
-from ._errors import StepError, UsageError
-from ._functions import Function
+from ._errors import StepError, UsageError, warn
 from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, current_step, secrets_read
@@ -26,8 +26,6 @@ from ._threads import independent_copy, run_on_thread
 _T = TypeVar("_T", covariant=True)
 
 Message = dict[str, Any]
-# A function with its positional and keyword arguments.
-Call = tuple[Function, tuple[Any, ...], dict[str, Any]]
 
 
 class Future(Generic[_T]):
@@ -104,9 +102,12 @@ class Run:
         return end
 
     def _complain(self, problem: str) -> None:
+        self._report_once(self._host.complain, problem)
+
+    def _report_once(self, report: Callable[[str], None], problem: str) -> None:
         if problem not in self._problems:
             self._problems.add(problem)
-            self._host.complain(problem)
+            report(problem)
 
     def _require_all_awaited(self) -> None:
         for future in self._unawaited.values():
@@ -129,8 +130,8 @@ class Run:
         if get_ident() != self._thread:
             raise UsageError("only the running workflow function may use `job`; in place of threads, use `job.start`")
 
-    def request(self, request: Message, shape: Shape, call: Call | None = None) -> Future[Any]:
-        """Adds `request` to the current turn. `shape` is that of its result."""
+    def request(self, request: Message, shape: Shape, call: Callable[[], Call] | None = None) -> Future[Any]:
+        """Adds `request` to the current turn. `shape` is that of its result. A replay does not need `call`."""
         self.require_workflow()
         name, request["at"] = request["name"], place(caller_outside(sys._getframe()), self._root)
         self._requests.append(request)
@@ -139,8 +140,7 @@ class Run:
             self._next_turn()
         self._names.add(name)
         if call and name not in self._results:
-            function, args, kwargs = call
-            self._calls[name] = (function, deepcopy(args), deepcopy(kwargs)), request
+            self._calls[name] = call(), request
         future: Future[Any] = Future(self, request, shape)
         if request["kind"] not in ("sleep", "listen"):
             self._unawaited[name] = future
@@ -179,10 +179,10 @@ class Run:
         step = Step(name, message["key"], message["attempt"], self.start["id"], secrets)
         at = None
         try:
-            (function, args, kwargs), request = self._calls[name]
+            call, request = self._calls[name]
             at = request["at"]
             running_request.set((request, self._complain))
-            value = function.run(step, *deepcopy((args, kwargs)), self._complete)
+            value = call.run(step, self._complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})
         except BaseException as error:

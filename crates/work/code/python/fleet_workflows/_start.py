@@ -1,12 +1,15 @@
 """Builds the request for each kind of step, and starts it without waiting."""
 
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypedDict, TypeVar, Unpack, overload
 
+from ._call import Call
+from ._closures import may_be_in_loop
 from ._definitions import Workflow, task_settings
 from ._errors import UsageError
 from ._functions import step_function
-from ._run import Call, Future, Message, Run
+from ._run import Future, Message, Run
 from ._settings import Duration, duration, epoch_ms, text, texts
 from ._shapes import Shape
 from ._step import Step
@@ -89,7 +92,7 @@ class Start:
         self._run, self._settings = run, settings
 
     def _request(
-        self, kind: str, name: str, members: Message, shape: Shape = _ANY, call: Call | None = None
+        self, kind: str, name: str, members: Message, shape: Shape = _ANY, call: Callable[[], Call] | None = None
     ) -> Future[Any]:
         for setting in self._settings.keys() - _SETTINGS.get(kind, ()):
             raise UsageError(f"`job.{kind}` does not have the option `{setting.replace('Delay', '_delay')}`")
@@ -107,11 +110,17 @@ class Start:
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> Future[_T]: ...
     def step(self, name: str, function: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Starts `job.step`."""
+        may_change = isinstance(function, partial) or may_be_in_loop(unguarded(function))
+        return self._step(name, function, args, kwargs, may_change=may_change)
+
+    def _step(
+        self, name: str, function: Any, args: tuple[Any, ...], kwargs: dict[str, Any], *, may_change: bool
+    ) -> Future[Any]:
         read = step_function(unguarded(function))
         members = task_settings(function)
         if arguments := read.named(args, kwargs):
             members["input"] = encode(arguments, (f"the input of `{name}`",))
-        return self._request("step", name, members, read.result, (read, args, kwargs))
+        return self._request("step", name, members, read.result, partial(Call, read, args, kwargs, may_change))
 
     def call(self, name: str, tool: str, /, **arguments: Any) -> Future[Any]:
         """Starts `job.call`."""

@@ -179,3 +179,59 @@ class TaskOptions(ParityTest):
                 return [repr(job.all(started)), job.options(retries=1).step("c", lambda: greet()), greet()]
         """
         self.assert_output(source, ["[('a',), ('b',)]", ["b"], ["b"]])
+
+
+class Variables(ParityTest):
+    def test_started_function_sees_the_data_of_its_start(self):
+        for function in ("lambda: describe(order)", "lambda *, o=order: describe(o)", "partial(describe, order)"):
+            source = f"""
+                import threading
+                from dataclasses import dataclass
+                from functools import partial
+                @dataclass
+                class Person:
+                    name: str
+                def describe(order):
+                    with order["lock"]:
+                        return [order["to"].name, order["self"]["seen"], len(order["tags"])]
+                @workflow("t/w")
+                def w(job):
+                    order, started = dict(to=Person(""), seen=[], tags=set(), lock=threading.Lock()), []
+                    order["self"] = order
+                    for name in ["ada", "bob"]:
+                        order["to"].name = name
+                        order["seen"].append(name)
+                        order["tags"].add(name)
+                        started.append(job.start.step(name, {function}))
+                    return job.all(started)
+            """
+            with self.subTest(function):
+                self.assert_output(source, [["ada", ["ada"], 1], ["bob", ["ada", "bob"], 2]])
+
+    def test_change_by_a_step_reaches_the_workflow_with_a_warning(self):
+        end, log = self.on_robot("""
+            @workflow("t/w")
+            def w(job):
+                done, state = [], {"old": 1, "tags": set()}
+                def note(name):
+                    done.append(name)
+                    state["tags"].add(name)
+                    state[name] = state.pop("old")
+                job.all([job.start.step(name, note, name) for name in "ab"])
+                return [done, sorted(state.pop("tags")), state]
+        """)
+        self.assertEqual(end, {"value": [["a", "b"], ["a", "b"], {"a": 1, "b": 1}]})
+        self.assertRegex(log, r"^warning: a step changes a variable of the workflow.*\(main.py:9\)\n$")
+
+    def test_change_of_a_large_variable_gives_a_warning(self):
+        source = """
+            @workflow("t/w")
+            def w(job):
+                rows = list(range(2000))
+                started = job.start.step("a", lambda: rows[0])
+                CHANGE
+                return started.result()
+        """
+        self.assert_output(source.replace("CHANGE", ""), 0)
+        _, log = self.on_robot(source.replace("CHANGE", "rows.reverse()"))
+        self.assertRegex(log, "^warning: a variable with more than 1000 items has changed")

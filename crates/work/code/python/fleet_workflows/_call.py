@@ -1,0 +1,29 @@
+"""A function with the arguments and variables that it had when the workflow requested its step."""
+
+from collections.abc import Callable
+from copy import copy, deepcopy
+from typing import Any
+
+from ._functions import Complete, Function
+from ._step import Step
+
+
+class Call:
+    """`may_change` tells whether the workflow can change the function's variables before an attempt has ended."""
+
+    def __init__(self, function: Function, args: tuple[Any, ...], kwargs: dict[str, Any], may_change: bool) -> None:
+        self._function, self._arguments = function, (deepcopy(args), deepcopy(kwargs))
+        self._snapshot = None
+        if may_change:
+            from ._snapshot import Snapshot
+
+            self._snapshot = Snapshot(function.function)
+
+    def run(self, step: Step, complete: Complete, warn: Callable[[str], None]) -> Any:
+        """Makes one attempt with its own copy of the data, and returns the result as JSON."""
+        args, kwargs = deepcopy(self._arguments)
+        if self._snapshot is None:
+            return self._function.run(step, args, kwargs, complete)
+        function = copy(self._function)
+        with self._snapshot.restored(warn) as function.function:
+            return function.run(step, args, kwargs, complete)
