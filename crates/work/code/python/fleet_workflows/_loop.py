@@ -8,17 +8,19 @@ from functools import cache
 from threading import Lock, Thread
 from typing import Any
 
+from ._async_tasks import new_loop, owning_tasks
+
 # A job has at most this many open steps, and each may wait in `asyncio.to_thread`.
 _THREADS_MAX = 1000
 
 _starting = Lock()
 
 
-def complete(coroutine: Coroutine[Any, Any, Any]) -> Any:
-    """Runs `coroutine` on the loop, in a copy of the caller's context, and waits for its result."""
+def complete(coroutine: Coroutine[Any, Any, Any], root: str) -> Any:
+    """Runs `coroutine` on the loop, in a copy of the caller's context, and waits for it. Its code is in `root`."""
     with _starting:
         loop = _running_loop()
-    value, error = asyncio.run_coroutine_threadsafe(_outcome(coroutine), loop).result()
+    value, error = asyncio.run_coroutine_threadsafe(_outcome(owning_tasks(coroutine, root)), loop).result()
     if error is not None:
         raise error
     return value
@@ -34,7 +36,7 @@ async def _outcome(coroutine: Coroutine[Any, Any, Any]) -> tuple[Any, BaseExcept
 
 @cache
 def _running_loop() -> asyncio.AbstractEventLoop:
-    loop = asyncio.new_event_loop()
+    loop = new_loop()
     loop.set_default_executor(ThreadPoolExecutor(_THREADS_MAX))
     Thread(target=_keep_running, args=(loop,), daemon=True).start()
     return loop

@@ -193,4 +193,4 @@ class Run:
     def _complete(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         from ._loop import complete
 
-        return complete(coroutine)
+        return complete(coroutine, self._root)

@@ -4,15 +4,16 @@ import asyncio
 import json
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from contextlib import closing
 from contextvars import copy_context
 from typing import Any
 
+from ._async_tasks import new_loop, owning_tasks
 from ._channel import Channel
 from ._definitions import TASK_SETTINGS, task_settings
 from ._errors import UsageError, warn
-from ._functions import Complete, Function
+from ._functions import Function
 from ._reports import report
 from ._run import Message
 from ._step import Step
@@ -24,8 +25,8 @@ _VERSIONS = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 def serve(*tasks: Callable[..., Any]) -> None:
     """Serves `tasks` until standard input ends. Each tool has the name of its function."""
     # All calls share one event loop, so that they can share clients. It starts with the first `async` task.
-    runner = asyncio.Runner()
-    server = _Server(tasks, lambda coroutine: runner.run(coroutine, context=copy_context()))
+    runner = asyncio.Runner(loop_factory=new_loop)
+    server = _Server(tasks, runner)
     with closing(runner), open(os.dup(0), "rb") as messages:
         channel = Channel()
         # Standard output now leads to standard error. Buffered text would be lost when the robot stops the server.
@@ -37,7 +38,7 @@ def serve(*tasks: Callable[..., Any]) -> None:
 
 
 class _Server:
-    def __init__(self, tasks: tuple[Callable[..., Any], ...], complete: Complete) -> None:
+    def __init__(self, tasks: tuple[Callable[..., Any], ...], runner: asyncio.Runner) -> None:
         if not tasks or not all(hasattr(task, TASK_SETTINGS) for task in tasks):
             raise UsageError("`serve` takes functions that are marked with `@task`, as in `serve(book, cancel)`")
         self._functions = {function.name: function for function in map(Function, tasks)}
@@ -46,7 +47,7 @@ class _Server:
         for name, function in self._functions.items():
             if options := option_names(task_settings(function.function)):
                 warn(f"the task `{name}` is a tool here, without its {options}; use `try` and `timeout` in YAML")
-        self._complete = complete
+        self._runner = runner
         self._tools = [_tool(function) for function in self._functions.values()]
         self._root = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), "")
 
@@ -93,6 +94,9 @@ class _Server:
         # The protocol allows only objects as structured results.
         output = value if isinstance(value, dict) else {"result": value}
         return _result(json.dumps(output, ensure_ascii=False)) | {"structuredContent": output}
+
+    def _complete(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        return self._runner.run(owning_tasks(coroutine, self._root), context=copy_context())
 
 
 def _tool(function: Function) -> Message:

@@ -92,6 +92,38 @@ class Surroundings(ParityTest):
         """
         self.assert_output(source, ["SystemExit", "alive"])
 
+    def test_forgotten_task_ends_with_its_step_and_a_warning(self):
+        source = """
+            import asyncio
+            tasks = []
+            async def start():
+                tasks.append(asyncio.create_task(asyncio.Event().wait()))
+                asyncio.create_task(asyncio.Event().wait()).cancel()
+                await asyncio.gather(asyncio.sleep(0))
+            @workflow("t/w")
+            def w(job):
+                job.step("a", start)
+                return job.step("b", lambda: tasks[0].cancelled())
+        """
+        end, log = self.on_robot(source)
+        self.assertEqual(end, {"value": True})
+        self.assertRegex(log, r"^warning: the function has returned before a task.*\(main.py:5\)\n$")
+
+    def test_task_of_a_library_outlives_its_step(self):
+        library = "import asyncio\ndef connect(): return asyncio.create_task(asyncio.Event().wait())"
+        source = f"""
+            library, tasks = dict(), []
+            exec(compile({library!r}, "/site-packages/library.py", "exec"), library)
+            async def start():
+                tasks.append(library["connect"]())
+            async def stop():
+                return tasks[0].cancel()
+            @workflow("t/w")
+            def w(job):
+                return [job.step("a", start), job.step("b", stop)]
+        """
+        self.assert_output(source, [None, True])
+
     def test_step_has_another_thread_than_the_import(self):
         source = """
             import sqlite3

@@ -1,6 +1,9 @@
 // A program behaves the same in the process of a robot and in `run`. A broken rule fails only the test.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -77,4 +80,59 @@ test('a task in a step without its settings is reported, and fails after its tim
   const { end } = await onRobot(t, program(indirect, top('1ms')));
   assert.match(end.error.detail, /the task `pay` has run, but exceeded its timeout/);
   await assertOutput(t, program("return job.step('a', pay)", top('1h')), 1);
+});
+
+test('a step waits for the work that its function has not awaited', async (t) => {
+  const top = "import { setTimeout as sleep } from 'node:timers/promises'; const done = [];";
+  for (const work of [
+    '[1, 2].forEach(async (n) => { await sleep(50); await sleep(50); done.push(n); })',
+    'sleep(100).then(() => done.push(1)).finally(() => done.push(2))',
+  ]) {
+    const body = `await job.step('a', () => { ${work}; }); return job.step('b', () => done);`;
+    await assertOutput(t, program(body, top), [1, 2]);
+  }
+});
+
+test('a step waits for a forgotten request and a forgotten file', async (t) => {
+  const server = createServer((_, response) => response.destroy()).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  for (const [work, cause] of [
+    [`fetch('${url}')`, /fetch failed/],
+    ["writeFile('/dev/null/a', '')", /ENOTDIR/],
+  ] as const) {
+    const top = "import { writeFile } from 'node:fs/promises';";
+    const { end } = await onRobot(t, program(`await job.step('a', () => { ${work}; })`, top));
+    assert.equal(end.error?.step, 'a');
+    assert.match(end.error.detail, cause);
+  }
+});
+
+test('an error of forgotten work fails its step', async (t) => {
+  const body = "await job.step('a', () => [1].forEach(async () => { await sleep(50); throw new Error('lost'); }))";
+  const { end } = await onRobot(t, program(body, "import { setTimeout as sleep } from 'node:timers/promises';"));
+  assert.equal(end.error?.step, 'a');
+});
+
+test('endless work gives a warning', async (t) => {
+  const body = "await job.step('a', () => [1].forEach(async () => await new Promise(() => {})), { timeout: '50ms' })";
+  await assertWarning(t, program(body), null, /step `a` has ended with unfinished work.*main.mjs:3\)/);
+});
+
+test('time limits, losers of a race and open connections are not work', async (t) => {
+  const server = createServer((_, response) => response.end('unread')).listen(0, '127.0.0.1');
+  t.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  const body = `return job.step('a', async () => {
+    setTimeout(() => {}, 1e6).unref();
+    const late = async () => { await new Promise(() => {}); };
+    await Promise.race([late(), Promise.withResolvers().promise.then(late), 1]);
+    const url = 'http://127.0.0.1:${(server.address() as AddressInfo).port}';
+    const [read, unread] = [await fetch(url, { signal: AbortSignal.timeout(1e6) }), await fetch(url)];
+    for await (const _ of read.body) break;
+    new Promise(() => {});
+    return unread.status;
+  })`;
+  await assertOutput(t, program(body), 200);
 });

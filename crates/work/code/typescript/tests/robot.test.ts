@@ -212,7 +212,7 @@ test('mistakes of a step fail it without a retry', async (t) => {
 test('an error in a callback of a finished step ends the waiting step and the job', async (t) => {
   const robot = await loaded(t, {
     a: `const { promise, resolve } = Promise.withResolvers();
-      await job.step('connect', () => void promise.then(() => { throw new Error('late'); }));
+      await job.step('connect', () => void promise.then(() => { throw new Error('late'); }), { timeout: '1ms' });
       await job.step('query', () => new Promise(() => resolve())).catch(() => {});`,
   });
   await robot.start('a');

@@ -1,14 +1,19 @@
 // Runs the function of a step once, and gives it the facts of this attempt.
 
-import { UsageError } from '../errors.ts';
+import { UsageError, warn } from '../errors.ts';
 import type { Attempt, Outcome, Request } from '../protocol.ts';
+import { lengthMs } from '../settings.ts';
 import { type Json, toJson } from '../values.ts';
 import type { Execution } from './execution.ts';
-import { rejectionsReported, type Scope, scopes } from './scope.ts';
+import { type Scope, scopes } from './scope.ts';
 import { describe } from './traces.ts';
+import { Work } from './unfinished.ts';
 
 /** The function of a step or a task. It may have any effects. */
 export type StepFunction<I, O> = (step: Step, input: I) => O | Promise<O>;
+
+/** A function may leave endless work behind on purpose, so its step does not wait for ever. */
+const UNFINISHED_MS_MAX = 10_000;
 
 type Facts = Partial<Attempt & { jobId: string }>;
 
@@ -93,21 +98,33 @@ export async function runAttempt(
   };
   const fail = (error: unknown): void => (owner.running.has(abort) ? abort(error) : owner.fail(error));
   owner.running.add(abort);
+  const [work, startedMs] = [new Work(), performance.now()];
   const call = async (): Promise<Outcome> => {
     const step = new Step(name, { ...attempt, jobId: owner.start.id });
     const returned = await body(step, structuredClone(input) as never);
     const value = storedResult(returned, `step \`${name}\``);
-    await rejectionsReported();
+    await finishWork(work, request, performance.now() - startedMs);
     // The robot masks the secrets in `read` in the result.
     const read = [...secretsRead.values()].filter(([secret]) => Object.hasOwn(attempt.secrets, secret));
     return { value, ...(read.length > 0 ? { read } : {}) };
   };
-  const scope: Scope = { owner, step: name, request, fail, complain: (problem) => owner.complain(problem) };
+  const complain = (problem: string): void => owner.complain(problem);
+  const scope: Scope = { owner, step: name, request, work, fail, complain, race: () => work.race() };
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
     return { error: { ...describe(error, at), ...(isStray ? { final: true } : {}) } };
   } finally {
     owner.running.delete(abort);
+    work.close();
   }
+}
+
+/** Waits for the work that the function has not awaited, but not until the step times out. */
+async function finishWork(work: Work, { name, timeout }: Request, spentMs: number): Promise<void> {
+  const leftMs = (lengthMs(String(timeout ?? '')) ?? Infinity) - spentMs;
+  const at = await work.finish(Math.min(UNFINISHED_MS_MAX, leftMs / 2));
+  if (at === undefined) return;
+  const advice = 'await it; forEach() does not wait, but Promise.all() does';
+  warn(`step \`${name}\` has ended with unfinished work, which may be killed; ${advice} (${at})`);
 }

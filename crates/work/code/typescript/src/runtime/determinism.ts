@@ -42,7 +42,7 @@ function report([action, replacement]: Source): void {
   const scope = scopes.getStore();
   if (scope === undefined || scope.step !== undefined) return;
   const caller = rawFrames(new Error()).find((frame) => !INTERMEDIARIES.test(frame) && !frame.endsWith('<anonymous>)'));
-  if (caller === undefined || !isOwnFrame(caller)) return;
+  if (!isOwnFrame(caller)) return;
   scope.complain(
     `the workflow is not deterministic: it ${action} outside a step, and a replay gets another value; ` +
       `use ${replacement}, or move this code into job.step() (${place([caller])})`,

@@ -5,6 +5,7 @@ import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
 import { UsageError } from '../errors.ts';
 import type { Request } from '../protocol.ts';
+import type { Work } from './unfinished.ts';
 
 /** The owner of running code. */
 export interface Scope {
@@ -14,12 +15,14 @@ export interface Scope {
   readonly step?: string;
   /** The request of that step. */
   readonly request?: Request;
+  /** The promises of that step's attempt. */
+  readonly work?: Work;
   /** Ends the step or the workflow with an error that its code cannot catch. */
   fail(error: unknown): void;
   /** Reports a broken rule. It fails a test, but a job that exists must be able to go on. */
   complain(problem: string): void;
-  /** Notes that the code may leave steps unfinished on purpose. */
-  race?(): void;
+  /** Notes that the code may leave steps or promises unfinished on purpose. */
+  race(): void;
 }
 
 /** The scope of the running code. */
@@ -38,14 +41,14 @@ export function watchWorkflows(): void {
   if (isWatching) return;
   isWatching = true;
   createHook({ init: (_, type) => type !== 'PROMISE' && EFFECTS.test(type) && refuseEffect() }).enable();
-  // A request on an open connection creates no new resource.
+  // A request on an open connection creates no new resource. With `async`, a forgotten request counts as work.
   const fetch = globalThis.fetch;
-  globalThis.fetch = (...request) => (refuseEffect() ? new Promise(() => {}) : fetch(...request));
+  globalThis.fetch = async (...request) => (refuseEffect() ? new Promise(() => {}) : fetch(...request));
   // Only these calls tell the loser of a race from a step whose `await` was forgotten, as in `forEach`.
   for (const name of ['race', 'any'] as const) {
     const original = Promise[name] as (values: unknown) => Promise<unknown>;
     const value = function (this: unknown, values: unknown): Promise<unknown> {
-      scopes.getStore()?.race?.();
+      scopes.getStore()?.race();
       return original.call(this, values);
     };
     Object.defineProperty(Promise, name, { value });

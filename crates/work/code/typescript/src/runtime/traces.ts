@@ -34,8 +34,8 @@ export function frames(error: { stack?: string }): string[] {
 }
 
 /** Whether a line of `rawFrames` is in the user's own files. */
-export function isOwnFrame(line: string): boolean {
-  return !BUILT_IN.test(line) && !line.includes('/node_modules/');
+export function isOwnFrame(line: string | undefined): line is string {
+  return line !== undefined && !BUILT_IN.test(line) && !line.includes('/node_modules/');
 }
 
 /** The innermost file and line in `lines`, such as `invoice.ts:12`. Libraries count only if there is nothing else. */

@@ -1,0 +1,104 @@
+// Finds the work that a step's function has started and not awaited, as in `items.forEach(async …)`.
+//
+// Open timers and connections prove nothing, because pools and time limits leave them behind on purpose. So work is a
+// pending promise of the user's own code: of its `async` functions, `await` and `then`, or of an `async` function that
+// it has called directly. The stack of each promise tells that. It is formatted only if the promise outlives the step.
+
+import { createHook } from 'node:async_hooks';
+import { setTimeout as pause } from 'node:timers';
+import { rejectionsReported, scopes } from './scope.ts';
+import { isOwnFrame, place, rawFrames } from './traces.ts';
+
+const POLL_MS = 5;
+/** The frames of the hook are above those that matter. */
+const FRAMES_MAX = 9;
+/** A stack costs far more than a promise. So a step that creates many in a short time gets only a sample checked. */
+const STACKS_MAX = 5000;
+const STACKS_PER_MS = 10;
+const HOOK = /node:internal\/(async|promise)_hooks/;
+const CHAINING = /Promise\.(then|catch|finally) \(<anonymous>\)/;
+
+/** The clock itself, before anything observes or mocks it. */
+const now = performance.now.bind(performance);
+
+/** The owner of each pending promise, by its id. */
+const owners = new Map<number, Work>();
+const hook = createHook({
+  init: (id, type) => type === 'PROMISE' && scopes.getStore()?.work?.add(id),
+  promiseResolve: (id) => owners.get(id)?.remove(id),
+});
+
+/** The pending promises of one attempt. */
+export class Work {
+  readonly #origins = new Map<number, Error>();
+  #isClosed = false;
+  /** The time at which the budget of stacks is full again. */
+  #refilledMs = 0;
+
+  constructor() {
+    hook.enable();
+  }
+
+  /** Notes the promise that is being created. */
+  add(id: number): void {
+    const nowMs = now();
+    if (this.#isClosed || this.#refilledMs - nowMs > STACKS_MAX / STACKS_PER_MS) return;
+    this.#refilledMs = Math.max(this.#refilledMs, nowMs) + 1 / STACKS_PER_MS;
+    const limit = Error.stackTraceLimit;
+    Error.stackTraceLimit = FRAMES_MAX;
+    this.#origins.set(id, new Error());
+    Error.stackTraceLimit = limit;
+    owners.set(id, this);
+  }
+
+  remove(id: number): void {
+    this.#origins.delete(id);
+    owners.delete(id);
+  }
+
+  /** Lets the user's own race leave its losers behind. */
+  race(): void {
+    if (isOwnFrame(rawFrames(new Error())[0])) this.#forget();
+  }
+
+  /** Waits up to `limitMs` for all work. Returns the place of some that is still unfinished. */
+  async finish(limitMs: number): Promise<string | undefined> {
+    const endMs = now() + limitMs;
+    for (;;) {
+      await rejectionsReported();
+      const at = this.#firstPlace();
+      if (at === undefined || now() >= endMs) return at;
+      await new Promise((resolve) => pause(resolve, POLL_MS));
+    }
+  }
+
+  /** Ends the observation. */
+  close(): void {
+    this.#isClosed = true;
+    this.#forget();
+  }
+
+  #forget(): void {
+    for (const id of this.#origins.keys()) this.remove(id);
+  }
+
+  #firstPlace(): string | undefined {
+    for (const [id, origin] of this.#origins) {
+      const frame = ownCreator(origin);
+      if (frame !== undefined) return place([frame]);
+      this.remove(id);
+    }
+    return undefined;
+  }
+}
+
+/** The user's frame that has created a promise, if that promise stands for work. */
+function ownCreator(origin: Error): string | undefined {
+  // A frame with `async` only waits for the creator.
+  const lines = rawFrames(origin).filter((line) => !HOOK.test(line) && !line.startsWith('    at async '));
+  const [first, second] = lines;
+  if (first === undefined) return undefined;
+  if (CHAINING.test(first)) return [lines.find((line) => !CHAINING.test(line))].find(isOwnFrame);
+  // `new Promise` and `withResolvers` do no work themselves.
+  return first.endsWith('<anonymous>)') ? undefined : [first, second].find(isOwnFrame);
+}
