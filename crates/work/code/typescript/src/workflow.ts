@@ -2,6 +2,7 @@
 
 import { UsageError } from './errors.ts';
 import type { Job } from './job.ts';
+import { checkDefaults } from './runtime/defaults.ts';
 import { callers, place } from './runtime/traces.ts';
 import type { Duration } from './settings.ts';
 import type { FromSchema, Schema } from './tasks/schema.ts';
@@ -15,6 +16,8 @@ export interface WorkflowSettings<S = Schema> {
   summary?: string;
   /** A JSON Schema. Fleet refuses jobs with other input. */
   input?: S;
+  /** Whether an omitted member gets the `default` of its schema. Without this setting, the job warns about it. */
+  fillDefaults?: boolean;
   /** The names of the secrets that steps and tool calls may use. */
   secrets?: readonly string[];
   /** The standard tool servers whose tools are not literals in the source. */
@@ -40,6 +43,7 @@ export interface Workflow<I = unknown, O = unknown> {
   readonly name: string;
   readonly version: string;
   readonly body: WorkflowFunction<I, O>;
+  readonly fillDefaults?: boolean;
   /** The file and line of the definition. */
   readonly at: string;
   /** The description that Fleet receives. */
@@ -54,6 +58,7 @@ const SETTINGS = [
   'title',
   'summary',
   'input',
+  'fillDefaults',
   'secrets',
   'tools',
   'children',
@@ -91,12 +96,14 @@ export function workflow(
   checkSettings(all, SETTINGS, `workflow \`${name}\``);
   checkNotGenerator(body);
   if (typeof (all.timeout ?? '') !== 'string') throw new UsageError("`timeout` must be a duration such as '30s'");
-  const { tags, settings, ...rest } = all;
+  const { tags, settings, fillDefaults, ...rest } = all;
+  if (typeof (fillDefaults ?? false) !== 'boolean') throw new UsageError('`fillDefaults` must be true or false');
   if (tags && settings?.tags) throw new UsageError('give either `tags` or `settings.tags`, not both');
   const children = all.children?.map((child) => (typeof child === 'string' ? child : `${child.name}:${child.version}`));
   const members = { name, ...rest, children, settings: tags ? { ...settings, tags } : settings };
   const manifest = toJson(members, `the settings of workflow \`${name}\``);
-  const definition = { name, version: all.version, body, at: place(callers()) ?? name, manifest };
+  if (fillDefaults) checkDefaults(all.input);
+  const definition = { name, version: all.version, body, fillDefaults, at: place(callers()) ?? name, manifest };
   defined.push(definition);
   return definition;
 }

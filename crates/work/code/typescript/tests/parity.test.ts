@@ -136,3 +136,15 @@ test('time limits, losers of a race and open connections are not work', async (t
   })`;
   await assertOutput(t, program(body), 200);
 });
+
+test('defaults of the input are filled in on request, and otherwise give a warning', async (t) => {
+  const lines = { default: [{}, { count: 0 }], items: { properties: { count: { default: 1 } } } };
+  const withSetting = (setting: string, input: object = { properties: { lines } }): string =>
+    program('return input', '', `input: ${JSON.stringify(input)}, ${setting}`);
+  await assertOutput(t, withSetting('fillDefaults: true'), { lines: [{ count: 1 }, { count: 0 }] });
+  await assertOutput(t, withSetting('fillDefaults: false'), {});
+  await assertWarning(t, withSetting(''), {}, /the default of input.lines is not filled in/);
+  const indirect = { anyOf: [{ properties: { lines } }] };
+  await assertWarning(t, withSetting('', indirect), {}, /the default of a member in anyOf/);
+  await assert.rejects(inTest(withSetting('fillDefaults: true', indirect)), /cannot apply a default in `anyOf`/);
+});

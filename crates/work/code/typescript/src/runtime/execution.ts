@@ -7,6 +7,7 @@ import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../pr
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
+import { applyDefaults } from './defaults.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
 import { callers, describeEnd, place, raisedAt } from './traces.ts';
 
@@ -144,6 +145,8 @@ export class Execution {
     this.#hasBegun = true;
     try {
       const input = toJson(this.start.input, 'the input of the job');
+      const { manifest, fillDefaults } = this.#workflow;
+      applyDefaults((manifest as { input?: Json }).input, input, fillDefaults);
       const value = toJson(await this.#workflow.body(new Job(this), input as never), 'the result of the workflow');
       this.checkCaller();
       this.#checkAllAwaited();
