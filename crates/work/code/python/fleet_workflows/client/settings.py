@@ -141,5 +141,8 @@ def _read_certificate(path: Path) -> Certificate:
 
 def unusable_credential(name: str) -> FleetError:
     """The error for a damaged credential file."""
-    advice = "Copy `admin.json` again from the data directory of the fleet's first node."
+    advice = (
+        "Copy `admin.json` again from the data directory of the fleet's first node, "
+        "or run `fleetd issue-credential` there."
+    )
     return invalid(f"{name} is not a usable credential", advice)

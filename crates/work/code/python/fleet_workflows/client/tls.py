@@ -18,6 +18,21 @@ from .errors import FleetError
 from .settings import ApiKey, Certificate, Credential, Endpoint, unusable_credential
 
 NODE_NAME = re.compile(r"fleet://[^/]+/node/[^/]+")
+OWN_EXPIRED_ADVICE = (
+    "Check the clock of that node. If your credential has expired, run `fleetd issue-credential` on a voter "
+    "of the first site, and copy the new `admin.json` from its data directory."
+)
+# By the codes of OpenSSL for a certificate that is not valid yet, and for one that has expired.
+NODE_VALIDITY_ADVICE = {
+    9: (
+        "Correct this machine's clock. If it is right, the fleet was founded with a clock that was ahead: "
+        "wait until the certificate begins, or found a new fleet with `fleetd start` in an empty data directory."
+    ),
+    10: (
+        "Check the clocks of both machines. A node renews its certificate within a minute after its start. "
+        "If it was off for more than a year, run `fleetd revive` on a voter of its site."
+    ),
+}
 
 
 class Dialer:
@@ -50,7 +65,8 @@ def refusal(error: Exception, endpoint: Endpoint) -> FleetError | None:
     if not re.search("ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)", reason):
         return None
     detail = f"{endpoint.text} refused the certificate of the credential: {reason}"
-    return FleetError("unauthenticated", detail, "Ask an administrator for a new credential.")
+    advice = OWN_EXPIRED_ADVICE if "EXPIRED" in reason else "Ask an administrator for a new credential."
+    return FleetError("unauthenticated", detail, advice)
 
 
 def _connect(endpoint: Endpoint, timeout: float) -> socket.socket:
@@ -64,7 +80,7 @@ def _handshake(context: ssl.SSLContext, endpoint: Endpoint, timeout: float) -> s
         with _connect(endpoint, timeout) as plain:
             return context.wrap_socket(plain, server_hostname=endpoint.host if context.check_hostname else None)
     except ssl.SSLCertVerificationError as error:
-        raise _untrusted(endpoint, error.verify_message) from error
+        raise _untrusted(endpoint, error.verify_message, error.verify_code) from error
     except ssl.SSLError as error:
         if error.reason not in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
             raise
@@ -121,9 +137,9 @@ def _require_node(connection: ssl.SSLSocket, endpoint: Endpoint) -> ssl.SSLSocke
     raise _untrusted(endpoint, "it does not belong to a node")
 
 
-def _untrusted(endpoint: Endpoint, cause: str) -> FleetError:
+def _untrusted(endpoint: Endpoint, cause: str, code: int = 0) -> FleetError:
     advice = (
-        "Check that the endpoint and the credential belong to the same fleet."
+        NODE_VALIDITY_ADVICE.get(code, "Check that the endpoint and the credential belong to the same fleet.")
         if endpoint.scheme == "fleet"
         else "For the port of `node.listen`, omit https://. For an authority of your own, set `SSL_CERT_FILE`."
     )

@@ -79,7 +79,9 @@ export function endpointOf(text: string, credential: Credential): Endpoint {
 
 /** The error for a damaged credential file. */
 export function unusableCredential(name: string): FleetError {
-  const advice = "Copy `admin.json` again from the data directory of the fleet's first node.";
+  const advice =
+    "Copy `admin.json` again from the data directory of the fleet's first node, " +
+    'or run `fleetd issue-credential` there.';
   return invalid(`${name} is not a usable credential`, advice);
 }
 

@@ -13,6 +13,17 @@ import { type Credential, type Endpoint, unusableCredential } from './settings.t
 const CONNECT_TIMEOUT_MS = 3000;
 const NODE_NAME = /^URI:fleet:\/\/[^/]+\/node\/[^/]+$/;
 const UNVERIFIED = { rejectUnauthorized: false, ALPNProtocols: ['http/1.1'] };
+const OWN_EXPIRED_ADVICE =
+  'Check the clock of that node. If your credential has expired, run `fleetd issue-credential` on a voter ' +
+  'of the first site, and copy the new `admin.json` from its data directory.';
+const NODE_VALIDITY_ADVICE: Record<string, string | undefined> = {
+  CERT_NOT_YET_VALID:
+    "Correct this machine's clock. If it is right, the fleet was founded with a clock that was ahead: " +
+    'wait until the certificate begins, or found a new fleet with `fleetd start` in an empty data directory.',
+  CERT_HAS_EXPIRED:
+    'Check the clocks of both machines. A node renews its certificate within a minute after its start. ' +
+    'If it was off for more than a year, run `fleetd revive` on a voter of its site.',
+};
 
 /** Connects to endpoints with one credential. */
 export class Dialer {
@@ -48,7 +59,8 @@ export class Dialer {
 export function refusal({ code = '' }: NodeJS.ErrnoException, endpoint: Endpoint): FleetError | undefined {
   if (!/ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/.test(code)) return undefined;
   const detail = `${endpoint.text} refused the certificate of the credential: ${code}`;
-  return new FleetError('unauthenticated', detail, 'Ask an administrator for a new credential.');
+  const advice = code.includes('EXPIRED') ? OWN_EXPIRED_ADVICE : 'Ask an administrator for a new credential.';
+  return new FleetError('unauthenticated', detail, advice);
 }
 
 function established<S extends net.Socket>(socket: S, event: string): Promise<S> {
@@ -67,7 +79,7 @@ async function handshake(endpoint: Endpoint, options: tls.ConnectionOptions): Pr
     return await established(socket, 'secureConnect');
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
-    if (socket.authorizationError) throw untrusted(endpoint, message);
+    if (socket.authorizationError) throw untrusted(endpoint, message, code);
     if (!/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(code)) throw error;
     const advice = 'Use the port of `node.listen`, or begin the endpoint with http://.';
     throw invalid(`${endpoint.text} does not speak TLS`, advice);
@@ -98,10 +110,10 @@ async function fetchRoot(endpoint: Endpoint, digest: string): Promise<Buffer> {
   return root.raw;
 }
 
-function untrusted(endpoint: Endpoint, cause: string): FleetError {
+function untrusted(endpoint: Endpoint, cause: string, code = ''): FleetError {
   const advice =
     endpoint.scheme === 'fleet'
-      ? 'Check that the endpoint and the credential belong to the same fleet.'
+      ? (NODE_VALIDITY_ADVICE[code] ?? 'Check that the endpoint and the credential belong to the same fleet.')
       : 'For the port of `node.listen`, omit https://. For an authority of your own, set `NODE_EXTRA_CA_CERTS`.';
   return new FleetError('unauthenticated', `the certificate of ${endpoint.text} is not trusted: ${cause}`, advice);
 }
