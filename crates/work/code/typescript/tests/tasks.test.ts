@@ -1,6 +1,7 @@
 // Tasks as tools, judged by the official MCP client and by the JSON Schema validator that it brings.
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -42,6 +43,13 @@ test('the official client lists and calls tasks', async (t) => {
     assert.match(result.content[0].text, message);
   }
   assert.deepEqual(errors, []);
+});
+
+test('the server warns about settings that do not apply', () => {
+  const { stderr } = spawnSync(process.execPath, [join(import.meta.dirname, 'support/billing.ts')], { input: '' });
+  assert.deepEqual(String(stderr).match(/warning: the task .*;/g), [
+    'warning: the task `count` is a tool here, without its `retries`;',
+  ]);
 });
 
 test('arguments are checked as Ajv checks them', () => {

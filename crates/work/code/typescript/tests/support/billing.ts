@@ -19,7 +19,7 @@ const book = task(
     return { total: lines.reduce((sum, { cents }) => sum + cents, 0), currency, key: step.idempotencyKey };
   },
 );
-const count = task('count', {}, async () => 7);
+const count = task('count', { retries: 2 }, async () => 7);
 const fail = task('fail', {}, () => Promise.reject(new RangeError('the ledger is closed')));
 
 await serve([book, count, fail]);
