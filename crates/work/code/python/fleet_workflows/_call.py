@@ -24,6 +24,10 @@ class Call:
         args, kwargs = deepcopy(self._arguments)
         if self._snapshot is None:
             return self._function.run(step, args, kwargs, complete)
-        function = copy(self._function)
-        with self._snapshot.restored(warn) as function.function:
+
+        def run_restored(restored: Callable[..., Any]) -> Any:
+            function = copy(self._function)
+            function.function = restored
             return function.run(step, args, kwargs, complete)
+
+        return self._snapshot.attempt(run_restored, warn)

@@ -5,8 +5,7 @@ of them; a change of it gives a warning. A step must not change the workflow's v
 depend on that. So changes of a copy reach the original when the attempt ends, with a warning.
 """
 
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable
 from copy import copy
 from operator import is_
 from typing import Any
@@ -33,9 +32,8 @@ class Snapshot:
             else:
                 self._large[id(value)] = value, copy(value)
 
-    @contextmanager
-    def restored(self, warn: Callable[[str], None]) -> Iterator[Callable[..., Any]]:
-        """The function for one attempt, with its own copy of the data."""
+    def attempt(self, run: Callable[[Callable[..., Any]], Any], warn: Callable[[str], None]) -> Any:
+        """Passes the function to `run`, with its own copy of the data."""
         copies = {key: copy(kept) for key, (_, kept) in self._kept.items()}
         for each in copies.values():
             _replace_items(_container(each), copies)
@@ -43,7 +41,7 @@ class Snapshot:
         originals = {id(copies[key]): original for key, (original, _) in self._kept.items()}
         values = {name: copies.get(id(value), value) for name, value in self._variables.items()}
         try:
-            yield with_variables(self._function, values)
+            return run(with_variables(self._function, values))
         finally:
             for key, (original, _) in self._kept.items():
                 if not _is_same(before[key], after := _container(copies[key])):

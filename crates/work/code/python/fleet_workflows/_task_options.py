@@ -5,8 +5,7 @@ is a broken rule. It fails only when the mistake has changed the result: if the 
 """
 
 import inspect
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from contextvars import ContextVar
 from functools import wraps
 from time import monotonic
@@ -26,12 +25,12 @@ def guarded(function: Callable[..., Any], settings: dict[str, Any]) -> Callable[
     """A function that calls `function`, and checks that the running step has `settings`."""
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        with _checking(function.__name__, settings):
-            return function(*args, **kwargs)
+        finish = _begin(function.__name__, settings)
+        return finish(function(*args, **kwargs))
 
     async def call_async(*args: Any, **kwargs: Any) -> Any:
-        with _checking(function.__name__, settings):
-            return await function(*args, **kwargs)
+        finish = _begin(function.__name__, settings)
+        return finish(await function(*args, **kwargs))
 
     guard = wraps(function)(call_async if inspect.iscoroutinefunction(function) else call)
     _originals[guard] = function
@@ -48,18 +47,20 @@ def option_names(settings: dict[str, Any]) -> str:
     return ", ".join(f"`{name.replace('Delay', '_delay')}`" for name, value in settings.items() if value)
 
 
-@contextmanager
-def _checking(task: str, settings: dict[str, Any]) -> Iterator[None]:
+def _begin(task: str, settings: dict[str, Any]) -> Callable[[Any], Any]:
+    """Checks a call of `task`. Returns a function that passes its result on if it has come in time."""
     if (running := running_request.get()) is None:
-        yield
-        return
+        return lambda value: value
     request, complain = running
     missing = {name: value for name, value in settings.items() if name not in request}
     advice = f"pass the task itself, as in `job.step(name, {task}, …)`, or give the step these options"
     if names := option_names(missing):
         complain(f"a step calls the task `{task}` without its {names}; {advice} ({request['at']})")
-    started = monotonic()
-    yield
-    limit_ms = length_ms(missing["timeout"]) if "timeout" in missing else None
-    if limit_ms is not None and (monotonic() - started) * 1000 > limit_ms:
-        raise UsageError(f"the task `{task}` has run, but exceeded its timeout, which its step lacks; {advice}")
+    started, limit_ms = monotonic(), length_ms(missing["timeout"]) if "timeout" in missing else None
+
+    def finish(value: Any) -> Any:
+        if limit_ms is not None and (monotonic() - started) * 1000 > limit_ms:
+            raise UsageError(f"the task `{task}` has run, but exceeded its timeout, which its step lacks; {advice}")
+        return value
+
+    return finish

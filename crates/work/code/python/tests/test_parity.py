@@ -124,6 +124,24 @@ class Surroundings(ParityTest):
         """
         self.assert_output(source, [None, True])
 
+    def test_frozen_exception_keeps_its_class(self):
+        source = """
+            from dataclasses import dataclass
+            @dataclass(frozen=True)
+            class Declined(Exception):
+                code: int
+            @task(timeout="1h")
+            def pay():
+                raise Declined(54)
+            @workflow("t/w")
+            def w(job):
+                try:
+                    job.options(timeout="1h").start.step("a", lambda: pay()).result()
+                except StepError as error:
+                    return error.title
+        """
+        self.assert_output(source, "Declined")
+
     def test_step_has_another_thread_than_the_import(self):
         source = """
             import sqlite3
