@@ -49,6 +49,7 @@ pub const COMMAND_VERSION: u32 = TIME_VERSION;
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
 pub fn interpreter_of(gate: u32) -> u32 {
     match gate {
+        TIME_VERSION.. => 10,
         TEAMS_VERSION.. => 9,
         OPERATIONS_VERSION.. => 8,
         TOOLS_VERSION.. => 7,

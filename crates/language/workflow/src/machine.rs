@@ -57,7 +57,7 @@ pub use self::stack::on_big_stack;
 
 /// The newest interpreter version. This software supports all versions up to it. A job is pinned to the version that
 /// all nodes of its site had at its first start, so every robot with at least that version produces the same commands.
-pub const INTERPRETER_VERSION: u32 = 9;
+pub const INTERPRETER_VERSION: u32 = 10;
 
 /// The interpreter version from which the site determines the version of a job. Jobs of older versions are pinned to
 /// the oldest version that supports their definition.
