@@ -9,10 +9,12 @@
 //! zone, input or output. Functions defined in an expression cannot be recursive or take functions as parameters.
 //!
 //! The functions are those of jq 1.6. Jobs that are pinned to an interpreter version before [`JQ_SINCE`] have fewer, and
-//! some return other results.
+//! some return other results. Operators, updates and further functions follow jq since [`EXACT_SINCE`].
 
+pub(crate) mod advice;
 mod arithmetic;
 mod deletion;
+mod exact;
 mod instrument;
 mod jaq;
 mod library;
@@ -22,8 +24,11 @@ mod order;
 pub mod paths;
 mod pattern;
 pub mod program;
+mod results;
+mod rewrite;
 pub(crate) mod syntax;
 pub mod template;
+mod update;
 pub mod uri;
 pub mod val;
 
@@ -36,6 +41,9 @@ use crate::machine::INTERPRETER_VERSION;
 
 /// The interpreter version from which the functions return the results of jq 1.6.
 pub const JQ_SINCE: u32 = 6;
+
+/// The interpreter version from which expressions have the results on which jq 1.6 and jq 1.8 agree.
+pub const EXACT_SINCE: u32 = 10;
 
 /// The names that an expression may use.
 #[derive(Clone, Copy, Debug)]

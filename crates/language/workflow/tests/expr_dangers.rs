@@ -3,7 +3,7 @@
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use fleet_workflow::expr::{Program, Val, begin_event};
+use fleet_workflow::expr::{EXACT_SINCE, Names, Program, Val, begin_event};
 use serde_json::json;
 
 fn run(text: &str) -> Result<serde_json::Value, String> {
@@ -66,10 +66,10 @@ fn dangers() -> Vec<(String, &'static str)> {
         ("[path(recurse(.x))]".into(), "path is longer"),
         ("getpath([range(100000) | \"a\"])".into(), ""),
         ("null | path(getpath([range(100000) | \"a\"]))".into(), "path is longer"),
-        ("recurse(.) |= .".into(), "updates are nested"),
-        ("repeat(.) |= .".into(), "updates are nested"),
-        ("(.a | while(true; .)) = 1".into(), "updates are nested"),
-        ("until(false; .) |= 1".into(), "updates are nested"),
+        ("recurse(.) |= .".into(), "steps"),
+        ("repeat(.) |= .".into(), "steps"),
+        ("(.a | while(true; .)) = 1".into(), "steps"),
+        ("until(false; .) |= 1".into(), "steps"),
         (
             "[..] | [.[] | ..] | [.[] | ..] | [.[] | ..] | [.[] | ..] | reduce range(20) as $i (.; [.[] | ..])".into(),
             "",
@@ -116,6 +116,17 @@ fn dangerous_expressions_fail_reproducibly() {
 #[ignore = "slow: uses up the budget of steps many times"]
 fn endless_expressions_fail_reproducibly() {
     check(&dangers().into_iter().filter(is_long).collect::<Vec<_>>());
+}
+
+/// These versions update a value while they follow its path, with a recursion.
+#[test]
+fn endless_updates_of_earlier_versions_are_stopped() {
+    for text in ["recurse(.) |= .", "repeat(.) |= .", "(.a | while(true; .)) = 1", "until(false; .) |= 1"] {
+        begin_event();
+        let program = Program::compile(text, Names { variables: &[], interpreter: EXACT_SINCE - 1 }).unwrap();
+        let error = program.evaluate(&Val::from(json!({"a": [1]})), &|_| Val::Null, 0).unwrap_err();
+        assert!(error.contains("updates are nested"), "{text}: {error}");
+    }
 }
 
 fn check(table: &[(String, &str)]) {

@@ -30,7 +30,6 @@ fn expressions_return_the_expected_values() {
     check(".[0]", json!([{"x": 1}]), json!({"x": 1}));
     check(".[-1], .[0]", json!([1, 2]), json!(2));
     check("empty", json!(1), Value::Null);
-    check("[1 / ., 0 / .]", json!(0), json!([f64::MAX, null]));
     check("[.[] | select(. > 1) | . * 2]", json!([1, 2, 3]), json!([4, 6]));
     check("map(.a) | add", json!([{"a": 1}, {"a": 2}]), json!(3));
     check("add", json!(["a", "b"]), json!("ab"));
@@ -320,7 +319,8 @@ fn every_function_of_the_library_compiles() {
 #[test]
 fn engine_panic_becomes_an_error() {
     for text in ["[2024, 127, 1, 0, 0, 0, 0, 0] | mktime", "[2024, 127, 1, 0, 0, 0, 0, 0] | todate"] {
-        assert!(evaluate(text, &Value::Null).is_err(), "{text}");
+        let program = Program::compile(text, Names { variables: &[], interpreter: JQ_SINCE }).unwrap();
+        assert!(program.evaluate(&Val::Null, &|_| Val::Null, 0).is_err(), "{text}");
     }
 }
 

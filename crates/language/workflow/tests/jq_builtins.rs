@@ -19,7 +19,7 @@ fn evaluate(program: &str, input: &Value) -> Result<Value, String> {
 }
 
 /// Whether both values are equal. Functions such as `sin` may differ in the last digits.
-fn is_same(found: &Value, expected: &Value) -> bool {
+pub(crate) fn is_same(found: &Value, expected: &Value) -> bool {
     match (found, expected) {
         (Value::Number(found), Value::Number(expected)) => {
             let (found, expected) = (found.as_f64().unwrap_or(f64::NAN), expected.as_f64().unwrap_or(f64::NAN));

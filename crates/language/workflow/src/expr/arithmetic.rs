@@ -98,12 +98,13 @@ fn repeat(text: &str, times: f64) -> ValR {
     if times.is_nan() || times <= 0.0 {
         return Ok(Val::Null);
     }
-    let bytes = text.len() as f64 * times.ceil();
+    let times = if meter::is_exact() { times.floor().max(1.0) } else { times.ceil() };
+    let bytes = text.len() as f64 * times;
     // Refuse the size before allocating the text.
     if bytes > meter::budget().value_bytes as f64 {
         return Err(meter::stop(Limit::ValueSize).into());
     }
-    Ok(Val::new_text(text.repeat(times.ceil() as usize))?)
+    Ok(Val::new_text(text.repeat(times as usize))?)
 }
 
 fn merge_deep(left: Arc<Object>, right: &Object) -> ValR {
@@ -131,8 +132,9 @@ impl Div for Val {
         meter::step(1)?;
         let exact = |left: i64, right: i64| if right != 0 && left % right == 0 { Some(left / right) } else { None };
         if other.as_float() == Some(0.0) {
-            // jaq's own definitions create infinity and NaN by dividing by zero.
             return match self.as_float() {
+                Some(_) if meter::is_exact() => Err(zero_divisor(&self, Math::Div, &other)),
+                // Earlier versions create `infinite` and `nan` by dividing by zero.
                 Some(left) => Ok(Self::Float(left / 0.0)),
                 None => wrong(self, Math::Div, other),
             };
@@ -148,6 +150,10 @@ impl Div for Val {
             _ => wrong(self, Math::Div, other),
         }
     }
+}
+
+fn zero_divisor(left: &Val, operation: Math, right: &Val) -> Error {
+    Error::str(format_args!("cannot calculate {left} {} {right}, because the divisor is zero", operation.as_str()))
 }
 
 fn split(text: &str, separator: &str) -> ValR {
@@ -168,6 +174,10 @@ impl Rem for Val {
 
     fn rem(self, other: Self) -> ValR {
         meter::step(1)?;
+        if meter::is_exact() {
+            return whole_remainder(self, other);
+        }
+
         let whole = |left: i64, right: i64| if right == 0 { None } else { Some(left.wrapping_rem(right)) };
         if other.as_float() == Some(0.0) {
             return wrong(self, Math::Rem, other);
@@ -176,6 +186,26 @@ impl Rem for Val {
             Some(remainder) => Ok(remainder),
             None => wrong(self, Math::Rem, other),
         }
+    }
+}
+
+/// The remainder as in jq, which drops the fractions of both operands.
+fn whole_remainder(left: Val, right: Val) -> ValR {
+    let whole = |value: &Val| match value {
+        Val::Int(number) => Some(i128::from(*number)),
+        Val::Unsigned(number) => Some(i128::from(*number)),
+        value => value.as_float().map(|number| number as i128),
+    };
+    let is_nan = |value: &Val| value.as_float().is_some_and(f64::is_nan);
+
+    match (whole(&left), whole(&right)) {
+        (Some(_), Some(_)) if is_nan(&left) || is_nan(&right) => Ok(Val::Float(f64::NAN)),
+        (Some(_), Some(0)) => Err(zero_divisor(&left, Math::Rem, &right)),
+        (Some(dividend), Some(divisor)) => {
+            let remainder = dividend.wrapping_rem(divisor);
+            Ok(i64::try_from(remainder).map_or(Val::Float(remainder as f64), Val::Int))
+        }
+        _ => wrong(left, Math::Rem, right),
     }
 }
 

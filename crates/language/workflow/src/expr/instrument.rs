@@ -13,9 +13,10 @@ use jaq_core::load::parse::{BinaryOp, Def, Pattern, Term};
 use jaq_core::path::{Opt, Part, Path};
 
 use super::natives::TICK;
+use super::rewrite;
 
 /// Maximum nesting of an expression, including its own functions.
-const NESTING_MAX: usize = 200;
+pub(super) const NESTING_MAX: usize = 200;
 
 type Name<'s> = (&'s str, usize);
 
@@ -39,6 +40,8 @@ struct Local<'s> {
 /// The functions and variables that a term uses, collected while it is rewritten.
 pub(super) struct Instrument<'s> {
     origin: Origin,
+    /// Whether each term first passes through [`rewrite`].
+    is_exact: bool,
     locals: Vec<Local<'s>>,
     /// Called functions that the term does not define itself.
     pub(super) called: BTreeSet<Name<'s>>,
@@ -76,8 +79,15 @@ fn is_simple_part(part: &Part<Term<&str>>) -> bool {
 }
 
 impl<'s> Instrument<'s> {
-    pub(super) fn new(origin: Origin) -> Self {
-        Self { origin, locals: Vec::new(), called: BTreeSet::new(), variables: BTreeSet::new(), recursive: false }
+    pub(super) fn new(origin: Origin, is_exact: bool) -> Self {
+        Self {
+            origin,
+            is_exact,
+            locals: Vec::new(),
+            called: BTreeSet::new(),
+            variables: BTreeSet::new(),
+            recursive: false,
+        }
     }
 
     /// Rewrites a whole term and returns it with its height.
@@ -106,6 +116,7 @@ impl<'s> Instrument<'s> {
         if depth > NESTING_MAX {
             return Err(too_deep());
         }
+        let term = if self.is_exact { rewrite::term(term)? } else { term };
         let (term, height) = match term {
             Term::Id | Term::Recurse | Term::Num(_) | Term::Break(_) | Term::Arr(None) => (term, 0),
             Term::Var(name) => {

@@ -87,6 +87,11 @@ pub(super) fn position(index: f64, length: usize) -> Option<usize> {
     if absolute >= 0.0 && absolute < length as f64 { Some(absolute as usize) } else { None }
 }
 
+/// Whether an object describes a slice, as those in paths do.
+fn is_slice(range: &Object) -> bool {
+    range.members().contains_key("start") && range.members().contains_key("end")
+}
+
 fn indices_of(array: &Array, wanted: &[Val]) -> ValR {
     let windows = array.items().windows(wanted.len().max(1)).enumerate();
     let found = windows.filter(|(_, window)| !wanted.is_empty() && *window == wanted);
@@ -106,7 +111,7 @@ impl Val {
                 found.and_then(|found| items.get(found)).cloned().unwrap_or_default()
             }
             (Self::Arr(array), Self::Arr(wanted)) => indices_of(array, wanted.items())?,
-            (Self::Arr(_) | Self::Str(_), Self::Obj(range)) => {
+            (Self::Arr(_) | Self::Str(_), Self::Obj(range)) if is_slice(range) || !meter::is_exact() => {
                 let part = |key| range.members().get(key);
                 jaq_core::ValT::range(self.clone(), part("start")..part("end"))?
             }
@@ -274,6 +279,7 @@ impl jaq_core::ValT for Val {
                 let part = |key| range.members().get(key);
                 value.map_range(part("start")..part("end"), opt, update)
             }
+            (Self::Null, Self::Obj(_)) if meter::is_exact() => Self::from_items([]).map_index(index, opt, update),
             (value, _) => opt.fail(value, |value| Exn::from(Error::index(value, index.clone()))),
         }
     }

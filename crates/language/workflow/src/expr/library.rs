@@ -3,8 +3,8 @@
 //! Everything that accesses the machine is removed, such as `env`, `input`, `debug` and the local time zone. An expression
 //! is compiled only with the definitions it needs, and most need none.
 //!
-//! There are two libraries: the one of the interpreter versions before [`JQ_SINCE`], which never changes, and the current
-//! one, with the results of jq 1.6.
+//! There are three libraries, each built on the one before: that of the first interpreter versions, that since
+//! [`JQ_SINCE`], and that since [`EXACT_SINCE`]. The library of a released version never changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
@@ -12,9 +12,9 @@ use std::sync::OnceLock;
 use jaq_core::load::parse::Def;
 use jaq_core::native::Fun;
 
-use super::JQ_SINCE;
 use super::instrument::{Instrument, Origin};
 use super::natives::{self, Kind, TICK};
+use super::{EXACT_SINCE, JQ_SINCE, exact};
 
 /// Definitions and functions of jaq that access the environment or are replaced below.
 const REMOVED: [&str; 19] = [
@@ -91,6 +91,9 @@ def @tsv: map(if . == null then "" elif type == "array" or type == "object" then
 /// Definitions since [`JQ_SINCE`].
 const JQ_DEFINITIONS: &str = include_str!("jq_1_6.jq");
 
+/// Definitions since [`EXACT_SINCE`].
+const EXACT_DEFINITIONS: &str = include_str!("jq_exact.jq");
+
 /// A definition and the functions it calls.
 struct Definition {
     code: Def<&'static str>,
@@ -115,36 +118,57 @@ pub(super) fn reads_machine(name: &str) -> bool {
 
 fn all_functions(interpreter: u32) -> impl Iterator<Item = Fun<Kind>> {
     let kept = |function: &Fun<Kind>| !REMOVED.contains(&function.0);
-    let theirs = jaq_core::funs().chain(jaq_std::funs()).filter(kept);
+    let renamed = move |(name, arguments, native): Fun<Kind>| {
+        (if interpreter < EXACT_SINCE { name } else { exact::name_of(name) }, arguments, native)
+    };
+    let theirs = jaq_core::funs().chain(jaq_std::funs()).filter(kept).map(renamed);
     natives::functions(interpreter).into_iter().chain(theirs)
 }
 
 impl Library {
     /// The library of an interpreter version.
     pub(super) fn of(interpreter: u32) -> &'static Self {
-        static RELEASED: OnceLock<Library> = OnceLock::new();
-        static CURRENT: OnceLock<Library> = OnceLock::new();
-        match interpreter < JQ_SINCE {
-            true => RELEASED.get_or_init(|| Self::new(1, &[DEFINITIONS])),
-            false => CURRENT.get_or_init(|| Self::new(JQ_SINCE, &[DEFINITIONS, JQ_DEFINITIONS])),
+        static FIRST: OnceLock<Library> = OnceLock::new();
+        static JQ: OnceLock<Library> = OnceLock::new();
+        static EXACT: OnceLock<Library> = OnceLock::new();
+        match interpreter {
+            ..JQ_SINCE => FIRST.get_or_init(|| Self::new(1, &[DEFINITIONS])),
+            JQ_SINCE..EXACT_SINCE => JQ.get_or_init(|| Self::new(JQ_SINCE, &[DEFINITIONS, JQ_DEFINITIONS])),
+            EXACT_SINCE.. => EXACT.get_or_init(Self::exact),
         }
+    }
+
+    fn exact() -> Self {
+        let mut library = Self::new(EXACT_SINCE, &[DEFINITIONS, JQ_DEFINITIONS]);
+        // A definition would hide the function in Rust.
+        for (name, arguments, _) in exact::functions() {
+            library.definitions.remove(&(name, arguments.len()));
+        }
+
+        let definitions = jaq_core::load::parse(EXACT_DEFINITIONS, |parser| parser.defs());
+        definitions.into_iter().flatten().for_each(|definition| library.define(definition, true));
+        library
     }
 
     fn new(interpreter: u32, ours: &[&'static str]) -> Self {
         let kept = |definition: &Def<&'static str>| !REMOVED.contains(&definition.name);
         let ours = ours.iter().copied().filter_map(|text| jaq_core::load::parse(text, |parser| parser.defs()));
         let all = jaq_core::defs().chain(jaq_std::defs()).filter(kept).chain(ours.flatten());
-        let mut definitions = BTreeMap::new();
-        for definition in all {
-            let mut instrument = Instrument::new(Origin::Library);
-            let signature = (definition.name, definition.args.len());
-            if let Ok(code) = instrument.definition(definition) {
-                let Instrument { called: calls, recursive, .. } = instrument;
-                definitions.insert(signature, Definition { code, calls, recursive });
-            }
-        }
+
         let functions = all_functions(interpreter).map(|(name, arguments, _)| (name, arguments.len())).collect();
-        Self { interpreter, definitions, functions }
+        let mut library = Self { interpreter, definitions: BTreeMap::new(), functions };
+        all.for_each(|definition| library.define(definition, false));
+        library
+    }
+
+    /// Adds or replaces a definition. `is_exact` says whether it is written for jq's rules and not for those of jaq.
+    fn define(&mut self, definition: Def<&'static str>, is_exact: bool) {
+        let mut instrument = Instrument::new(Origin::Library, is_exact);
+        let signature = (definition.name, definition.args.len());
+        if let Ok(code) = instrument.definition(definition) {
+            let Instrument { called: calls, recursive, .. } = instrument;
+            self.definitions.insert(signature, Definition { code, calls, recursive });
+        }
     }
 
     fn signatures(&self) -> impl Iterator<Item = &Signature> {

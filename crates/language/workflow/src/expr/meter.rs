@@ -103,10 +103,12 @@ thread_local! {
     static REACHED: RefCell<Option<Limit>> = const { RefCell::new(None) };
     static UPDATE_DEPTH: Cell<u32> = const { Cell::new(0) };
     static NOW_MS: Cell<u64> = const { Cell::new(0) };
+    static IS_EXACT: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Starts an evaluation at the recorded time `now_ms`.
-pub(super) fn begin(now_ms: u64, budget: Budget) {
+pub(super) fn begin(now_ms: u64, budget: Budget, is_exact: bool) {
+    IS_EXACT.set(is_exact);
     BUDGET.set(budget);
     STEPS_LEFT.set(budget.steps);
     BYTES_LEFT.set(budget.allocated_bytes);
@@ -151,6 +153,11 @@ pub(super) fn reached() -> Option<Limit> {
 /// The recorded time of this evaluation, milliseconds since the epoch.
 pub(super) fn now_ms() -> u64 {
     NOW_MS.get()
+}
+
+/// Whether the operators of this evaluation have the results of [`EXACT_SINCE`](super::EXACT_SINCE).
+pub(super) fn is_exact() -> bool {
+    IS_EXACT.get()
 }
 
 /// Makes every further operation of the evaluation fail.

@@ -7,7 +7,6 @@ use jaq_core::box_iter::box_once;
 use jaq_core::native::{Fun, bome, run, unary, v};
 use jaq_core::{Cv, DataT, Exn, Lut, Native, ValX};
 
-use super::JQ_SINCE;
 use super::arithmetic::{Error, ValR};
 use super::deletion::delete_paths;
 use super::library::Library;
@@ -15,6 +14,7 @@ use super::meter::{self, Limit};
 use super::order::rank;
 use super::pattern::{self, Groups, Parts};
 use super::val::Val;
+use super::{EXACT_SINCE, JQ_SINCE, exact};
 
 /// The function that counts a step. [`super::instrument`] inserts calls of it into every expression.
 pub(super) const TICK: &str = "count_step";
@@ -90,7 +90,10 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
         run(("toarray", v(0), |cv| bome(to_array(cv.1)))),
     ];
     // If two functions have the same name, the first one is called.
-    let mut functions = if interpreter < JQ_SINCE { Vec::new() } else { Vec::from(corrected()) };
+    let mut functions = if interpreter < EXACT_SINCE { Vec::new() } else { Vec::from(exact::functions()) };
+    if interpreter >= JQ_SINCE {
+        functions.extend(corrected());
+    }
     functions.extend(plain);
     functions.push(counting());
     functions
@@ -160,7 +163,7 @@ fn has(value: &Val, key: &Val) -> ValR {
     }
 }
 
-fn indices(value: &Val, part: &Val) -> ValR {
+pub(super) fn indices(value: &Val, part: &Val) -> ValR {
     match (value, part) {
         (Val::Null, _) => Ok(Val::Null),
         (Val::Str(text), Val::Str(part)) => {
@@ -231,7 +234,7 @@ fn join(value: &Val, separator: &Val) -> ValR {
     join_texts(items, separator)
 }
 
-fn join_texts(items: &[Val], separator: &str) -> ValR {
+pub(super) fn join_texts(items: &[Val], separator: &str) -> ValR {
     let mut joined = String::new();
     for (index, item) in items.iter().enumerate() {
         meter::allocate(separator.len() as u64 + item.bytes())?;
@@ -268,7 +271,7 @@ fn contains_part(value: &Val, part: &Val) -> ValR {
 }
 
 /// As [`has`], but `null` has no key, and an index may have a fraction.
-fn has_key(value: &Val, key: &Val) -> ValR {
+pub(super) fn has_key(value: &Val, key: &Val) -> ValR {
     match (value, key) {
         (Val::Null, _) => Ok(Val::Bool(false)),
         (Val::Arr(_), Val::Float(index)) => has(value, &Val::Int(*index as i64)),
@@ -276,7 +279,7 @@ fn has_key(value: &Val, key: &Val) -> ValR {
     }
 }
 
-fn reverse(value: &Val) -> ValR {
+pub(super) fn reverse(value: &Val) -> ValR {
     match value {
         Val::Null => Ok(Val::from_items([])),
         Val::Arr(array) => Ok(Val::array(array.items().iter().rev().cloned())?),

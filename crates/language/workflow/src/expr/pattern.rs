@@ -90,6 +90,11 @@ pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, group
     Ok(Val::array(found)?)
 }
 
+/// Whether [`apply`] accepts the pattern and its flags.
+pub(super) fn is_valid(pattern: &str, flags: &str) -> bool {
+    compiled(pattern, flags).is_ok()
+}
+
 fn compiled(pattern: &str, flags: &str) -> Result<Rc<Regex>, Error> {
     KEPT.with_borrow_mut(|kept| {
         if let Some((_, known)) = kept.iter().find(|(its_flags, known)| its_flags == flags && known.as_str() == pattern)

@@ -5,7 +5,7 @@ use std::fmt;
 
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::text::cut;
-use jaq_core::load::lex::{Lexer, StrPart};
+use jaq_core::load::lex::{Lexer, StrPart, Token};
 use jaq_core::load::parse::{Def, Parser, Term};
 use jaq_core::load::{Arena, File, Loader};
 use jaq_core::path::{Opt, Part};
@@ -15,8 +15,9 @@ use super::instrument::{Instrument, Origin};
 use super::library::{self, Library};
 use super::meter::{self, Budget, Limit};
 use super::natives::Kind;
+use super::update::UPDATE;
 use super::val::Val;
-use super::{JQ_SINCE, Names};
+use super::{EXACT_SINCE, JQ_SINCE, Names, rewrite};
 use crate::machine::stack::on_big_stack;
 
 /// Maximum length of an expression in bytes.
@@ -33,6 +34,8 @@ const MESSAGE_BYTES_MAX: usize = 1024;
 /// The name of the definition that contains the whole expression.
 const MAIN_CODE: &str = "whole_expression__";
 
+type Tokens<'s> = Vec<Token<&'s str>>;
+
 /// A compiled expression. Evaluating it returns the first output, or `null` if there is none.
 pub struct Program {
     text: String,
@@ -41,6 +44,8 @@ pub struct Program {
     interpreter: u32,
     /// Whether its budget grows with its data.
     pub(super) takes_large_data: bool,
+    /// Whether it has the results of [`EXACT_SINCE`].
+    is_exact: bool,
 }
 
 enum Code {
@@ -71,12 +76,19 @@ impl Program {
     }
 
     fn compile_here(text: &str, names: Names<'_>) -> Result<Self, String> {
-        let term = parse(text)?;
+        let is_exact = names.interpreter >= EXACT_SINCE;
+        // The tokens as written give the better message for an error.
+        let mut term = parse(text, |tokens| tokens)?;
+        if is_exact && text.contains('%') {
+            term = parse(text, rewrite::mark_remainders)?;
+        }
+
         let (code, interpreter) = match keys_of(&term, names.variables) {
             Some(code) => (code, 1),
             None => compile_filter(text, term, names)?,
         };
-        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data: names.interpreter >= LARGE_DATA_SINCE })
+        let takes_large_data = names.interpreter >= LARGE_DATA_SINCE;
+        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data, is_exact })
     }
 
     /// An expression that contains only the secret at `keys`.
@@ -86,6 +98,7 @@ impl Program {
             code: Code::Keys { variable: Some("secrets".to_owned()), keys },
             interpreter: 1,
             takes_large_data: false,
+            is_exact: false,
         }
     }
 
@@ -119,12 +132,12 @@ impl Program {
                 let budget = if self.takes_large_data { Budget::for_data(data_bytes) } else { Budget::LEAST };
                 meter::admit_evaluation(budget).map_err(|limit| limit.to_string())?;
                 let failed = |message| (Err(message), 0);
-                let (result, steps) = if *deep {
-                    let work = || contained(|| run(filter, input, values, now_ms, budget), failed);
-                    on_big_stack(work).map_err(|error| no_thread(&error))?
-                } else {
-                    contained(|| run(filter, input, values, now_ms, budget), failed)
+                let work = || {
+                    meter::begin(now_ms, budget, self.is_exact);
+                    contained(|| run(filter, input, values), failed)
                 };
+                let (result, steps) =
+                    if *deep { on_big_stack(work).map_err(|error| no_thread(&error))? } else { work() };
                 meter::add_to_event(steps);
                 result
             }
@@ -144,20 +157,13 @@ fn contained<T>(work: impl FnOnce() -> T, failed: impl FnOnce(String) -> T) -> T
 }
 
 /// The first output of a filter, and the number of steps it took.
-fn run(
-    filter: &Filter<Kind>,
-    input: &Val,
-    values: Vec<Val>,
-    now_ms: u64,
-    budget: Budget,
-) -> (Result<Val, String>, u64) {
-    meter::begin(now_ms, budget);
+fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, String>, u64) {
     let context = Ctx::<Kind>::new(&filter.lut, Vars::new(values));
     let first = filter.id.run((context, input.clone())).next();
     let result = match (meter::reached(), first) {
         (Some(limit), _) => Err(limit.to_string()),
         (None, None) => Ok(Val::Null),
-        (None, Some(Ok(value))) if value.bytes() > budget.result_bytes => Err(Limit::ResultSize.to_string()),
+        (None, Some(Ok(value))) if value.bytes() > meter::budget().result_bytes => Err(Limit::ResultSize.to_string()),
         (None, Some(Ok(value))) => Ok(value),
         (None, Some(Err(exception))) => Err(match exception.get_err() {
             Ok(error) => message_of(error),
@@ -208,7 +214,8 @@ fn follow(mut value: Val, keys: &[String]) -> Result<Val, String> {
     Ok(value)
 }
 
-fn parse(text: &str) -> Result<Term<&str>, String> {
+/// Parses the tokens of `text` after `prepare` has changed them.
+fn parse<'s>(text: &'s str, prepare: fn(Tokens<'s>) -> Tokens<'s>) -> Result<Term<&'s str>, String> {
     let failed = |expected: &str, found: &str| {
         let end = text.len() - found.len().min(text.len());
         let start = (found.as_ptr() as usize).checked_sub(text.as_ptr() as usize);
@@ -217,7 +224,7 @@ fn parse(text: &str) -> Result<Term<&str>, String> {
         let place = if rest.is_empty() { "at its end".to_owned() } else { format!("at `{rest}`") };
         format!("the expression is not jq: expected {expected} {place}{}", correction(text, offset))
     };
-    let tokens = Lexer::new(text).lex().map_err(|errors| match errors.first() {
+    let tokens = Lexer::new(text).lex().map(prepare).map_err(|errors| match errors.first() {
         Some((expected, found)) => failed(expected.as_str(), found),
         None => "the expression is not jq".to_owned(),
     })?;
@@ -258,7 +265,7 @@ fn correction(text: &str, offset: usize) -> String {
 /// The term of an expression, bare or in `${ }`, unless it is invalid or too deep for the caller's stack.
 pub(super) fn shallow_term(text: &str) -> Option<Term<&str>> {
     let text = super::expression_body(text).unwrap_or(text);
-    openings(text).ok().filter(|openings| *openings <= SHALLOW_MAX).and_then(|_| parse(text).ok())
+    openings(text).ok().filter(|openings| *openings <= SHALLOW_MAX).and_then(|_| parse(text, |tokens| tokens).ok())
 }
 
 /// The keys of `.a.b`, `$x.a` or `.`, if the term contains nothing else.
@@ -288,7 +295,7 @@ fn keys_of(term: &Term<&str>, variables: &[&str]) -> Option<Code> {
 /// Compiles a filter. Also returns the oldest interpreter version that knows its functions.
 fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> Result<(Code, u32), String> {
     let (variables, library) = (names.variables, Library::of(names.interpreter));
-    let mut instrument = Instrument::new(Origin::Author);
+    let mut instrument = Instrument::new(Origin::Author, names.interpreter >= EXACT_SINCE);
     let (body, height) = instrument.term(term)?;
     let Instrument { called, variables: read, .. } = instrument;
     for (name, arity) in &called {
@@ -310,8 +317,8 @@ fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> R
         .compile(modules)
         .map_err(|errors| describe(errors, variables))?;
     let variables = read.into_iter().map(str::to_owned).collect();
-    let is_released = called.iter().all(|signature| Library::of(1).knows(*signature));
-    let interpreter = if is_released { 1 } else { JQ_SINCE };
+    let knows_all = |version: &u32| called.iter().all(|call| call.0 == UPDATE || Library::of(*version).knows(*call));
+    let interpreter = [1, JQ_SINCE].into_iter().find(knows_all).unwrap_or(EXACT_SINCE);
     let deep = recursive || height > SHALLOW_MAX;
     Ok((Code::Filter { filter: Box::new(filter), variables, deep }, interpreter))
 }

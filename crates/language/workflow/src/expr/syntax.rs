@@ -60,6 +60,17 @@ pub(crate) fn is_assignment(text: &str) -> bool {
     matches!(shallow_term(text), Some(Term::BinOp(_, BinaryOp::Assign, _)))
 }
 
+/// Whether a text is nothing but a path, such as `.amount`, `.rows[0]` or `$item["a b"]`.
+pub(crate) fn is_path(text: &str) -> bool {
+    if !text.starts_with(['.', '$']) || text.starts_with("${") {
+        return false;
+    }
+    match shallow_term(text) {
+        Some(Term::Path(head, _)) => matches!(*head, Term::Id | Term::Var(_)),
+        term => matches!(term, Some(Term::Var(_))),
+    }
+}
+
 /// The first path with a hyphen in a key, such as `$secrets.erp-token`, in the form that jq reads as one key.
 pub(crate) fn in_brackets(text: &str) -> Option<String> {
     let mut paths = text.split(|character: char| !character.is_ascii_alphanumeric() && !"_.$-".contains(character));

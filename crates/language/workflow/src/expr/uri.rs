@@ -2,14 +2,17 @@
 //! input. The name is used as written, including dots. A missing or `null` property is replaced by nothing; an array or
 //! object is an error.
 //!
-//! From [`CHECKED_SINCE`] on, a value in a template or in a text with `${ }` must not lead to another resource.
+//! From [`CHECKED_SINCE`] on, a value in a template or in a text with `${ }` must not lead to another resource. From
+//! [`EXACT_SINCE`] on, this also holds for a value that an expression joins to a literal text.
 
 mod inserted;
+pub(crate) mod joined;
 
 use self::inserted::Address;
+use self::joined::Joined;
 use super::template::{Piece, Template, give, to_text};
 use super::val::Val;
-use super::{Names, Scope, expression_body};
+use super::{EXACT_SINCE, Names, Scope, expression_body};
 
 /// The interpreter version from which the values in an address are checked.
 pub const CHECKED_SINCE: u32 = 9;
@@ -21,6 +24,8 @@ pub enum UriTemplate {
     Parts(Vec<UriPart>),
     /// An expression, or text that contains `${ }`.
     Evaluated(Template),
+    /// An expression that joins literal texts and values, and these parts.
+    Joined(Template, Joined),
 }
 
 /// A part of a URI template.
@@ -36,7 +41,14 @@ impl UriTemplate {
     /// Compiles a template, or text that contains `${ }`.
     pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, String> {
         if expression_body(text).is_some() || text.contains("${") {
-            return Template::compile_text(text, names.into()).map(Self::Evaluated);
+            let names = names.into();
+            let template = Template::compile_text(text, names)?;
+            return Ok(
+                match expression_body(text).filter(|_| names.interpreter >= EXACT_SINCE).and_then(Joined::split) {
+                    Some(parts) => Self::Joined(template, parts.compile(names)?),
+                    None => Self::Evaluated(template),
+                },
+            );
         }
         let mut parts = Vec::new();
         let mut rest = text;
@@ -82,10 +94,11 @@ impl UriTemplate {
                     }
                 }
             }
-            Self::Evaluated(template) => match template.evaluate(input, scope)? {
-                Val::Str(uri) => return Ok(uri.to_string()),
-                other => return Err(format!("an endpoint must be text, not {}", other.kind())),
-            },
+            Self::Evaluated(template) => return evaluated(template, input, scope),
+            Self::Joined(template, parts) => {
+                let uri = evaluated(template, input, scope)?;
+                return parts.check(input, scope).map(|()| uri);
+            }
             Self::Parts(parts) => {
                 for part in parts {
                     match part {
@@ -103,6 +116,13 @@ impl UriTemplate {
             address.check()?;
         }
         Ok(address.into_text())
+    }
+}
+
+fn evaluated(template: &Template, input: &Val, scope: &Scope<'_>) -> Result<String, String> {
+    match template.evaluate(input, scope)? {
+        Val::Str(uri) => Ok(uri.to_string()),
+        other => Err(format!("an endpoint must be text, not {}", other.kind())),
     }
 }
 

@@ -243,7 +243,7 @@ impl Val {
     /// Whether both values are equal. Only for use outside of evaluations: within one, `==` counts towards the budget
     /// and returns "equal" once it is used up.
     pub fn is_same(&self, other: &Self) -> bool {
-        meter::begin(meter::now_ms(), Budget::LEAST);
+        meter::begin(meter::now_ms(), Budget::LEAST, false);
         self == other && meter::reached().is_none()
     }
 

@@ -1,5 +1,6 @@
 //! Values in addresses: none leads to another resource than the author wrote.
 
+use fleet_workflow::expr::EXACT_SINCE;
 use fleet_workflow::expr::uri::CHECKED_SINCE;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::event::Event;
@@ -70,6 +71,27 @@ fn other_values_give_the_address_of_earlier_versions() {
             assert_eq!(called(endpoint, &json!({"id": id}), version).as_deref(), Ok(expected), "version {version}");
         }
     }
+}
+
+#[test]
+fn values_that_an_expression_joins_are_checked() {
+    for endpoint in [
+        r#"${ "http://h/orders/" + .id }"#,
+        r#"${ .base + "/orders/" + (.id // "") + "?all=1" }"#,
+        r#"${ "\(.base)/orders/\(.id)" }"#,
+    ] {
+        let input = |id: Value| json!({"base": "http://h", "id": id});
+        for id in [Value::Null, json!(""), json!(".."), json!("#1")] {
+            let why = called(endpoint, &input(id.clone()), EXACT_SINCE).expect_err(endpoint);
+            assert!(why.contains("another resource"), "{endpoint} {id}: {why}");
+            assert!(called(endpoint, &input(id), EXACT_SINCE - 1).is_ok(), "a running job keeps {endpoint}");
+        }
+        let uri = called(endpoint, &input(json!("7")), EXACT_SINCE).expect(endpoint);
+        assert!(uri.starts_with("http://h/orders/7"), "{uri}");
+    }
+
+    let optional_query = called(r#"${ "http://h/orders" + .query }"#, &json!({}), EXACT_SINCE);
+    assert_eq!(optional_query.as_deref(), Ok("http://h/orders"));
 }
 
 #[test]

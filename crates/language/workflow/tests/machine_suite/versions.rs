@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use fleet_workflow::Severity;
+use fleet_workflow::expr::EXACT_SINCE;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, PINNED_SINCE};
 use serde_json::{Value, json};
 
@@ -28,7 +29,13 @@ pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
          - c: {{run: {{shell: {{command: '${{ \"echo \\(.v)\" }}'}}}}}}"
     );
     let workflow = pinned(&tasks, PINNED_SINCE);
-    vec![Fixture { name: "results of version 6", workflow, input: json!({"id": 7}) }]
+    let exact = "- a: {set: {check: '${ .id * 13 % 10 }', share: '${ try (.id / 0) catch \"none\" }', \
+        code: '${ \"007\" | tonumber }', kept: '${ (.a.b | select(.)) = 1 }'}}\n\
+        - t:\n    try: [{b: {call: http, with: {method: delete, endpoint: '${ \"http://h/orders/\" + .id }'}}}]\n    catch: {}";
+    vec![
+        Fixture { name: "results of version 6", workflow, input: json!({"id": 7}) },
+        Fixture { name: "results of version 10", workflow: pinned(exact, EXACT_SINCE), input: json!({"id": 7}) },
+    ]
 }
 
 /// The output of a job that is pinned to a version, or the detail of its error.

@@ -1,0 +1,143 @@
+//! Finds the parts of a valid expression that probably do not give what their author expects: likely mistakes, and the
+//! differences from jq that remain. Deeply nested expressions are not searched.
+
+use jaq_core::load::lex::{Lexer, StrPart, Tok, Token};
+use jaq_core::load::parse::{BinaryOp, Term};
+use jaq_core::ops::Cmp;
+use jaq_core::path::Part;
+
+use super::pattern;
+use super::program::shallow_term;
+use super::results::{self, Results, children, plain_text};
+use crate::problem::Severity;
+
+/// Functions whose first argument is a regular expression, and the position of their flags.
+const PATTERN_FUNCTIONS: [(&str, usize); 8] =
+    [("capture", 1), ("gsub", 2), ("match", 1), ("scan", 1), ("split", 1), ("splits", 1), ("sub", 2), ("test", 1)];
+/// Flags with another meaning than in jq, and their meaning here.
+const OTHER_FLAGS: [(char, &str); 3] = [
+    ('s', "lets `.` match a line break"),
+    ('p', "also lets `^` and `$` match at each line"),
+    ('l', "swaps greedy and lazy repetition"),
+];
+const ASSIGNMENTS: [&str; 8] = ["=", "|=", "+=", "-=", "*=", "/=", "%=", "//="];
+/// Tokens after which an earlier assignment does not compete for a `//`.
+const SEPARATORS: [&str; 9] = ["|", ",", ";", ":", "if", "then", "elif", "else", "end"];
+
+/// The advice about an expression, bare or in `${ }`.
+pub(crate) fn about(text: &str) -> Vec<(Severity, String)> {
+    let Some(whole) = shallow_term(text) else { return Vec::new() };
+    let mut advice = Vec::new();
+    if results::of(&whole) == Results::Several {
+        let message = "the expression can have several results, and only the first one is used; write `[ … ]` for all \
+                       of them, or `first( … )`";
+        advice.push((Severity::Warning, message.to_owned()));
+    }
+
+    let tokens = Lexer::new(super::expression_body(text).unwrap_or(text)).lex().unwrap_or_default();
+    if has_default_after_assignment(&tokens) {
+        let message = "`a = b // c` means `a = (b // c)` here, but `(a = b) // c` in jq; add the parentheses";
+        advice.push((Severity::Note, message.to_owned()));
+    }
+
+    for found in all_terms(&whole).into_iter().filter_map(about_term) {
+        if !advice.contains(&found) {
+            advice.push(found);
+        }
+    }
+    advice
+}
+
+/// A term and all terms inside it.
+pub(super) fn all_terms<'t, 's>(whole: &'t Term<&'s str>) -> Vec<&'t Term<&'s str>> {
+    let mut all = vec![whole];
+    let mut next = 0;
+    while let Some(term) = all.get(next).copied() {
+        all.extend(children(term));
+        next += 1;
+    }
+    all
+}
+
+fn about_term(term: &Term<&str>) -> Option<(Severity, String)> {
+    match term {
+        Term::BinOp(left, BinaryOp::Cmp(Cmp::Lt | Cmp::Le | Cmp::Gt | Cmp::Ge), right) => {
+            let number = number_in_quotes(right, left).or_else(|| number_in_quotes(left, right))?;
+            let message = format!(
+                "`\"{number}\"` is a text: every number is below it, and texts are compared letter by letter; write \
+                 `{number}`, and convert a text with `tonumber`"
+            );
+            Some((Severity::Warning, message))
+        }
+        Term::TryCatch(body, Some(handler)) if reads_input(handler) && !matches!(**body, Term::Call("error", _)) => {
+            Some((Severity::Note, "`catch` receives error messages in other words than in jq".to_owned()))
+        }
+        Term::Fold("foreach", _, _, arguments) if results::of(arguments.get(1)?) != Results::One => {
+            let message = "unlike in jq, `foreach` ends at a step without a result, and branches at a step with \
+                           several; filter in its third argument";
+            Some((Severity::Warning, message.to_owned()))
+        }
+        Term::Call("nan", _) => Some((Severity::Note, "unlike in jq, `nan` is equal to itself".to_owned())),
+        Term::Call(name, arguments) => about_pattern(name, arguments),
+        _ => None,
+    }
+}
+
+/// The text of `quoted`, if it is a number and `other` may be one.
+fn number_in_quotes<'s>(quoted: &Term<&'s str>, other: &Term<&str>) -> Option<&'s str> {
+    let is_text = |term: &&Term<&str>| match term {
+        Term::Str(Some(_), _) | Term::Call("tostring" | "strftime", _) => true,
+        Term::Path(_, path) => matches!(path.0.last(), Some((Part::Range(Some(_), _) | Part::Range(_, Some(_)), _))),
+        _ => false,
+    };
+    let number = plain_text(quoted).filter(|text| serde_json::from_str::<serde_json::Number>(text).is_ok())?;
+    (!matches!(other, Term::Str(..)) && !all_terms(other).iter().any(is_text)).then_some(number)
+}
+
+fn reads_input(term: &Term<&str>) -> bool {
+    all_terms(term).iter().any(|term| match term {
+        Term::Call(name, _) => !["null", "true", "false", "empty", "error"].contains(name),
+        term => matches!(term, Term::Id | Term::Recurse),
+    })
+}
+
+fn about_pattern(function: &str, arguments: &[Term<&str>]) -> Option<(Severity, String)> {
+    let (_, position) = PATTERN_FUNCTIONS.iter().find(|(name, _)| *name == function)?;
+    // With one argument, `split` takes a plain separator.
+    if function == "split" && arguments.len() == 1 {
+        return None;
+    }
+
+    let flags = arguments.get(*position).map_or(Some(String::new()), constant_text)?;
+    if let Some(pattern) = arguments.first().and_then(constant_text).filter(|text| !pattern::is_valid(text, &flags)) {
+        let message = format!(
+            "`{function}` always fails, because the pattern `{pattern}` or its flags are invalid; unlike in jq, patterns \
+             have no look-around and no backreferences"
+        );
+        return Some((Severity::Warning, message));
+    }
+
+    let (flag, meaning) = OTHER_FLAGS.iter().find(|(flag, _)| flags.contains(*flag))?;
+    Some((Severity::Note, format!("unlike in jq, the flag `{flag}` {meaning}")))
+}
+
+fn constant_text(term: &Term<&str>) -> Option<String> {
+    let Term::Str(None, parts) = term else { return None };
+    let text = |part: &StrPart<&str, Term<&str>>| match part {
+        StrPart::Str(text) => Some((*text).to_owned()),
+        StrPart::Char(character) => Some(character.to_string()),
+        StrPart::Term(_) => None,
+    };
+    parts.iter().map(text).collect()
+}
+
+fn has_default_after_assignment(tokens: &[Token<&str>]) -> bool {
+    let mut is_after_assignment = false;
+    tokens.iter().any(|Token(text, kind)| {
+        is_after_assignment = (is_after_assignment || ASSIGNMENTS.contains(text)) && !SEPARATORS.contains(text);
+        match kind {
+            Tok::Block(inner) => has_default_after_assignment(inner),
+            _ => is_after_assignment && *text == "//",
+        }
+    })
+}

@@ -1,0 +1,103 @@
+//! An address that one expression joins from literal texts and values: `"/orders/" + .id` or `"/orders/\(.id)"`. Its values
+//! are checked like those of a template.
+
+use jaq_core::load::lex::{Lexer, StrPart, Tok, Token};
+use jaq_core::load::parse::{BinaryOp, Term};
+use jaq_core::ops::Math;
+
+use super::inserted::Address;
+use crate::expr::advice::all_terms;
+use crate::expr::program::shallow_term;
+use crate::expr::template::{give, to_text};
+use crate::expr::{Names, Program, Scope, Val};
+
+/// The parts of an expression, with the type `E` for those that are evaluated.
+#[derive(Debug)]
+pub struct Joined<E = Program>(Vec<Operand<E>>);
+
+#[derive(Debug)]
+enum Operand<E> {
+    Literal(String),
+    /// An operand of `+`, for which `null` adds nothing.
+    Added(E),
+    /// The inside of `\( )`, for which `null` gives that word.
+    Interpolated(E),
+}
+
+/// Whether an expression builds a text in a way that hides its values from the check.
+pub(crate) fn is_unchecked(expression: &str) -> bool {
+    let joins = |term: &&Term<&str>| match term {
+        Term::Str(_, parts) => parts.iter().any(|part| matches!(part, StrPart::Term(_))),
+        term => matches!(term, Term::BinOp(_, BinaryOp::Math(Math::Add), _) | Term::Call("join" | "add", _)),
+    };
+    Joined::split(expression).is_none()
+        && shallow_term(expression).is_some_and(|term| all_terms(&term).iter().any(joins))
+}
+
+impl Joined<String> {
+    /// The parts of an expression, if it is a string or a chain of `+` with a string in it.
+    pub(super) fn split(expression: &str) -> Option<Self> {
+        let whole = shallow_term(expression)?;
+        let chain = std::iter::successors(Some(&whole), |term| match term {
+            Term::BinOp(left, BinaryOp::Math(Math::Add), _) => Some(&**left),
+            _ => None,
+        });
+        let tokens = Lexer::new(expression).lex().ok()?;
+        let summands: Vec<&[Token<&str>]> = tokens.split(|token| token.0 == "+").collect();
+        // Otherwise a `+` belongs to an inner term, as in `if . then 1 + 2 end`.
+        if summands.len() != chain.count() {
+            return None;
+        }
+
+        let mut operands = Vec::new();
+        for summand in summands {
+            match summand {
+                [Token(_, Tok::Str(parts))] => operands.extend(parts.iter().map(|part| match part {
+                    StrPart::Str(text) => Operand::Literal((*text).to_owned()),
+                    StrPart::Char(character) => Operand::Literal(character.to_string()),
+                    StrPart::Term(token) => Operand::Interpolated(token.0.to_owned()),
+                })),
+                tokens => {
+                    let words: Vec<&str> = tokens.iter().map(|token| token.0).collect();
+                    operands.push(Operand::Added(words.join(" ")));
+                }
+            }
+        }
+        operands.iter().any(|operand| matches!(operand, Operand::Literal(_))).then_some(Self(operands))
+    }
+
+    pub(super) fn compile(self, names: Names<'_>) -> Result<Joined, String> {
+        let compiled = self.0.into_iter().map(|operand| match operand {
+            Operand::Literal(text) => Ok(Operand::Literal(text)),
+            Operand::Added(text) => Program::compile(&text, names).map(Operand::Added),
+            Operand::Interpolated(text) => Program::compile(&text, names).map(Operand::Interpolated),
+        });
+        Ok(Joined(compiled.collect::<Result<_, _>>()?))
+    }
+}
+
+impl Joined {
+    /// Refuses the first value that leads to another resource.
+    pub(super) fn check(&self, input: &Val, scope: &Scope<'_>) -> Result<(), String> {
+        let mut address = Address::default();
+        let mut number = 0;
+        for operand in &self.0 {
+            let (program, shows_null) = match operand {
+                Operand::Literal(text) => {
+                    address.add_literal(text);
+                    continue;
+                }
+                Operand::Added(program) => (program, false),
+                Operand::Interpolated(program) => (program, true),
+            };
+
+            number += 1;
+            let name = format!("value {number}");
+            match give(program, input, scope)? {
+                Val::Null if !shows_null => address.add_value(name, "", false),
+                value => address.add_value(name, &to_text(&value), matches!(value, Val::Null)),
+            }
+        }
+        address.check()
+    }
+}

@@ -1,0 +1,65 @@
+//! The results that follow jq since [`EXACT_SINCE`], and that jobs of the version before it keep.
+//!
+//! Each line of `tests/jq/corrections.tsv` is a case.
+
+use fleet_workflow::expr::{EXACT_SINCE, Names, Program, Val, begin_event};
+use serde_json::{Value, json};
+
+use crate::jq_builtins::is_same;
+
+const CASES: &str = include_str!("jq/corrections.tsv");
+
+fn outputs(program: &str, interpreter: u32) -> Result<Value, String> {
+    let program = Program::compile(&format!("[{program}]"), Names { variables: &[], interpreter }).expect(program);
+    begin_event();
+    program.evaluate(&Val::Null, &|_| Val::Null, 0).map(|value| value.to_json())
+}
+
+#[test]
+fn new_jobs_get_the_results_of_jq_and_old_ones_their_own() {
+    let mut wrong = Vec::new();
+    for line in CASES.lines().filter(|line| !line.starts_with('#')) {
+        let [program, exact, earlier] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        assert_ne!(exact, earlier, "{program} corrects nothing");
+
+        for (interpreter, expected) in [(EXACT_SINCE, exact), (EXACT_SINCE - 1, earlier)] {
+            let found = outputs(program, interpreter);
+            let fits = match &found {
+                Ok(found) => expected != "error" && is_same(found, &serde_json::from_str(expected).expect(line)),
+                Err(_) => expected == "error",
+            };
+            if !fits {
+                wrong.push(format!("{program} in version {interpreter}: expected {expected}, found {found:?}"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn division_by_zero_names_its_cause() {
+    let expected = "cannot calculate 100 / 0, because the divisor is zero";
+    assert_eq!(outputs("100 / 0", EXACT_SINCE), Err(expected.to_owned()));
+}
+
+#[test]
+fn extensions_of_earlier_releases_remain() {
+    for (program, expected) in [
+        ("[{key: 7, value: 1}, {k: \"a\", v: 2}] | from_entries", json!({"7": 1, "a": 2})),
+        ("\"abc\" | reverse", json!("cba")),
+        ("\"2024-01-01T01:00:00.5+01:00\" | fromdate", json!(1_704_067_200.5)),
+        ("9007199254740993 + 2", json!(9_007_199_254_740_995_u64)),
+        ("{} | .a = .b // 1", json!({"a": 1})),
+    ] {
+        assert_eq!(outputs(program, EXACT_SINCE), Ok(json!([expected])), "{program}");
+    }
+}
+
+/// A copy for each item would exceed the budget.
+#[test]
+fn updates_extend_a_growing_value_in_place() {
+    for step in [".list |= . + [$x]", ".list += [$x]", ".list[\"\\($x)\"] |= $x", "(.list | select(true)) += [$x]"] {
+        let program = format!("reduce range(8000) as $x ({{}}; {step}) | .list | length");
+        assert_eq!(outputs(&program, EXACT_SINCE), Ok(json!([8000])), "{step}");
+    }
+}
