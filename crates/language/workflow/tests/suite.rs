@@ -14,6 +14,8 @@ mod expr_dangers;
 mod expr_semantics;
 mod fuzz;
 mod jq_builtins;
+mod jq_corrections;
+mod jq_judge;
 mod json_schema;
 mod machine_suite;
 mod mistakes;
