@@ -1,5 +1,6 @@
 //! Reads a file and returns a valid [`Workflow`], or every problem of the file with its position.
 
+mod credential;
 mod data_flow;
 mod expression;
 mod function;
@@ -78,6 +79,8 @@ fn read(tree: Result<Tree, SyntaxError>, is_for_author: bool) -> Result<Parsed, 
             // The texts of code are no templates.
             let is_code = |(_, task): &(String, Task)| matches!(task.kind, TaskKind::Call(Call::Code(_)));
             if is_for_author && is_jq && !workflow.tasks.iter().any(is_code) {
+                credential::check(&tree.root, &workflow, &mut reader);
+                expression::advise(&expressions, &mut reader);
                 data_flow::check(&workflow, &expressions, &mut reader);
                 spelling::check(&tree.root, &workflow, &expressions, &mut reader);
                 tool::check(&tree.root, &workflow, &mut reader);

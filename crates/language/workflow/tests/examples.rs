@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use fleet_workflow::Severity;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::{Effect, ProcessRequest};
 use fleet_workflow::machine::event::{Event, Outcome};
@@ -23,6 +24,8 @@ fn every_example_is_valid_and_can_run() {
         let parsed = fleet_workflow::parse(&fs::read(&path).unwrap())
             .unwrap_or_else(|problems| panic!("{}: {problems:#?}", path.display()));
         assert_eq!(parsed.warnings, [], "{}", path.display());
+        let advice: Vec<_> = parsed.notes.iter().filter(|note| note.severity == Severity::Warning).collect();
+        assert!(advice.is_empty(), "{}: {advice:#?}", path.display());
         let again = fleet_workflow::parse(parsed.workflow.source.to_string().as_bytes()).unwrap();
         assert_eq!(again.workflow, parsed.workflow, "{} is another workflow as JSON", path.display());
         names.push(parsed.workflow.qualified_name());

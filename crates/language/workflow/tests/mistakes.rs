@@ -197,3 +197,121 @@ fn parse_without_advice_gives_the_same_workflow() {
     assert_eq!((advised.notes.len(), plain.notes.len()), (1, 0));
     assert_eq!(advised.workflow.source, plain.workflow.source);
 }
+
+/// A task that stores the result of this expression.
+fn storing(expression: &str) -> String {
+    format!("- a: {{set: {{x: '${{ {expression} }}'}}}}")
+}
+
+#[test]
+fn expression_with_several_results_is_warned_about() {
+    for expression in [".items[]", ".a, .b", ".rows[] | select(.paid) | .id", "{id: .rows[].id}", "range(3) + 1"] {
+        let found = warning(&storing(expression));
+        assert!(found.starts_with("/do/0/a/set/x the expression can have several results"), "{expression}: {found}");
+    }
+    for expression in [
+        "[.items[]]",
+        "first(.items[])",
+        "any(.rows[]; .paid)",
+        ".rows[].paid = true",
+        "reduce .items[] as $x (0; . + $x)",
+        ".state | IN(1, 2)",
+        "del(.a, .b)",
+    ] {
+        assert_eq!(warnings(&storing(expression)), [""; 0], "{expression}");
+    }
+}
+
+#[test]
+fn order_of_a_number_in_quotes_is_warned_about() {
+    let found = warning(&each("- large: {if: '${ $item.amount > \"1000\" }', set: {large: true}}"));
+    assert!(found.starts_with("/do/0/each/do/0/large/if `\"1000\"` is a text"), "{found}");
+
+    for expression in [".day > \"2026-01-01\"", ".day[:4] >= \"2026\"", ".code == \"1000\"", ".zip < \"01000\""] {
+        assert_eq!(warnings(&storing(expression)), [""; 0], "{expression}");
+    }
+}
+
+#[test]
+fn path_without_braces_in_data_is_warned_about() {
+    for (task, pointer) in [
+        ("{call: http, with: {method: post, endpoint: 'http://h', body: {a: .amount}}}", "with/body/a"),
+        ("{set: {a: 1}, output: {as: {a: .amount}}}", "output/as/a"),
+        ("{set: {a: [.amount]}}", "set/a/0"),
+    ] {
+        let expected = format!("/do/0/a/{pointer} `.amount` is plain text here; write `${{ .amount }}` for its value");
+        assert_eq!(warning(&format!("- a: {task}")), expected);
+    }
+    for task in [
+        "{set: {ending: .pdf, folder: ./out, here: ., more: ...}}",
+        "{call: browser.click, with: {selector: .price}}",
+        "{set: {a: 1}, output: {as: .a}}",
+    ] {
+        assert_eq!(warnings(&format!("- a: {task}")), [""; 0], "{task}");
+    }
+}
+
+#[test]
+fn constant_credential_is_warned_about_but_not_shown() {
+    let mail = |password: &str| {
+        format!("- a: {{call: email.send, with: {{server: 'smtp://h', password: {password}, to: a@h, subject: s}}}}")
+    };
+    let call = |with: &str| format!("- a: {{call: http, with: {{method: get, {with}}}}}");
+    for (tasks, pointer) in [
+        (mail("Winter-2026"), "password"),
+        (call("endpoint: 'http://h', headers: {Authorization: Bearer Winter}"), "headers/Authorization"),
+        (call("endpoint: {uri: 'http://h', authentication: {bearer: {token: Winter}}}"), "bearer/token"),
+    ] {
+        let found = warning(&tasks);
+        assert!(found.contains(&format!("/{pointer} everyone who can read")) && !found.contains("Winter"), "{found}");
+    }
+    assert_eq!(warnings(&format!("{}\nuse: {{secrets: [mail]}}", mail("'${ $secrets.mail }'"))), [""; 0]);
+}
+
+#[test]
+fn text_in_a_filter_that_is_a_pattern_is_warned_about() {
+    let listen =
+        |subject: &str| format!("- a: {{listen: {{to: {{one: {{with: {{type: t, subject: '{subject}'}}}}}}}}}}");
+    let found = warning(&listen("south|7"));
+    assert!(
+        found.contains("subject `south|7` is a regular expression") && found.contains("`${ \"south|7\" }`"),
+        "{found}"
+    );
+
+    for subject in ["south-7", "^(south|north)$", "south.*", "${ \"south|7\" }"] {
+        assert_eq!(warnings(&listen(subject)), [""; 0], "{subject}");
+    }
+}
+
+#[test]
+fn address_with_unchecked_values_is_warned_about() {
+    let call = |address: &str| format!("- a: {{call: http, with: {{method: get, endpoint: '${{ {address} }}'}}}}");
+    for address in [".base + .path", "[.base, .id] | join(\"/\")", "if .a then \"http://h/\" + .id else .b end"] {
+        assert!(warning(&call(address)).contains("the values in this address are not checked"), "{address}");
+    }
+    for address in [".url", ".next // \"http://h/\"", "\"http://h/\" + .id", "\"http://h/\\(.id)\""] {
+        assert_eq!(warnings(&call(address)), [""; 0], "{address}");
+    }
+}
+
+#[test]
+fn remaining_differences_from_jq_are_reported() {
+    let notes =
+        |expression: &str| parse(format!("{HEAD}do:\n{}", storing(expression)).as_bytes()).expect(expression).notes;
+    for (expression, part) in [
+        (".a = .b // 1", "`(a = b) // c` in jq"),
+        ("try tonumber catch .", "other words than in jq"),
+        ("[foreach .[] as $x (0; select($x))]", "`foreach` ends at a step without a result"),
+        ("nan", "equal to itself"),
+        ("test(\"a(?=b)\")", "no look-around"),
+        ("test(\"a.b\"; \"s\")", "the flag `s`"),
+    ] {
+        let found = notes(expression);
+        assert!(found.len() == 1 && found[0].message.contains(part), "{expression}: {found:?}");
+    }
+    for expression in
+        [".a = (.b // 1)", ".a = 1 | .b // 2", "try tonumber catch null", "split(\"(\")", "test(\"\\\\d\")"]
+    {
+        assert_eq!(notes(expression), [], "{expression}");
+    }
+}

@@ -87,9 +87,6 @@ impl Context<'_> {
                     div.unit #{ (id) "-" (at) } data-field=(field.pointer) data-cells data-key=[(at < rows.len()).then_some(key)] {
                         div.cells.pair-cells { (cell(at, "Name", key, "")) (cell(at, "Value", value, "text")) (remove(at, at == rows.len())) }
                         @if value.contains("${") { (self.value(value)) }
-                        @else if is_path(value) && value.len() > 1 {
-                            p.warning { "This is a text. For the value, write " code { "${ " (value) " }" } "." }
-                        }
                     }
                 },
                 Rows::Comparisons(rows) => div.unit #{ (id) "-rows" } data-field=(field.pointer) data-cells data-whole {

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::dsl::reader::{Component, Form, FoundExpression, Reader, Reference};
 use crate::expr::template::{Part, kept, split, split_command, split_script};
-use crate::expr::{Names, Program, Template, syntax};
+use crate::expr::uri::joined;
+use crate::expr::{Names, Program, Template, advice, expression_body, syntax};
 use crate::machine::variables::{self, Stage};
 use crate::problem::Severity;
 
@@ -21,6 +22,8 @@ struct CheckedExpression {
 
 /// Ends of the pointers of conditions for errors.
 const ERROR_CONDITIONS: [&str; 4] = ["/catch/when", "/catch/exceptWhen", "/retry/when", "/retry/exceptWhen"];
+/// Ends of the pointers of addresses.
+const ADDRESSES: [&str; 2] = ["/endpoint", "/endpoint/uri"];
 /// The members of an error.
 const ERROR_MEMBERS: [&str; 5] = ["type", "status", "title", "detail", "instance"];
 /// How to write an expression in a shell command.
@@ -74,6 +77,25 @@ pub(super) fn check(expressions: &[FoundExpression], reader: &mut Reader) {
             }
         }
         for (severity, message) in checked.notes.iter().cloned().chain(note_on_condition(found)) {
+            reader.note(found.pointer.clone(), found.position, severity, message);
+        }
+    }
+}
+
+/// Reports the valid expressions that probably do not give what their author expects.
+pub(super) fn advise(expressions: &[FoundExpression], reader: &mut Reader) {
+    for found in expressions {
+        let mut notes: Vec<_> = bodies(found).into_iter().flat_map(advice::about).collect();
+        notes.dedup();
+
+        let is_address = ADDRESSES.iter().any(|end| found.pointer.ends_with(end));
+        if is_address && expression_body(&found.text).is_some_and(joined::is_unchecked) {
+            let message = "the values in this address are not checked, so a missing one may select another resource; \
+                           write each in its own `${ }`, as in `${ .base }/orders/${ .id }`";
+            notes.push((Severity::Warning, message.to_owned()));
+        }
+
+        for (severity, message) in notes {
             reader.note(found.pointer.clone(), found.position, severity, message);
         }
     }

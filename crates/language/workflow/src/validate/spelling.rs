@@ -1,5 +1,5 @@
-//! Warns about texts that are valid but look like the expressions of other languages: `{{ name }}`, `$item.name`
-//! without `${ }`, and `=` in a condition.
+//! Warns about texts that are valid but look like the expressions of other languages: `{{ name }}`, `$item.name` or
+//! `.name` without `${ }`, and `=` in a condition.
 
 use std::collections::BTreeSet;
 
@@ -15,6 +15,21 @@ use crate::source::{Content, Node, pointer_push};
 const CONDITIONS: [&str; 4] = ["/if", "/when", "/exceptWhen", "/while"];
 /// Keys of values in other languages, and of values that are not evaluated.
 const FOREIGN_KEYS: [&str; 3] = ["code", "metadata", "schema"];
+/// The fields of a task that hold data. Elsewhere a text such as `.price` is often a selector or the name of a file.
+const DATA_FIELDS: [&str; 9] = [
+    "/set",
+    "/input/from",
+    "/output/as",
+    "/export/as",
+    "/with/body",
+    "/with/headers",
+    "/with/query",
+    "/emit/event/with/data",
+    "/run/workflow/input",
+];
+/// Texts that look like paths, but are usually the ends of file names.
+const FILE_ENDINGS: [&str; 12] =
+    [".csv", ".docx", ".env", ".jpg", ".json", ".pdf", ".png", ".tmp", ".txt", ".xlsx", ".xml", ".zip"];
 /// Longest text between `{{` and `}}` that is taken for a name, bytes.
 const NAME_BYTES_MAX: usize = 80;
 
@@ -28,20 +43,24 @@ pub(super) fn check(root: &Node, workflow: &Workflow, expressions: &[FoundExpres
         }
     }
     let locals: Vec<String> = reader.all_locals.iter().cloned().collect();
+    let owners = workflow.all_tasks().into_iter().map(|task| task.pointer.as_str()).chain([""]);
     let texts = Texts {
+        data_fields: owners.flat_map(|owner| DATA_FIELDS.map(|field| format!("{owner}{field}"))).collect(),
         expressions: bare.map(|found| found.pointer.as_str()).collect(),
         variables: variables::names(Stage::TaskExport, &locals),
         is_strict: workflow.evaluate.mode == EvaluateMode::Strict,
     };
-    for pointer in ["/do", "/use/functions"] {
+    for pointer in ["/do", "/use/functions", "/input", "/output"] {
         if let Some(node) = root.at(pointer) {
-            texts.check(node, &mut pointer.to_owned(), reader);
+            texts.check(node, &mut pointer.to_owned(), false, reader);
         }
     }
 }
 
 /// The facts that decide whether a text is suspicious.
 struct Texts<'a> {
+    /// The pointers of the fields that hold data.
+    data_fields: BTreeSet<String>,
     /// The pointers of the fields that are always expressions.
     expressions: BTreeSet<&'a str>,
     /// The names of all variables in the file.
@@ -51,11 +70,12 @@ struct Texts<'a> {
 
 impl Texts<'_> {
     /// Checks all texts in `node`, which is at `pointer`. The depth of a tree bounds the recursion.
-    fn check(&self, node: &Node, pointer: &mut String, reader: &mut Reader) {
+    fn check(&self, node: &Node, pointer: &mut String, is_in_data: bool, reader: &mut Reader) {
+        let is_data = is_in_data || self.data_fields.contains(pointer.as_str());
         let mut inner = |segment: &str, node: &Node| {
             let length = pointer.len();
             pointer_push(pointer, segment);
-            self.check(node, pointer, reader);
+            self.check(node, pointer, is_data, reader);
             pointer.truncate(length);
         };
         match &node.content {
@@ -65,7 +85,7 @@ impl Texts<'_> {
                 members.for_each(|member| inner(&member.key, &member.value));
             }
             Content::Text(text) if !self.expressions.contains(pointer.as_str()) => {
-                if let Some(message) = self.mistake(text, pointer.contains("/run/")) {
+                if let Some(message) = self.mistake(text, pointer.contains("/run/") && !is_data, is_data) {
                     reader.note(pointer.clone(), node.position, Severity::Warning, message);
                 }
             }
@@ -74,11 +94,12 @@ impl Texts<'_> {
     }
 
     /// The mistake in a text. A process may have templates and variables of its own, such as Docker's `{{.Id}}`.
-    fn mistake(&self, text: &str, is_for_process: bool) -> Option<String> {
-        if let Some(path) = text.strip_prefix('$').filter(|_| self.is_strict && !is_for_process)
-            && self.is_variable(path)
-            && path.chars().all(is_in_path)
-        {
+    fn mistake(&self, text: &str, is_for_process: bool, is_data: bool) -> Option<String> {
+        let is_path = match text.strip_prefix('$') {
+            Some(path) => self.is_variable(path) && syntax::is_path(text),
+            None => is_data && text.len() > 1 && !FILE_ENDINGS.contains(&text) && syntax::is_path(text),
+        };
+        if is_path && self.is_strict && !is_for_process {
             return Some(format!("`{text}` is plain text here; write `${{ {text} }}` for its value"));
         }
         let parts = split(text, &|_| true).ok().filter(|_| text.contains("{{"))?;
@@ -96,7 +117,7 @@ impl Texts<'_> {
 
     /// Whether `path` begins with the name of a variable.
     fn is_variable(&self, path: &str) -> bool {
-        path.split('.').next().is_some_and(|name| self.variables.contains(&name))
+        path.split(['.', '[']).next().is_some_and(|name| self.variables.contains(&name))
     }
 }
 
