@@ -319,8 +319,7 @@ fn every_function_of_the_library_compiles() {
 #[test]
 fn engine_panic_becomes_an_error() {
     for text in ["[2024, 127, 1, 0, 0, 0, 0, 0] | mktime", "[2024, 127, 1, 0, 0, 0, 0, 0] | todate"] {
-        let program = Program::compile(text, Names { variables: &[], interpreter: JQ_SINCE }).unwrap();
-        assert!(program.evaluate(&Val::Null, &|_| Val::Null, 0).is_err(), "{text}");
+        assert!(evaluate(text, &Value::Null).is_err(), "{text}");
     }
 }
 

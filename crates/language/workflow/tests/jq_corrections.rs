@@ -49,6 +49,8 @@ fn extensions_of_earlier_releases_remain() {
         ("\"abc\" | reverse", json!("cba")),
         ("\"2024-01-01T01:00:00.5+01:00\" | fromdate", json!(1_704_067_200.5)),
         ("9007199254740993 + 2", json!(9_007_199_254_740_995_u64)),
+        ("def floor_modulo($divisor): . % $divisor | .; 7.5 | floor_modulo(2)", json!(1.5)),
+        ("try ([2026, 1, 30, 0, 0, 0] | mktime) catch \"no date\"", json!("no date")),
         ("{} | .a = .b // 1", json!({"a": 1})),
     ] {
         assert_eq!(outputs(program, EXACT_SINCE), Ok(json!([expected])), "{program}");

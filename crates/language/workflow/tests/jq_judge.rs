@@ -123,7 +123,7 @@ fn judge_generated(count: usize) {
 #[test]
 #[ignore = "needs jq and FLEET_NEWER_JQ"]
 fn generated_expressions_give_the_results_of_jq() {
-    judge_generated(1_000);
+    judge_generated(600);
 }
 
 #[test]

@@ -173,24 +173,26 @@ impl Rem for Val {
     type Output = ValR;
 
     fn rem(self, other: Self) -> ValR {
-        meter::step(1)?;
-        if meter::is_exact() {
-            return whole_remainder(self, other);
-        }
+        if meter::is_exact() { whole_remainder(self, other) } else { fractional_remainder(self, other) }
+    }
+}
 
-        let whole = |left: i64, right: i64| if right == 0 { None } else { Some(left.wrapping_rem(right)) };
-        if other.as_float() == Some(0.0) {
-            return wrong(self, Math::Rem, other);
-        }
-        match numbers(&self, &other, whole, |left, right| left % right) {
-            Some(remainder) => Ok(remainder),
-            None => wrong(self, Math::Rem, other),
-        }
+/// The remainder of earlier versions, for which `5.5 % 2` is 1.5.
+pub(super) fn fractional_remainder(left: Val, right: Val) -> ValR {
+    meter::step(1)?;
+    let whole = |left: i64, right: i64| if right == 0 { None } else { Some(left.wrapping_rem(right)) };
+    if right.as_float() == Some(0.0) {
+        return wrong(left, Math::Rem, right);
+    }
+    match numbers(&left, &right, whole, |left, right| left % right) {
+        Some(remainder) => Ok(remainder),
+        None => wrong(left, Math::Rem, right),
     }
 }
 
 /// The remainder as in jq, which drops the fractions of both operands.
 fn whole_remainder(left: Val, right: Val) -> ValR {
+    meter::step(1)?;
     let whole = |value: &Val| match value {
         Val::Int(number) => Some(i128::from(*number)),
         Val::Unsigned(number) => Some(i128::from(*number)),

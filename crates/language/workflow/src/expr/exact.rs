@@ -1,13 +1,14 @@
 //! The functions in Rust that have the results of jq since [`EXACT_SINCE`](super::EXACT_SINCE).
 
 use jaq_core::native::{Fun, bome, run, unary, v};
-use jiff::civil::DateTime;
-use jiff::tz::Offset;
 
-use super::arithmetic::{Error, ValR};
+use super::arithmetic::{Error, ValR, fractional_remainder};
 use super::natives::{self, Kind};
 use super::val::Val;
 use super::{meter, update};
+
+/// The name of the function for `%` as in earlier versions. No author can write it.
+pub(super) const FRACTIONAL_REMAINDER: &str = "%.";
 
 /// Functions of jaq that a definition in `jq_exact.jq` replaces, and the names by which it calls them.
 const REPLACED: [(&str, &str); 4] =
@@ -18,9 +19,9 @@ pub(super) fn functions() -> [Fun<Kind>; 7] {
     [
         run(("has", v(1), |cv| unary(cv, |value, key| has(&value, &key)))),
         run(("indices", v(1), |cv| unary(cv, |value, part| indices(&value, &part)))),
-        run(("join", v(1), |cv| unary(cv, |value, separator| join(value, &separator)))),
+        run(("join", v(1), |cv| unary(cv, |value, separator| join(&value, &separator)))),
         run(("reverse", v(0), |cv| bome(reverse(&cv.1)))),
-        run(("seconds_of_time_", v(0), |cv| bome(seconds_of_time(&cv.1)))),
+        run((FRACTIONAL_REMAINDER, v(1), |cv| unary(cv, fractional_remainder))),
         run(("tonumber", v(0), |cv| bome(to_number(cv.1)))),
         update::function(),
     ]
@@ -46,7 +47,7 @@ fn indices(value: &Val, part: &Val) -> ValR {
 }
 
 /// Also joins the values of an object. The separator may be `null`, and is not read unless it is needed.
-fn join(value: Val, separator: &Val) -> ValR {
+fn join(value: &Val, separator: &Val) -> ValR {
     let items: Vec<Val> = match (value.as_items(), value.as_members()) {
         (Some(items), _) => items.to_vec(),
         (_, Some(members)) => members.map(|(_, member)| member.clone()).collect(),
@@ -79,19 +80,4 @@ fn to_number(value: Val) -> ValR {
     let whole = text.parse().map(Val::Int).or_else(|_| text.parse().map(Val::Unsigned)).ok();
     let fraction = || text.parse::<f64>().ok().filter(|number| number.is_finite()).map(Val::number);
     whole.or_else(fraction).ok_or_else(|| Error::str("cannot parse as a number"))
-}
-
-/// `mktime`. As in C, a field beyond its range carries over: the day after January 31 is day 32.
-fn seconds_of_time(time: &Val) -> ValR {
-    let seconds = || {
-        let fields = time.as_items()?.get(..6)?.iter().map(|field| field.as_float().map(|field| field as i32));
-        let [year, month, day, hour, minute, second] = fields.collect::<Option<Vec<_>>>()?[..] else { return None };
-        let year = i16::try_from(year.checked_add(month.div_euclid(12))?).ok()?;
-        let month = i8::try_from(month.rem_euclid(12) + 1).ok()?;
-        let first_day = Offset::UTC.to_timestamp(DateTime::new(year, month, 1, 0, 0, 0, 0).ok()?).ok()?;
-
-        let hours = (i64::from(day) - 1) * 24 + i64::from(hour);
-        Some(first_day.as_second() + (hours * 60 + i64::from(minute)) * 60 + i64::from(second))
-    };
-    seconds().map(Val::Int).ok_or_else(|| Error::str(format_args!("cannot convert {time} to time")))
 }

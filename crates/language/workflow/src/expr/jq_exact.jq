@@ -23,6 +23,5 @@ def from_entries:
     | {($key | if isarray or isobject then . else tostring end): $value}));
 
 def gmtime: (. - floor) as $fraction | trunc | gmtime_ | .[5] += $fraction;
-def mktime: seconds_of_time_;
 
 def @base64d: tostring | . + ["", "", "==", "="][length % 4] | decode_base64;

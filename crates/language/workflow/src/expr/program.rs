@@ -15,7 +15,6 @@ use super::instrument::{Instrument, Origin};
 use super::library::{self, Library};
 use super::meter::{self, Budget, Limit};
 use super::natives::Kind;
-use super::update::UPDATE;
 use super::val::Val;
 use super::{EXACT_SINCE, JQ_SINCE, Names, rewrite};
 use crate::machine::stack::on_big_stack;
@@ -317,7 +316,9 @@ fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> R
         .compile(modules)
         .map_err(|errors| describe(errors, variables))?;
     let variables = read.into_iter().map(str::to_owned).collect();
-    let knows_all = |version: &u32| called.iter().all(|call| call.0 == UPDATE || Library::of(*version).knows(*call));
+    let knows_all = |version: &u32| {
+        called.iter().all(|call| rewrite::FUNCTIONS.contains(&call.0) || Library::of(*version).knows(*call))
+    };
     let interpreter = [1, JQ_SINCE].into_iter().find(knows_all).unwrap_or(EXACT_SINCE);
     let deep = recursive || height > SHALLOW_MAX;
     Ok((Code::Filter { filter: Box::new(filter), variables, deep }, interpreter))

@@ -8,10 +8,11 @@
 //! The common terms, in which these rules make no difference, stay as they are and cost no additional step.
 
 use jaq_core::load::lex::{StrPart, Tok, Token};
-use jaq_core::load::parse::{BinaryOp, Pattern, Term};
+use jaq_core::load::parse::{BinaryOp, Def, Pattern, Term};
 use jaq_core::ops::Math;
 use jaq_core::path::{Opt, Part, Path};
 
+use super::exact::FRACTIONAL_REMAINDER;
 use super::instrument::too_deep;
 use super::results::{self, Results};
 use super::update::UPDATE;
@@ -24,6 +25,9 @@ const REMAINDER: &str = "%";
 const VARIABLES: &str = "$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$$";
 /// The variable for a single value.
 const VARIABLE: &str = "$";
+
+/// The functions that a rewritten term calls, whatever version its own functions need.
+pub(super) const FUNCTIONS: [&str; 2] = [UPDATE, FRACTIONAL_REMAINDER];
 
 /// Functions that jq implements in C, with several arguments.
 #[rustfmt::skip]
@@ -84,6 +88,10 @@ pub(super) fn term(term: Tree<'_>) -> Result<Tree<'_>, String> {
             Term::Fold("reduce", source, pattern, arguments)
         }
         Term::Obj(members) => object(members),
+        Term::Def(mut definitions, inner) => {
+            definitions.iter_mut().for_each(keep_imported_remainder);
+            Term::Def(definitions, inner)
+        }
         term => with_last_operand_first(term)?,
     })
 }
@@ -104,6 +112,22 @@ fn with_remainder(term: Tree<'_>) -> Tree<'_> {
             Term::BinOp(dividend, BinaryOp::Math(Math::Rem), divisor)
         }
         left => binary(left, operator, *divisor),
+    }
+}
+
+/// Deployed workflows that were converted from CasareRPA define Python's `%` as `def floor_modulo($divisor): . % … | …`,
+/// and need the fraction. Their text cannot change, because a deployed version never does.
+fn keep_imported_remainder(definition: &mut Def<&str>) {
+    if definition.name != "floor_modulo" || definition.args != ["$divisor"] {
+        return;
+    }
+    if let Term::BinOp(first, BinaryOp::Pipe(None), _) = &mut definition.body {
+        **first = match with_remainder(std::mem::take(&mut **first)) {
+            Term::BinOp(dividend, BinaryOp::Math(Math::Rem), divisor) if matches!(*dividend, Term::Id) => {
+                Term::Call(FRACTIONAL_REMAINDER, vec![*divisor])
+            }
+            other => other,
+        };
     }
 }
 

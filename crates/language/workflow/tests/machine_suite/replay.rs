@@ -273,6 +273,7 @@ fn fixtures_have_the_expected_results() {
         ("messages", Ok(serde_json::json!([0, 2, 10, 20]))),
         ("tasks for each message", Ok(serde_json::json!([0, 20]))),
         ("results of version 6", Ok(serde_json::json!("echo 0.1.0 "))),
+        ("results of version 10", Ok(serde_json::json!({"check": 1, "share": "none", "code": 7, "kept": {"id": 7}}))),
         ("approvals", Ok(serde_json::json!({"caught": "Approval denied"}))),
         ("tools", Ok(serde_json::json!({"tool": "repo.status", "got": {}}))),
         ("built-in functions", Ok(serde_json::json!({"tool": "node-drain", "got": {"node": "n"}}))),
