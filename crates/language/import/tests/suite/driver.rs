@@ -54,7 +54,8 @@ pub(crate) fn compile(file: &str) -> Arc<CompiledWorkflow> {
     let yaml = converted.yaml();
     let tree = fleet_workflow::source::parse(yaml.as_bytes()).unwrap_or_else(|error| panic!("{error:?}\n{yaml}"));
     assert_eq!(tree.root.to_value(), converted.workflow, "{yaml}");
-    let parsed = fleet_import::parse(file.as_bytes()).expect("a valid file");
+    let mut parsed = fleet_import::parse(file.as_bytes()).expect("a valid file");
+    parsed.workflow.pin(INTERPRETER_VERSION);
     let compiled = CompiledWorkflow::compile(Arc::new(parsed.workflow));
     Arc::new(compiled.unwrap_or_else(|errors| panic!("{errors:?}\n{yaml}")))
 }
