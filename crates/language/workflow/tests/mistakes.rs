@@ -309,9 +309,13 @@ fn remaining_differences_from_jq_are_reported() {
         let found = notes(expression);
         assert!(found.len() == 1 && found[0].message.contains(part), "{expression}: {found:?}");
     }
-    for expression in
-        [".a = (.b // 1)", ".a = 1 | .b // 2", "try tonumber catch null", "split(\"(\")", "test(\"\\\\d\")"]
-    {
+    for expression in [
+        ".a = (.b // 1)",
+        ".a = 1 | .b // 2",
+        ". as $x | try tonumber catch ($x | tojson)",
+        "split(\"(\")",
+        "test(\"\\\\d\")",
+    ] {
         assert_eq!(notes(expression), [], "{expression}");
     }
 }

@@ -94,11 +94,17 @@ fn number_in_quotes<'s>(quoted: &Term<&'s str>, other: &Term<&str>) -> Option<&'
     (!matches!(other, Term::Str(..)) && !all_terms(other).iter().any(is_text)).then_some(number)
 }
 
-fn reads_input(term: &Term<&str>) -> bool {
-    all_terms(term).iter().any(|term| match term {
-        Term::Call(name, _) => !["null", "true", "false", "empty", "error"].contains(name),
-        term => matches!(term, Term::Id | Term::Recurse),
-    })
+fn reads_input(whole: &Term<&str>) -> bool {
+    let mut terms = vec![whole];
+    while let Some(term) = terms.pop() {
+        match term {
+            Term::Id | Term::Recurse => return true,
+            Term::Call(name, _) if !["null", "true", "false", "empty", "error"].contains(name) => return true,
+            Term::BinOp(left, BinaryOp::Pipe(None), _) => terms.push(left),
+            term => terms.extend(children(term)),
+        }
+    }
+    false
 }
 
 fn about_pattern(function: &str, arguments: &[Term<&str>]) -> Option<(Severity, String)> {
