@@ -2,12 +2,14 @@
 
 pub mod rows;
 pub mod start;
+pub(crate) mod typed;
 mod words;
 
 use fleet_workflow::dsl::describe::{self, Presence, Shape};
 use fleet_workflow::source::{Content, Node};
 
 use self::rows::Rows;
+use self::typed::Meaning;
 use crate::layout::{self, Layout, escape, items, members};
 use crate::{Edit, Edited, Error, apply, fragment, tools};
 
@@ -15,6 +17,8 @@ const METHODS: [&str; 6] = ["get", "post", "put", "patch", "delete", "head"];
 /// Objects with any names, which are entered as rows.
 const PAIRS: [&str; 6] =
     ["/set", "/with/headers", "/with/query", "/with/body", "/run/workflow/input", "/emit/event/with/data"];
+/// Fields that hold an expression, or an object with `${ }` in its texts.
+const TRANSFORMS: [&str; 3] = ["/input/from", "/output/as", "/export/as"];
 
 /// How a value is entered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,12 +60,24 @@ pub struct Field {
     pub is_usual: bool,
     /// Its value as rows, which people prefer to its text.
     pub rows: Rows,
+    /// How a typed text becomes its value.
+    meaning: Meaning,
 }
 
 impl Field {
     fn new(pointer: &str, label: String, control: Control, value: String) -> Self {
-        let (pointer, rows) = (pointer.to_owned(), Rows::None);
-        Self { pointer, is_required: false, is_common: false, control, value, hint: "", label, is_usual: true, rows }
+        Self {
+            meaning: if TRANSFORMS.contains(&pointer) { Meaning::Transform } else { Meaning::Yaml },
+            pointer: pointer.to_owned(),
+            is_required: false,
+            is_common: false,
+            control,
+            value,
+            hint: "",
+            label,
+            is_usual: true,
+            rows: Rows::None,
+        }
     }
 
     /// A field of the task `node`, with its label and help.
@@ -108,6 +124,8 @@ pub fn fields(text: &str, task: &str) -> Result<Vec<Field>, Error> {
             continue;
         }
         let control = control(field.shape.as_ref(), value, inside(&field.pointer).map(|inner| inner.key).collect());
+        let is_new_transform = value.is_none() && TRANSFORMS.contains(&field.pointer.as_str());
+        let control = if is_new_transform { Control::Expression } else { control };
         let value = shown(&layout, node.at(parent), field.key, &control);
         let control = if field.pointer == "/then" { next_tasks(&layout, task, &value) } else { control };
         fields.push(Field {
@@ -201,7 +219,7 @@ fn tool_fields(layout: &Layout<'_>, task: &Node) -> Option<Vec<Field>> {
         let value = shown(layout, with, argument.name, &control);
         let field = Field::of_task(task, &format!("/with/{}", argument.name), control, value);
         let is_usual = field.is_usual || USUAL_ARGUMENTS.contains(&argument.name);
-        Field { is_required: argument.is_required, is_usual, hint: &argument.hint, ..field }
+        Field { is_required: argument.is_required, is_usual, hint: &argument.hint, meaning: argument.meaning, ..field }
     };
     with.is_none_or(fits).then(|| tool.arguments.iter().map(field).collect())
 }
@@ -218,15 +236,7 @@ pub fn change(text: &str, task: &str, pointer: &str, entered: &str) -> Result<Ed
     if entered.trim().is_empty() {
         return apply(text, &Edit::Remove(format!("{task}{}", emptied(text, task, pointer)?)));
     }
-    let yaml = match field.control {
-        Control::Text | Control::Expression | Control::Next(_) | Control::Cron | Control::Zone => {
-            fragment::string(entered)
-        }
-        // An expression may contain characters that have a meaning in YAML.
-        Control::Yaml(_) if entered.starts_with("${") => fragment::string(entered.trim_end()),
-        Control::Yaml(_) | Control::Choice(_) => entered.trim_end().to_owned(),
-    };
-    apply(text, &Edit::Set { field: format!("{task}{pointer}"), yaml })
+    apply(text, &Edit::Set { field: format!("{task}{pointer}"), yaml: typed::yaml(&field, entered) })
 }
 
 fn field_at(text: &str, task: &str, pointer: &str) -> Result<Field, Error> {

@@ -6,6 +6,7 @@ use fleet_workflow::dsl::tools::{StandardTool, standard};
 use serde_json::Value;
 
 use crate::form::Control;
+use crate::form::typed::Meaning;
 
 static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| standard().iter().map(Tool::new).collect());
 
@@ -27,6 +28,7 @@ pub(crate) struct Argument {
     pub(crate) name: &'static str,
     pub(crate) is_required: bool,
     pub(crate) control: Control,
+    pub(crate) meaning: Meaning,
     pub(crate) hint: String,
 }
 
@@ -44,6 +46,7 @@ impl Tool {
                 name,
                 is_required: is_required(name),
                 control: control(schema),
+                meaning: meaning(schema),
                 hint: hint(schema),
             })
             .collect();
@@ -72,15 +75,29 @@ fn hint(schema: &Value) -> String {
 }
 
 fn control(schema: &'static Value) -> Control {
-    let has_type = |name: &str| {
-        schema["type"] == name || schema["type"].as_array().is_some_and(|types| types.contains(&name.into()))
-    };
     match words(schema) {
         Some(words) => Control::Choice(words),
-        None if has_type("boolean") => Control::Choice(vec!["true", "false"]),
-        None if has_type("string") => Control::Text,
+        None if has_type(schema, "boolean") => Control::Choice(vec!["true", "false"]),
+        None if has_type(schema, "string") => Control::Text,
         None => Control::Yaml(schema["properties"].as_object().into_iter().flatten().map(|(key, _)| &**key).collect()),
     }
+}
+
+fn meaning(schema: &Value) -> Meaning {
+    match allows(schema, "string") && !allows(schema, "object") {
+        true => Meaning::Text { may_be_list: allows(schema, "array") },
+        false => Meaning::Yaml,
+    }
+}
+
+/// Whether the schema or one of its alternatives names this type.
+fn allows(schema: &Value, name: &str) -> bool {
+    let alternatives = schema["oneOf"].as_array().or(schema["anyOf"].as_array());
+    has_type(schema, name) || alternatives.is_some_and(|all| all.iter().any(|alternative| allows(alternative, name)))
+}
+
+fn has_type(schema: &Value, name: &str) -> bool {
+    schema["type"] == name || schema["type"].as_array().is_some_and(|types| types.contains(&name.into()))
 }
 
 /// The allowed values, if the schema allows only certain texts or `null`.

@@ -253,6 +253,107 @@ fn standard_tools_have_forms_from_their_schemas() {
     assert!(form::fields(&text, &task).unwrap().iter().any(|field| field.value.contains("newer")), "nothing is hidden");
 }
 
+/// The value of a field of the task `body` after `entered` was typed into it, and the new file.
+fn typed(body: &str, pointer: &str, entered: &str) -> (Value, String) {
+    let text = format!("{HEAD}do:\n  - a:\n      {}\n", body.replace('\n', "\n      "));
+    let new =
+        form::change(&text, "/do/0/a", pointer, entered).unwrap_or_else(|error| panic!("{entered}: {error}")).text;
+    (data(&new).pointer(&format!("/do/0/a{pointer}")).unwrap().clone(), new)
+}
+
+#[test]
+fn typed_expression_is_stored_as_an_expression() {
+    for (pointer, object) in
+        [("/input/from", "input: {from"), ("/output/as", "output: {as"), ("/export/as", "export: {as")]
+    {
+        for body in
+            ["wait: 1s".to_owned(), format!("wait: 1s\n{object}: .a}}"), format!("wait: 1s\n{object}: {{a: 1}}}}")]
+        {
+            for entered in
+                ["$context + {id: .id}", "{sku: .sku, left: .inStock}", ". + {name: .a}", "[.a]", "{n: length}"]
+            {
+                assert_eq!(typed(&body, pointer, entered).0, entered, "{body}");
+            }
+            for entered in ["{sku: '${ .sku }'}", "sku: ${ .sku }"] {
+                assert_eq!(typed(&body, pointer, entered).0, json!({"sku": "${ .sku }"}), "{body}");
+            }
+        }
+    }
+    let edited = typed("wait: 1s\noutput: {as: {state: open}}", "/output/as", "{state: paid}");
+    assert_eq!(edited.0, json!({"state": "paid"}), "an object of plain texts remains one");
+}
+
+#[test]
+fn typed_text_is_stored_as_a_text() {
+    for entered in ["Team: ops <ops@example.test>", "\"Ada L\" <ada@example.test>", "a@example.test # b", "[ops] a@b"] {
+        assert_eq!(typed("call: email.send", "/with/to", entered).0, entered);
+    }
+    assert_eq!(typed("call: email.send", "/with/to", "[a@b, c@d]").0, json!(["a@b", "c@d"]));
+    assert_eq!(
+        typed("call: email.send", "/with/to", "'Team: ops <a@b>'").0,
+        "Team: ops <a@b>",
+        "as the field shows it"
+    );
+
+    for (entered, expected) in
+        [("Total: 5", json!("Total: 5")), ("[OK]", json!("[OK]")), ("007", json!("007")), ("7", json!(7))]
+    {
+        assert_eq!(typed("call: desktop.click", "/with/text", entered).0, expected);
+    }
+}
+
+/// The texts in backticks that a line of help gives as examples.
+fn examples(help: &str) -> Vec<&str> {
+    let start =
+        ["For example", "for example", "such as", "write"].iter().find_map(|words| help.find(&format!("{words} `")));
+    let parts: Vec<&str> = start.map_or("", |start| &help[start..]).split('`').collect();
+    let in_sentence = parts.chunks_exact(2).take_while(|pair| !pair[0].contains(['.', ';']));
+    in_sentence.map(|pair| pair[1]).collect()
+}
+
+#[test]
+fn every_example_of_a_help_text_can_be_typed() {
+    let structured = [
+        ("[finance]", json!(["finance"])),
+        ("with: {status: 503}", json!({"with": {"status": 503}})),
+        ("{delay: 5s, limit: {attempt: {count: 3}}}", json!({"delay": "5s", "limit": {"attempt": {"count": 3}}})),
+    ];
+    let more = ["try: []\ncatch: {}", "try: []\ncatch: {retry: {}}"];
+    let bodies = palette::entries().into_iter().chain(palette::tools()).map(|entry| entry.body).chain(more);
+
+    let mut tried = std::collections::BTreeSet::new();
+    for body in bodies {
+        let text = format!("{HEAD}do:\n  - a:\n      {}\n", body.replace('\n', "\n      "));
+        for field in form::fields(&text, "/do/0/a").unwrap() {
+            for example in examples(field.hint).into_iter().filter(|example| tried.insert((field.hint, *example))) {
+                let (value, new) = match &field.rows {
+                    form::rows::Rows::Pairs(_) => {
+                        let cells = ["name".to_owned(), example.to_owned()];
+                        let new = form::change_row(&text, "/do/0/a", &field.pointer, None, &cells).unwrap().text;
+                        (data(&new).pointer(&format!("/do/0/a{}/name", field.pointer)).unwrap().clone(), new)
+                    }
+                    _ => typed(body, &field.pointer, example),
+                };
+                let expected = structured.iter().find(|(text, _)| *text == example);
+                assert_eq!(value, expected.map_or(json!(example), |(_, value)| value.clone()), "{}", field.pointer);
+
+                // The examples may read the item of a loop and the secret `NAME`.
+                let mut file = data(&new);
+                if example.contains("$item") {
+                    file["do"] = json!([{"each": {"for": {"in": "."}, "do": file["do"]}}]);
+                }
+                file["use"] = json!({"secrets": ["NAME"]});
+                let parsed = fleet_workflow::parse(file.to_string().as_bytes()).expect(example);
+                let about_field: Vec<_> =
+                    parsed.notes.iter().filter(|note| note.pointer.contains(&field.pointer)).collect();
+                assert!(about_field.is_empty(), "{example}: {about_field:?}");
+            }
+        }
+    }
+    assert!(tried.len() > 30, "{tried:?}");
+    assert!(structured.iter().all(|(text, _)| tried.iter().any(|(_, example)| example == text)), "{tried:?}");
+}
+
 #[test]
 fn browser_tasks_of_the_palette_are_strict() {
     let body = |call: &str| palette::tools().into_iter().find(|entry| entry.word == call).unwrap().body;
