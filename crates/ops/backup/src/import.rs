@@ -2,12 +2,12 @@
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
 use fleet_core::{Error, JobId};
-use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome};
+use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome, QueueCommand, TIME_VERSION};
 use fleet_site_access::{Site, read_failed};
 use fleet_store::codec;
-use fleet_store::record::{Content, Ending, Job, JournalRecord};
-use fleet_store::state::jobs;
+use fleet_store::record::{Content, Ending, Job, JobState, JournalRecord};
 use fleet_store::state::listing::{Listed, listed};
+use fleet_store::state::{jobs, queues};
 use futures_util::future::try_join_all;
 
 use crate::archive::damaged;
@@ -50,10 +50,32 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, 
 /// Returns whether the site has changed.
 async fn import_job(site: &Site, backup: &Unpacked, id: JobId) -> Result<bool, Error> {
     let job = required(jobs::job(&backup.state()?, id))?;
+    let has_added = import_rows(site, backup, id, &job).await?;
+    Ok(import_resolution(site, backup, id, &job).await? || has_added)
+}
+
+/// Gives the copy of `job` the operator's decision about it, and the link to its retry. Otherwise its work would be open again.
+async fn import_resolution(site: &Site, backup: &Unpacked, id: JobId, job: &Job) -> Result<bool, Error> {
+    let Some(resolution) = queues::resolution(&backup.state()?, id).map_err(damaged)? else { return Ok(false) };
+    let reader = site.reader()?;
+    let is_copy = jobs::job(&reader, id).map_err(read_failed)?.is_some_and(|known| ImportedJob::is_copy(&known, job));
+    let is_decided = queues::resolution(&reader, id).map_err(read_failed)?.is_some();
+    // Members of an earlier release cannot note the retry of a cancelled job.
+    let can_note = job.state != JobState::Cancelled || jobs::site(&reader).map_err(read_failed)?.gate >= TIME_VERSION;
+    drop(reader);
+    if !is_copy || is_decided || !can_note {
+        return Ok(false);
+    }
+
+    let resolve = QueueCommand::Resolve { job: id, resolution };
+    Ok(site.propose(Action::Queue(Box::new(resolve))).await? == Outcome::Done)
+}
+
+async fn import_rows(site: &Site, backup: &Unpacked, id: JobId, job: &Job) -> Result<bool, Error> {
     let known = listed(&site.reader()?, id).map_err(read_failed)?;
     let (mut contents, mut from) = match known {
         None => (Some(contents(backup, id)?), 0),
-        Some(Listed::Here(known)) if is_partial_copy(&known, &job) => (None, known.journal_length),
+        Some(Listed::Here(known)) if is_partial_copy(&known, job) => (None, known.journal_length),
         Some(_) => return Ok(false),
     };
     while contents.is_some() || from < job.journal_length {

@@ -10,7 +10,7 @@ use fleet_core::JobId;
 use fleet_core::limits::{QUEUES_MAX, SCHEDULES_MAX};
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
-    DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, SchedulePlan, Terms,
+    DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, ResolutionKind, SchedulePlan, Terms,
 };
 use fleet_store::state::tables::{KEY_HOLDING_QUEUES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS};
 use fleet_store::state::{jobs, queues, schedules as stored_schedules};
@@ -206,7 +206,11 @@ fn check_reference(scope: &Scope<'_, '_>, submission: &Submission, terms: &Terms
 /// Records a decision about a job that ended with an error. Only one is possible.
 fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Result<Outcome, Halt> {
     let state = Transition::load(scope, job)?.job.state;
-    if !matches!(state, JobState::DeadLettered | JobState::Failed | JobState::TimedOut) {
+    // An import brings the link from a cancelled job to its retry.
+    let is_link =
+        scope.site.gate >= crate::command::TIME_VERSION && matches!(resolution.kind, ResolutionKind::Retried(_));
+    let has_failed = matches!(state, JobState::DeadLettered | JobState::Failed | JobState::TimedOut);
+    if !(has_failed || is_link && state == JobState::Cancelled) {
         return Err(Refusal::WrongState { job, state, wanted: JobState::DeadLettered }.into());
     }
     match queues::resolution(scope.transaction, job)? {
