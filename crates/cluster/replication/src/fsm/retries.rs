@@ -20,7 +20,11 @@ use super::holder::obey;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use crate::command::TEAMS_VERSION;
+use crate::command::{TEAMS_VERSION, TIME_VERSION};
+
+/// Why a job with attempts left gets none. Every member writes this text into its state, so it must never change.
+const NEEDS_BEGINNING: &str = "the error followed other steps, such as a cleanup, so only a start from the beginning can avoid it; \
+                               if that is safe, give the queue `--retry-from beginning`";
 
 /// The next attempt of a failed job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +78,8 @@ pub(super) fn fault(
     let failed = failed.filter(|position| *position < transition.job.journal_length);
     let random = random_of(id, failures);
     let Some(attempt) = next_attempt(&retries, failures, failed, random) else {
-        return fail(scope, transition, error, None);
+        let is_explained = failures <= retries.max && scope.site.gate >= TIME_VERSION;
+        return fail(scope, transition, error, is_explained.then(|| Reason::Text(NEEDS_BEGINNING.to_owned())));
     };
     if transition.job.stop >= Some(StopCause::TimeOut) {
         return let_go(scope, transition);
