@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::cloud_event::CloudEvent;
 use crate::error::ErrorObject;
-use crate::kept::KeptStep;
+use crate::kept::{KeptStep, Rule};
 
 /// The beginning of the JSON of [`Event::Retried`].
 const RETRIED: &[u8] = br#"{"event":"retried","#;
@@ -169,6 +169,9 @@ pub enum Event {
         /// The number of the earlier job since whose acceptance the listeners receive events.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         first_number: Option<u64>,
+        /// The rules for this job.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        rules: Vec<Rule>,
     },
     /// The state of the interpreter after all earlier records. It only shortens a replay, and changes nothing in the job.
     Checkpoint {

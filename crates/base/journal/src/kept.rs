@@ -157,6 +157,24 @@ pub struct Request {
     pub position: String,
     /// Its path in its job.
     pub path: EffectPath,
+    /// For a step of code: the beginning of its input, for the operator.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub input: String,
+    /// For a finished step: how often its loop item occurred, if its task has not finished for all of these equal items.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub equal_items: Option<usize>,
+}
+
+/// A rule for one continuing job. Jobs of earlier releases have none, so their journals replay as before.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Rule {
+    /// Code or input have changed. So a new step does not run while a finished one has no match.
+    AsksAboutNewSteps,
+    /// The operator keeps all steps of code unseen. That does not hold once a step has the earlier input of another one.
+    AsksAboutShiftedInputs,
+    /// The ended job ran while the site's time was ahead. The job's time goes back with it.
+    FollowsTimeBack,
 }
 
 /// Only requests of one kind can take each other's results.

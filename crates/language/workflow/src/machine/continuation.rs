@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::Machine;
 use super::command::{Command, EffectPath};
 use super::event::Event;
+use super::kept::Rule;
 use super::state::{ActivationId, Purpose, Running, Waiting};
 
 impl Machine {
@@ -28,6 +29,9 @@ impl Machine {
                 if self.open_reserve() {
                     self.renew_workflow_timeout();
                     self.renew_timeouts();
+                    if self.has_rule(Rule::FollowsTimeBack) {
+                        return self.move_time(*at_ms);
+                    }
                 }
                 self.skip_time(*at_ms);
             }
@@ -91,17 +95,25 @@ impl Machine {
 
     /// Nothing happened between the last event and `at_ms`. Running tasks start again now, and all timers are postponed.
     fn skip_time(&mut self, at_ms: u64) {
-        let gap_ms = at_ms.saturating_sub(self.state.now_ms);
+        self.move_time(at_ms.max(self.state.now_ms));
+    }
+
+    /// Moves the job's time to `at_ms`, and with it all that began earlier.
+    fn move_time(&mut self, at_ms: u64) {
+        let from_ms = std::mem::replace(&mut self.state.now_ms, at_ms);
+        let moved = |time_ms: u64| {
+            time_ms.saturating_add(at_ms.saturating_sub(from_ms)).saturating_sub(from_ms.saturating_sub(at_ms))
+        };
         for activation in self.state.activations.values_mut() {
-            activation.deadline_ms = activation.deadline_ms.map(|due_ms| due_ms.saturating_add(gap_ms));
+            activation.deadline_ms = activation.deadline_ms.map(moved);
             if let Running::Try(trial) = &mut activation.running {
-                trial.first_ms = trial.first_ms.saturating_add(gap_ms);
+                trial.first_ms = moved(trial.first_ms);
             }
         }
         let running: Vec<ActivationId> = self.state.activations.keys().copied().collect();
         for id in running {
             self.report(id, |report| {
-                report.started_ms = report.started_ms.map(|started_ms| started_ms.saturating_add(gap_ms));
+                report.started_ms = report.started_ms.map(moved);
             });
         }
         let fixed = self.state.activations.iter().filter(|(_, activation)| self.sleeps_until(activation));
@@ -109,9 +121,9 @@ impl Machine {
         for (path, waiting) in self.state.waiting.iter_mut().filter(|(_, waiting)| !fixed.contains(&waiting.activation))
         {
             match &mut waiting.command {
-                Command::SetTimer { due_ms, .. } => *due_ms = due_ms.saturating_add(gap_ms),
+                Command::SetTimer { due_ms, .. } => *due_ms = moved(*due_ms),
                 Command::Start { deadline_ms: Some(due_ms), .. } => {
-                    *due_ms = due_ms.saturating_add(gap_ms);
+                    *due_ms = moved(*due_ms);
                     self.commands.push(Command::Cancel { path: path.clone() });
                 }
                 _ => continue,

@@ -11,6 +11,8 @@
 //! Invariant: a request never leaves the interpreter while a step with its task name is unused and the operator has made
 //! no choice about that step. The plan asks for the choice. If only the running job can find that out, it fails.
 
+mod answers;
+mod doubts;
 mod history;
 mod plan;
 mod preview;
@@ -20,6 +22,7 @@ mod reuse;
 
 use std::collections::BTreeMap;
 
+pub(super) use fleet_journal::kept::Rule;
 use fleet_journal::kept::{Fate, SessionUse};
 
 use super::command::EffectPath;
@@ -35,7 +38,7 @@ pub(super) use self::reserve::Reserve;
 /// In the record of a kept child job, in place of a version that later child jobs need not have.
 pub(super) const EARLIER_VERSION: &str = "earlier";
 
-/// Choices by the id of their question. The id `*` stands for all finished steps.
+/// Choices by the id of their question. The id `*` stands for all finished steps, and `OLD=NEW` for a renamed task.
 pub type Choices = BTreeMap<String, Choice>;
 
 /// Whether two effect paths are in different branches of the same run of a fork, or iterations of a parallel loop.

@@ -62,8 +62,8 @@ impl Machine {
             Event::ChildLeft { .. } => {}
             Event::Overrun { .. } => self.fail(ErrorObject::overrun()),
             Event::Continued { job, .. } => self.note_origin(job),
-            Event::Kept { steps, inserted, items, first_number, .. } => {
-                self.keep(steps, inserted, items, *first_number)
+            Event::Kept { steps, inserted, items, first_number, rules, .. } => {
+                self.keep(steps, inserted, items, *first_number).rules.extend(rules);
             }
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}

@@ -142,6 +142,7 @@ impl Job {
                 ran.borrow_mut().push(name.clone());
                 match failing.contains(&name.as_str()) {
                     true if name == "slow" => Outcome::Err(ErrorObject::standard("timeout", 408, "timed out", "")),
+                    true if name == "bytes" => Outcome::Err(ErrorObject::standard("validation", 422, "not JSON", "")),
                     true => exception(),
                     false => Outcome::Ok(json!(name)),
                 }
@@ -224,8 +225,9 @@ fn failed_step_is_not_repeated_after_its_cleanup() {
     let mut job = Job::new("");
     let (machine, _) = job.run(&stages, &["pay"]);
     assert_eq!(job.retry_from(&machine), Some(RetryFrom::Beginning));
-    let (machine, ran) = job.continued("", &[]).run(&stages, &[]);
-    assert_eq!((machine.error().is_some(), ran), (true, vec![]));
+    let plan = job.plan("", &[]);
+    assert!(plan.error().is_some(), "the new job would only fail again");
+    assert_eq!(plan.preview.last_task.as_deref(), Some("pay"));
 }
 
 #[test]
@@ -236,7 +238,7 @@ fn continued_job_keeps_finished_steps_in_any_version() {
     let (same, new) = (job.plan("old", &[]).preview, job.plan("new", &[]).preview);
     assert_eq!((same.kept, same.runs), (finished.clone(), vec!["c".to_owned()]));
     assert_eq!((new.kept, new.kept_later), (vec![], finished));
-    let mut next = job.continued("new", &[]);
+    let mut next = job.continued("new", &[("steps:new", Choice::Again)]);
     let (machine, ran) = next.run(&[vec![step("b")], vec![step("added")], vec![step("a"), step("c")]], &[]);
     assert_eq!((machine.error(), ran), (None, vec!["added".to_owned(), "c".to_owned()]));
 }
@@ -327,7 +329,55 @@ fn renamed_step_needs_a_choice() {
     );
     assert_eq!(next.continued("new", &[("pay", Choice::Keep)]).run(&renamed, &[]).1, ["mail"]);
     let inserted = [other_name, vec![step("pay")], vec![step("mail")]];
-    assert_eq!(next.continued("new", &[("pay", Choice::Again)]).run(&inserted, &[]).1, ["charge", "mail"]);
+    let choices = [("pay", Choice::Again), ("steps:new", Choice::Again)];
+    assert_eq!(next.continued("new", &choices).run(&inserted, &[]).1, ["charge", "mail"]);
+}
+
+#[test]
+fn step_with_a_new_name_and_input_does_not_run_unasked() {
+    let mut job = Job::new("old");
+    job.run(&[vec![step("pay")], vec![step("mail")]], &["mail"]);
+    let renamed = [vec![step("charge")], vec![step("mail")]];
+
+    for choices in [&[][..], &[("*", Choice::Keep)]] {
+        let mut next = job.continued("new", choices);
+        assert_eq!(next.run(&renamed, &[]).1, [""; 0]);
+        let questions = next.plan("new", &[]).preview.questions;
+        assert_eq!(Vec::from_iter(questions.iter().map(|asked| asked.id())), ["steps:new"]);
+        assert!(questions[0].texts()[0].contains("`OLD-NAME=charge`"), "{questions:?}");
+        assert_eq!(next.continued("new", &[("pay=charge", Choice::Keep)]).run(&renamed, &[]).1, ["mail"]);
+    }
+}
+
+#[test]
+fn keeping_all_steps_ends_where_their_inputs_have_shifted() {
+    let pays = |items: &[&str]| -> Vec<Vec<Value>> {
+        let pay = |(number, to)| vec![request(&format!("pay-{number}"), json!({ "kind": "step", "input": to }))];
+        items.iter().enumerate().map(pay).collect()
+    };
+    let mut job = Job::new("old");
+    job.run(&pays(&["A", "B", "BAD", "D"]), &["pay-2"]);
+    let rest = pays(&["B", "D"]);
+
+    let mut next = job.continued("new", &[("*", Choice::Keep)]);
+    assert_eq!(next.run(&rest, &[]).0.error().and_then(|error| error.title.as_deref()), Some("Choice needed"));
+    let [reason, ..] = next.plan("new", &[("*", Choice::Keep)]).preview.questions[0].texts();
+    assert!(reason.contains(r#"was "A", and is now "B""#) && reason.contains("`pay-1=pay-0`"), "{reason}");
+
+    let choices = [("pay-1=pay-0", Choice::Keep), ("pay-0", Choice::Again), ("steps:new", Choice::Again)];
+    assert_eq!(next.continued("new", &choices).run(&rest, &[]).1, ["pay-1"], "only D is paid");
+}
+
+#[test]
+fn function_whose_result_was_refused_keeps_its_key() {
+    let mut job = Job::new("old");
+    job.run(&[vec![step("bytes")]], &["bytes"]);
+
+    let next = job.continued("old", &[]);
+    let mut machine = next.fresh();
+    next.journal.iter().for_each(|event| drop(machine.apply(event)));
+    let inherited = machine.inherited(&EffectPath("/do/0/t/~steps/bytes".to_owned()));
+    assert_eq!(inherited.map(|inherited| inherited.key.job).as_deref(), Some("first"));
 }
 
 #[test]

@@ -1,11 +1,13 @@
 //! Jobs that continue an ended one by running their workflow with its results.
 
+mod changes;
 mod generated;
 mod model;
 
 use std::sync::Arc;
 
 use fleet_workflow::machine::command::{Command, EffectPath};
+use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome, ToolSession};
 use fleet_workflow::machine::kept::{Choice, History, Plan, Subject};
 use fleet_workflow::machine::{CompiledWorkflow, JobContext, Machine};

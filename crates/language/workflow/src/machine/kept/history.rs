@@ -7,11 +7,12 @@ use serde_json::Value;
 
 use super::request::{Request, RequestKind, item_digest};
 use super::{Choice, EARLIER_VERSION, EffectKey, Fate, KeptStep, SessionUse, are_concurrent};
+use crate::expr::Val;
 use crate::machine::Machine;
 use crate::machine::command::{Command, EffectPath};
 use crate::machine::effect::{Effect, WorkflowRequest};
 use crate::machine::event::{ErrorObject, Event, Outcome, ToolSession};
-use crate::machine::path::{LANE, step_of};
+use crate::machine::path::{LANE, is_turn, step_of};
 use crate::machine::plan::TaskId;
 use crate::machine::retrying::{Effective, effective, is_failure};
 
@@ -27,6 +28,10 @@ pub struct History {
     runs: BTreeMap<TaskId, (EffectPath, usize)>,
     /// Whether the operator has selected a task that runs again.
     pub(super) repeats_task: bool,
+    /// A task among the repeated ones whose error the job has answered with further effects.
+    pub(super) compensated: Option<String>,
+    /// Whether all robots of the site know the [`Rule`](super::Rule)s.
+    pub(super) has_rules: bool,
 }
 
 /// A step with the data that only the plan needs.
@@ -41,13 +46,31 @@ pub(super) struct Recorded {
     pub(super) may_differ: bool,
     /// Whether it had finished, and runs again.
     pub(super) is_repeated: bool,
+    /// Whether a loop around it runs over indexes, so that its items say nothing about the data.
+    pub(super) is_by_index: bool,
 }
 
 impl Recorded {
     /// A step whose result, if it has one, is not in the job's own records.
     fn of(step: KeptStep) -> Self {
         let again = if step.has_ended() { Fate::Failed } else { step.fate.clone() };
-        Self { step, again, position: None, may_differ: false, is_repeated: false }
+        Self { step, again, position: None, may_differ: false, is_repeated: false, is_by_index: false }
+    }
+
+    /// Whether its result is an error or a timeout.
+    pub(super) fn has_failed(&self) -> bool {
+        self.may_differ && self.step.request.kind != RequestKind::Read
+    }
+
+    /// Whether it has had an effect that must not be repeated unasked.
+    pub(super) fn is_finished(&self) -> bool {
+        self.step.has_ended() && self.step.matters()
+    }
+
+    /// Drops its result and its key.
+    pub(super) fn start_anew(&mut self) {
+        self.run_again();
+        self.step.fate = Fate::Failed;
     }
 
     /// Drops its result.
@@ -77,6 +100,36 @@ struct Open {
     was_uncertain: bool,
     /// Whether it runs a function of the user. Its exception may follow an effect, or stand for a timeout.
     is_function: bool,
+    /// See [`Recorded::is_by_index`].
+    is_by_index: bool,
+}
+
+/// The items of a loop.
+#[derive(Default)]
+struct LoopItems {
+    /// The digest of each.
+    digests: Vec<String>,
+    /// How often each digest occurs.
+    counts: BTreeMap<String, usize>,
+    /// Whether they are anything but consecutive numbers from 0 or 1.
+    has_data: bool,
+}
+
+impl LoopItems {
+    /// Adds those of `all` that are new. The items of a listener grow.
+    fn extend(&mut self, all: &[Val]) {
+        let first = all.first().and_then(|item| item.to_json().as_u64()).filter(|first| *first <= 1);
+        for (index, item) in (0..).zip(all).skip(self.digests.len()) {
+            let digest = item_digest(item);
+            *self.counts.entry(digest.clone()).or_default() += 1;
+            self.digests.push(digest);
+            self.has_data = self.has_data || first.is_none_or(|first| item.to_json().as_u64() != Some(first + index));
+        }
+    }
+
+    fn count_at(&self, index: usize) -> usize {
+        self.digests.get(index).and_then(|digest| self.counts.get(digest)).copied().unwrap_or(1)
+    }
 }
 
 impl Open {
@@ -93,7 +146,8 @@ impl Open {
 
     /// Its fate if the robot has answered it with `error`. If that run did nothing, the earlier ones still count.
     fn fate_after(&self, error: &ErrorObject) -> Fate {
-        let is_exception = self.is_function && is_type(error, "runtime");
+        // A function whose result was refused has run too.
+        let is_exception = self.is_function && (is_type(error, "runtime") || is_type(error, "validation"));
         match (self.fate(is_exception || is_uncertain(error) || is_unsent(error) && self.was_uncertain), &self.claimed)
         {
             (Fate::Failed, Some(KeptStep { fate: child @ Fate::Child { .. }, .. })) => child.clone(),
@@ -111,9 +165,8 @@ struct Recorder {
     open: BTreeMap<EffectPath, Open>,
     earlier_runs: BTreeMap<EffectPath, u32>,
     uncertain: BTreeSet<EffectPath>,
-    items: BTreeSet<String>,
-    /// For each loop, the number of its items that are in `items`.
-    loops: BTreeMap<String, usize>,
+    /// The loops that have requests, by their paths.
+    loops: BTreeMap<String, LoopItems>,
 }
 
 impl Recorder {
@@ -134,6 +187,7 @@ impl Recorder {
             recorded.position = position;
             // The error that ended the workflow was never handled.
             if let Some(Command::Fail { error }) = machine.ended()
+                && recorded.may_differ
                 && (is_failure(event, error) || matches!(event, Event::EffectLost { .. }) && error.is_lost())
             {
                 recorded.run_again();
@@ -180,12 +234,16 @@ impl Recorder {
         cancelled.iter().for_each(|path| self.close(path));
         for path in paths {
             if !self.open.contains_key(&path) {
-                let open = self.opened(machine, machine.request_at(&path));
-                self.open.insert(path.clone(), open);
-                for (around, all, _) in machine.loops_around(&path) {
-                    let noted = self.loops.insert(around.to_owned(), all.len()).unwrap_or_default();
-                    self.items.extend(all.iter().skip(noted).map(item_digest));
+                let mut open = self.opened(machine, machine.request_at(&path));
+                let mut equal_items = 1;
+                for (around, all, index) in machine.loops_around(&path) {
+                    let items = self.loops.entry(around.to_owned()).or_default();
+                    items.extend(all);
+                    equal_items *= items.count_at(index);
+                    open.is_by_index |= !items.has_data;
                 }
+                open.request.equal_items = Some(equal_items).filter(|count| *count > 1);
+                self.open.insert(path.clone(), open);
             }
             let claimed = machine.state.reserve.as_ref().and_then(|reserve| reserve.claimed(&path));
             if let Some((open, step)) = self.open.get_mut(&path).zip(claimed.filter(|step| !step.has_ended())) {
@@ -218,6 +276,7 @@ impl Recorder {
             is_issued: false,
             is_once,
             is_started: false,
+            is_by_index: false,
         }
     }
 
@@ -247,9 +306,43 @@ fn recorded(open: Open, events: Vec<Event>, session: Option<SessionUse>) -> Reco
     };
     let is_skip = matches!(events.last(), Some(Event::EventsRead { .. }));
     let matters = !kind.is_harmless() && !is_skip && (!is_error || again.matters());
-    let may_differ = is_error || matches!(kind, RequestKind::Timeout | RequestKind::Read);
+    let may_differ = match events.last() {
+        // The same code does the same with the same results. So does a turn that passes on the error of a step.
+        Some(Event::EffectEnded { path, outcome, .. }) if is_turn(path) => {
+            matches!(outcome, Outcome::Err(error) if error.instance.is_none())
+        }
+        _ => is_error || matches!(kind, RequestKind::Timeout | RequestKind::Read),
+    };
+    let is_by_index = open.is_by_index;
     let step = KeptStep { request: open.request, fate: Fate::Ended { events, matters, session }, choice: None };
-    Recorded { step, again, position: None, may_differ, is_repeated: false }
+    Recorded { step, again, position: None, may_differ, is_repeated: false, is_by_index }
+}
+
+/// Leaves the number of equal items only at steps whose task has not finished for all of them.
+fn note_equal_items(steps: &mut [Recorded]) {
+    let key = |request: &Request| (request.task.clone(), request.items.clone());
+    let mut positions: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
+    for recorded in steps.iter().filter(|recorded| recorded.is_finished() && !recorded.step.request.items.is_empty()) {
+        positions.entry(key(&recorded.step.request)).or_default().insert(recorded.step.request.position.clone());
+    }
+
+    for recorded in steps.iter_mut().filter(|recorded| recorded.step.request.equal_items.is_some()) {
+        let finished = positions.get(&key(&recorded.step.request)).filter(|_| recorded.is_finished());
+        recorded.step.request.equal_items.take_if(|count| finished.is_none_or(|finished| finished.len() >= *count));
+    }
+}
+
+/// The first task in `steps` that has failed for good, and was followed by the effect of another one.
+fn compensated(steps: &[Recorded]) -> Option<String> {
+    let is_compensated = |place: &usize| {
+        let failed = &steps[*place].step.request;
+        let later = steps[place + 1..].iter().filter(|later| later.is_finished());
+        let (own, other): (Vec<_>, Vec<_>) = later.partition(|later| later.step.request.task == failed.task);
+        let has_recovered = own.iter().any(|own| !own.has_failed() && own.step.request.items == failed.items);
+        !has_recovered && other.iter().any(|other| !are_concurrent(&other.step.request.path, &failed.path))
+    };
+    let place = (0..steps.len()).filter(|place| steps[*place].has_failed()).find(is_compensated)?;
+    Some(steps[place].step.request.task.clone())
 }
 
 /// Lets only the last attempt of each step of code matter. The steps that are named in `unhandled` run again from their first
@@ -318,22 +411,38 @@ impl History {
             let unhandled = machine.state.code_failure.as_ref().map_or(&[][..], |failure| &failure.unhandled);
             join_attempts(&mut recorder.steps, unhandled);
         }
+        let mut items: BTreeSet<String> =
+            recorder.loops.into_values().flat_map(|items| items.counts.into_keys()).collect();
         if let Some(reserve) = machine.state.reserve.as_ref() {
-            recorder.items.extend(reserve.old_items.iter().cloned());
+            items.extend(reserve.old_items.iter().cloned());
             let claimed = reserve.claimed_numbers();
             let unused = reserve.unused().filter(|(number, step)| step.has_ended() || !claimed.contains(number));
             recorder.steps.extend(unused.map(|(_, step)| Recorded::of(step.clone())));
         }
-        let items = recorder.items.into_iter().collect();
-        Self { steps: recorder.steps, machine, items, runs: recorder.runs, repeats_task: false }
+        note_equal_items(&mut recorder.steps);
+
+        Self {
+            steps: recorder.steps,
+            machine,
+            items: items.into_iter().collect(),
+            runs: recorder.runs,
+            repeats_task: false,
+            compensated: None,
+            has_rules: true,
+        }
+    }
+
+    /// Plans only what robots of release `f3bf53e3` replay in the same way.
+    pub fn limit_to_earlier_release(&mut self) {
+        self.has_rules = false;
+        for recorded in &mut self.steps {
+            recorded.step.request.equal_items = None;
+        }
     }
 
     /// Lets all steps run again with new keys.
     pub fn repeat_all(&mut self) {
-        for recorded in &mut self.steps {
-            recorded.run_again();
-            recorded.step.fate = Fate::Failed;
-        }
+        self.steps.iter_mut().for_each(Recorded::start_anew);
     }
 
     /// Lets the latest run of a task and all later steps run again. Other branches of its forks keep their results. `from`
@@ -357,6 +466,8 @@ impl History {
         if path.0.contains(LANE) {
             return Err(format!("task `{from}` is in a parallel loop; use `--from failed-task`, or name the loop"));
         }
+
+        self.compensated = compensated(&self.steps[*first..]);
         for recorded in &mut self.steps[*first..] {
             if !are_concurrent(&recorded.step.request.path, path) {
                 recorded.run_again();

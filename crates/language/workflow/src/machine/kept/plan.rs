@@ -2,21 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
+use super::answers::{decide, decide_all, decide_session};
+use super::doubts::Change;
 use super::history::{History, Recorded};
 use super::preview::{Preview, Subject};
 use super::reserve::OTHER_CODE;
-use super::{Choice, Choices, Fate, Inherited, KeptStep, are_concurrent};
+use super::{Choice, Choices, Fate, Inherited, KeptStep, Rule, are_concurrent};
 use crate::machine::Machine;
 use crate::machine::effect::WorkflowRequest;
-use crate::machine::event::{ErrorObject, Event, Outcome};
+use crate::machine::event::{ErrorObject, Event};
 use crate::machine::retrying::effective;
 use crate::machine::state::Running;
 use crate::machine::tasks::Kind;
 
 /// The size of the steps after which an [`Event::Kept`] record gets no further one.
 const RECORD_BYTES: usize = 256 * 1024;
+/// A job whose time is this far ahead has not merely run on a robot with a slightly different clock.
+const AHEAD_MIN_MS: u64 = 60_000;
 
 /// The beginning of a job that continues an ended one.
 #[derive(Debug)]
@@ -33,6 +35,8 @@ pub struct Plan {
     has_started: bool,
     /// See [`Event::Kept`]. `Some(None)` stands for the ended job itself.
     first_number: Option<Option<u64>>,
+    /// The rules for the new job; `None` if some robots do not know rules.
+    rules: Option<BTreeSet<Rule>>,
 }
 
 /// A child job of the ended job that did not complete.
@@ -62,13 +66,19 @@ pub(super) struct Trial {
 }
 
 impl Trial {
-    fn run(history: &History, mut machine: Machine, steps: &[Recorded], inserted: &[String]) -> Self {
+    pub(super) fn run(
+        history: &History,
+        mut machine: Machine,
+        steps: &[Recorded],
+        inserted: &[String],
+        rules: &BTreeSet<Rule>,
+    ) -> Self {
         let old = &history.machine;
         machine.state.origin = Some(old.state.origin.clone().unwrap_or_else(|| old.context.job_id.clone()));
-        machine.keep(&[], inserted, &history.items, None);
-        if let Some(reserve) = &mut machine.state.reserve {
-            steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
-        }
+        let reserve = machine.keep(&[], inserted, &history.items, None);
+        reserve.rules.clone_from(rules);
+        steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
+
         let started =
             Event::Started { at_ms: old.state.started_ms.unwrap_or_default(), scheduled_ms: old.state.scheduled_ms };
         machine.apply(&started);
@@ -143,42 +153,6 @@ impl Machine {
     }
 }
 
-/// Applies the operator's choices to `step`.
-fn decide(step: &mut KeptStep, choices: &Choices, ended_ms: u64) {
-    if let Fate::Child { continued, .. } = &mut step.fate {
-        *continued = None;
-    }
-    let Some(subject) = Subject::of(step) else { return };
-    let for_all = || choices.get("*").filter(|_| subject != Subject::Unknown && step.choice.is_none());
-    let Some(choice) = choices.get(&subject.id(&step.request.task)).or_else(for_all) else { return };
-    step.choice = Some(*choice);
-    if subject == Subject::Unknown && *choice == Choice::Keep {
-        let events = vec![Event::effect_ended(step.request.path.clone(), ended_ms, Outcome::Ok(Value::Null))];
-        step.fate = Fate::Ended { events, matters: true, session: None };
-    }
-}
-
-/// Applies the operator's choice about the lost session `id` to its calls. Returns whether there were any.
-fn decide_session(steps: &mut [Recorded], id: &str, choice: Choice) -> bool {
-    let mut has_calls = false;
-    for recorded in steps.iter_mut().filter(|recorded| recorded.step.session().is_some_and(|used| used.id == id)) {
-        has_calls = true;
-        match (choice, &mut recorded.step.fate) {
-            (Choice::Keep, Fate::Ended { events, session, .. }) => {
-                // The next call then starts a new session.
-                *session = None;
-                for event in events {
-                    if let Event::EffectEnded { session, .. } = event {
-                        *session = None;
-                    }
-                }
-            }
-            _ => recorded.run_again(),
-        }
-    }
-    has_calls
-}
-
 impl History {
     /// Plans the job whose interpreter is `machine`, before its first record.
     pub fn plan(&self, machine: &Machine, choices: &Choices) -> Plan {
@@ -198,10 +172,20 @@ impl History {
 
     fn plan_with(&self, machine: &Machine, choices: &Choices) -> Plan {
         let mut steps = self.steps.clone();
-        steps.iter_mut().for_each(|recorded| decide(&mut recorded.step, choices, self.machine.state.now_ms));
-        let (inserted, mut has_cause) = (machine.inserted_since(&self.machine), false);
+        let mut choices = choices.clone();
+        let change = Change::between(&self.machine, machine);
+        let rules = match self.has_rules && machine.workflow.has_code() {
+            true => self.rules_for_code(machine, change, &mut steps, &mut choices),
+            false => BTreeSet::new(),
+        };
+        let choices = &choices;
+        let doubts = self.settle_doubts(&mut steps, change, choices);
+        decide_all(&mut steps, choices, self.machine.state.now_ms);
+
+        let inserted = machine.inserted_since(&self.machine);
+        let mut has_cause = false;
         let trial = loop {
-            let trial = Trial::run(self, machine.clone(), &steps, &inserted);
+            let trial = Trial::run(self, machine.clone(), &steps, &inserted, &rules);
             let mut is_changed = false;
             for (server, id) in trial.lost_sessions(&steps) {
                 if let Some(choice) = choices.get(&Subject::Session.id(&server)) {
@@ -218,11 +202,16 @@ impl History {
                 None => break trial,
             }
         };
-        let (preview, mut unused) = Preview::of(&trial, &steps);
+
+        let (mut preview, mut unused) = Preview::of(&trial, &steps);
+        preview.questions.retain(|question| doubts.iter().all(|doubt| doubt.id() != question.id()));
+        preview.questions.extend(doubts);
+
         let children = unfinished_children(&trial.machine, &mut unused);
         let first_number = (!self.repeats_task).then(|| self.machine.first_number());
         let has_started = self.machine.state.started_ms.is_some();
-        Plan { preview, children, trial, unused, inserted, has_started, first_number }
+        let rules = self.has_rules.then_some(rules);
+        Plan { preview, children, trial, unused, inserted, has_started, first_number, rules }
     }
 }
 
@@ -301,6 +290,11 @@ impl Plan {
         let is_in_loop = self.unused.values().any(|step| !step.request.items.is_empty());
         let old_items = self.trial.machine.state.reserve.iter().flat_map(|reserve| &reserve.old_items);
         let mut items: Vec<String> = old_items.filter(|_| is_in_loop).cloned().collect();
+        let is_ahead = self.trial.machine.state.now_ms > at_ms.saturating_add(AHEAD_MIN_MS);
+        let with_time =
+            |rules: BTreeSet<Rule>| rules.into_iter().chain(is_ahead.then_some(Rule::FollowsTimeBack)).collect();
+        let mut rules: Vec<Rule> = self.rules.map(with_time).unwrap_or_default();
+
         let mut unused = self.unused.into_values().peekable();
         loop {
             let (mut steps, mut bytes) = (Vec::new(), 0);
@@ -309,7 +303,9 @@ impl Plan {
                 steps.push(step);
             }
             let (inserted, items) = (std::mem::take(&mut inserted), std::mem::take(&mut items));
-            journal.push((None, Event::Kept { at_ms: 0, steps, inserted, items, first_number: first_number.take() }));
+            let rules = std::mem::take(&mut rules);
+            let first_number = first_number.take();
+            journal.push((None, Event::Kept { at_ms: 0, steps, inserted, items, first_number, rules }));
             if unused.peek().is_none() {
                 break;
             }

@@ -2,11 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::doubts::shifted_from;
 use super::history::Recorded;
 use super::plan::Trial;
 use super::request::RequestKind;
-use super::reserve::Reserve;
+use super::reserve::{Claim, Reserve};
 use super::{Choice, Fate, KeptStep, are_concurrent};
+
+/// Most steps that a question names.
+const NAMED_MAX: usize = 5;
 
 /// What a continuing job does first. Steps that nobody outside the job notices, such as timers, are not counted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,6 +38,8 @@ pub struct Question {
     pub name: String,
     /// The number of steps that it concerns.
     pub count: u64,
+    /// The facts of this case, such as the old and the new input of a step; may be empty.
+    pub detail: String,
 }
 
 /// What a question is about.
@@ -59,9 +65,25 @@ pub enum Subject {
     Unknown,
     /// The session of a tool server, whose state is lost.
     Session,
+    /// Approvals that were granted for another input or workflow.
+    KeptApproval,
+    /// Finished steps in a loop over indexes, after a change of the input.
+    ByIndex,
+    /// Finished steps that the job may have undone after the error of a task.
+    Undone,
+    /// Steps of code that the ended job did not have, while some of its steps have no match.
+    NewSteps,
 }
 
 impl Subject {
+    /// The subjects whose questions have the name of their task in the id, with an ending.
+    const WITH_ENDING: [Self; 4] = [Self::Unknown, Self::Session, Self::ByIndex, Self::Undone];
+
+    /// The name of the task or server in the id of a question.
+    pub(super) fn name_in(id: &str) -> &str {
+        Self::WITH_ENDING.iter().find_map(|subject| id.strip_suffix(&subject.id(""))).unwrap_or(id)
+    }
+
     /// The subject of a question about `step`, if there can be one.
     pub(super) fn of(step: &KeptStep) -> Option<Self> {
         match step.fate {
@@ -89,12 +111,19 @@ impl Subject {
         match self {
             Self::Unknown => format!("{name}:unknown"),
             Self::Session => format!("{name}:session"),
+            Self::ByIndex => format!("{name}:index"),
+            Self::Undone => format!("{name}:undone"),
+            Self::NewSteps => "steps:new".to_owned(),
             _ => name.to_owned(),
         }
     }
 }
 
 impl Question {
+    pub(super) fn new(subject: Subject, name: &str, count: u64) -> Self {
+        Self { subject, name: name.to_owned(), count, detail: String::new() }
+    }
+
     /// The name under which the operator answers it.
     pub fn id(&self) -> String {
         self.subject.id(&self.name)
@@ -102,9 +131,14 @@ impl Question {
 
     /// The reason for it, and the meanings of `keep` and `again`. That of `keep` is empty if it is no answer.
     pub fn texts(&self) -> [String; 3] {
-        let Self { name, count, .. } = self;
-        let times = if *count == 1 { "once".to_owned() } else { format!("{count} times") };
-        let [keep, again] = match self.subject {
+        let [keep, again] = self.meanings();
+        let reason =
+            if self.detail.is_empty() { self.reason() } else { format!("{} ({})", self.reason(), self.detail) };
+        [reason, keep.to_owned(), again.to_owned()]
+    }
+
+    fn meanings(&self) -> [&'static str; 2] {
+        match self.subject {
             Subject::Finished => ["a changed request gets the old result and is not sent", "a changed request is sent"],
             Subject::InLoop => [
                 "a changed request for the same or a corrected item, and an equal one for a new item, is not sent",
@@ -127,8 +161,19 @@ impl Question {
             Subject::Session => {
                 ["its calls count as done, and the next call starts a new session", "it starts again at its first call"]
             }
-        };
-        let reason = match self.subject {
+            Subject::KeptApproval => ["an equal question counts as granted", "the approvers are asked again"],
+            Subject::ByIndex => {
+                ["all data is still at its index, so the results stay", "all its requests are sent again"]
+            }
+            Subject::Undone => ["the earlier results still hold", "all steps run again"],
+            Subject::NewSteps => ["", "the new steps run"],
+        }
+    }
+
+    fn reason(&self) -> String {
+        let Self { name, count, .. } = self;
+        let times = if *count == 1 { "once".to_owned() } else { format!("{count} times") };
+        match self.subject {
             Subject::Finished | Subject::Approval => {
                 format!("task `{name}` finished {times} with a request that the new job does not make")
             }
@@ -142,9 +187,45 @@ impl Question {
             Subject::Child => format!("the new job does not request the unfinished child job of task `{name}`"),
             Subject::Unknown => format!("it is unknown whether the call of task `{name}` had its effect"),
             Subject::Session => format!("the session of tool server `{name}` was open, and its state is lost"),
-        };
-        [reason, keep.to_owned(), again.to_owned()]
+            Subject::KeptApproval => format!("approval `{name}` was granted {times} for another input or workflow"),
+            Subject::ByIndex => {
+                format!("task `{name}` finished {times} in a loop over indexes, and the input has changed")
+            }
+            Subject::Undone => format!("steps that followed the error of task `{name}` may have undone earlier ones"),
+            Subject::NewSteps => format!("step `{name}` is new, and may repeat a step that has no match"),
+        }
     }
+
+    /// Adds the facts that the `stopped` requests and the ended job's `steps` give.
+    fn with_detail(self, stopped: &[&Claim], steps: &[Recorded]) -> Self {
+        let name = &self.name;
+        let new = stopped.iter().map(|claim| &claim.request).find(|request| request.task == *name);
+        let old = steps.iter().map(|recorded| &recorded.step).find(|step| step.request.task == *name && step.matters());
+        let detail = match (old, new) {
+            _ if self.subject == Subject::Removed => format!("if it was renamed, keep `{name}=NEW-NAME`"),
+            (Some(old), Some(new)) if old.request.input != new.input => {
+                let hint = |other| format!(", like step `{other}` before; to take that result, keep `{other}={name}`");
+                let hint = shifted_from(steps, new).map(hint).unwrap_or_default();
+                format!("its input was {}, and is now {}{hint}", old.request.input, new.input)
+            }
+            _ => String::new(),
+        };
+        Self { detail, ..self }
+    }
+}
+
+/// The question about the first of the `stopped` requests that is a new step.
+fn about_new_steps(stopped: &[&Claim], reserve: &Reserve) -> Option<Question> {
+    let is_renamed = |claim: &Claim| reserve.unused().any(|(_, step)| reserve.is_renamed_by(step, &claim.request));
+    let is_new = |claim: &&&Claim| claim.step.is_none() && reserve.is_new_step(&claim.request) && !is_renamed(claim);
+    let name = &stopped.iter().find(is_new)?.request.task;
+
+    let unmatched: Vec<&str> = reserve.unmatched_tasks().collect();
+    let more = unmatched.len().saturating_sub(NAMED_MAX);
+    let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+    let named = unmatched[..unmatched.len().min(NAMED_MAX)].join("`, `");
+    let detail = format!("`{named}`{more}; if one was renamed, keep `OLD-NAME={name}`");
+    Some(Question { detail, ..Question::new(Subject::NewSteps, name, unmatched.len() as u64) })
 }
 
 /// The different `names` in the order of their first occurrence, each with its number of occurrences.
@@ -212,16 +293,18 @@ impl Preview {
             machine.open_paths().into_iter().filter(|path| stopped.iter().all(|claim| claim.request.path != *path));
         let running = running.filter_map(|path| machine.asker(&path));
         let running = counted(running.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
-        let is_error = |recorded: &&Recorded| recorded.may_differ && recorded.step.request.kind != RequestKind::Read;
-        let last = used().rfind(is_error).or_else(|| used().rfind(|recorded| recorded.step.matters()));
+        let last =
+            used().rfind(|recorded| recorded.has_failed()).or_else(|| used().rfind(|recorded| recorded.step.matters()));
         let kept = used().filter(|recorded| recorded.step.matters());
         let repeated = steps.iter().filter(|recorded| recorded.is_repeated);
+        let questions = asked.into_iter().map(|((subject, name), count)| Question::new(subject, &name, count));
+        let questions = questions.map(|question| question.with_detail(&stopped, steps));
         let preview = Self {
             kept: counted(kept.map(|recorded| recorded.step.request.task.as_str())),
             kept_later: counted(later.into_iter()),
             repeated: counted(repeated.map(|recorded| recorded.step.request.task.as_str())),
             runs: running.into_iter().map(|(name, _)| name).collect(),
-            questions: asked.into_iter().map(|((subject, name), count)| Question { subject, name, count }).collect(),
+            questions: questions.chain(about_new_steps(&stopped, reserve)).collect(),
             last_task: last.filter(|_| machine.error().is_some()).map(|recorded| recorded.step.request.task.clone()),
         };
         (preview, unused)

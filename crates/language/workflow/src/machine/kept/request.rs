@@ -19,6 +19,15 @@ pub(super) use fleet_journal::kept::{Request, RequestKind};
 
 /// Hexadecimal digits of a digest that a description keeps.
 const DIGITS: usize = 32;
+/// Bytes of a step's input that a description keeps.
+const INPUT_BYTES_MAX: usize = 80;
+
+/// The beginning of `input` as JSON.
+fn excerpt(input: &Val) -> String {
+    let json = input.to_json().to_string();
+    let shown = fleet_core::text::cut(&json, INPUT_BYTES_MAX);
+    if shown.len() < json.len() { format!("{shown}…") } else { json }
+}
 
 fn digest(mut value: Value) -> String {
     value.sort_all_objects();
@@ -172,6 +181,7 @@ impl Machine {
         // These requests may look the same for every item, but the answer for one item is no answer for another.
         let is_per_item = matches!(kind, RequestKind::Approval | RequestKind::Listen | RequestKind::Messages)
             || matches!(kind, RequestKind::Wait | RequestKind::Retry | RequestKind::Timeout);
+        let is_step = self.workflow.has_code() && matches!(kind, RequestKind::Call | RequestKind::Child(..));
         Request {
             task: asker.map(|asker| self.workflow.tasks[asker.task].name.clone()).unwrap_or_default(),
             kind,
@@ -179,6 +189,15 @@ impl Machine {
             items,
             position: digest(json!(position)),
             path: path.clone(),
+            input: asker.filter(|_| is_step).map(|asker| excerpt(&asker.input)).unwrap_or_default(),
+            equal_items: None,
         }
+    }
+
+    /// How often the current items of the loops around `path` occur.
+    pub(super) fn equal_items_at(&self, path: &EffectPath) -> usize {
+        let count =
+            |(_, all, index): (&str, &[Val], usize)| all.iter().filter(|item| Some(*item) == all.get(index)).count();
+        self.loops_around(path).map(count).product()
     }
 }

@@ -6,7 +6,7 @@ use fleet_core::Digest;
 use serde::{Deserialize, Serialize};
 
 use super::request::{Request, RequestKind};
-use super::{Choice, Fate, KeptStep};
+use super::{Choice, Fate, KeptStep, Rule};
 use crate::machine::command::EffectPath;
 
 /// How closely a step resembles a request.
@@ -53,7 +53,7 @@ impl Likeness {
 
     /// A key that is equal for requests which resemble each other in this way.
     fn key(self, request: &Request) -> Digest {
-        let Request { task, kind, content, items, position, path } = request;
+        let Request { task, kind, content, items, position, path, .. } = request;
         let items = &items.join(" ");
         let parts: [&str; 4] = match self {
             Self::Identical => [task, content, items, &path.0],
@@ -107,6 +107,9 @@ pub(in crate::machine) struct Reserve {
     pub(super) is_active: bool,
     /// The value of `now`, if it is a time of the ended job.
     pub(in crate::machine) clock_ms: Option<u64>,
+    /// The rules for this job.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(in crate::machine) rules: BTreeSet<Rule>,
 }
 
 impl Reserve {
@@ -160,6 +163,8 @@ impl Reserve {
         // If another item has made this very request, the data may have moved between the items.
         let has_moved = || self.resembling(request, Likeness::OtherItem).next().is_some();
         let is_possible = !(likeness.is_changed() && (self.doubled.contains(&request.task) || has_moved()));
+        let is_possible =
+            is_possible && !((likeness.is_changed() || likeness == Likeness::Renamed) && self.is_shifted(request));
         let fits = move |step: &KeptStep| {
             let is_harmless = likeness == Likeness::OtherItem && step.fate == Fate::Failed;
             is_possible && (is_harmless || old.iter().all(|item| step.request.items.contains(item)))
@@ -211,9 +216,29 @@ impl Reserve {
             Fate::Ended { .. } | Fate::Failed | Fate::Unsent { .. } => false,
         });
         let Request { task, kind, .. } = &claim.request;
-        let is_unmatched =
-            || claim.step.is_none() && (self.may_be_kept(&claim.request) || self.may_rename(&claim.request));
+        let doubts = [Self::may_be_kept, Self::may_rename, Self::is_shifted, Self::is_new_step];
+        let is_unmatched = || claim.step.is_none() && doubts.iter().any(|doubt| doubt(self, &claim.request));
         is_stopped || !kind.is_harmless() && (self.undecided.contains_key(task) || is_unmatched())
+    }
+
+    /// Whether `request` is a step that the ended job did not have, and may take the place of one that has no match.
+    pub(super) fn is_new_step(&self, request: &Request) -> bool {
+        self.rules.contains(&Rule::AsksAboutNewSteps)
+            && self.unmatched_tasks().next().is_some()
+            && self.unused().all(|(_, step)| step.request.task != request.task)
+    }
+
+    /// The tasks with steps that must not be repeated, and that no request has claimed.
+    pub(super) fn unmatched_tasks(&self) -> impl Iterator<Item = &str> {
+        self.undecided.keys().chain(self.to_keep.keys()).map(String::as_str)
+    }
+
+    /// Whether the operator keeps the step of `request` unseen, but another kept step has had the input that it has now.
+    fn is_shifted(&self, request: &Request) -> bool {
+        let is_other = |number| self.step(number).is_some_and(|step| step.request.task != request.task);
+        self.rules.contains(&Rule::AsksAboutShiftedInputs)
+            && self.to_keep.contains_key(&request.task)
+            && self.resembling(request, Likeness::Renamed).any(is_other)
     }
 
     /// Whether `request` may be that of a finished step under a new name.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::request::Request;
 use super::reserve::{Claim, Likeness, Reserve};
-use super::{Fate, Inherited, KeptStep};
+use super::{Choice, Fate, Inherited, KeptStep, Rule};
 use crate::machine::command::{Command, EffectPath};
 use crate::machine::event::{ErrorObject, Event};
 use crate::machine::state::Purpose;
@@ -28,14 +28,14 @@ impl Machine {
         self.state.reserve.as_ref()?.first_number
     }
 
-    /// Adds the content of an [`Event::Kept`] to the reserve.
+    /// Adds the content of an [`Event::Kept`] to the reserve, and returns that.
     pub(in crate::machine) fn keep(
         &mut self,
         steps: &[KeptStep],
         inserted: &[String],
         items: &[String],
         first_number: Option<u64>,
-    ) {
+    ) -> &mut Reserve {
         let reserve = self.state.reserve.get_or_insert_default();
         steps.iter().for_each(|step| reserve.push(step.clone()));
         reserve.inserted.extend(inserted.iter().cloned());
@@ -43,6 +43,12 @@ impl Machine {
         reserve.doubled.extend(inserted.iter().filter(is_doubled).cloned());
         reserve.old_items.extend(items.iter().cloned());
         reserve.first_number = reserve.first_number.or(first_number);
+        reserve
+    }
+
+    /// Whether this job continues another one with `rule`.
+    pub(in crate::machine) fn has_rule(&self, rule: Rule) -> bool {
+        self.state.reserve.as_ref().is_some_and(|reserve| reserve.rules.contains(&rule))
     }
 
     /// The results at the beginning of the journal have been applied. Returns whether the job has a reserve.
@@ -85,6 +91,7 @@ impl Machine {
                 if let Some(reserve) = &mut self.state.reserve {
                     reserve.clock_ms = Some(at_ms);
                 }
+                let at_ms = if self.has_rule(Rule::FollowsTimeBack) { at_ms.min(self.state.now_ms) } else { at_ms };
                 take(self, number, &event.moved(&path, at_ms));
             }
         }
@@ -135,9 +142,18 @@ impl Machine {
         }
     }
 
-    /// A listener takes only events that pass its filter, and never reads backwards.
+    /// Whether the step `number` can answer `request`. A listener takes only events that pass its filter, and never reads backwards.
     fn can_use(&self, request: &Request, reserve: &Reserve, number: usize) -> bool {
-        let Some(KeptStep { fate: Fate::Ended { events, .. }, .. }) = reserve.step(number) else { return true };
+        let Some(step @ KeptStep { fate: Fate::Ended { events, .. }, .. }) = reserve.step(number) else { return true };
+        // If some of several equal items were removed, the remaining one may be the one that has not finished.
+        if let Some(before) = step.request.equal_items
+            && step.choice != Some(Choice::Keep)
+            && step.request.position != request.position
+            && self.equal_items_at(&request.path) < before
+        {
+            return false;
+        }
+
         match events.first() {
             Some(Event::EventReceived { position, cloud_event, .. }) => {
                 self.wants(&request.path, *position, cloud_event)

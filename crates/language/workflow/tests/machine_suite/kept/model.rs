@@ -230,7 +230,7 @@ fn check(seed: u64, change: Change) -> usize {
         let (ended, id, mut choices) = (format!("job{number}"), format!("job{}", number + 1), Choices::new());
         let new = Job { workflow: Arc::clone(&changed), input: input.clone(), journal: Vec::new() };
         while let Some(question) = world.plan(&ended, &id, new.clone(), &choices).first() {
-            asked += 1;
+            asked += usize::from(question.subject != Subject::KeptApproval);
             assert_eq!(choices.insert(question.id(), world.choose(question)), None, "{question:?} is asked twice");
         }
         end = world.run(&id, usize::MAX);
