@@ -294,6 +294,44 @@ async fn failed_child_job_is_continued_with_its_parent() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn payment_that_was_made_by_hand_is_not_sent_again() {
+    let cluster = Cluster::start("op-by-hand", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let (service, url) = Service::start().await;
+    service.ledger().broken.insert("pay".to_owned());
+    deploy(&operator, &document("pay", "1.0.0", &json!([call("pay", &format!("{url}/pay"))]))).await;
+    let payment =
+        json!({ "payment": { "run": { "workflow": { "namespace": "shop", "name": "pay", "version": "1.0.0" } } } });
+    let order = document("order", "1.0.0", &json!([payment, call("mail", &format!("{url}/mail"))]));
+    let parent = operator.submit(order.to_string().as_bytes()).await;
+    until_state(&operator, &parent, &["failed"]).await;
+    let child = text(&operator.json(&words("job list --workflow shop/pay")).await["jobs"][0]["jobId"]);
+    operator.must(&["deadletter", "resolve", &child, "--note", "paid by hand"]).await;
+    service.ledger().broken.clear();
+
+    // A fleet that has imported the jobs knows the decision too.
+    let folder = cluster.root().join("backups").display().to_string();
+    operator.must(&["backup", "create", "--to", &folder, "--no-encrypt"]).await;
+    let other = Cluster::start("op-by-hand-import", 1, 4).await;
+    let importer = Operator::at(other.nodes[0].endpoint());
+    deploy(&importer, &document("pay", "1.0.0", &json!([call("pay", &format!("{url}/pay"))]))).await;
+    importer.until_accepted(&["backup", "restore", &folder, "--yes"]).await;
+
+    for operator in [&operator, &importer] {
+        for (job, choice) in [(&parent, "--keep payment:resolved"), (&child, "--again job:resolved")] {
+            let refused = operator.run(&["job", "retry", job, "--from", "failed-task"]).await;
+            assert!(refused.stderr.contains("paid by hand") && refused.stderr.contains(choice), "{refused:#?}");
+        }
+    }
+    let misspelled = operator.run(&["job", "retry", &parent, "--keep", "paymnet"]).await;
+    assert!(misspelled.stderr.contains("The open choices are `payment:resolved`"), "{misspelled:#?}");
+
+    operator.must(&["job", "retry", &parent, "--keep", "payment:resolved"]).await;
+    retry_completes(&operator, &parent).await;
+    assert_eq!((service.count("pay"), service.count("mail")), (0, 1));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn child_jobs_in_a_loop_continue_once_in_the_latest_version() {
     let cluster = Cluster::start("op-children", 1, 4).await;
     let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);

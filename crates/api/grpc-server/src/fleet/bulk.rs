@@ -89,7 +89,8 @@ impl FleetService {
         purpose: Purpose,
     ) -> Result<v1::ChangeJobsResponse, Error> {
         check(&request)?;
-        let retry = retry_order(&request, purpose)?;
+        let mut retry = retry_order(&request, purpose)?;
+        retry.is_for_one_job = request.jobs.len() == 1;
         if let Some(options) = request.retry.as_ref().filter(|options| !options.new_job_id.is_empty()) {
             return self.retry_named(&request.jobs, new_job(&options.new_job_id)?, retry).await;
         }

@@ -6,6 +6,7 @@ mod correction;
 mod drafts;
 pub(super) mod order;
 mod planning;
+mod resolutions;
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -19,6 +20,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{JobState, ResolutionKind};
 use fleet_store::state::listing::listed;
 use fleet_store::state::{jobs as state, queues};
+use fleet_workflow::machine::kept::Choice;
 
 use self::correction::NewJob;
 use self::drafts::{NewJournal, draft_plan};
@@ -92,7 +94,10 @@ impl FleetService {
         let rows = self.jobs.rows(&reader, ended)?;
         // The new job also takes the place of that retry, or both could be continued.
         let last = Some(last).filter(|_| last_state.is_some_and(|state| state.is_ended()));
+        let decision = last.map(|last| resolutions::decision(&reader, last)).transpose()?.flatten();
+        let decision = decision.filter(|_| order.choices.get(resolutions::OWN) != Some(&Choice::Again));
         drop(reader);
+
         self.check_retry(id, &rows, order)?;
         let new = self.new_job(&rows, new_job, order).await?;
         let Planned { mut plan, continuation } = match order.start == Start::Beginning && !order.is_preview {
@@ -106,6 +111,14 @@ impl FleetService {
             },
         };
         plan.job_id = ended.as_bytes().to_vec();
+        if let Some(choice) = decision.as_ref().and_then(resolutions::about_job) {
+            let has_only_choices = plan.refusal.is_empty() || plan.next_step.is_empty();
+            plan.choices.insert(0, choice);
+            if has_only_choices {
+                plan.refusal = fleet_protocol::retries::open_choices(&plan.choices);
+            }
+        }
+
         if order.is_preview || !plan.refusal.is_empty() {
             return Ok(Retried { plan, is_new: false });
         }

@@ -40,6 +40,8 @@ pub(crate) struct RetryOrder {
     pub(super) choices: Choices,
     /// Whether to plan the retry without creating a job.
     pub(crate) is_preview: bool,
+    /// Whether it names one job. Choices for many jobs need not fit each of them.
+    pub(crate) is_for_one_job: bool,
 }
 
 pub(super) fn refused(message: impl std::fmt::Display) -> Error {
@@ -62,7 +64,15 @@ fn json_of(what: &str, json: &[u8]) -> Result<Option<Value>, Error> {
 impl RetryOrder {
     /// An order without corrections and choices.
     pub(crate) fn plain(start: Start) -> Self {
-        Self { start, version: None, input: None, input_patch: None, choices: Choices::new(), is_preview: false }
+        Self {
+            start,
+            version: None,
+            input: None,
+            input_patch: None,
+            choices: Choices::new(),
+            is_preview: false,
+            is_for_one_job: false,
+        }
     }
 
     /// The order in `options`.
@@ -83,6 +93,7 @@ impl RetryOrder {
             input_patch: json_of("the patch of the input", &options.input_patch)?,
             choices: keep.chain(options.again.iter().map(|id| (id.clone(), Choice::Again))).collect(),
             is_preview,
+            is_for_one_job: false,
         })
     }
 

@@ -1,12 +1,13 @@
 //! Plans a retry that keeps finished work: reads the journals of the ended job and of its unfinished child jobs, and lets
 //! the interpreter decide what each new job keeps.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::limits::{CONTINUED_JOURNAL_BYTES_MAX, CONTINUED_RECORDS_MAX};
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::TEAMS_VERSION;
+use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::read_failed;
 use fleet_store::record::{EXTERNAL_TAG, Ending, JobState};
 use fleet_store::state::{jobs as state, schedules};
@@ -17,11 +18,13 @@ use fleet_workflow::machine::event::{ErrorObject, Event};
 use fleet_workflow::machine::kept::{
     Choice, Choices, EffectKey, History, Inherited, Plan, Preview, Question, UnfinishedChild,
 };
+use serde_json::Value;
 
 use super::super::FleetService;
 use super::correction::{NewJob, Program};
 use super::drafts::{NewJournal, draft_plan};
 use super::order::{RetryOrder, Start};
+use super::resolutions;
 use super::{LOOK_EVERY, retries_of};
 use crate::jobs::Rows;
 use crate::tasks::with_big_stack;
@@ -61,6 +64,8 @@ struct Planning<'a> {
     root: JobId,
     view: v1::RetryPlan,
     children: Vec<NewJournal>,
+    /// The ids among the operator's choices that belong to no job so far.
+    unknown_choices: BTreeSet<&'a str>,
 }
 
 /// A new job and the ended one that it continues.
@@ -86,6 +91,11 @@ impl Pair<'_> {
         self.above.iter().map(|above| format!("{above}/")).collect()
     }
 
+    /// The id of the choice about an operator's decision on `child`.
+    fn resolution_choice(&self, child: &UnfinishedChild) -> String {
+        format!("{}{}{}", self.prefix(), child.task, resolutions::ENDING)
+    }
+
     /// Its part of `all` choices.
     fn choices(&self, all: &Choices) -> Choices {
         let prefix = self.prefix();
@@ -107,6 +117,19 @@ fn cannot_continue(id: JobId, reason: impl std::fmt::Display) -> Error {
     ))
 }
 
+fn no_such_choice(id: JobId, unknown: &str, open: &[v1::RetryChoice]) -> Error {
+    let ids: Vec<&str> = open.iter().map(|choice| choice.id.as_str()).collect();
+    let next_step = match ids.is_empty() {
+        true => "Remove it: no further choice is needed.".to_owned(),
+        false => format!("The open choices are `{}`.", ids.join("`, `")),
+    };
+    Error::new(
+        ErrorKind::InvalidInput,
+        format!("cannot continue job {id}: `{unknown}` is none of its tasks or choices"),
+    )
+    .with_next_step(next_step)
+}
+
 impl FleetService {
     /// Plans the job `new`, which retries the job with `rows`.
     pub(super) async fn plan_retry(&self, rows: &Rows, new: &NewJob, order: &RetryOrder) -> Result<Planned, Error> {
@@ -114,8 +137,12 @@ impl FleetService {
         let program = new.corrected.clone().unwrap_or_else(|| old.clone());
         let pair = Pair { ended: rows, job, program, start: order.start.clone(), above: Vec::new(), is_reached: true };
         let view = Planned::from_beginning(new).plan;
-        let mut planning = Planning { service: self, order, root: job, view, children: Vec::new() };
+        let unknown_choices = order.choices.keys().map(String::as_str).filter(|id| *id != resolutions::OWN).collect();
+        let mut planning = Planning { service: self, order, root: job, view, children: Vec::new(), unknown_choices };
         let planned = planning.job(&pair).await?;
+        if let Some(unknown) = planning.unknown_choices.first().filter(|_| order.is_for_one_job) {
+            return Err(no_such_choice(rows.id, unknown, &planning.view.choices));
+        }
         if !planning.view.choices.is_empty() && planning.view.refusal.is_empty() {
             planning.view.refusal = fleet_protocol::retries::open_choices(&planning.view.choices);
         }
@@ -205,7 +232,15 @@ impl Planning<'_> {
             Ok::<_, String>(history)
         });
         let mut history = read.await?.map_err(|reason| cannot_continue(id, reason))?;
+        if state::site(&service.site.reader()?).map_err(read_failed)?.gate < TIME_VERSION {
+            history.limit_to_earlier_release();
+        }
+
         let new = service.machine(pair.job, pair.program.clone()).await?;
+        let prefix = pair.prefix();
+        let is_own = |id: &str| history.knows_choice(&new, id.strip_suffix(resolutions::ENDING).unwrap_or(id));
+        self.unknown_choices.retain(|id| !id.strip_prefix(&prefix).is_some_and(is_own));
+
         let (mut plan, children) = loop {
             if self.order.version.as_deref() == Some(LATEST) {
                 history.release_versions();
@@ -213,7 +248,7 @@ impl Planning<'_> {
             let (machine, choices) = (new.clone(), pair.choices(&self.order.choices));
             let plan;
             (plan, history) = with_big_stack(id, move || (history.plan(&machine, &choices), history)).await?;
-            if let Some(children) = self.children_of(&plan, &mut history).await? {
+            if let Some(children) = self.children_of(pair, &plan, &mut history).await? {
                 break (plan, children);
             }
         };
@@ -230,7 +265,12 @@ impl Planning<'_> {
 
     /// The unfinished child jobs of `plan`. `None` if some have completed after all: then `history` has their results, and
     /// needs another plan.
-    async fn children_of(&self, plan: &Plan, history: &mut History) -> Result<Option<Vec<Option<Rows>>>, Error> {
+    async fn children_of(
+        &self,
+        parent: &Pair<'_>,
+        plan: &Plan,
+        history: &mut History,
+    ) -> Result<Option<Vec<Option<Rows>>>, Error> {
         let (mut children, mut has_results) = (Vec::new(), false);
         for child in &plan.children {
             let ended = self.service.ended_child(child).await?;
@@ -242,6 +282,12 @@ impl Planning<'_> {
                 let output = serde_json::from_slice(&self.service.jobs.contents().read(output).await?)
                     .map_err(|source| Error::new(ErrorKind::Internal, "read a job's output").with_source(source))?;
                 history.child_completed(&child.job, &rows.id.to_string(), &rows.spec.workflow.version, &output);
+                has_results = true;
+            } else if let Some(rows) = &ended
+                && self.order.choices.get(&parent.resolution_choice(child)) == Some(&Choice::Keep)
+                && resolutions::decision(&self.service.site.reader()?, rows.id)?.is_some()
+            {
+                history.child_completed(&child.job, &rows.id.to_string(), &rows.spec.workflow.version, &Value::Null);
                 has_results = true;
             }
             children.push(ended);
@@ -257,6 +303,14 @@ impl Planning<'_> {
         child: &UnfinishedChild,
         ended: &Rows,
     ) -> Result<Inherited, Error> {
+        let id = parent.resolution_choice(child);
+        if let Some(decision) = resolutions::decision(&self.service.site.reader()?, ended.id)?
+            && !self.order.choices.contains_key(&id)
+            && self.view.choices.iter().all(|known| known.id != id)
+        {
+            self.view.choices.push(resolutions::about_child(id, &parent.named(&child.task), ended.id, &decision));
+        }
+
         let version = match &child.workflow.version {
             Some(named) if child.has_other_version => named.as_str(),
             None if child.has_other_version || self.order.version.as_deref() == Some(LATEST) => LATEST,
