@@ -49,12 +49,12 @@ fn note_of(row: usize) -> String {
     format!("{row:06} {}", "n".repeat(186))
 }
 
-async fn rows(extract::Path(count): extract::Path<usize>) -> axum::Json<Value> {
+async fn rows(extract::Path(count): extract::Path<usize>) -> fleet_fixtures::Json<Value> {
     let row = |id: usize| {
         json!({"id": id, "name": format!("Customer {id} North"), "mail": format!("c{id}@example.com"), "amount": id * 3,
             "paid": true, "note": note_of(id)})
     };
-    axum::Json((0..count).map(row).collect())
+    fleet_fixtures::Json((0..count).map(row).collect())
 }
 
 async fn page(State(hang): State<Hang>, extract::Path(number): extract::Path<usize>) -> impl IntoResponse {
@@ -72,9 +72,9 @@ async fn file(extract::Path(pieces): extract::Path<usize>) -> Body {
     Body::from_stream(stream::repeat(Ok::<_, Infallible>(piece)).take(pieces))
 }
 
-async fn count_bytes(body: Body) -> axum::Json<usize> {
+async fn count_bytes(body: Body) -> fleet_fixtures::Json<usize> {
     let lengths = body.into_data_stream().map(|chunk| chunk.expect("the upload is whole").len());
-    axum::Json(lengths.fold(0, |sum, length| async move { sum + length }).await)
+    fleet_fixtures::Json(lengths.fold(0, |sum, length| async move { sum + length }).await)
 }
 
 /// Starts the server of the jobs, and returns its address.

@@ -36,16 +36,16 @@ async fn page(
     State(pages): State<Pages>,
     Path(number): Path<u64>,
     headers: HeaderMap,
-) -> (StatusCode, axum::Json<Value>) {
+) -> (StatusCode, fleet_fixtures::Json<Value>) {
     let key = headers["idempotency-key"].to_str().expect("it is text").to_owned();
     pages.seen.lock().expect("no thread has panicked").entry(number).or_default().push(key);
     if number == TROUBLED && !pages.troubled.send_replace(true) {
         if pages.hangs {
             std::future::pending::<()>().await;
         }
-        return (StatusCode::SERVICE_UNAVAILABLE, axum::Json(Value::Null));
+        return (StatusCode::SERVICE_UNAVAILABLE, fleet_fixtures::Json(Value::Null));
     }
-    (StatusCode::OK, axum::Json(json!({"number": number, "text": "x".repeat(PAGE_BYTES)})))
+    (StatusCode::OK, fleet_fixtures::Json(json!({"number": number, "text": "x".repeat(PAGE_BYTES)})))
 }
 
 async fn serve(routes: Router) -> String {

@@ -99,7 +99,7 @@ async fn take(
     Path(step): Path<String>,
     Query(query): Query<BTreeMap<String, String>>,
     headers: HeaderMap,
-) -> axum::Json<serde_json::Value> {
+) -> fleet_fixtures::Json<serde_json::Value> {
     let node = query.get("node").or_else(|| log.names.get(&from.ip())).cloned().unwrap_or_default();
     let position = note(&log, &step, node, &headers);
     let delay_ms = query.get("ms").and_then(|ms| ms.parse().ok()).unwrap_or(0);
@@ -107,7 +107,7 @@ async fn take(
     if let Some(request) = log.requests.lock().unwrap_or_else(PoisonError::into_inner).get_mut(position) {
         request.answered = Some(Instant::now());
     }
-    axum::Json(serde_json::json!({ "step": step, "position": position }))
+    fleet_fixtures::Json(serde_json::json!({ "step": step, "position": position }))
 }
 
 async fn fail(State(log): State<Arc<Log>>, Path(step): Path<String>, headers: HeaderMap) -> StatusCode {

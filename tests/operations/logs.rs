@@ -36,7 +36,12 @@ impl Collector {
         (collector, format!("http://{address}"))
     }
 
-    async fn accept(State(own): State<Arc<Self>>, uri: Uri, headers: HeaderMap, body: axum::Json<Value>) -> StatusCode {
+    async fn accept(
+        State(own): State<Arc<Self>>,
+        uri: Uri,
+        headers: HeaderMap,
+        body: fleet_fixtures::Json<Value>,
+    ) -> StatusCode {
         if own.is_down.load(Ordering::Relaxed) || headers.get("x-key").is_none_or(|key| key != "hunter2") {
             return StatusCode::SERVICE_UNAVAILABLE;
         }

@@ -6,10 +6,11 @@ mod generated;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
+use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
-use axum::{Json, Router};
+use fleet_fixtures::Json;
 use serde_json::{Value, json};
 
 use self::generated::{CAUGHT, CHANGES, Change, Generated, Random};

@@ -30,7 +30,7 @@ fn shell(command: &str, secret: &str) -> Value {
 
 /// Starts a server with an order at `/order`, which repeats the credentials at `/echo`. Returns its address.
 async fn start_shop() -> String {
-    let order = async || axum::Json(json!({"qty": 5432, "id": "A-154321", "next": "/orders/billing/2"}));
+    let order = async || fleet_fixtures::Json(json!({"qty": 5432, "id": "A-154321", "next": "/orders/billing/2"}));
     let echo = async |headers: HeaderMap| headers["authorization"].as_bytes().to_vec();
     let routes = axum::Router::new().route("/order", axum::routing::get(order)).fallback(echo);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port is free");

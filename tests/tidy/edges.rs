@@ -247,7 +247,7 @@ pub(crate) const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("tonic", GRPC_USERS),
     ("ractor", &["node"]),
     ("ractor_cluster", &["node"]),
-    ("axum", &["http-server", "listener", "rest", "ui", "grpc-server", "fleetd", "fleet-tools"]),
+    ("axum", &["http-server", "listener", "rest", "ui", "grpc-server", "fleetd", "fleet-tools", "fixtures"]),
     ("maud", &["ui"]),
     ("metrics-exporter-prometheus", &["http-server", "fleetd"]),
     ("tracing-subscriber", &["logs", "fleetd", "fleetctl"]),

@@ -1,11 +1,9 @@
 //! Makes a large record of a journal fit into a response: as several parts, or as an outline.
 
-use std::collections::BTreeMap;
-
 use fleet_core::limits::EARLY_RESULT_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
+use fleet_workflow::json_text::JsonText;
 use serde_json::json;
-use serde_json::value::{RawValue, to_raw_value};
 
 /// Most bytes of one event in a response.
 const PART_BYTES_MAX: usize = 3 * 1024 * 1024;
@@ -32,19 +30,23 @@ pub(crate) fn outline(event: Vec<u8>) -> Result<Vec<u8>, Error> {
     if event.len() <= EARLY_RESULT_BYTES_MAX {
         return Ok(event);
     }
-    let failed = |source| Error::new(ErrorKind::Internal, "read a record of a journal").with_source(source);
-    let mut members: BTreeMap<&str, Box<RawValue>> = serde_json::from_slice(&event).map_err(failed)?;
-    for (name, value) in members.iter_mut().filter(|(_, value)| value.get().len() > EARLY_RESULT_BYTES_MAX) {
-        let text = format!("({} bytes; `fleetctl job journal` shows them)", value.get().len());
+
+    let failed = || Error::new(ErrorKind::Internal, "read a record of a journal");
+    let text = std::str::from_utf8(&event).map_err(|source| failed().with_source(source))?;
+    let shorten = |(name, value): (String, JsonText<'_>)| {
+        let bytes = value.get().len();
+        let text = format!("({bytes} bytes; `fleetctl job journal` shows them)");
         // An error is never that large.
-        let replaced = match *name {
-            "outcome" => json!({ "ok": text }),
-            "state" => json!(text),
-            _ => continue,
+        let value = match name.as_str() {
+            "outcome" if bytes > EARLY_RESULT_BYTES_MAX => json!({ "ok": text }).to_string(),
+            "state" if bytes > EARLY_RESULT_BYTES_MAX => json!(text).to_string(),
+            _ => value.get().to_owned(),
         };
-        *value = to_raw_value(&replaced).map_err(failed)?;
-    }
-    serde_json::to_vec(&members).map_err(failed)
+        format!("{}:{value}", json!(name))
+    };
+    let members: Vec<String> =
+        JsonText::new(text).map_err(|source| failed().with_source(source))?.members().map(shorten).collect();
+    Ok(format!("{{{}}}", members.join(",")).into_bytes())
 }
 
 #[cfg(test)]

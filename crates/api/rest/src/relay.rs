@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::{Json, Router};
 use fleet_core::{Error, ErrorKind};
 use fleet_http_server::session::{SESSION, cookie, is_same, protected, takes_cookies};
 use fleet_http_server::{Bounds, problem};
@@ -113,7 +113,8 @@ impl Relay {
         let path = request.uri().path().strip_prefix(PREFIX).unwrap_or_default().to_owned();
         if request.method() == Method::POST && path == "/auth/logout" {
             self.has_ended.store(true, Ordering::Relaxed);
-            return Ok(Json(Caller::from(&self.client.get_caller(v1::GetCallerRequest {}).await?)).into_response());
+            let caller = Caller::from(&self.client.get_caller(v1::GetCallerRequest {}).await?);
+            return Ok(fleet_http_server::json(StatusCode::OK, &caller));
         }
         if request.method() == Method::POST && request.uri().path() == SIGN_OUT {
             self.has_ended.store(true, Ordering::Relaxed);

@@ -11,10 +11,10 @@ mod viewer;
 
 use std::sync::Arc;
 
+use axum::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::{Extension, Json};
 use fleet_core::{Error, ErrorKind};
 use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
@@ -58,7 +58,10 @@ pub(crate) fn routes(documents: Arc<dyn Documents>) -> Routes {
 
 /// A response in the format of Demon.
 fn reply(result: Result<Value, Error>) -> Response {
-    let response = result.map_or_else(|error| fleet_http_server::failed(&error), |body| Json(body).into_response());
+    let response = result.map_or_else(
+        |error| fleet_http_server::failed(&error),
+        |body| fleet_http_server::json(axum::http::StatusCode::OK, &body),
+    );
     let headers = [("x-demon-api-version", "v1"), ("x-content-type-options", "nosniff")];
     (headers, response).into_response()
 }

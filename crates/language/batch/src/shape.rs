@@ -1,8 +1,8 @@
 //! Recognizes the format of data by its first lines.
 
 use fleet_core::Error;
+use fleet_workflow::json_text::JsonText;
 use fleet_workflow::source::{self, Content};
-use serde_json::value::RawValue;
 
 use crate::options::unreadable;
 use crate::rows::SEPARATORS;
@@ -92,7 +92,7 @@ pub(crate) fn has_content(line: &str) -> bool {
 }
 
 fn is_json(line: &str) -> bool {
-    serde_json::from_str::<&RawValue>(line).is_ok()
+    JsonText::new(line).is_ok()
 }
 
 /// Whether `line` begins with the name of a column as databases write it, such as `[Order ID]`.
@@ -117,7 +117,7 @@ fn follows_damaged_line(text: &str, first: &str, options: &Options) -> bool {
     let joined = format!("{}\n{}", without_comment(first), lines.join("\n"));
     lines.iter().any(|line| line.starts_with('{') && is_json(line))
         && !lines.iter().any(|line| line.starts_with(['}', ']']))
-        && serde_json::from_str::<&RawValue>(&joined).is_err_and(|error| !error.is_eof())
+        && JsonText::new(&joined).is_err_and(|error| !error.is_eof())
         && source::read_json(text.as_bytes()).is_err()
 }
 

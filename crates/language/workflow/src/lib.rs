@@ -10,6 +10,7 @@ pub mod explain;
 pub mod expr;
 pub mod hosts;
 pub mod http_date;
+pub mod json_text;
 pub mod machine;
 pub mod openapi;
 pub mod problem;

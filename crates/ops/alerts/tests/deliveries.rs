@@ -188,7 +188,7 @@ async fn refused_routing_key_is_a_fault_of_the_settings() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let url: reqwest::Url = format!("http://{}", listener.local_addr().expect("an address")).parse().expect("a URL");
     // It refuses each event with the text of its key.
-    let refuse = |axum::Json(event): axum::Json<serde_json::Value>| async move {
+    let refuse = |fleet_fixtures::Json(event): fleet_fixtures::Json<serde_json::Value>| async move {
         (StatusCode::BAD_REQUEST, event["routing_key"].as_str().unwrap_or_default().to_owned())
     };
     tokio::spawn(async move { axum::serve(listener, Router::new().route("/", post(refuse))).await });

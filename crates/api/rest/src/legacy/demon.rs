@@ -8,9 +8,8 @@ pub(super) mod runs;
 pub(super) mod streams;
 mod timeline;
 
-use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use fleet_contracts::graph::Code;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::{Approval, Job};
@@ -36,7 +35,7 @@ pub(super) fn other_version(headers: &HeaderMap) -> Option<Response> {
     let requested = headers.get(VERSION_HEADER).filter(|version| *version != VERSION)?.to_str().ok();
     let body =
         json!({ "error": "unsupported API version", "requested_version": requested, "supported_versions": [VERSION] });
-    Some((StatusCode::NOT_ACCEPTABLE, Json(body)).into_response())
+    Some(fleet_http_server::json(StatusCode::NOT_ACCEPTABLE, &body))
 }
 
 /// The response with the version of the API.
@@ -54,8 +53,8 @@ pub(super) fn finish(reply: Reply) -> Response {
 pub(super) fn finish_with_code(reply: Reply) -> Response {
     finish(reply.or_else(|error| {
         let (code, message) = Code::split(&error);
-        let body = Json(json!({ "error": message, "code": code, "next_step": error.next_step }));
-        Ok((fleet_http_server::failed(&error).status(), body).into_response())
+        let body = json!({ "error": message, "code": code, "next_step": error.next_step });
+        Ok(fleet_http_server::json(fleet_http_server::failed(&error).status(), &body))
     }))
 }
 

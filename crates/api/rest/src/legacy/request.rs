@@ -2,9 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use axum::Json;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::{Job, Jobs};
 use fleet_protocol::pb::v1;
@@ -161,7 +160,7 @@ pub(super) fn ok(body: impl Serialize) -> Reply {
 }
 
 pub(super) fn reply(status: StatusCode, body: impl Serialize) -> Reply {
-    Ok((status, Json(body)).into_response())
+    Ok(fleet_http_server::json(status, &body))
 }
 
 pub(super) fn invalid(message: impl Into<String>) -> Error {

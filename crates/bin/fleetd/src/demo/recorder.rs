@@ -93,5 +93,5 @@ async fn take(
     shared.note(&step, &key, |seen| seen.started += 1);
     tokio::time::sleep(delay).await;
     shared.note(&step, &key, |seen| seen.answered += 1);
-    axum::Json(serde_json::json!({ "step": step, "done": true }))
+    fleet_http_server::json(axum::http::StatusCode::OK, &serde_json::json!({ "step": step, "done": true }))
 }

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use serde::Deserialize;
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 use super::body;
 use super::document::{Document, Members, json_of, parse};
@@ -13,6 +12,7 @@ use super::source::{items, says, text};
 use super::style::plain;
 use super::{Body, Notation, Operation, Parameter, Place};
 use crate::dsl::suggest::suggestion;
+use crate::json_text::JsonText;
 
 /// The keys of a path that are operations.
 const METHODS: [&str; 8] = ["get", "put", "post", "delete", "options", "head", "patch", "trace"];
@@ -77,7 +77,7 @@ fn find<'a>(document: &Document<'a>, id: &str) -> Result<Found<'a>, String> {
         #[serde(borrow, rename = "operationId")]
         id: Option<Cow<'a, str>>,
     }
-    let name = |operation: &'a RawValue| serde_json::from_str::<Named<'_>>(operation.get()).ok()?.id;
+    let name = |operation: JsonText<'a>| serde_json::from_str::<Named<'_>>(operation.get()).ok()?.id;
     let mut known = Vec::new();
     for (path, item) in Members::of(document.root().get("paths").ok_or("it has no `paths`")?) {
         let item = Members::of(document.follow_raw(item)?);

@@ -2,16 +2,14 @@
 //! memory than its text.
 
 use std::borrow::Cow;
-use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 use super::FORMATS_SINCE;
 use super::source::{REFERENCES_MAX, text};
 use super::yaml;
 use crate::expr::uri::decode;
+use crate::json_text::JsonText;
 
 /// Largest part of a document that is parsed, bytes of JSON. An operation with all its schemas has a few hundred KiB.
 const PART_BYTES_MAX: usize = 4 << 20;
@@ -26,15 +24,15 @@ pub(super) fn json_of(document: &[u8]) -> Result<Cow<'_, str>, String> {
 }
 
 /// An object whose values are not parsed, in the order of the document.
-pub(super) struct Members<'a>(Vec<(String, &'a RawValue)>);
+pub(super) struct Members<'a>(Vec<(String, JsonText<'a>)>);
 
 impl<'a> Members<'a> {
     /// The members of a value; none if it is no object.
-    pub(super) fn of(value: &'a RawValue) -> Self {
-        serde_json::from_str(value.get()).unwrap_or(Self(Vec::new()))
+    pub(super) fn of(value: JsonText<'a>) -> Self {
+        Self(value.members().collect())
     }
 
-    pub(super) fn get(&self, key: &str) -> Option<&'a RawValue> {
+    pub(super) fn get(&self, key: &str) -> Option<JsonText<'a>> {
         self.0.iter().find(|(name, _)| name == key).map(|(_, value)| *value)
     }
 
@@ -45,35 +43,11 @@ impl<'a> Members<'a> {
 }
 
 impl<'a> IntoIterator for Members<'a> {
-    type Item = (String, &'a RawValue);
+    type Item = (String, JsonText<'a>);
     type IntoIter = std::vec::IntoIter<Self::Item>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.0.into_iter()
-    }
-}
-
-impl<'de> Deserialize<'de> for Members<'de> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Entries;
-
-        impl<'de> Visitor<'de> for Entries {
-            type Value = Members<'de>;
-
-            fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-                formatter.write_str("an object")
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-                let mut members = Vec::new();
-                while let Some(member) = map.next_entry()? {
-                    members.push(member);
-                }
-                Ok(Members(members))
-            }
-        }
-
-        deserializer.deserialize_map(Entries)
     }
 }
 
@@ -87,8 +61,8 @@ pub(super) struct Document<'a> {
 impl<'a> Document<'a> {
     /// Reads a document from its JSON text, for a job that is pinned to the version `interpreter`.
     pub(super) fn read(json: &'a str, interpreter: u32) -> Result<Self, String> {
-        let root = serde_json::from_str(json).map_err(|error| format!("it is not valid JSON: {error}"))?;
-        Ok(Self { root, is_for_older: interpreter < FORMATS_SINCE })
+        let root = JsonText::new(json).map_err(|error| format!("it is not valid JSON: {error}"))?;
+        Ok(Self { root: Members::of(root), is_for_older: interpreter < FORMATS_SINCE })
     }
 
     /// The members of the document's root.
@@ -113,7 +87,7 @@ impl<'a> Document<'a> {
     }
 
     /// As [`Self::follow`], for a value that is not parsed.
-    pub(super) fn follow_raw(&self, mut value: &'a RawValue) -> Result<&'a RawValue, String> {
+    pub(super) fn follow_raw(&self, mut value: JsonText<'a>) -> Result<JsonText<'a>, String> {
         for _ in 0..REFERENCES_MAX {
             let Some(reference) = Members::of(value).get("$ref") else { return Ok(value) };
             value = self.find(parse(reference)?.as_str().unwrap_or_default())?;
@@ -121,25 +95,25 @@ impl<'a> Document<'a> {
         Err("its references go round in a circle".to_owned())
     }
 
-    fn find(&self, reference: &str) -> Result<&'a RawValue, String> {
+    fn find(&self, reference: &str) -> Result<JsonText<'a>, String> {
         let found =
             reference.strip_prefix("#/").and_then(|pointer| self.at(pointer).or_else(|| self.at(&decode(pointer))));
         found.ok_or_else(|| format!("it refers to `{reference}`, which is not in the document"))
     }
 
     /// The value at a JSON pointer without its first slash.
-    pub(super) fn at(&self, pointer: &str) -> Option<&'a RawValue> {
+    pub(super) fn at(&self, pointer: &str) -> Option<JsonText<'a>> {
         let mut keys = pointer.split('/').map(|key| key.replace("~1", "/").replace("~0", "~"));
         let first = self.root.get(&keys.next()?)?;
         keys.try_fold(first, |value, key| match value.get().starts_with('[') {
-            true => serde_json::from_str::<Vec<&RawValue>>(value.get()).ok()?.get(key.parse::<usize>().ok()?).copied(),
+            true => value.items().nth(key.parse().ok()?),
             false => Members::of(value).get(&key),
         })
     }
 }
 
 /// Parses a part of a document.
-pub(super) fn parse(part: &RawValue) -> Result<Value, String> {
+pub(super) fn parse(part: JsonText<'_>) -> Result<Value, String> {
     if part.get().len() > PART_BYTES_MAX {
         return Err(format!("a part of it that the operation needs has more than {PART_BYTES_MAX} bytes"));
     }

@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use axum::Router;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Redirect;
 use axum::routing::post;
-use axum::{Json, Router};
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_effects::SecretService;
+use fleet_fixtures::Json;
 use fleet_secrets::vault::{Credential, Login, Vault, VaultSettings};
 use futures_util::future::join_all;
 use serde_json::json;

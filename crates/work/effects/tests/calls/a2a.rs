@@ -1,10 +1,11 @@
 //! Calls to an agent, by its card or its address.
 
+use axum::Router;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::{Json, Router};
+use fleet_fixtures::Json;
 use fleet_workflow::machine::effect::call::{A2aRequest, Address, Agent};
 use fleet_workflow::machine::effect::{Authentication, Effect};
 use serde_json::{Value, json};

@@ -41,7 +41,8 @@ async fn respond(State(log): State<Log>, method: Method, headers: HeaderMap, bod
             Some("broken") => json!({"isError": true, "content": [{"type": "text", "text": "out of paper"}]}),
             _ => {
                 let error = json!({"code": -32602, "message": "unknown tool"});
-                return axum::Json(json!({"jsonrpc": "2.0", "id": message["id"], "error": error})).into_response();
+                return fleet_fixtures::Json(json!({"jsonrpc": "2.0", "id": message["id"], "error": error}))
+                    .into_response();
             }
         },
         "resources/list" => return StatusCode::SERVICE_UNAVAILABLE.into_response(),
@@ -139,14 +140,14 @@ async fn respond_without_sessions(State(log): State<Log>, headers: HeaderMap, bo
     if !is_complete {
         let error = json!({"code": -32020, "message": "header mismatch; supported versions: 2026-07-28"});
         let response = json!({"jsonrpc": "2.0", "id": message["id"], "error": error});
-        return (StatusCode::BAD_REQUEST, axum::Json(response)).into_response();
+        return (StatusCode::BAD_REQUEST, fleet_fixtures::Json(response)).into_response();
     }
     let result = match message["method"].as_str() {
         Some("server/discover") => json!({"resultType": "complete", "supportedVersions": ["2026-07-28"]}),
         Some("tools/call") => json!({"resultType": "complete", "content": message["params"]["arguments"]}),
         _ => json!({"resultType": "input_required", "inputRequests": {}}),
     };
-    axum::Json(json!({"jsonrpc": "2.0", "id": message["id"], "result": result})).into_response()
+    fleet_fixtures::Json(json!({"jsonrpc": "2.0", "id": message["id"], "result": result})).into_response()
 }
 
 #[tokio::test]

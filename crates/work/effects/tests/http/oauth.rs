@@ -2,13 +2,14 @@
 
 use std::sync::{Arc, Mutex};
 
+use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::{Json, Router};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use fleet_fixtures::Json;
 use fleet_workflow::machine::effect::{Authentication, Effect, HttpRequest, TokenRequest, TokenSource};
 use fleet_workflow::machine::event::Outcome;
 use futures_util::future::join_all;
