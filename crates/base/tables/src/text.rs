@@ -33,10 +33,11 @@ impl Encoding {
     /// # Errors
     /// If there is none.
     pub fn named(label: &str) -> Result<Self, Error> {
-        let (label, plain) = (label.to_lowercase(), plain(label));
+        let lower = label.to_lowercase();
+        let plain = plain(label);
         let number = plain.strip_prefix("cp").or(plain.strip_prefix("ibm"));
         let dos = DOS_PAGES.iter().position(|(page, _)| number == Some(*page)).map(Kind::Dos);
-        let spellings = [label.clone(), label.replace('_', "-"), plain.replace("utf8sig", "utf8")];
+        let spellings = [lower.clone(), lower.replace('_', "-"), plain.replace("utf8sig", "utf8")];
         let web = spellings.iter().find_map(|one| encoding_rs::Encoding::for_label_no_replacement(one.as_bytes()));
         dos.or(web.map(Kind::Web)).map(Self).ok_or_else(|| {
             Error::invalid(format!("there is no encoding `{label}`; use one such as utf-8, utf-16 or windows-1252"))

@@ -1,5 +1,5 @@
-//! Removes secrets from results. It finds a secret only in its original form, as JSON, encoded for a URL, or with its
-//! lines joined or apart.
+//! Removes secrets from results. It finds a secret only in its original form, escaped for JSON, CSV, SQL, XML or a URL, or
+//! with its lines joined or apart. In an error, case does not matter.
 //!
 //! Data may contain the same text as a secret. So a task whose result was changed gets a notice.
 
@@ -56,6 +56,18 @@ fn url_forms(text: &str) -> Vec<String> {
     forms
 }
 
+/// `text` with doubled quotes, as in CSV and SQL, and with the escapes of XML and HTML.
+fn quoted_forms(text: &str) -> Vec<String> {
+    let in_attribute = text.replace('&', "&amp;").replace('<', "&lt;");
+    let in_element = in_attribute.replace('>', "&gt;");
+    let mut forms = vec![text.replace('"', "\"\""), text.replace('\'', "''"), in_attribute.replace('"', "&quot;")];
+    for quote in ["\"", "&quot;", "&#34;"] {
+        let apostrophes = ["'", "&apos;", "&#39;", "&#x27;"];
+        forms.extend(apostrophes.map(|apostrophe| in_element.replace('"', quote).replace('\'', apostrophe)));
+    }
+    forms
+}
+
 /// Removes secrets from results. Apply it before a result is cut or encoded, because that could hide a secret from it.
 #[derive(Clone, Default)]
 pub(crate) struct Mask {
@@ -78,6 +90,7 @@ impl Mask {
                     // PHP also escapes slashes.
                     texts.extend([text.clone(), escaped.to_owned(), escaped.replace('/', "\\/")]);
                     texts.extend(url_forms(text));
+                    texts.extend(quoted_forms(text));
                     texts.extend(line_forms(text));
                 }
                 Value::Number(number) => texts.push(number.to_string()),
@@ -140,7 +153,10 @@ impl Mask {
         match outcome {
             Outcome::Ok(value) => self.value(value, IN_KEYS_BYTES_MIN),
             Outcome::Err(error) => {
-                [&mut error.title, &mut error.detail].into_iter().flatten().for_each(|text| self.text(text));
+                [&mut error.title, &mut error.detail]
+                    .into_iter()
+                    .flatten()
+                    .for_each(|text| self.text_in_any_case(text));
                 if let Some(content) = error.response.as_mut().and_then(|response| response.content.as_mut()) {
                     self.value(content, 0);
                 }
@@ -174,6 +190,20 @@ impl Mask {
     /// Removes the secrets from a text.
     pub(crate) fn text(&self, text: &mut String) {
         self.replace(text, 0);
+    }
+
+    /// The same for a message, in which programs quote arguments in lower or upper case.
+    fn text_in_any_case(&self, text: &mut String) {
+        self.text(text);
+        for form in self.texts.iter().flat_map(|secret| [secret.to_lowercase(), secret.to_uppercase()]) {
+            // Changing the case of ASCII letters moves no character.
+            let folded = text.to_ascii_lowercase();
+            let starts: Vec<usize> = folded.match_indices(&form.to_ascii_lowercase()).map(|(start, _)| start).collect();
+            for start in starts.into_iter().rev() {
+                self.note_replacement();
+                text.replace_range(start..start + form.len(), MASKED);
+            }
+        }
     }
 
     fn replace(&self, text: &mut String, bytes_min: usize) {
@@ -248,6 +278,25 @@ mod tests {
         let mut outcome = failed(r#"{"ab\/cd": "ab\/cd"}"#, json!({"ab/cd": "ab/cd"}));
         Mask::of([json!("ab/cd")].iter()).outcome(&mut outcome);
         assert_eq!(outcome, failed(r#"{"***": "***"}"#, json!({"***": "***"})));
+    }
+
+    #[test]
+    fn secret_is_found_with_the_quotes_of_csv_sql_and_xml() {
+        let mask = Mask::of([json!("a\"b'c<d>&e")].iter());
+        for written in ["a\"\"b'c<d>&e", "a\"b''c<d>&e", "a\"b'c&lt;d&gt;&amp;e", "a&quot;b&#39;c&lt;d&gt;&amp;e"] {
+            let mut text = format!("[{written}]");
+            mask.text(&mut text);
+            assert_eq!(text, "[***]");
+        }
+    }
+
+    #[test]
+    fn error_loses_a_secret_in_any_case() {
+        use fleet_workflow::machine::event::ErrorObject;
+        let failed = |detail: &str| Outcome::Err(ErrorObject::standard("validation", 400, "wrong", detail));
+        let mut outcome = failed("no `geheimÄ42`, `geheimä42` or `GEHEIMÄ42`");
+        Mask::of([json!("GeheimÄ42")].iter()).outcome(&mut outcome);
+        assert_eq!(outcome, failed("no `***`, `***` or `***`"));
     }
 
     #[test]
