@@ -1,5 +1,8 @@
 //! Commits: refusals, the routes of Demon, workflows, and what outlasts failures.
 
+use fleet_protocol::pb::v1::CommitGraphRequest;
+use fleet_protocol::pb::v1::graphs_client::GraphsClient;
+use fleet_protocol::rpc::Stub;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
@@ -121,6 +124,59 @@ async fn workflows_reach_only_the_graphs_of_their_tenant() {
     let ritual = json!({ "id": "peek", "version": "1.0", "states": [{ "name": "peek", "type": "task", "action": action, "end": true }] });
     let output = output_of(&client, submit(&client, ritual.to_string().into()).await).await;
     assert!(output.to_string().contains("\"nodeId\":\"secret\""), "a ritual reaches every tenant: {output}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn jobs_lose_no_change_and_can_restore_a_value() {
+    let (cluster, operator, _) = one_node("graph-jobs").await;
+    let first = written(&operator, "create -", &json!([node("pump")])).await["commit_id"].take();
+    let client = cluster.client();
+    let start = async |mut with: Value| {
+        with["scope"] = json!({ "tenantId": "acme", "projectId": "shop", "namespace": "prod", "graphId": "team" });
+        let document = json!({ "dsl": "1.0.3", "namespace": "acme", "name": "write", "version": "1.0.0" });
+        let workflow = json!({ "document": document, "do": [{ "write": { "call": "graph", "with": with } }] });
+        submit(&client, workflow.to_string().into()).await
+    };
+    let add = |id: &str, parent: &Value| json!({ "operation": "commit", "parentRef": parent, "mutations": [node(id)] });
+
+    output_of(&client, start(add("valve", &first)).await).await;
+    let late = until_state(&client, start(add("tank", &first)).await, "failed").await;
+    assert!(String::from_utf8_lossy(&late.error).contains("COMMIT_CONFLICT"), "{late:?}");
+    let newest = output_of(&client, start(json!({ "operation": "get-newest" })).await).await;
+    output_of(&client, start(add("tank", &newest["commit_id"])).await).await;
+    for id in ["valve", "tank"] {
+        assert_eq!(graph(&operator, &format!("query node {id}"), &Value::Null).await.code, Some(0), "{id}");
+    }
+
+    for state in ["on", "off", "on"] {
+        let set = json!({ "op": "update-node", "nodeId": "pump", "labels": [state], "properties": {} });
+        output_of(&client, start(json!({ "operation": "commit", "mutations": [set] })).await).await;
+        let pump = graph(&operator, "query node pump", &Value::Null).await.json(0);
+        assert_eq!(pump["nodes"][0]["labels"], json!([state]));
+    }
+
+    let on_first = format!("commit - --parent-ref {}", text(&first));
+    let notes = graph(&operator, &on_first, &json!([edge("pump", "tnak")])).await.json(0)["diagnostics"].to_string();
+    assert!(notes.contains("begins a branch") && notes.contains("`tnak`") && !notes.contains("`pump`"), "{notes}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn step_that_runs_again_commits_once() {
+    let (cluster, operator, _) = one_node("graph-keys").await;
+    written(&operator, "create -", &json!([node("pump")])).await;
+    let client = cluster.client();
+
+    let mut added = Vec::new();
+    for (key, id) in [("first", "a"), ("second", "b"), ("first", "a"), ("third", "a"), ("fourth", "c"), ("third", "a")]
+    {
+        let mutations = json!([node(id)]).to_string().into_bytes();
+        let request =
+            CommitGraphRequest { graph: GRAPH.to_owned(), mutations, key: key.to_owned(), ..Default::default() };
+        added.push(
+            GraphsClient::over(client.clone()).commit_graph(request).await.expect("it is accepted").get_ref().is_new,
+        );
+    }
+    assert_eq!(added, [true, true, false, true, true, false]);
 }
 
 /// What the site knows about the graph.

@@ -19,7 +19,7 @@ use fleet_store::state::jobs;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::{ActingJob, Mandate, Principal};
-use fleet_workflow::dsl::call::graph::GRAPH;
+use fleet_workflow::dsl::call::graph::{GRAPH, LINEAR_COMMITS_SINCE};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Map, Value};
 use tonic::codegen::http::Extensions;
@@ -41,10 +41,10 @@ pub struct BuiltInFunctions {
 }
 
 impl BuiltInFunctions {
-    /// The outcome of a call of `fleet/NAME` by `job`.
-    pub async fn call(self, job: JobId, name: String, arguments: Value) -> Outcome {
+    /// The outcome of a call of `fleet/NAME` by the step of `job` that has the idempotency key `key`.
+    pub async fn call(self, job: JobId, key: String, name: String, arguments: Value) -> Outcome {
         let result =
-            if name == GRAPH { self.graph(job, arguments).await } else { self.run(job, &name, arguments).await };
+            if name == GRAPH { self.graph(job, key, arguments).await } else { self.run(job, &name, arguments).await };
         let outcome = result.as_ref().map_or_else(|error| error.kind.as_str(), |_| "ok");
         metrics::counter!("fleet_function_calls_total", "outcome" => outcome).increment(1);
         result.map_or_else(|error| Outcome::Err(for_workflow(&name, &error)), Outcome::Ok)
@@ -61,7 +61,7 @@ impl BuiltInFunctions {
     }
 
     /// Runs `call: graph`. The job reaches the tenant that has the name of its namespace.
-    async fn graph(&self, job: JobId, arguments: Value) -> Result<Value, Error> {
+    async fn graph(&self, job: JobId, key: String, arguments: Value) -> Result<Value, Error> {
         let (_, spec) = until_led(ARRIVES_WITHIN, || std::future::ready(self.rows(job))).await?;
         let namespaces = Vec::from_iter(Some(spec.workflow.namespace.clone()).filter(|name| name != ALL_TENANTS));
         let actions = GRAPH_ACTIONS.map(str::to_owned).into();
@@ -72,7 +72,8 @@ impl BuiltInFunctions {
             return Err(Error::new(ErrorKind::InvalidInput, "`commitId` is null; leave it out for the newest commit"));
         }
         let call = fleet_operations::parse(given(arguments)?.into())?;
-        Ok(capsule::run(self.calls_of(acting), call).await?.data)
+        let key = Some(key).filter(|_| spec.interpreter >= LINEAR_COMMITS_SINCE);
+        Ok(capsule::run(self.calls_of(acting), call, key).await?.data)
     }
 
     fn calls_of(&self, acting: ActingJob) -> Calls {

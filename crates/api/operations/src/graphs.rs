@@ -93,22 +93,49 @@ pub struct NewCommit {
     pub changes: Seed,
     /// Id or tag of the commit that it continues. The default is the newest one.
     pub parent: Option<Text>,
+    /// The step of a job that commits.
+    #[serde(skip)]
+    pub step: Option<CommittingStep>,
+}
+
+/// A step of a job that commits. Several jobs may write at the same time, and a step may run again.
+#[derive(Clone, Debug)]
+pub struct CommittingStep {
+    /// Its idempotency key.
+    pub key: String,
+    /// Whether it may begin a branch.
+    pub may_branch: bool,
 }
 
 async fn create(calls: Calls, changes: Seed) -> Result<AddedCommit, Error> {
-    add(calls, NewCommit { changes, parent: None }, true).await
+    add(calls, NewCommit { changes, parent: None, step: None }, true).await
 }
 
 async fn commit(calls: Calls, commit: NewCommit) -> Result<AddedCommit, Error> {
     add(calls, commit, false).await
 }
 
-async fn add(calls: Calls, NewCommit { changes, parent }: NewCommit, is_first: bool) -> Result<AddedCommit, Error> {
+async fn add(
+    calls: Calls,
+    NewCommit { changes, parent, step }: NewCommit,
+    is_first: bool,
+) -> Result<AddedCommit, Error> {
     let mutations = Value::from(changes.mutations).to_string().into_bytes();
-    let request =
-        v1::CommitGraphRequest { graph: changes.graph, mutations, parent: given(parent), is_first, within: Vec::new() };
+    let request = v1::CommitGraphRequest {
+        graph: changes.graph,
+        mutations,
+        parent: given(parent),
+        is_first,
+        within: Vec::new(),
+        is_linear: step.as_ref().is_some_and(|step| !step.may_branch),
+        key: step.map(|step| step.key).unwrap_or_default(),
+    };
     let response = calls.fleet(GraphsClient::commit_graph, request).await?;
-    Ok(AddedCommit { commit: GraphCommit::new(response.commit.unwrap_or_default())?, created: response.is_new })
+    Ok(AddedCommit {
+        commit: GraphCommit::new(response.commit.unwrap_or_default())?,
+        created: response.is_new,
+        warnings: response.warnings,
+    })
 }
 
 #[derive(Default, Deserialize, JsonSchema)]

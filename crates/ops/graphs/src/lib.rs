@@ -8,6 +8,7 @@
 //! No graph is held in memory or replayed. A query reads only the rows that it needs, so an old commit costs as much as the newest.
 //! The leader serves all requests, and writes one change at a time.
 
+mod committing;
 pub mod mutations;
 mod queries;
 mod reading;

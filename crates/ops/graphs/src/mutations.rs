@@ -95,6 +95,20 @@ impl Mutations {
         results(self) == results(other)
     }
 
+    /// The nodes that they update or link without adding them.
+    pub(crate) fn expected_nodes(&self) -> BTreeSet<&str> {
+        let mut expected = BTreeSet::new();
+        let mut added = BTreeSet::new();
+        for (mutation, _) in &self.0 {
+            match mutation {
+                Mutation::AddNode { node_id, .. } => drop(added.insert(node_id.as_str())),
+                Mutation::UpdateNode { node_id, .. } => drop(expected.insert(node_id.as_str())),
+                other => expected.extend(ends(other).into_iter().flat_map(|(from, to)| [from, to])),
+            }
+        }
+        &expected - &added
+    }
+
     /// The nodes and edges that they name.
     pub(crate) fn subjects(&self) -> BTreeSet<(ItemKind, String)> {
         self.effects().into_keys().map(|(kind, id)| (kind, id.to_owned())).collect()

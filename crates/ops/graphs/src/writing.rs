@@ -8,66 +8,22 @@ use fleet_core::{Digest, Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, GraphCommand, GraphEdit, Outcome, TEAMS_VERSION};
 use fleet_site_access::{check_gate, check_reserve, read_failed};
-use fleet_store::record::graph::{CommitPlace, GraphDraft, GraphMutation};
+use fleet_store::record::graph::{GraphDraft, GraphMutation};
 use fleet_store::state::graphs;
 use fleet_store::state::tables::DELETED_GRAPHS;
 use fleet_store::{StateRead, StateReader};
 use uuid::Uuid;
 
 use crate::Shared;
+use crate::committing::{self, Plan};
 use crate::mutations::Mutations;
-use crate::reading::{Found, check_reach, info, missing_graph, tag_message};
+use crate::reading::{Found, check_reach, info, tag_message};
 
 /// Most graphs of a site, and most tags of a graph. Their lists must fit into a message.
 pub(crate) const GRAPHS_MAX: u64 = 10_000;
 pub(crate) const TAGS_MAX: u64 = 10_000;
 /// The time between two looks for rows that an earlier leader did not delete.
 const PURGE_EVERY: Duration = Duration::from_secs(60);
-
-/// What a request for a commit means.
-enum Plan {
-    /// The graph has it at this position.
-    Known(u64),
-    New {
-        id: Digest,
-        parent: Option<CommitPlace>,
-    },
-}
-
-fn plan(state: &StateReader, asked: &v1::CommitGraphRequest, mutations: &Mutations) -> Result<Plan, Error> {
-    let name = &asked.graph;
-    let Some(found) = Found::optional(state, name, &asked.within)? else {
-        if !asked.parent.is_empty() {
-            return Err(missing_graph(name, Code::ParentNotFound));
-        }
-        if !asked.is_first {
-            return Err(missing_graph(name, Code::GraphNotFound));
-        }
-        if graphs::totals(state).map_err(read_failed)?.graphs >= GRAPHS_MAX {
-            return Err(Error::new(ErrorKind::FailedPrecondition, format!("a site has at most {GRAPHS_MAX} graphs")));
-        }
-        return Ok(Plan::New { id: mutations.id(name, None), parent: None });
-    };
-    let parent = found.resolve(&asked.parent, Code::ParentNotFound)?;
-    let id = mutations.id(name, (!asked.parent.is_empty()).then_some(parent.id));
-    let known = found.by_id(id)?;
-    if asked.is_first && known.is_none_or(|known| known.position != found.graph.number) {
-        return Err(Code::GraphExists
-            .error(format!("graph {name} already exists, with another first commit"))
-            .with_next_step("Change it with `fleetctl graph commit`."));
-    }
-    let Some(known) = known else { return Ok(Plan::New { id, parent: Some(parent) }) };
-    let name_the_parent = format!("To apply them now, name the parent: `--parent-ref {}`.", found.graph.newest.id);
-    if asked.parent.is_empty() && !asked.is_first && known != found.graph.newest {
-        let message = format!("the earlier commit {id} has the same mutations, so they would get its id");
-        return Err(Code::CommitConflict.error(message).with_next_step(name_the_parent));
-    }
-    if !mutations.has_effect_of(&Mutations::parse(&found.mutations(known.position)?, Code::EmptyMutations)?) {
-        let message = format!("commit {id} has the same mutations in another order, which gives another graph");
-        return Err(Code::CommitConflict.error(message).with_next_step(name_the_parent));
-    }
-    Ok(Plan::Known(known.position))
-}
 
 /// `mutations` in parts that each fit into a log entry.
 fn parts(mutations: Vec<GraphMutation>) -> Vec<Vec<GraphMutation>> {
@@ -107,9 +63,27 @@ impl Shared {
 
     /// Commits an `edit` of `graph` that was decided on `state`, and returns its position.
     async fn change(&self, state: StateReader, graph: &str, by: String, edit: GraphEdit) -> Result<u64, Error> {
+        self.change_once(state, graph, by, edit, None).await
+    }
+
+    /// The same, and notes the `key` of its request.
+    async fn change_once(
+        &self,
+        state: StateReader,
+        graph: &str,
+        by: String,
+        edit: GraphEdit,
+        key: Option<Digest>,
+    ) -> Result<u64, Error> {
         let after = graphs::totals(&state).map_err(read_failed)?.position;
         drop(state);
-        self.propose(GraphCommand::Change { after, graph: graph.to_owned(), by, edit }).await?;
+
+        let graph = graph.to_owned();
+        let command = match key {
+            Some(key) => GraphCommand::ChangeOnce { after, graph, by, edit, key },
+            None => GraphCommand::Change { after, graph, by, edit },
+        };
+        self.propose(command).await?;
         self.changed.notify_waiters();
         Ok(after + 1)
     }
@@ -127,26 +101,28 @@ impl Shared {
             Mutations::parse(&asked.mutations, if asked.is_first { Code::EmptySeed } else { Code::EmptyMutations })?;
         let _writing = self.writing.lock().await;
         let state = self.current().await?;
-        let (position, is_new) = match plan(&state, &asked, &mutations)? {
+        let mut warnings = Vec::new();
+        let (position, is_new) = match committing::plan(&state, &asked, &mutations)? {
             Plan::Known(position) => (position, false),
-            Plan::New { id, parent } => {
+            Plan::New { id, parent, is_parent_implied } => {
                 check_reserve(&self.site, self.reserve_bytes)?;
+                warnings = committing::warnings(&state, &asked.graph, parent, &mutations)?;
+
                 let (mut parts, attempt, mut count) = (parts(mutations.stored()), Uuid::new_v4().as_u128(), 0);
                 let last = parts.pop().unwrap_or_default();
                 for mutations in parts {
                     self.propose(GraphCommand::Draft { part: count, draft: GraphDraft { attempt, mutations } }).await?;
                     count += 1;
                 }
-                let is_parent_implied = parent.is_some() && asked.parent.is_empty();
                 let edit =
                     GraphEdit::Commit { id, parent, is_parent_implied, drafted: (attempt, count), mutations: last };
-                (self.change(state, &asked.graph, by, edit).await?, true)
+                (self.change_once(state, &asked.graph, by, edit, committing::key_of(&asked)).await?, true)
             }
         };
         let state = self.site.reader()?;
         let found = Found::new(&state, &asked.graph, &[], Code::GraphNotFound)?;
         let commit = found.message(position, found.commit(position)?.1, false)?;
-        Ok(v1::CommitGraphResponse { commit: Some(commit), is_new })
+        Ok(v1::CommitGraphResponse { commit: Some(commit), is_new, warnings })
     }
 
     pub(crate) async fn set_tag(&self, asked: v1::GraphTagRequest, by: String) -> Result<v1::GraphTag, Error> {

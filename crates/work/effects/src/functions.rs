@@ -12,8 +12,8 @@ use tokio::sync::watch;
 
 use crate::SecretGuard;
 
-/// Runs the function with this name and these arguments for a job.
-type Server = dyn Fn(JobId, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync;
+/// Runs a function. It gets the job, the idempotency key of its step, the name and the arguments.
+type Server = dyn Fn(JobId, String, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync;
 
 /// The way to the node's built-in functions. The robot starts before the services that run them. A cheap handle.
 #[derive(Clone, Debug, Default)]
@@ -23,7 +23,7 @@ impl Functions {
     /// Runs calls with `server` until the future is dropped. The future owns the server, which refers to the robot.
     pub async fn serve(
         self,
-        server: impl Fn(JobId, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync + 'static,
+        server: impl Fn(JobId, String, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync + 'static,
     ) {
         let server: Arc<Server> = Arc::new(server);
         self.0.send_replace(Some(Arc::downgrade(&server)));
@@ -47,6 +47,7 @@ pub(crate) async fn call(
     functions: Option<&Functions>,
     guard: Option<&dyn SecretGuard>,
     job: JobId,
+    key: String,
     request: &ToolRequest,
 ) -> Outcome {
     let is_graph = request.tool == GRAPH;
@@ -61,7 +62,7 @@ pub(crate) async fn call(
     if let Some(functions) = functions
         && let Some(server) = functions.server().await
     {
-        return server(job, request.tool.clone(), request.arguments.public().clone()).await;
+        return server(job, key, request.tool.clone(), request.arguments.public().clone()).await;
     }
     let name = if is_graph { GRAPH.to_owned() } else { format!("fleet/{}", request.tool) };
     let detail = format!("cannot call `{name}` without a fleet: submit this workflow with `fleetctl submit` instead");

@@ -6,10 +6,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Neighborhood, NewCommit, OneNode, OneTag, Seed, Tagging, Version, Way, Which};
+use super::{CommittingStep, Log, Neighborhood, NewCommit, OneNode, OneTag, Seed, Tagging, Version, Way, Which};
 use crate::calls::Calls;
 use crate::input::Text;
-use crate::views::graph::{AddedCommit, GraphTag};
+use crate::views::graph::{AddedCommit, GraphCommit, GraphTag};
 
 /// An operation on one graph.
 #[derive(Debug, Deserialize)]
@@ -30,7 +30,11 @@ pub enum Operation {
     Commit {
         parent_ref: Option<Text>,
         mutations: Vec<Value>,
+        /// Whether `parentRef` may be older than the newest commit.
+        #[serde(default)]
+        branch: bool,
     },
+    GetNewest {},
     Tag {
         tag: Text,
         commit_id: Option<Text>,
@@ -78,14 +82,18 @@ impl Reply {
         Self { data, warnings: Vec::new() }
     }
 
-    fn of_commit(AddedCommit { commit, created }: AddedCommit) -> Self {
-        let data = json!({
+    fn of_commit(commit: &GraphCommit) -> Self {
+        Self::of(json!({
             "commit_id": commit.commit_id,
             "parent_commit_id": commit.parent_commit_id,
             "mutations_count": commit.mutations_count,
             "timestamp": commit.at,
-        });
-        Self { data, warnings: Vec::from_iter((!created).then(|| "The graph already had this commit.".to_owned())) }
+        }))
+    }
+
+    fn of_added(AddedCommit { commit, created, mut warnings }: AddedCommit) -> Self {
+        warnings.extend((!created).then(|| "The graph already had this commit.".to_owned()));
+        Self { warnings, ..Self::of_commit(&commit) }
     }
 
     fn of_tag(GraphTag { tag, commit_id, timestamp }: GraphTag, action: &str) -> Self {
@@ -100,19 +108,25 @@ impl Reply {
     }
 }
 
-/// Runs an operation for the caller of `calls`.
+/// Runs an operation for the caller of `calls`. `step_key` is the idempotency key of the step, if a job calls.
 ///
 /// # Errors
 /// Those of the operation, with their [`Code`].
-pub async fn run(calls: Calls, Call { scope, operation }: Call) -> Result<Reply, Error> {
+pub async fn run(calls: Calls, Call { scope, operation }: Call, step_key: Option<String>) -> Result<Reply, Error> {
     let (graph, is_test) = (scope.name()?, matches!(operation, Operation::PathExists { .. }));
     Ok(match operation {
         Operation::Create { seed } => {
-            Reply::of_commit(super::CREATE.call(calls, Seed { graph, mutations: seed }).await?)
+            Reply::of_added(super::CREATE.call(calls, Seed { graph, mutations: seed }).await?)
         }
-        Operation::Commit { parent_ref, mutations } => Reply::of_commit(
-            super::COMMIT.call(calls, NewCommit { changes: Seed { graph, mutations }, parent: parent_ref }).await?,
-        ),
+        Operation::Commit { parent_ref, mutations, branch } => {
+            let step = step_key.map(|key| CommittingStep { key, may_branch: branch });
+            let commit = NewCommit { changes: Seed { graph, mutations }, parent: parent_ref, step };
+            Reply::of_added(super::COMMIT.call(calls, commit).await?)
+        }
+        Operation::GetNewest {} => {
+            let log = super::LOG.call(calls, Log { graph, limit: 1, ..Log::default() }).await?;
+            Reply::of_commit(log.commits.first().ok_or_else(|| Code::CommitNotFound.error("the graph has no commit"))?)
+        }
         Operation::Tag { tag, commit_id } => Reply::of_tag(
             super::TAG.call(calls, Tagging { which: OneTag { graph, tag }, commit: commit_id }).await?,
             "set",

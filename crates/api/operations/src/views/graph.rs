@@ -122,6 +122,8 @@ pub struct AddedCommit {
     pub commit: GraphCommit,
     /// False if the graph had it before.
     pub created: bool,
+    /// What its author may not have meant, such as a branch or the update of a missing node.
+    pub warnings: Vec<String>,
 }
 
 /// A page of commits, newest first.

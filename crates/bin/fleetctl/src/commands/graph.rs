@@ -229,7 +229,7 @@ pub(crate) async fn run(session: &Session, Flags { command, scope, site }: Flags
         }
         Command::Create { file } => mutations(&file).map(|seed| Operation::Create { seed }),
         Command::Commit { file, parent_ref } => {
-            mutations(&file).map(|mutations| Operation::Commit { parent_ref, mutations })
+            mutations(&file).map(|mutations| Operation::Commit { parent_ref, mutations, branch: true })
         }
         Command::Tag { tag, commit_id } => Ok(Operation::Tag { tag, commit_id }),
         Command::DeleteTag { tag } => Ok(Operation::DeleteTag { tag }),
@@ -238,7 +238,7 @@ pub(crate) async fn run(session: &Session, Flags { command, scope, site }: Flags
     };
     let (scope, began) = (scope.scope()?, Instant::now());
     let reply = async {
-        session.call(capsule::run(session.calls_at(site, true)?, Call { scope, operation: operation? })).await
+        session.call(capsule::run(session.calls_at(site, true)?, Call { scope, operation: operation? }, None)).await
     }
     .await;
     let took = Some(milliseconds(began.elapsed()));

@@ -281,6 +281,7 @@ impl Action {
             Self::Continue { .. } | Self::Queue(_) | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
+            Self::Graph(command) if matches!(**command, GraphCommand::ChangeOnce { .. }) => TIME_VERSION,
             Self::Draft(_) | Self::Graph(_) => TEAMS_VERSION,
             Self::Time(_) | Self::Patience(_) | Self::ForgetJobs { .. } => TIME_VERSION,
             Self::Record(records) => records.version(),

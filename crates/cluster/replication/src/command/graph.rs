@@ -27,6 +27,19 @@ pub enum GraphCommand {
     },
     /// Deletes some rows of deleted graphs.
     Purge,
+    /// The same as [`GraphCommand::Change`], and notes the key of its request.
+    ChangeOnce {
+        /// The last position that the proposer has read.
+        after: u64,
+        /// The name of the graph.
+        graph: String,
+        /// The author.
+        by: String,
+        /// The change.
+        edit: GraphEdit,
+        /// The digest of the key.
+        key: Digest,
+    },
 }
 
 /// A change of a graph.

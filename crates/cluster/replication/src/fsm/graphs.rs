@@ -10,8 +10,8 @@ use fleet_store::record::graph::{
 };
 use fleet_store::state::graphs;
 use fleet_store::state::tables::{
-    DELETED_GRAPHS, GRAPH_COMMIT_IDS, GRAPH_DRAFTS, GRAPH_EVENTS, GRAPH_ITEMS, GRAPH_LINKS, GRAPH_MUTATIONS,
-    GRAPH_STREAM, GRAPH_TAG_STREAM, GRAPH_TAGS, GRAPH_TOTALS, GRAPHS,
+    DELETED_GRAPHS, GRAPH_COMMIT_IDS, GRAPH_COMMIT_KEYS, GRAPH_DRAFTS, GRAPH_EVENTS, GRAPH_ITEMS, GRAPH_LINKS,
+    GRAPH_MUTATIONS, GRAPH_STREAM, GRAPH_TAG_STREAM, GRAPH_TAGS, GRAPH_TOTALS, GRAPHS,
 };
 use fleet_store::{Error, StateKey, StateRead, StateTable, StateTransaction};
 
@@ -31,6 +31,12 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &GraphCommand) -> Result
             scope.transaction.put(&GRAPH_DRAFTS, part, draft)?;
         }
         GraphCommand::Change { after, graph, by, edit } => change(scope, *after, graph, by, edit)?,
+        GraphCommand::ChangeOnce { after, graph, by, edit, key } => {
+            change(scope, *after, graph, by, edit)?;
+            if let Some(changed) = graphs::graph(scope.transaction, graph)? {
+                scope.transaction.put(&GRAPH_COMMIT_KEYS, &(changed.number, *key), &GraphPosition(after + 1))?;
+            }
+        }
         GraphCommand::Purge => return Ok(purge(scope.transaction)?),
     }
     Ok(Outcome::Done)
@@ -177,6 +183,7 @@ fn purge(state: &mut StateTransaction<'_>) -> Result<Outcome, Error> {
     }
     remove_rows(state, &GRAPH_TAGS, &number, left)?;
     remove_rows(state, &GRAPH_COMMIT_IDS, &number, left)?;
+    remove_rows(state, &GRAPH_COMMIT_KEYS, &number, left)?;
     remove_rows(state, &GRAPH_MUTATIONS, &number, left)?;
     remove_rows(state, &GRAPH_ITEMS, &number, left)?;
     remove_rows(state, &GRAPH_LINKS, &number, left)?;

@@ -184,6 +184,8 @@ pub const GRAPH_EVENTS: StateTable<(u64, u64), GraphEvent> = StateTable::new(132
 pub const GRAPH_STREAM: StateTable<u64, GraphPosition> = StateTable::new(133, "graph_stream");
 /// The positions of commits, by (graph, id).
 pub const GRAPH_COMMIT_IDS: StateTable<(u64, Digest), GraphPosition> = StateTable::new(134, "graph_commit_ids");
+/// The positions of commits, by (graph, digest of the key of their request).
+pub const GRAPH_COMMIT_KEYS: StateTable<(u64, Digest), GraphPosition> = StateTable::new(156, "graph_commit_keys");
 /// Mutations, by (graph, position, index).
 pub const GRAPH_MUTATIONS: StateTable<(u64, u64, u32), MutationText> = StateTable::new(135, "graph_mutations");
 /// The versions of nodes and edges.

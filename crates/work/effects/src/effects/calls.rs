@@ -53,8 +53,13 @@ impl Effects {
     pub(super) async fn call_tool(&self, context: EffectContext, request: &ToolRequest, mask: &Mask) -> EffectReport {
         let deadline = self.call_deadline(&context, None);
         if request.server == FUNCTIONS_SERVER {
-            let call =
-                functions::call(self.inner.functions.as_ref(), self.inner.guard.as_deref(), context.job, request);
+            let call = functions::call(
+                self.inner.functions.as_ref(),
+                self.inner.guard.as_deref(),
+                context.job,
+                context.idempotency_key(),
+                request,
+            );
             return self.run_call(context, deadline, call).await;
         }
         self.inner.tools.call(context, deadline, request, mask).await

@@ -157,7 +157,7 @@ impl Parts {
         let http = super::http_routes::all(&services, api.clone(), Arc::new(self.standing.clone()));
         let ServiceRoutes { client, peer, audit, functions, webhooks, .. } = services;
         tasks.spawn(Arc::clone(&webhooks).record_deliveries());
-        let call = move |job, name, arguments| functions.clone().call(job, name, arguments).boxed();
+        let call = move |job, key, name, arguments| functions.clone().call(job, key, name, arguments).boxed();
         tasks.spawn(self.functions.clone().serve(call));
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);
         // The task ends with the listener.

@@ -12,10 +12,23 @@ use crate::expr::expression_body;
 /// The name of the function.
 pub const GRAPH: &str = "graph";
 /// The values of its argument `operation`.
-pub const OPERATIONS: [&str; 10] =
-    ["create", "commit", "tag", "get-tag", "delete-tag", "list-tags", "get-node", "neighbors", "path", "path-exists"];
+pub const OPERATIONS: [&str; 11] = [
+    "create",
+    "commit",
+    "get-newest",
+    "tag",
+    "get-tag",
+    "delete-tag",
+    "list-tags",
+    "get-node",
+    "neighbors",
+    "path",
+    "path-exists",
+];
 /// The interpreter version that introduced it.
 const SINCE: u32 = 9;
+/// The interpreter version from which a job begins no branch unasked, and may return a value to an earlier one.
+pub const LINEAR_COMMITS_SINCE: u32 = 10;
 
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<ToolCall> {
     reader.requires_interpreter(SINCE);
@@ -24,6 +37,9 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<ToolC
         let operation = arguments.get("operation").and_then(serde_json::Value::as_str).unwrap_or_default();
         if !OPERATIONS.contains(&operation) && expression_body(operation).is_none() {
             reader.problem(place, format!("`operation` must be one of {}", OPERATIONS.join(", ")));
+        }
+        if operation == "get-newest" || arguments.contains_key("branch") {
+            reader.requires_interpreter(LINEAR_COMMITS_SINCE);
         }
         if !arguments.contains_key("scope") {
             reader.problem(place, "`scope` is missing: it has `tenantId`, `projectId`, `namespace` and `graphId`");
