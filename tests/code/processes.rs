@@ -29,14 +29,14 @@ async fn timeout_leaves_out_the_start(fleet: &CodeFleet) {
     until("the second attempt to complete", JOB_BOUND, has_passed).await;
     fleet.release("restart-beside");
     assert_eq!(fleet.output(&job).await, 2);
-    assert_eq!(BTreeSet::from_iter(fleet.keys("restart-beside")).len(), 1, "the step beside it keeps its key");
+    assert_eq!(fleet.runs("restart", ["beside"]), [1], "the timeout does not repeat the step beside it");
 }
 
 async fn parallel_steps_time_out_together(fleet: &CodeFleet) {
     fleet.hold("hanging-all");
     assert_eq!(fleet.output(&fleet.submit_named("hanging").await).await, json!([true, true, true, true, true]));
     let [runs] = fleet.runs("hanging", ["all"]);
-    assert!(runs < 15, "each timeout has made the other steps run again: {runs} runs");
+    assert!(runs <= 5, "a timeout has made another step run again: {runs} runs");
 }
 
 async fn processes_are_reused_and_replaced(language: Language) {

@@ -1,9 +1,10 @@
 //! `call: code`: the processes that run the turns and steps of jobs.
 //!
-//! A job has at most one process. Any call can start it, because each has the job's whole past. A process that has completed
+//! A job has one process that takes its calls. Any call can start it, because each has the job's whole past. A process that has completed
 //! its job waits for another one with the same code, because a start takes longer than many steps.
 //!
-//! Invariant: when a call is reported as stopped, its process is gone. A function cannot be stopped in any other way.
+//! Invariant: when a call is reported as stopped, its process is gone. A function cannot be stopped in any other way. Only
+//! a timeout beside other steps is reported earlier: the kill waits for those, or they would run again.
 
 mod reading;
 mod session;
@@ -68,9 +69,10 @@ impl Code {
                 }
                 (_, Some(Reason::JobLeft)) => return EffectReport::interrupted(Interruption::Cancelled),
                 (Some(Answer::Killed(report)), _) if request.once => {
-                    let error = lost("its process was killed, because another step timed out or was cancelled");
+                    let error = lost("its process was killed, because another step was cancelled");
                     return EffectReport { outcome: Ok(Outcome::Err(error)), ..report };
                 }
+                (None, None) if session.is_retiring() => {}
                 // The call has not begun, or may be repeated as after the loss of a robot.
                 (Some(Answer::Killed(_)) | None, _) => session.ended().await,
             }
@@ -80,7 +82,9 @@ impl Code {
     /// The job's process, an idle one that fits, or a new one.
     fn session_for(&self, context: &EffectContext, request: &CodeRequest) -> Arc<Session> {
         let mut sessions = self.sessions();
-        if let Some(session) = sessions.of_jobs.get(&context.job).filter(|session| !session.has_ended()) {
+        if let Some(session) =
+            sessions.of_jobs.get(&context.job).filter(|session| !session.has_ended() && !session.is_retiring())
+        {
             return Arc::clone(session);
         }
         sessions.idle.retain(|session| !session.has_ended());

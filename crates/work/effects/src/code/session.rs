@@ -3,6 +3,7 @@
 mod driver;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use fleet_core::Digest;
 use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease};
@@ -48,6 +49,8 @@ pub(super) struct Session {
     /// Closed when the process has exited.
     orders: mpsc::Sender<Order>,
     reason: watch::Sender<Option<Reason>>,
+    /// Whether the process only finishes its running steps.
+    is_retiring: Arc<AtomicBool>,
     program: Digest,
     lease: Lease,
 }
@@ -55,9 +58,17 @@ pub(super) struct Session {
 impl Session {
     /// A session for the code of `request`. Its first call starts the process.
     pub(super) fn start(code: &Code, context: &EffectContext, request: &CodeRequest) -> Self {
-        let ((orders, receiver), (reason, stopped)) = (mpsc::channel(1), watch::channel(None));
-        tokio::spawn(driver::run(Arc::clone(&code.processes), Arc::clone(&code.starts), receiver, stopped));
-        Self { orders, reason, program: request.past.program.digest, lease: context.lease.clone() }
+        let (orders, receiver) = mpsc::channel(1);
+        let (reason, stopped) = watch::channel(None);
+        let is_retiring = Arc::default();
+        tokio::spawn(driver::run(
+            Arc::clone(&code.processes),
+            Arc::clone(&code.starts),
+            receiver,
+            stopped,
+            Arc::clone(&is_retiring),
+        ));
+        Self { orders, reason, is_retiring, program: request.past.program.digest, lease: context.lease.clone() }
     }
 
     /// Whether the process has the code of `request`, and ends with the lease of `context`.
@@ -78,6 +89,11 @@ impl Session {
     /// Why the process was killed, if it was.
     pub(super) fn reason(&self) -> Option<Reason> {
         *self.reason.borrow()
+    }
+
+    /// Whether a step has timed out in the process. It takes no further call, and ends with its other steps.
+    pub(super) fn is_retiring(&self) -> bool {
+        self.is_retiring.load(Ordering::Acquire)
     }
 
     pub(super) fn has_ended(&self) -> bool {

@@ -1,7 +1,8 @@
 //! The task that owns a process with code. It prepares one call at a time, while the functions of earlier calls keep running.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
@@ -24,8 +25,6 @@ use crate::secrets::Mask;
 const IDLE: Duration = Duration::from_secs(10);
 /// The longest time for which a starting process keeps others from starting. It may be installing libraries.
 const START: Duration = Duration::from_secs(2);
-/// Steps whose time limits end within this span are stopped together. Otherwise each would make the others run again.
-const TOGETHER: Duration = Duration::from_millis(250);
 /// The age from which a process takes no further job, so that nothing piles up in it.
 const AGE_MAX: Duration = Duration::from_secs(300);
 
@@ -57,6 +56,10 @@ struct Driver {
     steps: BTreeMap<String, Open>,
     /// The steps whose time limits have ended the process.
     overdue: Vec<String>,
+    /// The steps whose timeouts were reported while their functions still run.
+    abandoned: BTreeSet<String>,
+    /// Whether there are such steps.
+    is_retiring: Arc<AtomicBool>,
     /// Whether the process repeats earlier turns, whose output is in the log already.
     is_replaying: bool,
     /// The secrets of all calls so far.
@@ -69,20 +72,22 @@ pub(super) async fn run(
     starts: Arc<Semaphore>,
     mut orders: mpsc::Receiver<Order>,
     mut stopped: watch::Receiver<Option<Reason>>,
+    is_retiring: Arc<AtomicBool>,
 ) {
-    let (process, job, ledger, current, steps, overdue, is_replaying, mask) = Default::default();
     let mut driver = Driver {
         processes,
         starts,
         started: Instant::now(),
-        process,
-        job,
-        ledger,
-        current,
-        steps,
-        overdue,
-        is_replaying,
-        mask,
+        process: None,
+        job: None,
+        ledger: Ledger::default(),
+        current: None,
+        steps: BTreeMap::new(),
+        overdue: Vec::new(),
+        abandoned: BTreeSet::new(),
+        is_retiring,
+        is_replaying: false,
+        mask: Mask::default(),
     };
     let mut served = tokio::select! {
         biased;
@@ -95,15 +100,7 @@ pub(super) async fn run(
     }
     for name in std::mem::take(&mut driver.overdue) {
         served = Ok(());
-        if let Some(open) = driver.steps.remove(&name) {
-            let error = ErrorObject::standard(
-                "timeout",
-                408,
-                "timed out",
-                format!("step `{name}` took longer than its timeout"),
-            );
-            driver.answer(open, Answer::Report, Ok(Outcome::Err(error)));
-        }
+        driver.report_timeout(&name);
     }
     let steps = std::mem::take(&mut driver.steps);
     // Without an answer, a call is sent to a new process. That is right if it has not begun, and another call has ended this one.
@@ -122,19 +119,34 @@ pub(super) async fn run(
 impl Driver {
     /// Serves calls until none follows. An error ends the process, and is the result of all open calls.
     async fn serve(&mut self, orders: &mut mpsc::Receiver<Order>) -> Result<(), ErrorObject> {
-        loop {
+        while !self.has_retired() {
             let (is_started, is_idle) = (self.process.is_some(), self.job.is_none());
             tokio::select! {
                 biased;
                 // A process that has died must not take a call.
                 message = self.receive(), if is_started => return Err(unexpected(message?)),
                 order = orders.recv() => match order {
+                    // Without an answer, the call goes to a new process.
+                    Some(_) if !self.abandoned.is_empty() => {}
                     Some((call, reply)) => Box::pin(self.begin(call, reply)).await?,
                     None => return Ok(()),
                 },
                 () = tokio::time::sleep(IDLE), if is_idle => return Ok(()),
             }
         }
+        Ok(())
+    }
+
+    /// Whether only abandoned functions keep the process alive.
+    fn has_retired(&self) -> bool {
+        !self.abandoned.is_empty() && self.steps.is_empty() && self.current.is_none()
+    }
+
+    fn report_timeout(&mut self, name: &str) {
+        let Some(open) = self.steps.remove(name) else { return };
+        let error =
+            ErrorObject::standard("timeout", 408, "timed out", format!("step `{name}` took longer than its timeout"));
+        self.answer(open, Answer::Report, Ok(Outcome::Err(error)));
     }
 
     async fn begin(&mut self, call: Call, reply: oneshot::Sender<Answer>) -> Result<(), ErrorObject> {
@@ -209,7 +221,8 @@ impl Driver {
     async fn run_turn(&mut self, past: &Past) -> Result<(), ErrorObject> {
         let message = self.ledger.advance(past);
         let Turn { requests, end, has_children } = self.turn(&message).await?;
-        let is_clean = end.is_some() && !has_children && self.steps.is_empty() && self.started.elapsed() < AGE_MAX;
+        let is_quiet = !has_children && self.steps.is_empty() && self.abandoned.is_empty();
+        let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
         let outcome = self.ledger.turn(past, requests, end);
         let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
         self.job.take_if(|_| is_free);
@@ -234,15 +247,21 @@ impl Driver {
     /// The next message that is neither output nor the result of a step. Cancel safe.
     async fn receive(&mut self) -> Result<FromProcess, ErrorObject> {
         loop {
+            if self.has_retired() {
+                return Err(broken("a step has timed out".to_owned()));
+            }
             let message = match self.next().await? {
-                Written::Message(message) => *message,
-                Written::Output(stream, bytes) => {
+                None => continue,
+                Some(Written::Message(message)) => *message,
+                Some(Written::Output(stream, bytes)) => {
                     self.log(None, stream, &bytes);
                     continue;
                 }
             };
             match message {
                 FromProcess::Log { step: None, .. } if self.is_replaying => {}
+                FromProcess::Log { step: Some(name), .. } | FromProcess::Ran { name, .. }
+                    if self.abandoned.contains(&name) => {}
                 FromProcess::Log { step, stream, text } => self.log(step.as_deref(), stream.into(), text.as_bytes()),
                 FromProcess::Ran { name, read, end: End(end) } => {
                     let open =
@@ -259,23 +278,38 @@ impl Driver {
         }
     }
 
-    /// The next thing that the process writes before a step exceeds its time limit.
-    async fn next(&mut self) -> Result<Written, ErrorObject> {
+    /// The next thing that the process writes. `None` if a step has exceeded its time limit first, and the process lives on.
+    async fn next(&mut self) -> Result<Option<Written>, ErrorObject> {
         let written = self.process.as_mut().ok_or_else(not_started)?.next(&self.mask);
-        let dues = self.steps.values().filter_map(|open| open.due);
-        let Some(first) = dues.clone().min() else { return written.await };
-        let due = dues.filter(|due| *due <= first + TOGETHER).max().unwrap_or(first);
-        match tokio::time::timeout_at(due, written).await {
+        let Some(due) = self.steps.values().filter_map(|open| open.due).min() else { return written.await.map(Some) };
+        let mut output = None;
+        if let Ok(written) = tokio::time::timeout_at(due, written).await {
+            let written = written?;
+            let is_output = match &written {
+                Written::Output(..) => true,
+                Written::Message(message) => matches!(**message, FromProcess::Log { .. }),
+            };
             // Endless output must not extend the limit.
-            Ok(Ok(Written::Output(..))) if due <= Instant::now() => {}
-            Ok(Ok(Written::Message(message)))
-                if matches!(*message, FromProcess::Log { .. }) && due <= Instant::now() => {}
-            Ok(written) => return written,
-            Err(_) => {}
+            if !is_output || Instant::now() < due {
+                return Ok(Some(written));
+            }
+            output = Some(written);
         }
-        let overdue = self.steps.iter().filter(|(_, open)| open.due.is_some_and(|own| own <= due));
-        self.overdue = overdue.map(|(name, _)| name.clone()).collect();
-        Err(broken("a step has timed out".to_owned()))
+
+        let now = Instant::now().max(due);
+        let overdue = self.steps.iter().filter(|(_, open)| open.due.is_some_and(|own| own <= now));
+        let overdue: Vec<String> = overdue.map(|(name, _)| name.clone()).collect();
+        if overdue.len() == self.steps.len() {
+            self.overdue = overdue;
+            return Err(broken("a step has timed out".to_owned()));
+        }
+
+        self.is_retiring.store(true, Ordering::Release);
+        for name in overdue {
+            self.report_timeout(&name);
+            self.abandoned.insert(name);
+        }
+        Ok(output)
     }
 
     /// Adds output to the log of `step`. Output without a running step belongs to any open call.
