@@ -1,6 +1,6 @@
 //! Reads a file and returns a valid [`Workflow`], or every problem of the file with its position.
 
-mod credential;
+pub(crate) mod credential;
 mod data_flow;
 mod expression;
 mod function;

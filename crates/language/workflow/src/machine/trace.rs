@@ -15,6 +15,8 @@ use super::report::{Report, TaskState};
 use super::state::{ActivationId, Running, TrialPhase};
 use super::tasks::Kind;
 use crate::expr::Val;
+use crate::source::pointer_join;
+use crate::validate::credential::is_credential;
 
 /// Runs in a trace. Later ones are left out.
 pub const RUNS_MAX: usize = 10_000;
@@ -135,9 +137,17 @@ impl Trace {
     }
 }
 
+/// Stands for a credential in a request.
+const MASKED: &str = "***";
+
 /// A request as people know it.
 fn described(effect: &Effect) -> Value {
-    let pairs = |pairs: &[(String, String)]| pairs.iter().map(|(name, value)| format!("{name}: {value}")).collect();
+    let pair = |(name, value): &(String, String)| match !value.is_empty() && is_credential(&format!("/headers/{name}"))
+    {
+        true => format!("{name}: {MASKED}"),
+        false => format!("{name}: {value}"),
+    };
+    let pairs = |pairs: &[(String, String)]| pairs.iter().map(pair).collect();
     let mut request = match effect {
         Effect::Secret(sealed) => {
             let mut request = described(&sealed.effect);
@@ -154,13 +164,30 @@ fn described(effect: &Effect) -> Value {
         other => json!(other).as_object().and_then(|kind| kind.values().next().cloned()).unwrap_or_default(),
     };
     without_credentials(&mut request, 3);
+    for (place, pointer) in [("arguments", "/with"), ("body", "/with/body")] {
+        if let Some(data) = request.get_mut(place) {
+            mask_credentials(data, pointer);
+        }
+    }
     if let Value::Object(members) = &mut request {
         members.retain(|_, value| !value.is_null() && value.as_array().is_none_or(|items| !items.is_empty()));
     }
     request
 }
 
-/// Removes the credentials of a request and its transport. The user's own data stays whole.
+/// Replaces the credentials in the user's data at `pointer`, such as a password that is written into the workflow.
+fn mask_credentials(value: &mut Value, pointer: &str) {
+    match value {
+        Value::Object(members) => {
+            members.iter_mut().for_each(|(key, member)| mask_credentials(member, &pointer_join(pointer, key)));
+        }
+        Value::String(text) if text.is_empty() => {}
+        Value::String(_) | Value::Number(_) if is_credential(pointer) => *value = MASKED.into(),
+        _ => {}
+    }
+}
+
+/// Removes the credentials of a request and its transport.
 fn without_credentials(value: &mut Value, levels: u32) {
     let Value::Object(members) = value else { return };
     members.shift_remove("authentication");

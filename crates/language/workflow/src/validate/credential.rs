@@ -47,7 +47,8 @@ pub(super) fn check(root: &Node, workflow: &Workflow, reader: &mut Reader) {
     }
 }
 
-fn is_credential(pointer: &str) -> bool {
+/// Whether the value at `pointer` in a task is a credential.
+pub(crate) fn is_credential(pointer: &str) -> bool {
     let pointer = pointer.to_ascii_lowercase();
     CREDENTIALS.iter().any(|end| pointer.ends_with(end))
 }

@@ -98,3 +98,19 @@ fn each_run_has_its_own_request() {
     );
     assert!(!request.to_string().contains("hidden") && trace.is_complete());
 }
+
+#[test]
+fn request_shows_no_password_of_the_workflow() {
+    for task in [
+        "{call: email.send, with: {server: 'smtp://h', user: robot, password: Winter-2026, to: a@h, subject: Stock}}",
+        "{call: http, with: {method: post, endpoint: 'http://h', headers: {Authorization: Winter-2026}, body: {a: Stock}}}",
+        "{call: http, with: {method: post, endpoint: 'http://h', body: {a: Stock, login: {password: Winter-2026}}}}",
+    ] {
+        let mut machine = Machine::start(compile(&workflow(&format!("- send: {task}"))), context(), &json!({}));
+        machine.record_trace(Some(("/do/0/send".to_owned(), 1)));
+        machine.apply(&Event::started(0));
+
+        let request = machine.take_trace().data("/do/0/send").unwrap().request.unwrap().to_string();
+        assert!(request.contains("Stock") && request.contains("***") && !request.contains("Winter"), "{request}");
+    }
+}
