@@ -3,11 +3,12 @@
 //!
 //! `state` makes the decisions (pure) and `runner` carries them out. `interpreter_pool` provides threads with a large
 //! stack for the interpreter, and `input` is the code that runs on them. `site_events` reads events for listening
-//! tasks, `children` starts child jobs, and `task_events` publishes events about tasks. A long journal has a `checkpoint`
+//! tasks, `delivery` passes them on in order, `children` starts child jobs, and `task_events` publishes events about tasks. A long journal has a `checkpoint`
 //! now and then; `stored_journal` reads it in pages, for `stored_replay`.
 
 pub mod checkpoint;
 mod children;
+mod delivery;
 pub(crate) mod input;
 pub(crate) mod interpreter_pool;
 pub(crate) mod runner;

@@ -15,7 +15,6 @@ use fleet_workflow::machine::retrying::{self, Effective, RetryFrom};
 use super::checkpoint::Checkpoint;
 use super::interpreter_pool::StepProgress;
 use super::runner::AssignedJob;
-use super::site_events::Page;
 use super::state::ExecutionState;
 use crate::Error;
 use crate::ports::{Interpreter, JobMachine};
@@ -210,41 +209,6 @@ pub fn apply_events(
         })
     };
     events.into_iter().map(apply).collect()
-}
-
-/// Applies the events of `page` to a listener while it listens. Returns whether the whole page was processed.
-pub(crate) fn apply_page(
-    machine: &mut dyn JobMachine,
-    node: NodeId,
-    listener: &Listener,
-    page: Page,
-    now: Timestamp,
-    progress: &StepProgress,
-) -> Result<(Vec<AppliedEvent>, bool), Error> {
-    let (path, at_ms) = (&listener.path, now.0);
-    let mut applied = Vec::new();
-    let mut read = listener.read;
-    // Without relevant events nothing is journaled. Events that the job may not receive are journaled as read;
-    // otherwise they would wake the job again and again.
-    let has_unread = !page.events.is_empty() || page.has_skipped || read == 0;
-    for (position, cloud_event) in page.events {
-        progress.next_step();
-        if !machine.wants(path, position, &cloud_event) {
-            continue;
-        }
-        let event = Event::EventReceived { path: path.clone(), position, at_ms, cloud_event };
-        applied.extend(apply_events(machine, node, vec![event], progress)?);
-        read = position;
-        let listens = |applied: &AppliedEvent| applied.listeners.iter().any(|listener| listener.path == *path);
-        if !applied.last().is_some_and(listens) {
-            return Ok((applied, false));
-        }
-    }
-    if has_unread && page.upto > read {
-        let event = Event::EventsRead { path: path.clone(), position: page.upto, at_ms };
-        applied.extend(apply_events(machine, node, vec![event], progress)?);
-    }
-    Ok((applied, true))
 }
 
 /// The machine of a job that cannot run.

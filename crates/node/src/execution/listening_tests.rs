@@ -148,8 +148,9 @@ async fn own_lifecycle_event_is_journaled_as_read() {
         let page = site.read(held_job, &listener, None).await.unwrap().unwrap();
         assert!(page.events.is_empty(), "a job receives no events about itself");
         let node = NodeId::default();
+        let readings = [Reading { listeners: vec![listener], page }];
         let (heard, _) =
-            input::apply_page(&mut machine, node, &listener, page, Timestamp(1), &StepProgress::default()).unwrap();
+            delivery::deliver(&mut machine, node, &readings, Timestamp(1), &StepProgress::default()).unwrap();
         assert_eq!((heard.len(), machine.read), (news, place));
     }
 }

@@ -24,6 +24,7 @@ use fleet_workflow::machine::event::{ErrorObject, Event, Outcome as EffectOutcom
 
 use super::checkpoint::Checkpoint;
 use super::children;
+use super::delivery::{self, Reading};
 use super::input::{self, AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
 use super::site_events::SiteEvents;
@@ -395,7 +396,7 @@ impl Execution<'_> {
     async fn process_input(&mut self, revision: u64) -> Result<bool, ExitReason> {
         let now = self.deps.clock.now();
         let is_read = match self.state.next_input(now, revision) {
-            NextInput::Events(listener) => Some(self.read_events(listener, revision, now).await?),
+            NextInput::Events(listeners) => Some(self.read_events(&listeners, revision, now).await?),
             NextInput::Children => Some(self.read_children(revision, now).await?),
             NextInput::Timers(_) => None,
         };
@@ -423,25 +424,30 @@ impl Execution<'_> {
         Ok(true)
     }
 
-    /// Processes a page of unread site events for `listener`. `false` if they cannot be read yet.
-    async fn read_events(&mut self, listener: Listener, revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
+    /// Processes a page of unread site events for all `listeners`. `false` if they cannot be read yet.
+    async fn read_events(&mut self, listeners: &[Listener], revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
         let first_number = self.machine.as_ref().and_then(|machine| machine.first_number());
-        let page = match self.deps.site_events.read(self.held_job, &listener, first_number).await {
-            Ok(Some(page)) => page,
-            Ok(None) => return Ok(false),
-            Err(error) => {
-                tracing::warn!(error = %fleet_core::error::chain(&error), "cannot read site events; retrying");
-                return Ok(false);
+        let mut readings = Vec::new();
+        for listeners in delivery::sharing_pages(listeners) {
+            match self.deps.site_events.read(self.held_job, &listeners[0], first_number).await {
+                Ok(Some(page)) => readings.push(Reading { listeners, page }),
+                Ok(None) => return Ok(false),
+                Err(error) => {
+                    tracing::warn!(error = %fleet_core::error::chain(&error), "cannot read site events; retrying");
+                    return Ok(false);
+                }
             }
-        };
-        let (node, has_more, path) = (self.deps.node, page.has_more, listener.path.clone());
-        let shown = self
-            .run_machine(move |machine, progress| input::apply_page(machine, node, &listener, page, now, progress))
-            .await?;
-        match shown {
-            Some(true) if has_more => self.state.set_partly_read(&path),
-            Some(true) => self.state.has_read(&path, revision),
-            _ => {}
+        }
+
+        let node = self.deps.node;
+        let delivered =
+            self.run_machine(move |machine, progress| delivery::deliver(machine, node, &readings, now, progress));
+        let current = delivered.await?.unwrap_or_default();
+        for listener in listeners {
+            self.state.set_partly_read(&listener.path);
+        }
+        for path in current {
+            self.state.has_read(&path, revision);
         }
         Ok(true)
     }

@@ -81,8 +81,8 @@ pub enum ExecutionCommand {
 /// The next input of the machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NextInput {
-    /// New site events for this listener.
-    Events(Listener),
+    /// New site events for one of these listeners, which are all that the job has.
+    Events(Vec<Listener>),
     /// Results of child jobs.
     Children,
     /// The due timers at these paths; may be empty.
@@ -319,7 +319,7 @@ impl ExecutionState {
     /// that an event that arrived in time is not lost to its listener's timeout.
     pub fn next_input(&self, now: Timestamp, revision: u64) -> NextInput {
         match self.unread(revision) {
-            Some(listener) => NextInput::Events(listener.clone()),
+            Some(_) => NextInput::Events(self.listeners.clone()),
             None if self.is_behind(revision) => NextInput::Children,
             None => NextInput::Timers(self.due_timers(now)),
         }
@@ -327,10 +327,15 @@ impl ExecutionState {
 
     /// A listener that has not read all events up to `revision`.
     pub fn unread(&self, revision: u64) -> Option<&Listener> {
-        if !self.accepts_input() {
+        if !self.accepts_input() || self.holds_events() {
             return None;
         }
         self.listeners.iter().find(|listener| self.read_at.get(&listener.path) != Some(&revision))
+    }
+
+    /// Whether events wait for a turn of code, which may open a listener for an earlier one.
+    fn holds_events(&self) -> bool {
+        !self.listeners.is_empty() && self.required.iter().any(is_turn)
     }
 
     /// The listener at `path` has read all events up to `revision`.
@@ -564,7 +569,8 @@ impl ExecutionState {
 
     /// Due time of the earliest timer.
     fn next_timer(&self) -> Option<Timestamp> {
-        if !self.accepts_input() {
+        // Events that arrived in time come before timeouts. A turn that hangs ends at its own deadline.
+        if !self.accepts_input() || self.holds_events() {
             return None;
         }
         self.timers.values().min().copied().filter(|due| !self.is_on_probation(*due))

@@ -424,7 +424,7 @@ fn events_have_priority_over_listener_timeouts() {
     let mut state = state(1);
     state.set_listeners(vec![listener("a", 0, Some("paid"))]);
     state.add_commands(vec![Command::SetTimer { path: path("timeout"), due_ms: NOW.0 }]).unwrap();
-    assert_eq!(state.next_input(NOW, 3), NextInput::Events(listener("a", 0, Some("paid"))));
+    assert_eq!(state.next_input(NOW, 3), NextInput::Events(vec![listener("a", 0, Some("paid"))]));
     state.has_read(&path("a"), 3);
     assert_eq!(state.next_input(NOW, 3), NextInput::Timers(vec![path("timeout")]));
     state.append_event(&Event::TimerFired { path: path("timeout"), at_ms: NOW.0 }).unwrap();
