@@ -34,4 +34,5 @@ mod libraries;
 mod packages;
 mod processes;
 mod programs;
+mod races;
 mod versions;

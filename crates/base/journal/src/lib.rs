@@ -22,6 +22,14 @@ pub fn depth(value: &Value) -> u32 {
     }
 }
 
+/// `object` without its members that are `null`.
+pub fn without_nulls(mut object: Value) -> Value {
+    if let Value::Object(members) = &mut object {
+        members.retain(|_, value| !value.is_null());
+    }
+    object
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

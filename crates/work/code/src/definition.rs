@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use fleet_workflow::dsl::call::code::{ANY_CHILD, CodeCall};
 use fleet_workflow::dsl::tools::standard;
+use fleet_workflow::without_nulls;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -33,7 +34,7 @@ pub fn definition(call: &CodeCall, described: Description) -> Result<Value, Stri
         described;
     let (namespace, name) = name.split_once('/').ok_or(format!("the name `{name}` is not NAMESPACE/NAME"))?;
     let tools: BTreeSet<String> = tools.into_iter().flatten().chain(named_servers(call)).collect();
-    let with = present(json!({
+    let with = without_nulls(json!({
         "language": call.language.as_str(),
         "main": call.main,
         "tools": (!tools.is_empty()).then_some(tools),
@@ -43,8 +44,8 @@ pub fn definition(call: &CodeCall, described: Description) -> Result<Value, Stri
     }));
     let metadata = settings.filter(|settings| !settings.is_empty()).map(|settings| json!({ "fleet": settings }));
     let timeout = timeout.map(|after| if after.is_number() { json!({ "milliseconds": after }) } else { after });
-    Ok(present(json!({
-        "document": present(json!({
+    Ok(without_nulls(json!({
+        "document": without_nulls(json!({
             "dsl": "1.0.3",
             "namespace": namespace,
             "name": name,
@@ -71,11 +72,6 @@ fn named_servers(call: &CodeCall) -> impl Iterator<Item = String> {
 fn has_any(call: &CodeCall, texts: &[impl AsRef<str>]) -> bool {
     let mut sources = call.files.iter().filter(|(path, _)| crate::language_of(path).is_some());
     sources.any(|(_, source)| texts.iter().any(|text| source.contains(text.as_ref())))
-}
-
-fn present(mut object: Value) -> Value {
-    object.as_object_mut().into_iter().for_each(|members| members.retain(|_, value| !value.is_null()));
-    object
 }
 
 #[cfg(test)]

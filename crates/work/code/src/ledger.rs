@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use fleet_core::Digest;
-use fleet_workflow::machine::effect::code::{Asked, Past, Turn};
+use fleet_workflow::machine::effect::code::{Asked, Left, Past, Turn};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -110,15 +110,26 @@ impl Ledger {
     }
 
     /// The outcome of a turn, from the response to [`Self::advance`].
-    pub fn turn(&mut self, past: &Past, requests: Vec<Map<String, Value>>, end: Option<End>) -> Outcome {
+    pub fn turn(
+        &mut self,
+        past: &Past,
+        requests: Vec<Map<String, Value>>,
+        left: &BTreeMap<String, Left>,
+        end: Option<End>,
+    ) -> Outcome {
         if let Err(error) = self.note(requests) {
             return Outcome::Err(error);
         }
         let fresh: Vec<_> = std::mem::take(&mut self.fresh).into_values().collect();
         match end {
-            Some(End(Ok(output))) => Outcome::Ok(json!(Turn::Output(output))),
+            Some(End(Ok(output))) => Outcome::Ok(json!(Turn::Output { output })),
             Some(End(Err(error))) => Outcome::Err(failure(past, error)),
-            None => Outcome::Ok(json!((!fresh.is_empty()).then_some(Turn::Requests(fresh)))),
+            None => {
+                let names = left.keys().chain(past.left.keys()).filter(|name| left.get(*name) != past.left.get(*name));
+                let left: BTreeMap<_, _> = names.map(|name| (name.clone(), left.get(name).copied())).collect();
+                let has_news = !fresh.is_empty() || !left.is_empty();
+                Outcome::Ok(json!(has_news.then_some(Turn::Requests { requests: fresh, left })))
+            }
         }
     }
 
@@ -215,7 +226,9 @@ mod tests {
         let mut ledger = replayed(requests).unwrap();
         assert!(ledger.catch_up(&past).is_none());
         assert_eq!(json!(ledger.advance(&past))["results"], json!([{ "name": "a", "atMs": 5, "value": null }]));
-        let Outcome::Ok(turn) = ledger.turn(&past, vec![step("c", 9, json!("x".repeat(INPUT_BYTES_MAX)))], None) else {
+        let Outcome::Ok(turn) =
+            ledger.turn(&past, vec![step("c", 9, json!("x".repeat(INPUT_BYTES_MAX)))], &BTreeMap::new(), None)
+        else {
             panic!("the turn has failed")
         };
         let [request] = turn["requests"].as_array().unwrap().as_slice() else { panic!("{turn}") };

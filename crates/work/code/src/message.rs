@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_workflow::expr::Val;
-use fleet_workflow::machine::effect::code::{Ended, PROCESS_STATUS};
+use fleet_workflow::machine::effect::code::{Ended, Left, PROCESS_STATUS};
 use fleet_workflow::machine::event::ErrorObject;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
@@ -132,6 +132,9 @@ pub struct Turn {
     pub requests: Vec<Map<String, Value>>,
     /// How the function has ended, if it has.
     pub end: Option<End>,
+    /// All steps that the function has left without reading their results.
+    #[serde(default)]
+    pub left: BTreeMap<String, Left>,
     /// Whether child processes are still running at the job's end. The process then serves no further job.
     #[serde(default)]
     pub has_children: bool,

@@ -65,10 +65,15 @@ pub fn outline(mut event: Event) -> Event {
     event
 }
 
+/// Whether the result of a turn, or its outline, has more than changes of the steps that the code has left.
+fn has_requests(turn: &serde_json::Value) -> bool {
+    !turn.is_null() && turn["requests"].as_array().is_none_or(|requests| !requests.is_empty())
+}
+
 fn drop_data(outcome: &mut Outcome) {
     match outcome {
         // It stays visible whether a turn has asked for something.
-        Outcome::Ok(value) => *value = (!value.is_null()).then_some(true).into(),
+        Outcome::Ok(value) => *value = has_requests(value).then_some(true).into(),
         Outcome::Err(error) => error.response.iter_mut().for_each(|response| response.content = None),
     }
 }
@@ -171,7 +176,7 @@ impl Journal {
             let may_pass =
                 |error: &ErrorObject| !error.is_lost() && !FINAL_ERRORS.iter().any(|slug| is_type(error, slug));
             match (event, path::step_of(own)) {
-                (Event::EffectEnded { outcome: Outcome::Ok(turn), .. }, None) if !turn.is_null() => failed.clear(),
+                (Event::EffectEnded { outcome: Outcome::Ok(turn), .. }, None) if has_requests(turn) => failed.clear(),
                 (Event::EffectStarted { .. }, Some(step)) => drop(once.insert(step)),
                 (Event::EffectEnded { outcome, .. } | Event::ChildEnded { outcome, .. }, Some(step)) => match outcome {
                     Outcome::Err(error) if may_pass(error) => drop(failed.insert(step)),
@@ -191,7 +196,9 @@ impl Journal {
         let is_own = |event: &Event| event.path().and_then(path::step_of).is_some_and(|step| steps.contains(&step));
         // For a completed turn: whether it has asked for nothing.
         let turn_of = |event: &Event| match event {
-            Event::EffectEnded { path, outcome: Outcome::Ok(turn), .. } if path::is_turn(path) => Some(turn.is_null()),
+            Event::EffectEnded { path, outcome: Outcome::Ok(turn), .. } if path::is_turn(path) => {
+                Some(!has_requests(turn))
+            }
             _ => None,
         };
         let last_request = self.records.iter().rposition(|event| event.as_ref().and_then(turn_of) == Some(false));

@@ -4,6 +4,14 @@ import sys
 
 _RUNTIME = "https://serverlessworkflow.io/spec/1.0.0/errors/runtime"
 
+CANCELLED = {
+    "type": "https://serverlessworkflow.io/spec/1.0.0/errors/cancelled",
+    "status": 499,
+    "title": "Step cancelled",
+    "detail": "the workflow has cancelled this step",
+}
+"""The error of a step that the workflow has cancelled."""
+
 
 def warn(problem: str) -> None:
     """Writes a warning to the job's log."""

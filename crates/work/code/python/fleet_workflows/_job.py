@@ -1,6 +1,6 @@
 """The `job` that a workflow function receives: steps that wait, parallel steps, time and random values."""
 
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
 from ._definitions import Workflow
@@ -55,8 +55,8 @@ class Steps:
         """Waits for a duration such as "3d", or until a time."""
         self.start.sleep(name, length, until=until).result()
 
-    def listen(self, name: str, type: str, **wait: Unpack[Wait]) -> Any:
-        """Waits for an event, and returns its data."""
+    def listen(self, name: str, type: str | Sequence[str], **wait: Unpack[Wait]) -> Any:
+        """Waits for an event, and returns its data. For a list of types: its `type`, `subject`, `source` and `data`."""
         return self.start.listen(name, type, **wait).result()
 
     def emit(self, name: str, type: str, data: Any = None, **event: Unpack[Event]) -> None:
@@ -86,7 +86,7 @@ class Job(Steps):
         candidates = [self._own(future) for future in futures]
         if not candidates:
             raise UsageError("`job.first` needs at least one future")
-        winner = self._run.first(candidates)
+        winner = self._run.race(candidates)
         winner.result()
         return winner
 

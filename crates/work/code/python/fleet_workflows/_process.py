@@ -79,7 +79,8 @@ class _Process:
             self._send({"type": "turn"} | turn | ({"hasChildren": True} if _has_children() else {}))
 
     def _exchange(self, requests: list[Message]) -> list[Message]:
-        self._send({"type": "turn", "requests": requests})
+        left = self._run.left if self._run else {}
+        self._send({"type": "turn", "requests": requests} | ({"left": left} if left else {}))
         return self._receive_results(is_waiting=True)
 
     def _receive_results(self, is_waiting: bool = False) -> list[Message]:

@@ -16,7 +16,7 @@ from typing import Any, Generic, NamedTuple, NoReturn, TypeVar
 from ._call import Call
 from ._definitions import Workflow
 from ._determinism import watching
-from ._errors import StepError, UsageError, warn
+from ._errors import CANCELLED, StepError, UsageError, warn
 from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, current_step, secrets_read
@@ -36,6 +36,8 @@ class Future(Generic[_T]):
         self._run, self._shape = run, shape
         self._kind: str = request["kind"]
         self._at: str = request["at"]
+        self._has_timeout = "timeout" in request
+        self._is_read = False
 
     def result(self) -> _T:
         """Waits for the step. Returns its result, or raises `StepError`."""
@@ -46,6 +48,10 @@ class Future(Generic[_T]):
             raise StepError(self.name, title, detail, error["type"], error["status"])
         value: _T = self._shape.decode(result.get("value"), (f"the result of `{self.name}`",))
         return value
+
+    def cancel(self) -> None:
+        """Ends a wait, an approval or a child job whose result was not read. `result` then raises `StepError`."""
+        self._run.cancel(self)
 
     def __bool__(self) -> NoReturn:
         raise UsageError(f"`{self.name}` is a future, not a result; call its `result()`")
@@ -82,6 +88,8 @@ class Run:
         self._calls: dict[str, tuple[Call, Message]] = {}
         self._results: dict[str, tuple[int, Message]] = {}
         self._unawaited: dict[str, Future[Any]] = {}
+        self.left: dict[str, str] = {}
+        """How the function has left steps without reading their results, by their names."""
 
     def execute(self, job: object, results: list[Message]) -> Message:
         """Runs the function to its end, and returns the last turn."""
@@ -151,11 +159,34 @@ class Run:
         self.require_workflow()
         for future in futures:
             self._unawaited.pop(future.name, None)
+            if self.left.get(future.name) != "cancelled":
+                self.left.pop(future.name, None)
         while not (ended := [future for future in futures if future.name in self._results]):
             self._next_turn()
         winner = min(ended, key=lambda future: self._results[future.name][0])
         self.now_ms = max(self.now_ms, self.result_of(winner)["atMs"])
+        winner._is_read = True
         return winner
+
+    def race(self, futures: Sequence[Future[Any]]) -> Future[Any]:
+        """Like `first`, and notes that the function may never read the listeners that have lost."""
+        winner = self.first(futures)
+        # Beside a timer or another step, the time at which an event arrives matters.
+        may_rest = all(future._kind == "listen" and not future._has_timeout for future in futures)
+        for future in futures:
+            if future._kind == "listen" and not future._is_read:
+                self.left.setdefault(future.name, "resting" if may_rest else "lost")
+        return winner
+
+    def cancel(self, future: Future[Any]) -> None:
+        """Gives `future` an error as its result, also if another one has arrived. So a replay sees the same."""
+        self.require_workflow()
+        if future._kind not in ("listen", "sleep", "approve", "child"):
+            raise UsageError(f"`{future.name}` cannot be cancelled; only waits, approvals and child jobs can")
+        if not future._is_read and self.left.get(future.name) != "cancelled":
+            self._unawaited.pop(future.name, None)
+            self.left[future.name] = "cancelled"
+            self._results[future.name] = -1, {"name": future.name, "atMs": self.now_ms, "error": CANCELLED}
 
     def result_of(self, future: Future[Any]) -> Message:
         """The entry of `results` for a step that has ended."""

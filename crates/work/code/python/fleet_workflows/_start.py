@@ -158,11 +158,12 @@ class Start:
             return self._request("sleep", name, {"duration": duration(length, "duration")})
         return self._request("sleep", name, {"untilMs": epoch_ms(until, "until")})
 
-    def listen(self, name: str, type: str, **wait: Unpack[Wait]) -> Future[Any]:
+    def listen(self, name: str, type: str | Sequence[str], **wait: Unpack[Wait]) -> Future[Any]:
         """Starts `job.listen`."""
         if "timeout" in wait and "timeout" in self._settings:
             raise UsageError("`timeout` is also in `job.options`; remove one of them")
-        return self._request("listen", name, {"type": text(type, "type")} | _members(wait, Wait))
+        types = texts(type, "type") if isinstance(type, (list, tuple)) else text(type, "type")
+        return self._request("listen", name, {"type": types} | _members(wait, Wait))
 
     def emit(self, name: str, type: str, data: Any = None, **event: Unpack[Event]) -> Future[None]:
         """Starts `job.emit`."""

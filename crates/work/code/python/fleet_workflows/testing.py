@@ -18,7 +18,7 @@ from queue import SimpleQueue
 from typing import Any, NoReturn
 
 from ._definitions import Workflow
-from ._errors import StepError
+from ._errors import CANCELLED, StepError
 from ._job import Job
 from ._run import Host, Message, Run
 from ._settings import epoch_ms, length_ms
@@ -116,7 +116,7 @@ class _Robot:
 
     def cause(self, error: Message) -> Message:
         """The error of the job. As on a robot, an uncaught failure of a step is that step's own error."""
-        return error | self.results[error["step"]]["error"] if "step" in error else error
+        return error | self.results.get(error["step"], {}).get("error", CANCELLED) if "step" in error else error
 
     def _note(self, problem: str) -> None:
         self._problem = self._problem or problem
@@ -151,7 +151,8 @@ class _Robot:
 
     def _next(self) -> Message:
         """The step that ends next."""
-        pending = [request for name, request in self.requests.items() if name not in self.results]
+        ended = self.results.keys() | {name for name, how in self._run.left.items() if how == "cancelled"}
+        pending = [request for name, request in self.requests.items() if name not in ended]
         for request in pending:
             if request["kind"] in ("step", "emit") or request["name"] in self._given:
                 return request

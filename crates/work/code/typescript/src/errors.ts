@@ -60,3 +60,11 @@ export class StepError extends Error {
     return this.type.endsWith('/authorization') && this.title === title;
   }
 }
+
+/** The error of a step that the workflow has cancelled. */
+export const CANCELLED: Problem = {
+  type: 'https://serverlessworkflow.io/spec/1.0.0/errors/cancelled',
+  status: 499,
+  title: 'Step cancelled',
+  detail: 'the workflow has cancelled this step',
+};

@@ -98,8 +98,19 @@ export class Job {
   }
 
   /** Waits for an event, and returns its data. */
-  listen<O = Json>(name: string, filter: EventAttributes & { timeout?: Duration }): Promise<O> {
+  listen<O = Json>(name: string, filter: EventAttributes & { timeout?: Duration }): Promise<O>;
+  /** Waits for an event of one of several types, and returns it. */
+  listen<O = Json>(
+    name: string,
+    filter: Omit<EventAttributes, 'type'> & { type: string[]; timeout?: Duration },
+  ): Promise<{ type: string; subject: string | null; source: string; data: O }>;
+  listen(name: string, filter: object): Promise<unknown> {
     return this.#request('listen', name, readSettings('listen', filter));
+  }
+
+  /** Ends a wait, an approval or a child job that has no result yet. Its promise rejects with a `StepError`. */
+  cancel(name: string): void {
+    this.#execution.cancel(name);
   }
 
   /** Publishes an event. */

@@ -37,8 +37,13 @@ export interface Result {
 /** What the workflow function has done with new results. */
 export interface Turn {
   requests: Request[];
+  /** All steps that the function has left without reading their results. */
+  left?: Record<string, Left>;
   end?: Outcome;
 }
+
+/** How a step was left: it has lost a race, it has lost one among listeners, or it was cancelled. */
+export type Left = 'lost' | 'resting' | 'cancelled';
 
 /** The facts of a job. */
 export interface Start {

@@ -84,7 +84,7 @@ function read(name: string, value: unknown): unknown {
 /** What the setting `name` must be, if `value` is not that. */
 function expectation(name: string, value: unknown): string | undefined {
   const isText = (item: unknown): boolean => typeof item === 'string' && item !== '';
-  const texts = name === 'approvers' ? [value].flat() : [value];
+  const texts = name === 'approvers' || name === 'type' ? [value].flat() : [value];
   if (RESTRICTIONS.includes(name) && (texts.length === 0 || !texts.every(isText))) return 'a text that is not empty';
   // The unit of a number would be unclear.
   if (DURATIONS.includes(name) && !isText(value)) return "a duration such as '30s'";

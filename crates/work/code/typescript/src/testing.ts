@@ -122,7 +122,9 @@ class Robot {
 
   /** The step that ends next. */
   #next(): Request {
-    const open = [...this.requests.values()].filter(({ name }) => !this.results.has(name));
+    const open = [...this.requests.values()].filter(
+      ({ name }) => !this.results.has(name) && !this.#execution.isCancelled(name),
+    );
     const ready = open.find(({ name, kind }) => kind === 'step' || kind === 'emit' || Object.hasOwn(this.#given, name));
     if (ready) return ready;
     const dueMs = ({ name }: Request): number => this.#dueMs.get(name) ?? 0;

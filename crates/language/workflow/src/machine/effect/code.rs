@@ -3,6 +3,7 @@
 //! Each of them has everything that the job has done so far, so any robot can start a process for it. That past is shared
 //! among the effects, and is no part of their JSON.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -17,6 +18,8 @@ use crate::machine::event::ErrorObject;
 
 /// The status of an error of the robot's process, such as a crash. The code itself has not raised it.
 pub const PROCESS_STATUS: u16 = 503;
+/// The interpreter version from which a turn says which steps the code no longer waits for.
+pub const LEFT_STEPS_SINCE: u32 = 10;
 
 /// A turn or a step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -49,6 +52,8 @@ pub struct Past {
     pub results: Chain<Ended>,
     /// How many of `results` the completed turns have received.
     pub seen: usize,
+    /// The steps that the code has left, by name.
+    pub left: Arc<BTreeMap<String, Left>>,
 }
 
 /// The journal determines the past, so it never distinguishes two effects of a job.
@@ -127,12 +132,33 @@ pub struct Ended {
 /// The result of a turn in the journal. It is `null` if the code only continues to wait. The error of a turn has the name of a
 /// step as its `instance` if it is the error of that step.
 #[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(untagged, deny_unknown_fields)]
 pub enum Turn {
-    /// New requests, each with the members of [`Asked`].
-    Requests(Vec<Map<String, Value>>),
-    /// The workflow function has returned this value.
-    Output(Value),
+    /// The workflow function waits.
+    Requests {
+        /// New requests, each with the members of [`Asked`].
+        requests: Vec<Map<String, Value>>,
+        /// The changes of [`Past::left`]. `None`: the code waits for the step again.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        left: BTreeMap<String, Option<Left>>,
+    },
+    /// The workflow function has returned.
+    Output {
+        /// Its value.
+        output: Value,
+    },
+}
+
+/// How the code has left a step without reading its result. The event of such a listener stays available for later ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Left {
+    /// It has lost a race.
+    Lost,
+    /// It has lost a race among listeners. It takes no event until the next one, so it cannot overtake their earlier events.
+    Resting,
+    /// The code has cancelled it.
+    Cancelled,
 }
 
 /// A list that only grows. Clones share their items, so a clone takes constant time.

@@ -4,9 +4,10 @@
 //! workflow, inside this one. There is one turn at a time; results that arrive meanwhile wait for the next one.
 //! `docs/internals/code.md` has the whole picture.
 
+mod left;
 mod steps;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::Digest;
@@ -49,6 +50,8 @@ pub(in super::super) struct Conversation {
     given: Option<usize>,
     /// The number of results that the function had when it last asked for a step.
     answered: usize,
+    /// For the position of each consumed event, the steps that have received it.
+    receivers: BTreeMap<u64, Vec<String>>,
 }
 
 /// Why the workflow function has failed, for further attempts and for jobs that continue this one.
@@ -85,10 +88,19 @@ impl Machine {
             asked: Default::default(),
             results: Default::default(),
             seen: 0,
+            left: Arc::default(),
         };
-        let (steps, names) = Default::default();
-        activation.running =
-            Running::Code(Box::new(Conversation { past, digest, steps, names, turns: 0, given: None, answered: 0 }));
+        let (steps, names, receivers) = Default::default();
+        activation.running = Running::Code(Box::new(Conversation {
+            past,
+            digest,
+            steps,
+            names,
+            turns: 0,
+            given: None,
+            answered: 0,
+            receivers,
+        }));
         self.start_turn(id);
         Ok(())
     }
@@ -171,11 +183,13 @@ impl Machine {
         let goes_on = match outcome {
             Outcome::Err(error) => Err(self.code_failed(id, error)),
             Outcome::Ok(turn) => match Option::<Turn>::deserialize(turn) {
-                Ok(Some(Turn::Output(output))) => {
+                Ok(Some(Turn::Output { output })) => {
                     self.cancel_children(id);
                     return self.finish(id, Val::from(&output));
                 }
-                Ok(Some(Turn::Requests(requests))) => self.ask(id, requests),
+                Ok(Some(Turn::Requests { requests, left })) => {
+                    self.ask(id, requests).map(|()| self.leave_steps(id, left))
+                }
                 Ok(None) => self.ask(id, Vec::new()),
                 Err(error) => Err(fault::runtime(format!("the result of a turn cannot be read: {error}"))),
             },

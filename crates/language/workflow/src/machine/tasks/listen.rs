@@ -163,7 +163,9 @@ impl Machine {
     /// [`Event::EventsRead`]: super::super::event::Event::EventsRead
     pub fn listeners(&self) -> Vec<Listener> {
         let listener = |activation: &Activation| match (&activation.running, self.listen_plan(activation)) {
-            (Running::Listen(listening), Some(plan)) if !listening.is_at_work && !self.is_ended() => {
+            (Running::Listen(listening), Some(plan))
+                if !listening.is_at_work && !self.is_ended() && !self.is_resting(activation) =>
+            {
                 Some(Listener { path: EffectPath(activation.path.clone()), read: listening.read, types: plan.types() })
             }
             _ => None,
@@ -218,7 +220,9 @@ impl Machine {
             return None;
         };
         // An event that was consumed before this task started is ignored. Activation numbers show the order.
-        if self.state.consumed.get(&position).is_some_and(|next| *next <= id) {
+        if self.state.consumed.get(&position).is_some_and(|next| *next <= id)
+            && !self.is_event_unread(activation, position)
+        {
             return None;
         }
         let fit = |strategy: &Strategy, taken: &BTreeSet<usize>, ends: bool| {
@@ -247,6 +251,7 @@ impl Machine {
         let Some(choice) = choice else { return };
         let next = self.state.next_activation;
         self.state.consumed.entry(position).or_insert(next);
+        self.note_receiver(id, position);
         if let Err(error) = self.consume(id, choice, &event) {
             self.fault(id, error);
         }

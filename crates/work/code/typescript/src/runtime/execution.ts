@@ -2,12 +2,13 @@
 // result, the function runs until it waits again. So a replay takes the same path as the first run, also through races.
 
 import { Job } from '../job.ts';
-import { StepError, UsageError } from '../errors.ts';
+import { CANCELLED, StepError, UsageError } from '../errors.ts';
 import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
 import { applyDefaults } from './defaults.ts';
+import { Races } from './races.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
 import { callers, describeEnd, place, raisedAt } from './traces.ts';
 
@@ -48,6 +49,7 @@ export class Execution {
   readonly #onProblem: (problem: string) => void;
   readonly #problems = new Set<string>();
   readonly #entries = new Map<string, Entry>();
+  readonly #races = new Races();
   /** The results that were not delivered yet, in the order in which their steps ended. */
   readonly #results: Result[] = [];
   #requests: Request[] = [];
@@ -61,6 +63,7 @@ export class Execution {
     fail: (error) => this.fail(error),
     complain: (problem) => this.complain(problem),
     race: () => (this.#mayAbandon = true),
+    races: this.#races,
   };
 
   /** `onProblem` receives each broken rule once. */
@@ -84,7 +87,8 @@ export class Execution {
     this.#checkProgress();
     const requests = this.#requests;
     this.#requests = [];
-    return { requests, end: this.#end };
+    const { left } = this.#races;
+    return { requests, ...(left.size > 0 && { left: Object.fromEntries(left) }), end: this.#end };
   }
 
   /** Runs the function of a requested step once. */
@@ -111,8 +115,31 @@ export class Execution {
       entry.isAwaited = true;
       this.#moveClock(entry);
     };
+    if (kind === 'listen') {
+      const isOpen = (): boolean => entry.endedMs === undefined;
+      this.#races.watch(promise, { name, hasTimeout: request.timeout !== undefined, isOpen });
+    }
     this.#requests.push(request);
     return promise;
+  }
+
+  /** Ends the step `name` with an error, unless the function has its result. */
+  cancel(name: string): void {
+    this.checkCaller();
+    const entry = this.#entries.get(name);
+    if (!entry || !['listen', 'sleep', 'approve', 'child'].includes(entry.request.kind)) {
+      throw new UsageError(`\`${name}\` cannot be cancelled; only started waits, approvals and child jobs can`);
+    }
+    if (entry.endedMs !== undefined) return;
+
+    this.#races.left.set(name, 'cancelled');
+    Object.assign(entry, { isAwaited: true, endedMs: this.nowMs });
+    entry.reject(raisedAt(new StepError(name, CANCELLED), entry.frames));
+  }
+
+  /** Whether the function has cancelled the step `name`. */
+  isCancelled(name: string): boolean {
+    return this.#races.left.get(name) === 'cancelled';
   }
 
   /** Refuses a use of `job` that a replay would not repeat. */
@@ -161,6 +188,7 @@ export class Execution {
     const index = this.#results.findIndex(({ name }) => this.#entries.has(name));
     if (index < 0) return false;
     const { name, atMs, value, error } = this.#results.splice(index, 1)[0] as Result;
+    if (this.isCancelled(name)) return true;
     const entry = this.#entries.get(name) as Entry;
     entry.endedMs = atMs;
     this.#moveClock(entry);

@@ -5,6 +5,7 @@ import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
 import { UsageError } from '../errors.ts';
 import type { Request } from '../protocol.ts';
+import type { Races } from './races.ts';
 import type { Work } from './unfinished.ts';
 
 /** The owner of running code. */
@@ -23,6 +24,8 @@ export interface Scope {
   complain(problem: string): void;
   /** Notes that the code may leave steps or promises unfinished on purpose. */
   race(): void;
+  /** In a workflow function: its listeners. */
+  readonly races?: Races;
 }
 
 /** The scope of the running code. */
@@ -48,8 +51,10 @@ export function watchWorkflows(): void {
   for (const name of ['race', 'any'] as const) {
     const original = Promise[name] as (values: unknown) => Promise<unknown>;
     const value = function (this: unknown, values: unknown): Promise<unknown> {
-      scopes.getStore()?.race();
-      return original.call(this, values);
+      const scope = scopes.getStore();
+      scope?.race();
+      const race = (): Promise<unknown> => original.call(this, values);
+      return scope?.races && Array.isArray(values) ? scope.races.run(values, race) : race();
     };
     Object.defineProperty(Promise, name, { value });
   }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
 use fleet_core::JobId;
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-use fleet_workflow::machine::effect::code::{CodeRequest, Past};
+use fleet_workflow::machine::effect::code::{CodeRequest, LEFT_STEPS_SINCE, Past};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use fleet_workflow::machine::secret::confidential_parts;
 use fleet_workflow::machine::step_of;
@@ -164,7 +164,7 @@ impl Driver {
         self.prepare(&context, &request.past).await?;
         match &request.step {
             Some(name) => self.run_step(&context, &request, name).await,
-            None => self.run_turn(&request.past).await,
+            None => self.run_turn(&context, &request.past).await,
         }
     }
 
@@ -218,12 +218,14 @@ impl Driver {
         self.send(&ToProcess::Run { name, key, attempt: request.attempt, secrets }).await
     }
 
-    async fn run_turn(&mut self, past: &Past) -> Result<(), ErrorObject> {
+    async fn run_turn(&mut self, context: &EffectContext, past: &Past) -> Result<(), ErrorObject> {
         let message = self.ledger.advance(past);
-        let Turn { requests, end, has_children } = self.turn(&message).await?;
+        let Turn { requests, end, mut left, has_children } = self.turn(&message).await?;
+        left.retain(|_, _| context.interpreter >= LEFT_STEPS_SINCE);
+
         let is_quiet = !has_children && self.steps.is_empty() && self.abandoned.is_empty();
         let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
-        let outcome = self.ledger.turn(past, requests, end);
+        let outcome = self.ledger.turn(past, requests, &left, end);
         let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
         self.job.take_if(|_| is_free);
         if let Some(open) = self.current.take() {

@@ -3,6 +3,7 @@
 //! The user's data is always in the input, and the definition only refers to it. So no `${ }` in it is ever evaluated.
 
 use fleet_journal::error::ErrorObject;
+use fleet_journal::without_nulls;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -46,7 +47,7 @@ enum Work {
         until_ms: Option<u64>,
     },
     Listen {
-        r#type: String,
+        r#type: Types,
         subject: Option<String>,
         source: Option<String>,
     },
@@ -57,6 +58,14 @@ enum Work {
         data: Option<Value>,
     },
     Approve(Map<String, Value>),
+}
+
+/// The types for which a step listens. With a list, its result says which one has come.
+#[derive(Debug, Deserialize)]
+#[serde(untagged, expecting = "`type` must be a text or a list of texts")]
+enum Types {
+    One(String),
+    Several(Vec<String>),
 }
 
 /// A place in the arguments of a tool where the robot inserts a secret.
@@ -129,25 +138,17 @@ impl Scope<'_> {
             Work::Sleep { duration: length, .. } => {
                 (json!({ "wait": duration(length.unwrap_or_default())? }), Value::Null)
             }
-            Work::Listen { r#type: name, subject, source } => {
-                let input = present(json!({ "type": name, "subject": subject, "source": source }));
-                let mut filter = references(&input, "$input");
-                // A literal type wakes the job only for these events.
-                if !name.contains("${") && !is_pattern(&name) {
-                    filter["type"] = json!(name);
-                }
-                (json!({ "listen": { "to": { "one": { "with": filter } } }, "output": { "as": ".[0]" } }), input)
-            }
+            Work::Listen { r#type: types, subject, source } => listen(&types, subject, source)?,
             Work::Emit { r#type: name, subject, source, data } => {
                 let document = &self.workflow.document;
                 let source = source.unwrap_or_else(|| format!("/workflows/{}/{}", document.namespace, document.name));
-                let input = present(json!({ "type": name, "subject": subject, "source": source, "data": data }));
+                let input = without_nulls(json!({ "type": name, "subject": subject, "source": source, "data": data }));
                 (
                     json!({ "emit": { "event": { "with": references(&input, "$input") } }, "output": { "as": "null" } }),
                     input,
                 )
             }
-            Work::Approve(question) => approval(present(Value::Object(question)))?,
+            Work::Approve(question) => approval(without_nulls(Value::Object(question)))?,
         })
     }
 
@@ -191,6 +192,35 @@ fn with_retries(definition: Value, retries: Value, delay: Value, is_once: bool) 
     json!({ "try": [{ "step": definition }], "catch": { "exceptWhen": types.join(" or "), "retry": retry } })
 }
 
+fn listen(types: &Types, subject: Option<String>, source: Option<String>) -> Result<(Value, Value), String> {
+    let names = match types {
+        Types::One(name) => json!(name),
+        Types::Several(names) if names.is_empty() => return Err("the list of types is empty".to_owned()),
+        Types::Several(names) => json!(names),
+    };
+    let input = without_nulls(json!({ "type": names, "subject": subject, "source": source }));
+
+    let filter = |name: &str, reference: String| {
+        let mut filter = references(&input, "$input");
+        // A literal type wakes the job only for these events.
+        filter["type"] = if name.contains("${") || is_pattern(name) { json!(reference) } else { json!(name) };
+        json!({ "with": filter })
+    };
+    let definition = match types {
+        Types::One(name) => {
+            let one = filter(name, r#"${ $input["type"] }"#.to_owned());
+            json!({ "listen": { "to": { "one": one } }, "output": { "as": ".[0]" } })
+        }
+        Types::Several(names) => {
+            let own = |(index, name): (usize, &String)| filter(name, format!("${{ $input.type[{index}] }}"));
+            let any: Value = names.iter().enumerate().map(own).collect();
+            let event = ".[0] | {type, subject, source, data: (if has(\"data\") then .data else .data_base64 end)}";
+            json!({ "listen": { "to": { "any": any }, "read": "envelope" }, "output": { "as": event } })
+        }
+    };
+    Ok((definition, input))
+}
+
 fn approval(question: Value) -> Result<(Value, Value), String> {
     let level = |level: &Value, data: &str| -> Result<Value, String> {
         let mut fields = references(level, data);
@@ -217,12 +247,6 @@ fn duration(length: Value) -> Result<Value, String> {
         Value::String(text) if !text.contains("${") => Ok(length),
         _ => Err(format!("{length} is not a duration, such as `30s`")),
     }
-}
-
-/// `object` without its members that are `null`.
-fn present(mut object: Value) -> Value {
-    object.as_object_mut().into_iter().for_each(|members| members.retain(|_, value| !value.is_null()));
-    object
 }
 
 /// An object that refers to each member of `object`, which is the value of the expression `data`.
