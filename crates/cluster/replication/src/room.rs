@@ -1,6 +1,7 @@
 //! A leader whose disk is almost full refuses work for its whole site. So it hands over to a voter that has space.
 //!
 //! It cannot choose its successor. If another voter lacks space too, it stays, or the two would depose each other in turn.
+//! If it is elected again all the same, it waits longer each time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,6 +10,7 @@ use fleet_core::NodeId;
 use fleet_store::Store;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use crate::member::Member;
 use crate::network::exchange;
@@ -17,6 +19,10 @@ use crate::wire::{Request, Response};
 
 /// Time between two looks at the disk.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
+/// The pause after the first handover.
+const PAUSE_MIN: Duration = Duration::from_secs(60);
+/// The longest pause between two handovers.
+const PAUSE_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// The task.
 pub(crate) struct RoomKeeper {
@@ -27,11 +33,16 @@ pub(crate) struct RoomKeeper {
 
 impl RoomKeeper {
     pub(crate) async fn run(self) {
+        let mut last_handover: Option<(Instant, Duration)> = None;
         while !self.status.borrow().is_stopped() {
             tokio::time::sleep(LOOK_EVERY).await;
             let Some(term) = self.member.serving_term(&self.status) else { continue };
             // The check `disk` reports a disk that cannot be measured.
             if !self.store.is_below_reserve(self.member.reserve_bytes()).unwrap_or(false) {
+                last_handover = None;
+                continue;
+            }
+            if last_handover.is_some_and(|(at, pause)| at.elapsed() < pause) {
                 continue;
             }
 
@@ -43,6 +54,8 @@ impl RoomKeeper {
 
             if has_successor(voters, &replies) && self.member.step_down(term) {
                 tracing::warn!("this node's disk is below its reserve, and the other voters have space");
+                let pause = last_handover.map_or(PAUSE_MIN, |(_, pause)| PAUSE_MAX.min(2 * pause));
+                last_handover = Some((Instant::now(), pause));
             }
         }
     }

@@ -217,9 +217,10 @@ pub fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
 
     let node = crate::nodes::name_of(&site.nodes()?, site.group().node());
     let message = format!("accept work: less than {reserve_bytes} bytes are free on the leader's disk, at node {node}");
-    Err(Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(Duration::from_secs(10)).with_next_step(
-        "Try again: the leader hands over if the other voters have space. Otherwise free space on its disk.",
-    ))
+    let next_step =
+        "Free space on that disk. In a site with three voters, try again: another one with space takes over.";
+    let error = Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(Duration::from_secs(10));
+    Err(error.with_next_step(next_step))
 }
 
 /// Whether all nodes of the site can read the principal of a job.
