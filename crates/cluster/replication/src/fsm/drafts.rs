@@ -128,10 +128,17 @@ fn with_draft(
     transition.job.journal_length = draft.length;
     transition.save(scope)?;
     let ended = draft.plan.ended;
-    let has_failed = jobs::job(scope.transaction, ended)?.is_some_and(|row| row.state != JobState::Completed);
+    let ended_state = jobs::job(scope.transaction, ended)?.map(|row| row.state);
+    let has_failed = ended_state.is_some_and(|state| state != JobState::Completed);
     if has_failed && stored_queues::retried_as(scope.transaction, ended)?.is_none() {
         // The retry replaces another decision, so that the next retry finds it. The note stays.
-        let note = stored_queues::resolution(scope.transaction, ended)?.map(|known| known.note).unwrap_or_default();
+        let known = stored_queues::resolution(scope.transaction, ended)?;
+        let was_open = known.is_none() && ended_state == Some(JobState::DeadLettered);
+        if let Some(timeline) = scope.timeline.as_mut().filter(|_| was_open) {
+            timeline.decided_dead_letters += 1;
+        }
+
+        let note = known.map(|known| known.note).unwrap_or_default();
         let retried = Resolution::of_operator(ResolutionKind::Retried(job), scope.now, note);
         scope.transaction.put(&RESOLUTIONS, &ended, &retried)?;
     }

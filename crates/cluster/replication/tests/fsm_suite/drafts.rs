@@ -4,10 +4,12 @@ use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, JOURNAL_BYTES_MAX};
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_replication::command::{Action, DraftCommand, Next, Outcome, Refusal, Submission};
 use fleet_store::record::{Content, Draft, DraftPlan, JobState};
+use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, queues};
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
 use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, journal_record, record, submission};
+use crate::fsm_suite::time::{begin_timeline, timeline};
 
 fn plan(token: u128) -> DraftPlan {
     DraftPlan { token, root: job_id(2), ended: job_id(1), definition: submission(1).spec.definition, interpreter: 9 }
@@ -64,6 +66,17 @@ fn job_begins_only_with_its_whole_draft() {
     site.must(append(job_id(3), 9, 0, &["start"]));
     assert_eq!(site.refused(begin(submission(3), 9, 1)), Refusal::JobResolved(job_id(1)), "it would repeat job 2");
     assert_eq!(site.refused(discard(job_id(3), 9)), Refusal::JobConflict(job), "job 2 may reach this child job");
+}
+
+#[test]
+fn continued_dead_letter_is_no_longer_open() {
+    let mut site = TestSite::new();
+    site.job_in(1, JobState::DeadLettered);
+    begin_timeline(&mut site);
+
+    site.must(append(job_id(2), 7, 0, &["start"]));
+    site.must(begin(retry(2), 7, 1));
+    assert_eq!(open_dead_letters(&site.row(), timeline(&site)), 0);
 }
 
 #[test]
