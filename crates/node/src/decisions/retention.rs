@@ -49,7 +49,8 @@ impl Retention {
         let surplus = limits.count_max.map_or(0, |kept_max| count_surplus(&site, timeline, kept_max));
         let mut before = counted.older_than(limits.kept);
         if surplus > 0 {
-            before = before.max(self.surplus_before);
+            // The site's time may have been set back since that time was found.
+            before = before.max(self.surplus_before.min(counted.older_than(KEPT_AT_LEAST)));
         }
         if has_expired_data(state, expiry(before))? {
             return Ok(Some(Action::Forget { before }));

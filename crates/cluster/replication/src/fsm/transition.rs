@@ -134,7 +134,10 @@ impl Transition {
     pub(super) fn end(&mut self, scope: &Scope<'_, '_>, state: JobState, reason: Option<Reason>) {
         self.rest(state, reason);
         self.job.in_flight.clear();
-        self.job.ended_at = Some(scope.now.max(self.job.started_at.unwrap_or(self.job.created_at)));
+
+        // With a timeline, only a correction lets a job end before its start, and the job must age from that end.
+        let began_at = self.job.started_at.unwrap_or(self.job.created_at);
+        self.job.ended_at = Some(if scope.timeline.is_some() { scope.now } else { scope.now.max(began_at) });
     }
 
     /// Writes the result of the job.
