@@ -26,6 +26,8 @@ use crate::daemon::{Beginning, End, Process, run};
 
 /// Free bytes that must be gained before space counts as returned. A disk with fewer is full, whatever error it caused.
 const RETURNED_BYTES_MIN: u64 = 1024 * 1024;
+/// A node that has run for this long had space to write.
+const WORKING_RUN_MIN: Duration = Duration::from_secs(10);
 /// The reason for a restart without a failure.
 const REQUESTED: &str = "a restart was requested, or the node has a new address or its site was recovered";
 /// Interval of histogram maintenance.
@@ -109,7 +111,11 @@ where
         was_up = true;
 
         let is_full = free_after.is_some_and(|free| free < RETURNED_BYTES_MIN);
-        let had_space = has_started && free_before.max(free_after).is_none_or(|free| free >= reserve_bytes);
+        let lifetime = if has_started { began.elapsed() } else { Duration::ZERO };
+        // Space that is lacking although the disk reports it, as with a quota, counts only after a run of some length.
+        let is_above_reserve = |free: Option<u64>| free.is_none_or(|free| free >= reserve_bytes);
+        let was_used_up = !is_above_reserve(free_before.min(free_after)) || lifetime >= WORKING_RUN_MIN;
+        let had_space = has_started && is_above_reserve(free_before.max(free_after)) && was_used_up;
         let reason = match &failure {
             None => Reason::Request,
             Some(_) if is_full => Reason::NoSpace,
@@ -117,7 +123,7 @@ where
             Some(_) => Reason::Failure,
         };
         let why = failure.as_ref().map_or_else(|| REQUESTED.to_owned(), |error| chain(error));
-        let pause = match restarts.after(reason, if has_started { began.elapsed() } else { Duration::ZERO }) {
+        let pause = match restarts.after(reason, lifetime) {
             Next::RestartAfter(pause) => pause,
             Next::Exit { failures } => return Err(not_repaired(failures, &why)),
         };
@@ -299,6 +305,7 @@ mod tests {
 
         keep_running(stopped, &ProcessStatus::starting(), (free_bytes, RESERVE_BYTES), run).await.unwrap();
         assert_eq!(*runs.lock().expect("not poisoned"), 2, "each run would send the open calls again");
+        assert!(freed_at.elapsed() <= PAUSE_MIN, "the time is simulated");
     }
 
     #[tokio::test(start_paused = true)]
