@@ -29,7 +29,7 @@ pub(super) const SYNCHRONIZE: &str = "Synchronize the wrong clock with a time se
 pub(super) const CHECK_CONNECTION: &str = "Check TCP to the nodes' port (default: 7000), in both directions.";
 /// The next step for a node that is reached, but refuses or is refused.
 pub(super) const CHECK_CLOCKS: &str =
-    "The network works, but a certificate is refused. Check the clocks of both machines, and their logs.";
+    "A certificate is refused. Check the clocks of both machines, because either can be the wrong one, and their logs.";
 /// Largest number of names in a check.
 const NAMES_MAX: usize = 10;
 
@@ -84,7 +84,7 @@ async fn look(site: &Site, membership: &Membership, node: NodeId, name: String, 
 
 /// Whether `error` means that the connection works, but a certificate was refused.
 pub(super) fn is_refusal(error: &Error) -> bool {
-    error.kind == ErrorKind::Unauthenticated
+    matches!(error.kind, ErrorKind::Unauthenticated | ErrorKind::PermissionDenied)
 }
 
 async fn ask(site: &Site, node: NodeId) -> Result<Answer, Error> {
@@ -107,10 +107,15 @@ fn judge(found: &[Found]) -> Vec<Check> {
 
 fn tcp(found: &[Found]) -> Check {
     let check = reached("tcp", found, |node| node.answer.is_some(), CHECK_CONNECTION);
-    match found.iter().find_map(|node| node.refusal.as_ref()) {
-        Some(refusal) => Check::fail("tcp", format!("{}; {refusal}", check.detail), CHECK_CLOCKS),
-        None => check,
-    }
+    let Some(refusal) = found.iter().find_map(|node| node.refusal.as_ref()) else { return check };
+
+    let is_unreached = |node: &Found| node.answer.is_none() && node.refusal.is_none();
+    let next_step = if found.iter().any(is_unreached) {
+        format!("{CHECK_CONNECTION} {CHECK_CLOCKS}")
+    } else {
+        CHECK_CLOCKS.to_owned()
+    };
+    Check::fail("tcp", format!("{}; {refusal}", check.detail), &next_step)
 }
 
 fn reached(name: &str, found: &[Found], answers: impl Fn(&Found) -> bool, next_step: &str) -> Check {
