@@ -30,7 +30,7 @@ pub(in super::super) struct Mcp {
 
 #[derive(Debug)]
 pub(super) enum Transport {
-    Http(Endpoint, Pairs),
+    Http(Box<Endpoint>, Pairs),
     Stdio(Template, Vec<Template>, Pairs),
 }
 
@@ -56,7 +56,8 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &McpCall) 
 pub(super) fn compile_transport(builder: &mut Builder<'_>, pointer: &str, transport: &Definition) -> Option<Transport> {
     Some(match transport {
         Definition::Http { endpoint, headers } => {
-            Transport::Http(compile_endpoint(builder, pointer, endpoint)?, compile_texts(builder, pointer, headers)?)
+            let endpoint = Box::new(compile_endpoint(builder, pointer, endpoint)?);
+            Transport::Http(endpoint, compile_texts(builder, pointer, headers)?)
         }
         Definition::Stdio { command, arguments, environment } => Transport::Stdio(
             builder.text(pointer, command)?,
