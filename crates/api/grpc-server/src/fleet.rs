@@ -367,6 +367,7 @@ impl FleetService {
         let voters = voters::check(&known, &self.identity.name);
         let mut warnings = self.health.forewarnings();
         warnings.extend(site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok()));
+        warnings.extend(voters::cut_off(&known, &self.site.group().site_time().silent, &self.identity.name));
         let status = match health.status {
             HealthStatus::Healthy if !voters.is_ok() || !warnings.is_empty() => HealthStatus::Degraded,
             status => status,

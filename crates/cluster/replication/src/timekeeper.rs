@@ -6,7 +6,7 @@
 //! |---|---|
 //! | a majority of the voters, the system's time synchronization, or an operator | is theirs, at once |
 //! | the leader's wall clock agrees with its monotonic clock | follows that wall clock |
-//! | the wall clock is later than the log, and the site may have been off | follows it; a large gap is on probation |
+//! | the wall clock is later than the log, and the site may have been off | follows it; a large gap is on probation, which lasts while a voter contradicts it |
 //! | the wall clock has taken back a gap that nothing had confirmed | follows it, after a probation |
 //! | none | continues by the monotonic clock |
 //!
@@ -14,7 +14,7 @@
 
 mod witnesses;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fleet_core::site_clock::{Reading, SAME_TIME_WITHIN, SiteTime};
@@ -41,6 +41,8 @@ const COUNT_MAX: Duration = Duration::from_secs(10 * 60);
 const LOG_AHEAD_MAX: Duration = Duration::from_secs(2);
 /// Most wrong clocks that the leader names.
 const NAMED_MAX: usize = 16;
+/// After this time without a reply, the leader reports a member as silent.
+pub const SILENT_AFTER: Duration = Duration::from_secs(30);
 
 /// What the applied state says about time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,21 +76,10 @@ pub struct LeaderTime {
     pub probation_from: Option<Timestamp>,
     /// Whether the time only continues that of the log, because no clock was believable at the start.
     pub is_guess: bool,
-    /// The last such guess that turned out to be behind.
-    pub wrong_guess: Option<WrongGuess>,
     /// The clocks that the site does not believe, each with its lead over the site's time in milliseconds.
     pub wrong_clocks: BTreeMap<NodeId, i64>,
-}
-
-/// A period in which the site ran on the time of its log, and its correction. Waits that began in it end early.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WrongGuess {
-    /// The beginning of the period.
-    pub since: Timestamp,
-    /// Its end, before the correction.
-    pub until: Timestamp,
-    /// The time after the correction.
-    pub corrected_to: Timestamp,
+    /// The members that have not told the leader their time for [`SILENT_AFTER`].
+    pub silent: BTreeSet<NodeId>,
 }
 
 /// What the leader must do after a round.
@@ -107,9 +98,6 @@ pub struct Timekeeper {
     site: SiteTime,
     /// See [`LeaderTime::is_guess`].
     is_guess: bool,
-    /// Since when jobs have run on a guess.
-    guessed_since: Option<Timestamp>,
-    wrong_guess: Option<WrongGuess>,
     /// Whether more than this machine's wall clock has confirmed the time since its last jump.
     is_confirmed: bool,
     /// The time of most voters in this node's last round as the leader.
@@ -122,7 +110,13 @@ pub struct Timekeeper {
     first_gap: Option<(Timestamp, BootInstant)>,
     /// The counted time of the log, and when this node first saw it.
     counted: Option<(u64, BootInstant)>,
+    /// When another voter's clock has last contradicted the gap on probation.
+    contradicted_at: Option<BootInstant>,
     wrong_clocks: BTreeMap<NodeId, i64>,
+    /// Since when each member has not replied to this node as the leader.
+    unheard_since: BTreeMap<NodeId, BootInstant>,
+    /// See [`LeaderTime::silent`].
+    silent: BTreeSet<NodeId>,
 }
 
 /// Whether a right clock can show this time.
@@ -143,15 +137,16 @@ impl Timekeeper {
             probation,
             site: SiteTime { reading: Reading { time: logged.latest, ..own }, probation_from: None, is_set: false },
             is_guess: true,
-            guessed_since: None,
-            wrong_guess: None,
             is_confirmed: false,
             majority: None,
             steady_since: logged.latest,
             behind_since: None,
             first_gap: (logged.latest >= EARLIEST_POSSIBLE).then_some((logged.latest, own.at)),
             counted: None,
+            contradicted_at: None,
             wrong_clocks: BTreeMap::new(),
+            unheard_since: BTreeMap::new(),
+            silent: BTreeSet::new(),
         };
         if logged.timeline.is_none() && (is_possible(own) || own.time > logged.latest) {
             keeper.believe(own);
@@ -172,8 +167,8 @@ impl Timekeeper {
             time: self.site.now(own),
             probation_from: self.site.probation_from,
             is_guess: self.is_guess,
-            wrong_guess: self.wrong_guess,
             wrong_clocks: self.wrong_clocks.clone(),
+            silent: self.silent.clone(),
         }
     }
 
@@ -210,13 +205,13 @@ impl Timekeeper {
             None => self.consider_own_clock(own, logged),
         }
 
-        if self.is_guess {
-            self.guessed_since.get_or_insert(self.site.reading.time_at(own.at));
-        }
-
         self.site.is_set = true;
         self.wrong_clocks = witnesses.others_than(self.site.reading).take(NAMED_MAX).collect();
+        self.note_silence(witnesses, logged);
         self.observe(own.at, logged);
+        if self.site.probation_from.is_some_and(|from| witnesses.contradict(from, self.site.reading)) {
+            self.contradicted_at = Some(own.at);
+        }
         Verdict { command: self.command(own, logged), hands_over: witnesses.has_better_leader() }
     }
 
@@ -227,7 +222,6 @@ impl Timekeeper {
             return;
         }
 
-        let guessed_since = reply.is_guess.then_some(self.guessed_since.unwrap_or(reply.time));
         let leaders = Reading { time: reply.time.saturating_add(uncertainty), at: own.at };
         let fits = |reading: &Reading| reading.distance_to(leaders) <= uncertainty + SAME_TIME_WITHIN / 2;
         self.believe([own, self.site.reading].into_iter().find(fits).unwrap_or(leaders));
@@ -237,9 +231,9 @@ impl Timekeeper {
         self.site.is_set = true;
         self.site.probation_from = reply.probation_from;
         self.is_guess = reply.is_guess;
-        self.guessed_since = guessed_since;
-        self.wrong_guess = reply.wrong_guess;
         self.wrong_clocks = reply.wrong_clocks;
+        self.silent = reply.silent;
+        self.unheard_since.clear();
     }
 
     /// The leader has not told its time. That of an earlier release cannot, and then every node has its own time.
@@ -250,6 +244,16 @@ impl Timekeeper {
             self.site.probation_from = None;
             self.site.is_set = true;
         }
+    }
+
+    /// A node of an earlier release does not tell its time, so nobody counts as silent beside it.
+    fn note_silence(&mut self, witnesses: &Witnesses, logged: &LoggedTime) {
+        let now = witnesses.own.at;
+        let since = |node: NodeId| (node, self.unheard_since.get(&node).copied().unwrap_or(now));
+        self.unheard_since = witnesses.unheard().filter(|_| logged.is_supported).map(since).collect();
+
+        let silent = self.unheard_since.iter().filter(|(_, since)| now.saturating_since(**since) >= SILENT_AFTER);
+        self.silent = silent.map(|(node, _)| *node).collect();
     }
 
     /// Follows the machine's wall clock as far as it is believable without a second opinion.
@@ -289,13 +293,6 @@ impl Timekeeper {
     }
 
     fn believe(&mut self, reading: Reading) {
-        let until = self.site.reading.time_at(reading.at);
-        if let Some(since) = self.guessed_since.take()
-            && reading.time.saturating_since(until) > TOLERANCE
-        {
-            self.wrong_guess = Some(WrongGuess { since, until, corrected_to: reading.time });
-        }
-
         if self.site.reading.distance_to(reading) > TOLERANCE {
             self.steady_since = reading.time;
             self.is_confirmed = false;
@@ -350,11 +347,15 @@ impl Timekeeper {
         }
 
         let Some(gap) = logged.gap() else {
+            if logged.timeline.is_some_and(|timeline| timeline.guessed_since.is_some() != self.is_guess) {
+                return Some(TimeCommand::Guess { is_guess: self.is_guess });
+            }
             let is_unproven = logged.timeline.is_some_and(|timeline| timeline.unproven_ms > 0);
             return (is_unproven && self.is_confirmed).then_some(TimeCommand::Confirm);
         };
         let is_proven = self.has_proof_since(gap.from);
-        let is_over = now.saturating_since(gap.to) >= self.probation;
+        let is_contradicted = self.contradicted_at.is_some_and(|at| own.at.saturating_since(at) < self.probation);
+        let is_over = now.saturating_since(gap.to) >= self.probation && !is_contradicted;
         (is_proven || is_over).then_some(TimeCommand::AcceptGap { to: gap.to, is_proven })
     }
 }

@@ -43,20 +43,6 @@ fn running() -> Timekeeper {
 }
 
 #[test]
-fn correction_of_a_guess_is_reported_only_if_jobs_have_run_on_it() {
-    let right = clock(LATEST.saturating_add(HOUR), 60);
-    let mut keeper = Timekeeper::start(PROBATION, clock(Timestamp(0), 0), &logged(None));
-    let mut unused = keeper.clone();
-    unused.lead(&voters(&[right]), None, &logged(None));
-    assert_eq!(unused.report(right).wrong_guess, None);
-
-    keeper.lead(&voters(&[clock(Timestamp(0), 0)]), None, &logged(None));
-    keeper.lead(&voters(&[right]), None, &logged(None));
-    let expected = WrongGuess { since: LATEST, until: clock(LATEST, 60).time, corrected_to: right.time };
-    assert_eq!(keeper.report(right).wrong_guess, Some(expected));
-}
-
-#[test]
 fn lone_jump_is_not_believed_but_named() {
     for wrong in [LATEST.saturating_add(YEAR), LATEST.saturating_sub(HOUR), Timestamp(0)] {
         let mut keeper = running();
@@ -111,6 +97,32 @@ fn gap_after_a_start_is_accepted_after_its_probation() {
 }
 
 #[test]
+fn voter_that_contradicts_a_gap_holds_its_probation() {
+    let later = LATEST.saturating_add(YEAR);
+    let accepts_beside = |other: Timestamp| {
+        let mut keeper = Timekeeper::start(PROBATION, clock(later, 600), &logged(None));
+        let mut witnesses = voters(&[clock(later, 600), clock(other, 600)]);
+        witnesses.voters.insert(node(2));
+        keeper.lead(&witnesses, None, &logged(Gap::between(LATEST, later))).command.is_some()
+    };
+    assert!(!accepts_beside(LATEST.saturating_add(HOUR)));
+    assert!(accepts_beside(LATEST.saturating_sub(HOUR)), "the log refutes that clock");
+    assert!(accepts_beside(later.saturating_add(HOUR)), "by both clocks, the time has passed");
+}
+
+#[test]
+fn member_that_does_not_reply_is_reported() {
+    let mut keeper = running();
+    let mut silent_after = |seconds: u64, replies: usize| {
+        let mut witnesses = voters(&vec![clock(LATEST, seconds); 1 + replies]);
+        witnesses.voters.insert(node(2));
+        keeper.lead(&witnesses, None, &logged(None));
+        Vec::from_iter(keeper.report(witnesses.own).silent)
+    };
+    assert_eq!([silent_after(1, 1), silent_after(31, 1), silent_after(32, 2)], [vec![], vec![node(2)], vec![]]);
+}
+
+#[test]
 fn correction_during_the_probation_withdraws_the_gap() {
     let later = LATEST.saturating_add(YEAR);
     let mut keeper = Timekeeper::start(PROBATION, clock(later, 0), &logged(None));
@@ -123,7 +135,8 @@ fn correction_during_the_probation_withdraws_the_gap() {
 #[test]
 fn start_at_1970_continues_the_log_until_the_clock_is_set() {
     let mut keeper = Timekeeper::start(PROBATION, clock(Timestamp(0), 0), &logged(None));
-    keeper.lead(&voters(&[clock(Timestamp(0), 5)]), None, &logged(None));
+    let verdict = keeper.lead(&voters(&[clock(Timestamp(0), 5)]), None, &logged(None));
+    assert_eq!(verdict.command, Some(TimeCommand::Guess { is_guess: true }));
     assert_eq!(keeper.site_time().now(clock(Timestamp(0), 5)), clock(LATEST, 5).time);
 
     let right = clock(LATEST.saturating_add(Duration::from_secs(200)), 10);

@@ -68,7 +68,7 @@ pub use schedule::{
 };
 pub use site::{Counters, Founding, Hold, Leadership, Site};
 pub use started_ticks::StartedTicks;
-pub use timeline::{CountedTime, Gap, SetBack, Timeline};
+pub use timeline::{CountedTime, Gap, SetBack, Timeline, WrongGuess};
 pub use token::{Redemption, TokenId, TokenRecord};
 pub use trigger::{
     FileWatch, MailWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions,

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use fleet_core::site_clock::Reading;
-use fleet_core::{Error, Timestamp, site_clock};
-use fleet_replication::timekeeper::{TOLERANCE, WrongGuess, lead_ms};
+use fleet_core::{Clock, Error, Timestamp, site_clock};
+use fleet_replication::timekeeper::{TOLERANCE, lead_ms};
 use fleet_store::StateReader;
 use fleet_store::record::Timeline;
 use fleet_store::state::{jobs, time};
@@ -18,10 +18,10 @@ pub struct TimeFacts {
     pub time: Timestamp,
     /// During a probation: the time after which nothing is due.
     pub probation_from: Option<Timestamp>,
-    /// Whether the time only continues that of the log.
+    /// Whether the time only continues that of the log, because no clock is believable.
     pub is_guess: bool,
-    /// The last such guess that turned out to be behind.
-    pub wrong_guess: Option<WrongGuess>,
+    /// Whether this node has not heard the time of a leader yet.
+    pub lacks_leader: bool,
     /// How far this machine's clock is ahead, milliseconds; 0 if the site believes it.
     pub own_lead_ms: i64,
     /// The same for all clocks that the site does not believe, by the name of their node.
@@ -54,7 +54,7 @@ impl TimeFacts {
             time: report.time,
             probation_from: report.probation_from,
             is_guess: report.is_guess,
-            wrong_guess: report.wrong_guess,
+            lacks_leader: !site_clock().is_set(),
             own_lead_ms,
             wrong_clocks: wrong_clocks.collect(),
             timeline: time::timeline(state).map_err(read_failed)?.unwrap_or_default(),

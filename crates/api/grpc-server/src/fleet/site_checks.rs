@@ -5,9 +5,9 @@ use std::time::Duration;
 use fleet_core::limits::{DEAD_LETTERS_MAX, DEAD_LETTERS_WARNING};
 use fleet_core::time::age;
 use fleet_protocol::check::Check;
-use fleet_replication::timekeeper::WrongGuess;
 use fleet_site_access::Site;
 use fleet_site_access::site_time::TimeFacts;
+use fleet_store::record::WrongGuess;
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, time};
 
@@ -46,9 +46,16 @@ fn wrong_clocks(facts: &TimeFacts) -> Option<Check> {
 
 fn probation(facts: &TimeFacts) -> Option<Check> {
     let from = facts.probation_from?;
+    let lead = age(facts.time.saturating_since(from));
+    if facts.lacks_leader {
+        let detail = format!("this node's clock is {lead} ahead of the site's log, and no leader has confirmed it");
+        let next_step = format!("If it is not {}, set the clock: a wrong one can cut the node off.", facts.time);
+        return Some(Check::warn(TIME, detail, &next_step));
+    }
+
     let detail = format!(
-        "the leader's clock is {} ahead of the site's log, and nothing confirms it; timers and schedules wait for some minutes",
-        age(facts.time.saturating_since(from))
+        "the leader's clock is {lead} ahead of the site's log, and nothing confirms it; timers and schedules wait for some \
+         minutes, and while another voter's clock is earlier"
     );
     let next_step = format!("If it is now {}, run `fleetctl site confirm-time`. Otherwise set the clock.", facts.time);
     Some(Check::warn(TIME, detail, &next_step))
@@ -69,11 +76,12 @@ fn set_back(facts: &TimeFacts) -> Option<Check> {
 }
 
 fn wrong_guess(facts: &TimeFacts) -> Option<Check> {
-    let WrongGuess { since, until, corrected_to } = facts.wrong_guess?;
+    let coming = facts.timeline.guess_before_gap().filter(|_| facts.has_unfinished_jobs);
+    let WrongGuess { since, until, corrected_to } = coming.or(facts.timeline.wrong_guess)?;
     let size = corrected_to.saturating_since(until);
     let detail = format!(
-        "from {since} to {until}, the site continued the time of its log, which was {} behind; waits and approvals that began \
-         then end that much earlier",
+        "from {since} to {until}, the site continued the time of its log, which was up to {} behind; waits and approvals \
+         that began then may end that much earlier",
         age(size)
     );
     let next_step = "Check the jobs of that period. Give the machine a clock with a battery, or start fleetd after its time \
@@ -112,7 +120,8 @@ mod tests {
     fn waits_that_end_early_are_reported() {
         let corrected_to = Timestamp(3 * DAY_MS);
         let wrong_guess = Some(WrongGuess { since: Timestamp(0), until: Timestamp(0), corrected_to });
-        let check_at = |time| judge_time(&TimeFacts { time, wrong_guess, ..TimeFacts::default() }).remove(0);
+        let timeline = Timeline { wrong_guess, ..Timeline::default() };
+        let check_at = |time| judge_time(&TimeFacts { time, timeline, ..TimeFacts::default() }).remove(0);
         assert!(check_at(corrected_to).detail.contains("3 days behind; waits and approvals"));
         assert!(check_at(Timestamp(6 * DAY_MS)).is_ok());
     }

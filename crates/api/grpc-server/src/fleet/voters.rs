@@ -1,7 +1,11 @@
-//! The check of the site's voters in `status`. Pure.
+//! The checks of the site's voters and other members in `status`. Pure.
 
+use std::collections::BTreeSet;
+
+use fleet_core::NodeId;
 use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
+use fleet_replication::timekeeper::SILENT_AFTER;
 
 /// Warns about voters that are down, as seen by the node `own`. A site continues with a majority of its voters, but loses
 /// its reserve.
@@ -16,6 +20,17 @@ pub(super) fn check(nodes: &[v1::Node], own: &str) -> Check {
         next_step = format!("{next_step} If it is lost permanently: `fleetctl node remove {first}`.");
     }
     Check::warn("voters", format!("{counted}; down: {}", down.join(", ")), &next_step).at(own)
+}
+
+/// Warns about nodes that are alive by gossip, but `silent` towards the leader.
+pub(super) fn cut_off(nodes: &[v1::Node], silent: &BTreeSet<NodeId>, own: &str) -> Option<Check> {
+    let is_silent = |node: &v1::Node| NodeId::from_slice(&node.node_id).is_some_and(|id| silent.contains(&id));
+    let cut_off = nodes.iter().filter(|node| node.state == "alive" && is_silent(node));
+    let names: Vec<&str> = cut_off.map(|node| node.name.as_str()).collect();
+
+    let detail = format!("alive, but without a reply to the leader for {SILENT_AFTER:?}: {}", names.join(", "));
+    let next_step = "Run `fleetctl doctor`. Such a node often has a wrong clock, or a closed TCP port.";
+    (!names.is_empty()).then(|| Check::warn("cut off", detail, next_step).at(own))
 }
 
 #[cfg(test)]
@@ -42,6 +57,17 @@ mod tests {
         assert!(one_down.next_step.contains("Restart c ") && one_down.next_step.contains("`fleetctl node remove c`"));
         nodes[0].leader = false;
         assert!(!check(&nodes, "a").next_step.contains("remove"), "a removal needs a leader");
+    }
+
+    #[test]
+    fn living_node_that_the_leader_cannot_reach_is_named() {
+        let id = NodeId::from_bytes([1; 16]);
+        let check_of = |state: &str| {
+            let silent = v1::Node { node_id: id.as_bytes().to_vec(), ..node("b", state, true, false) };
+            cut_off(&[node("a", "alive", true, true), silent], &[id].into(), "a")
+        };
+        assert_eq!(check_of("alive").unwrap().detail, "alive, but without a reply to the leader for 30s: b");
+        assert!(check_of("down").is_none(), "the check of the voters reports it");
     }
 
     #[test]

@@ -32,6 +32,11 @@ pub enum TimeCommand {
         /// The time of the log before the leader started.
         from: Timestamp,
     },
+    /// Notes that the site begins or ceases to continue the time of its log, because no clock is believable.
+    Guess {
+        /// Whether it does so from now on.
+        is_guess: bool,
+    },
 }
 
 /// A command about slow machines.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fleet_core::Timestamp;
 use fleet_core::limits::EVENT_RETENTION;
-use fleet_store::record::{Gap, SetBack, Timeline};
+use fleet_store::record::{Gap, JobState, SetBack, Timeline};
 use fleet_store::state::tables::COUNTED_TIME;
 use fleet_store::state::time;
 
@@ -29,6 +29,11 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: TimeCommand, at: Timesta
         (TimeCommand::AcceptGap { to, is_proven }, Some(timeline)) => Ok(accept_gap(scope, timeline, to, is_proven)),
         (TimeCommand::Confirm, Some(timeline)) => {
             scope.timeline = Some(Timeline { unproven_ms: 0, ..timeline });
+            Ok(Outcome::Done)
+        }
+        (TimeCommand::Guess { is_guess }, Some(timeline)) if timeline.gap.is_none() => {
+            let guessed_since = is_guess.then(|| timeline.guessed_since.unwrap_or(at));
+            scope.timeline = Some(Timeline { guessed_since, ..timeline });
             Ok(Outcome::Done)
         }
         (TimeCommand::SetBack { from }, Some(timeline)) if from == scope.site.latest && at < from => {
@@ -58,7 +63,12 @@ fn count(scope: &mut Scope<'_, '_>, mut timeline: Timeline, added_ms: u64, at: T
 }
 
 fn accept_gap(scope: &mut Scope<'_, '_>, mut timeline: Timeline, to: Timestamp, is_proven: bool) -> Outcome {
+    let has_waiting_jobs = scope.site.counters.jobs_in(JobState::Waiting) > 0;
+    let wrong_guess = timeline.guess_before_gap().filter(|_| has_waiting_jobs);
     let Some(gap) = timeline.gap.take_if(|gap| gap.to == to) else { return Outcome::Unchanged };
+
+    timeline.guessed_since = None;
+    timeline.wrong_guess = wrong_guess.or(timeline.wrong_guess);
     if !is_proven {
         timeline.unproven_ms = timeline.unproven_ms.max(gap.to.0 - gap.from.0);
     }
@@ -79,6 +89,7 @@ fn set_back(scope: &mut Scope<'_, '_>, mut timeline: Timeline, to: Timestamp) ->
         None => timeline.unproven_ms = timeline.unproven_ms.saturating_sub(from.0 - to.0),
     }
     timeline.set_back = large_set_back(from, to).or(timeline.set_back);
+    timeline.wrong_guess = timeline.wrong_guess.filter(|guess| guess.corrected_to <= to);
     timeline.events_expired_before = timeline.events_expired_before.min(to);
     scope.timeline = Some(timeline);
 

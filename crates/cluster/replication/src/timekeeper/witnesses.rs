@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fleet_core::NodeId;
 use fleet_core::site_clock::Reading;
+use fleet_core::{NodeId, Timestamp};
+use fleet_store::record::Gap;
 
 use super::{TOLERANCE, is_possible, lead_ms};
 
@@ -44,6 +45,20 @@ impl Witnesses {
             Some(agreed) => self.own.distance_to(agreed) > TOLERANCE && voters.next().is_some(),
             None => !is_possible(self.own) && voters.any(|(_, reading)| is_possible(*reading)),
         }
+    }
+
+    /// Whether another voter's clock fits a log that ends at `from`, and is much earlier than `site`.
+    pub(super) fn contradict(&self, from: Timestamp, site: Reading) -> bool {
+        let mut voters = self.others.iter().filter(|(node, _)| self.voters.contains(node));
+        voters.any(|(_, clock)| {
+            from.saturating_since(clock.time) <= TOLERANCE && Gap::between(clock.time, site.time_at(clock.at)).is_some()
+        })
+    }
+
+    /// The members that have not replied.
+    pub(super) fn unheard(&self) -> impl Iterator<Item = NodeId> + '_ {
+        let members = self.voters.iter().chain(&self.learners).copied();
+        members.filter(|node| *node != self.leader && !self.others.contains_key(node))
     }
 
     /// The clocks that disagree with `site`, each with its lead in milliseconds.

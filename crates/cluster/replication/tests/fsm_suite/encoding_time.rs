@@ -2,7 +2,7 @@
 
 use fleet_core::Timestamp;
 use fleet_replication::command::{Action, PatienceCommand, ScheduleCommand, TimeCommand};
-use fleet_store::record::{CountedTime, Gap, Losses, Patience, SetBack, StartedTicks, Timeline};
+use fleet_store::record::{CountedTime, Gap, Losses, Patience, SetBack, StartedTicks, Timeline, WrongGuess};
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
 use crate::fsm_suite::test_site::{job_id, session};
@@ -17,6 +17,7 @@ fn time_commands_keep_their_bytes() {
         ("time-set-back", Action::Time(TimeCommand::SetBack { from: late })),
         ("time-confirm", Action::Time(TimeCommand::Confirm)),
         ("time-begin-after-gap", Action::Time(TimeCommand::BeginAfterGap { from: early })),
+        ("time-guess", Action::Time(TimeCommand::Guess { is_guess: true })),
         ("time-patience", Action::Patience(PatienceCommand::Set { factor: 5, changes: 2 })),
         ("time-end-longer-leases", Action::Patience(PatienceCommand::EndLongerLeases { changes: 2 })),
         ("time-reopened", Action::Patience(PatienceCommand::Reopened(session(1, 2)))),
@@ -37,6 +38,8 @@ fn time_rows_keep_their_bytes() {
         unproven_ms: 6,
         set_back: Some(SetBack { from: late, to: early }),
         decided_dead_letters: 7,
+        guessed_since: Some(early),
+        wrong_guess: Some(WrongGuess { since: early, until: early, corrected_to: late }),
     };
     let mut counted = CountedTime::default();
     counted.mark(5, early);

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::{Action, Outcome, QueueCommand, ScheduleCommand, TIME_VERSION, TimeCommand};
-use fleet_store::record::{JobState, OccurrenceResult, Overlap, Resolution, ResolutionKind, Timeline, Timing};
+use fleet_store::record::{
+    JobState, OccurrenceResult, Overlap, Resolution, ResolutionKind, StopCause, Timeline, Timing,
+};
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, schedules, time};
 
@@ -13,12 +15,12 @@ use crate::fsm_suite::test_site::TestSite;
 
 const YEAR_MS: u64 = 365 * 86_400_000;
 
-fn begin_timeline(site: &mut TestSite) {
+pub(crate) fn begin_timeline(site: &mut TestSite) {
     site.must(Action::Gate { version: TIME_VERSION });
     site.must(Action::Time(TimeCommand::Count { from_ms: 0, added_ms: 0 }));
 }
 
-fn timeline(site: &TestSite) -> Timeline {
+pub(crate) fn timeline(site: &TestSite) -> Timeline {
     time::timeline(&site.reader()).unwrap().unwrap()
 }
 
@@ -67,6 +69,35 @@ fn time_of_a_command_is_never_before_the_last_one() {
     site.now = Timestamp(0);
     let (job, _) = site.job_in(1, JobState::Completed);
     assert_eq!((site.job(job).created_at, site.job(job).ended_at), (latest, Some(latest)));
+}
+
+#[test]
+fn job_that_began_ahead_ends_at_the_corrected_time() {
+    let mut site = TestSite::new();
+    site.now = Timestamp(YEAR_MS);
+    begin_timeline(&mut site);
+    let job = site.submit(1);
+
+    set_back(&mut site, 5_000);
+    site.must(Action::Stop { job, cause: StopCause::Cancel });
+    assert!(site.job(job).ended_at.is_some_and(|at| at < Timestamp(6_000)), "{:?}", site.job(job));
+}
+
+#[test]
+fn wrong_guess_is_kept_if_jobs_were_waiting() {
+    for state in [JobState::Waiting, JobState::Completed] {
+        let mut site = TestSite::new();
+        begin_timeline(&mut site);
+        site.must(Action::Time(TimeCommand::Guess { is_guess: true }));
+        site.job_in(1, state);
+
+        site.now = Timestamp(YEAR_MS);
+        site.must(Action::FireTimers);
+        let coming = timeline(&site).guess_before_gap().unwrap();
+        accept_gap(&mut site);
+        assert_eq!(timeline(&site).wrong_guess, (state == JobState::Waiting).then_some(coming));
+        assert_eq!(timeline(&site).guessed_since, None);
+    }
 }
 
 #[test]

@@ -28,6 +28,10 @@ pub struct Timeline {
     pub set_back: Option<SetBack>,
     /// Dead letters that age again, because somebody has decided about them. Decisions from before the first count are missing.
     pub decided_dead_letters: u64,
+    /// Since when the site has continued the time of its log, because no clock was believable.
+    pub guessed_since: Option<Timestamp>,
+    /// The last such period that has ended with a gap while jobs were waiting.
+    pub wrong_guess: Option<WrongGuess>,
 }
 
 impl Timeline {
@@ -36,6 +40,12 @@ impl Timeline {
     pub fn ages_since(&self, written_at: Timestamp, latest: Timestamp) -> Timestamp {
         let was_ahead = written_at.saturating_since(latest) > AHEAD_MIN;
         self.set_back.filter(|_| was_ahead).map_or(written_at, |set_back| set_back.to)
+    }
+
+    /// The guess that the gap on probation corrects, if there is one.
+    pub fn guess_before_gap(&self) -> Option<WrongGuess> {
+        let gap = self.gap?;
+        Some(WrongGuess { since: self.guessed_since?, until: gap.from, corrected_to: gap.to })
     }
 }
 
@@ -65,6 +75,17 @@ pub struct SetBack {
     pub from: Timestamp,
     /// The time after it.
     pub to: Timestamp,
+}
+
+/// A period in which the site continued the time of its log, and the later time that followed it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WrongGuess {
+    /// The first guessed time.
+    pub since: Timestamp,
+    /// The last guessed time.
+    pub until: Timestamp,
+    /// The time after it.
+    pub corrected_to: Timestamp,
 }
 
 /// The marks that connect times with the counted time, oldest first. Their number grows with the logarithm of the site's age.
