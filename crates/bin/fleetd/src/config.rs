@@ -5,6 +5,7 @@
 
 mod file;
 mod host;
+mod ineffective;
 mod lint;
 mod loader;
 mod places;

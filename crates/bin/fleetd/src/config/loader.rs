@@ -2,12 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use fleet_core::{Clock, SystemClock};
 use fleet_diagnostics::config::{Document, Environment};
 use fleet_workflow::{source, text};
 
-use super::file;
 use super::host::HostFacts;
 use super::settings::{NodeFlags, RobotAllow, Settings};
+use super::{file, ineffective};
 use crate::telemetry::level_filter;
 
 /// The configuration file without `--config`.
@@ -85,7 +86,9 @@ impl Loader {
 
     fn finish(&self, mut document: Document) -> Loaded {
         document.add_variables(&variable, self.flags.dev);
-        if self.flags.dev && file::read(&document).allow.is_some_and(|allow| allow != RobotAllow::default()) {
+        let file = file::read(&document);
+        document.warnings.extend(ineffective::warnings(&file, SystemClock.now()));
+        if self.flags.dev && file.allow.is_some_and(|allow| allow != RobotAllow::default()) {
             document.warnings.push("robot.allow is ignored, because `--dev` allows everything".to_owned());
         }
         Loaded { settings: self.resolve(&document), document }
