@@ -131,6 +131,15 @@ impl Surroundings for Here {
     }
 }
 
+/// The notice about a file that Docker Compose would merge with `file`, if there is one.
+fn unread_override(file: &str) -> Option<String> {
+    let path = Path::new(file);
+    let stem = path.file_stem()?.to_str().filter(|stem| matches!(*stem, "compose" | "docker-compose"))?;
+    let candidates = ["yaml", "yml"].map(|extension| path.with_file_name(format!("{stem}.override.{extension}")));
+    let found = candidates.into_iter().find(|candidate| candidate.exists())?;
+    Some(format!("{} is not read; merge both files with `docker compose config`", found.display()))
+}
+
 pub(super) async fn deploy(at: At<'_>, flags: DeployFlags) -> Result<(), Failure> {
     let DeployFlags { file: file_name, service, image, profiles, shared } = flags;
     let SharedFlags { config: config_name, namespace, emergency, dry_run, wait } = shared;
@@ -144,6 +153,7 @@ pub(super) async fn deploy(at: At<'_>, flags: DeployFlags) -> Result<(), Failure
     let Here { variables, files, problem: None, .. } = here else {
         return Err(invalid(here.problem.unwrap_or_default()).into());
     };
+    let local_notice = file_name.as_deref().and_then(unread_override);
     let deployment = Deployment {
         file,
         file_name,
@@ -159,7 +169,8 @@ pub(super) async fn deploy(at: At<'_>, flags: DeployFlags) -> Result<(), Failure
         dry_run,
     };
     waiting::advise()?;
-    let plans = at.run(services::DEPLOY, deployment).await?;
+    let mut plans = at.run(services::DEPLOY, deployment).await?;
+    plans.notices.extend(local_notice);
     waiting::follow(at, plans, &WaitFlags { detach: wait.detach || dry_run, ..wait }).await
 }
 
@@ -184,7 +195,8 @@ fn check(file: &str, options: &Options) -> FileReport {
     match (text.and_then(|text| Named(file, text.as_bytes()).check(options, &mut here)), here.problem) {
         (Err(errors), _) => FileReport { errors, ..report },
         (Ok(_), Some(problem)) => FileReport { errors: vec![problem], ..report },
-        (Ok(((kind, services), notices)), None) => {
+        (Ok(((kind, services), mut notices)), None) => {
+            notices.extend(unread_override(file));
             FileReport { valid: true, kind: Some(kind), services, notices, ..report }
         }
     }
@@ -204,5 +216,25 @@ pub(in crate::commands) fn validate(flags: &ValidateFlags, format: Format) -> Re
         Ok(())
     } else {
         Err(Failure::Printed(ErrorKind::InvalidInput))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_that_docker_would_merge_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("compose.yaml");
+        std::fs::write(&file, "services: {web: {image: 'nginx:1'}}").unwrap();
+        let names_it = || {
+            let report = check(file.to_str().unwrap(), &Options { namespace: None, profiles: Vec::new() });
+            report.notices.iter().any(|notice| notice.contains("compose.override.yml is not read"))
+        };
+
+        assert!(!names_it());
+        std::fs::write(folder.path().join("compose.override.yml"), "").unwrap();
+        assert!(names_it());
     }
 }
