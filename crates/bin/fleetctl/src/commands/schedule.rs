@@ -163,7 +163,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(render::data(session.format, &schedule, || details(&schedule))?)
         }
         Command::Set { schedule: Which { name, site }, workflow, settings } => {
-            let settings = settings.read(workflow.as_deref().unwrap_or_default())?;
+            let zone = if settings.lacks_zone() { zone_of(session, site.as_deref(), &name).await? } else { None };
+            let settings = settings.read_in(workflow.as_deref().unwrap_or_default(), zone.as_deref())?;
             if workflow.is_none() && settings == Settings::default() {
                 return Err(invalid("no setting is given, such as `--cron '0 9 * * *'` or `--overlap skip`").into());
             }
@@ -201,13 +202,16 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     }
 }
 
+/// The time zone of the schedule `name`, if it has one.
+async fn zone_of(session: &Session, site: Option<&str>, name: &str) -> Result<Option<String>, Error> {
+    Ok(session.run(schedules::GET, site, schedules::Which { schedule: name.to_owned() }).await?.plan.zone)
+}
+
 async fn backfill(session: &Session, Which { name, site }: Which, flags: RangeFlags) -> Result<(), Failure> {
     // A date means the day of the schedule, or a daily job would run for the day before or after it.
     let zone = match flags.timezone {
         Some(zone) => Some(zone),
-        None => {
-            session.run(schedules::GET, site.as_deref(), schedules::Which { schedule: name.clone() }).await?.plan.zone
-        }
+        None => zone_of(session, site.as_deref(), &name).await?,
     };
     let zone = zone.as_deref();
     let from = moment("--from", &flags.from, zone)?;

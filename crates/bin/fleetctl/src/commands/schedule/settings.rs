@@ -33,7 +33,7 @@ pub(crate) struct SettingFlags {
     #[arg(long, group = "timing", value_name = "TYPE|JSON")]
     on: Option<String>,
     /// Time zone of the cron expression, the calendar and times without an offset, such as Europe/Berlin [default: `schedules.zone`; for
-    /// times, that of this machine]
+    /// times, that of the schedule, else of this machine]
     #[arg(long, alias = "zone", value_name = "ZONE")]
     timezone: Option<String>,
     /// Input of the jobs: JSON, `@FILE`, or `-` for standard input [default: {}]
@@ -78,9 +78,19 @@ pub(crate) struct SettingFlags {
 impl SettingFlags {
     /// The settings, with the content of files. `workflow` is the workflow's file, because only one file can come from standard input.
     pub(crate) fn read(self, workflow: &str) -> Result<Settings, Error> {
+        self.read_in(workflow, None)
+    }
+
+    /// Whether it has a time, but does not name its zone.
+    pub(super) fn lacks_zone(&self) -> bool {
+        self.timezone.is_none() && [&self.at, &self.start, &self.end].into_iter().any(Option::is_some)
+    }
+
+    /// The same as [`Self::read`], for a schedule that has the time zone `stored_zone`.
+    pub(super) fn read_in(self, workflow: &str, stored_zone: Option<&str>) -> Result<Settings, Error> {
         let input = self.input.map(|input| read_flag("input", workflow, &input)).transpose()?;
         let calendar = self.calendar.map(|calendar| read_flag("calendar", workflow, &calendar)).transpose()?;
-        let zone = self.timezone.as_deref();
+        let zone = self.timezone.as_deref().or(stored_zone);
         let time = |flag: &str, text: Option<String>| text.map(|text| moment(flag, &text, zone)).transpose();
         let (at, starts_at, ends_at) = (time("--at", self.at)?, time("--start", self.start)?, time("--end", self.end)?);
         Ok(Settings {
@@ -173,6 +183,15 @@ mod tests {
         assert_eq!(plan(&["--on", "order"]).unwrap().on.as_deref(), Some(r#"{"one":{"with":{"type":"order"}}}"#));
         assert_eq!(plan(&["--on", r#"{"any": []}"#]).unwrap().on.as_deref(), Some(r#"{"any":[]}"#));
         assert_eq!(plan(&[]).unwrap(), v1::SchedulePlan::default());
+    }
+
+    #[test]
+    fn changed_time_is_in_the_zone_of_the_schedule() {
+        let flags = Flags::try_parse_from(["set", "--end", "2027-01-15T09:00"]).unwrap().settings;
+        assert!(flags.lacks_zone());
+
+        let changed = v1::SchedulePlan::from(flags.read_in("", Some("Asia/Tokyo")).unwrap());
+        assert_eq!(changed, plan(&["--end", "2027-01-15T00:00Z"]).unwrap());
     }
 
     #[test]
