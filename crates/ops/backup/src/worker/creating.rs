@@ -111,8 +111,9 @@ impl Worker {
         let settings = self.context.settings()?;
         let Some(verified) = ArchiveName::parse(&newest.name).filter(|_| settings.deletes_old) else { return Ok(()) };
         let known = records::values(&self.context.site)?;
+        // An object that only has the name of an archive must not displace a real one.
         let is_bad =
-            |name: &ArchiveName| known.iter().any(|record| !record.is_good() && record.name == name.to_string());
+            |name: &ArchiveName| !known.iter().any(|record| record.is_good() && record.name == name.to_string());
         let (archives, _): (Vec<ArchiveName>, Vec<u64>) = storage.list().await?.into_iter().unzip();
         let mut result = Ok(());
         for name in plan::expired(archives, &verified, is_bad, settings.keep) {
