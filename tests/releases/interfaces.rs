@@ -38,7 +38,7 @@ const COMMANDS: [&str; 46] = [
     "deadletter list: --all",
     "deadletter get: dead",
     "deadletter retry: dead --yes",
-    "job retry: resolved --from failed-task",
+    "job retry: resolved --from failed-task --again job:resolved",
     "schedule list",
     "schedule get: leap-day",
     "schedule preview: leap-day",
