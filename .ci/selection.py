@@ -240,7 +240,8 @@ def read_project(changed: list[str]) -> Project:
     files = output_of("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0")[:-1]
     paths = {str(path) for file in files + changed for path in [Path(file), *Path(file).parents]}
     sources = [file for file in files if is_within(file, "crates", "tests") and file.endswith(SOURCE_SUFFIXES)]
-    texts = {source: Path(source).read_text() for source in sources if not source.startswith(TIDY) and Path(source).exists()}
+    present = [source for source in sources if not source.startswith(TIDY) and Path(source).exists()]
+    texts = {source: Path(source).read_text() for source in present}
 
     project = Project(read_crates(), read_suites(texts), [])
     for source, text in texts.items():
