@@ -24,7 +24,7 @@ use crate::command::{TEAMS_VERSION, TIME_VERSION};
 
 /// Why a job with attempts left gets none. Every member writes this text into its state, so it must never change.
 const NEEDS_BEGINNING: &str = "the error followed other steps, such as a cleanup, so only a start from the beginning can avoid it; \
-                               if that is safe, give the queue `--retry-from beginning`";
+                               if that is safe, run `fleetctl queue set NAME --retry-from beginning`";
 
 /// The next attempt of a failed job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
