@@ -451,11 +451,14 @@ impl Robot {
 
     fn report(&self) -> RobotReport {
         let versions = (1..=INTERPRETER_VERSION).map(|version| format!("{INTERPRETER_CAPABILITY}{version}"));
+        let mut capabilities: Vec<String> = versions.chain(["http", "shell"].map(str::to_owned)).collect();
+        capabilities.sort();
+
         RobotReport {
             node_name: self.name.clone(),
             slots: SLOTS,
             tags: self.tags.clone(),
-            capabilities: ["http".to_owned()].into_iter().chain(versions).chain(["shell".to_owned()]).collect(),
+            capabilities,
             is_draining: false,
         }
     }
