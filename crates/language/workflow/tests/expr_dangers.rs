@@ -30,7 +30,7 @@ fn dangers() -> Vec<(String, &'static str)> {
         ("(first(repeat(.) | empty))? // 2".into(), "steps"),
         ("[range(1e9)]".into(), "steps"),
         ("last(range(1e18))".into(), "steps"),
-        ("[range(0; 1; 0)]".into(), "steps"),
+        ("[range(1; 2; 1e-300)]".into(), "steps"),
         ("reduce range(infinite) as $x (0; . + 1)".into(), "steps"),
         ("until(false; .)".into(), "steps"),
         ("[while(true; .)]".into(), "steps"),
