@@ -143,8 +143,8 @@ async fn restarted_leader_serves_only_after_its_first_entry() {
     let index = site.nodes[leader].group.confirm_leadership().await.unwrap().index;
     // The others told this run about an earlier leader. That pledge must not exclude the leader's next run.
     site.nodes[leader].group.takeover_time().await.unwrap();
-    // The others do not reply, so its first entry cannot be committed.
-    site.router.isolate(id, site.ids());
+    // The others refuse connections, so its first entry cannot be committed. A lost message would cost it a whole lease.
+    site.nodes.iter().filter(|node| node.id != id).for_each(|node| site.router.detach(node.id));
     site.crash_and_restart(leader).await;
     let restarted = &site.nodes[leader].group;
     let started = Instant::now();
@@ -152,7 +152,7 @@ async fn restarted_leader_serves_only_after_its_first_entry() {
         assert_eq!(restarted.serving_term(), None, "it serves before its first entry is applied");
         assert!(is_not_leader(&restarted.confirm_leadership().await));
     }
-    site.router.heal();
+    site.nodes.iter().for_each(|node| site.router.attach(node.id, node.group.clone()));
     let now = site.leader().await;
     assert_eq!(now, leader, "it resumes its term, because no lease has ended");
     assert!(site.nodes[now].group.confirm_leadership().await.unwrap().index > index);
