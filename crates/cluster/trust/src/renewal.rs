@@ -68,16 +68,17 @@ pub struct Attempts {
     failures: u32,
     last: Option<BootInstant>,
     succeeded: Option<BootInstant>,
-    /// Whether the latest new certificate seemed expired at once: this clock is ahead of the signer's, and renewing does not help.
-    is_clock_ahead: bool,
+    /// New certificates in a row that seemed expired at once. This clock is ahead of the signer's, but perhaps only for a moment.
+    expired_on_arrival: u32,
 }
 
 impl Attempts {
     /// Whether to renew a certificate that ends at `not_after`, when the clocks show `now` and `boot_now`.
     pub fn is_due(&self, not_after: Timestamp, now: Timestamp, boot_now: BootInstant) -> bool {
-        if now > not_after && !self.is_clock_ahead {
-            let pause = EXPIRED_RETRY_MIN.saturating_mul(1 << self.failures.saturating_sub(1).min(16));
-            return self.has_paused(pause.min(RETRY_MIN), boot_now);
+        if now > not_after {
+            let doubled = |count: u32| EXPIRED_RETRY_MIN.saturating_mul(1 << count.saturating_sub(1).min(20));
+            let pause = doubled(self.failures).min(RETRY_MIN).max(doubled(self.expired_on_arrival).min(RENEWED_PAUSE));
+            return self.has_paused(pause, boot_now);
         }
         if self.failures > 0 {
             return self.has_paused(retry_in(self.failures), boot_now);
@@ -97,7 +98,8 @@ impl Attempts {
 
     /// Notes a new certificate that ends at `not_after`.
     pub fn note_success(&mut self, not_after: Timestamp, now: Timestamp, boot_now: BootInstant) {
-        *self = Self { failures: 0, last: Some(boot_now), succeeded: Some(boot_now), is_clock_ahead: now > not_after };
+        let expired_on_arrival = if now > not_after { self.expired_on_arrival.saturating_add(1) } else { 0 };
+        *self = Self { failures: 0, last: Some(boot_now), succeeded: Some(boot_now), expired_on_arrival };
     }
 
     /// Notes a failure, and returns the number of failures in a row.
@@ -167,7 +169,9 @@ mod tests {
     fn wrong_clock_neither_loops_nor_prevents_renewal() {
         for (clock_day, due_after_days) in [(500, 10), (525, 1), (900, 1), (100, 10)] {
             let mut attempts = Attempts::default();
-            attempts.note_success(END, day(clock_day), after(0));
+            for _ in 0..20 {
+                attempts.note_success(END, day(clock_day), after(0));
+            }
 
             let is_due = |seconds| attempts.is_due(END, day(clock_day), after(seconds));
             assert!(!is_due(due_after_days * DAY_SECONDS - 1), "day {clock_day}");
@@ -190,6 +194,16 @@ mod tests {
         assert!(attempts.is_due(END, day(600), after(160)));
         assert!(!attempts.is_due(END, day(525), after(3_699)), "a valid certificate is not urgent");
         assert!(attempts.is_due(END, day(525), after(3_700)));
+    }
+
+    #[test]
+    fn certificate_that_a_jump_has_overtaken_is_renewed_again_soon() {
+        let mut attempts = Attempts::default();
+        for pause in [1, 2, 4] {
+            attempts.note_success(END, day(600), after(0));
+            let is_due = |seconds| attempts.is_due(END, day(600), after(seconds));
+            assert_eq!((is_due(pause - 1), is_due(pause)), (false, true));
+        }
     }
 
     #[test]
