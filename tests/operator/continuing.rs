@@ -324,12 +324,68 @@ async fn payment_that_was_made_by_hand_is_not_sent_again() {
             assert!(refused.stderr.contains("paid by hand") && refused.stderr.contains(choice), "{refused:#?}");
         }
     }
+    let whole = operator.run(&["job", "retry", &parent]).await;
+    assert!(whole.stderr.contains(&format!("its child job {child} was resolved")), "{whole:#?}");
     let misspelled = operator.run(&["job", "retry", &parent, "--keep", "paymnet"]).await;
     assert!(misspelled.stderr.contains("The open choices are `payment:resolved`"), "{misspelled:#?}");
 
     operator.must(&["job", "retry", &parent, "--keep", "payment:resolved"]).await;
     retry_completes(&operator, &parent).await;
     assert_eq!((service.count("pay"), service.count("mail")), (0, 1));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn resolution_stops_the_attempts_of_a_parent_and_the_retry_of_a_child() {
+    let cluster = Cluster::start("op-by-hand-family", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let (service, url) = Service::start().await;
+    service.ledger().broken.insert("pay".to_owned());
+    deploy(&operator, &document("pay", "1.0.0", &json!([call("pay", &format!("{url}/pay"))]))).await;
+    let payment = json!({ "run": { "workflow": { "namespace": "shop", "name": "pay", "version": "1.0.0" } } });
+    deploy(&operator, &document("order", "1.0.0", &json!([{ "payment": payment }]))).await;
+    operator.until_accepted(&words("queue create orders --retry-delay 1h")).await;
+    let child_of =
+        async |parent: &str| text(&operator.json(&["job", "list", "--parent", parent]).await["jobs"][0]["jobId"]);
+
+    let waiting = text(&operator.json(&words("submit shop/order --queue orders")).await["jobId"]);
+    crate::harness::jobs::until_job(&cluster.client(), &waiting, "delayed", |job| job.reason.contains("attempt 2"))
+        .await;
+    operator.must(&["deadletter", "resolve", &child_of(&waiting).await]).await;
+    let ended = operator.json(&["job", "get", &waiting]).await;
+    assert!(ended["state"] == "dead_lettered" && text(&ended["reason"]).contains("was resolved"), "{ended:#}");
+
+    let failed = text(&operator.json(&words("submit shop/order")).await["jobId"]);
+    until_state(&operator, &failed, &["failed"]).await;
+    operator.must(&["deadletter", "resolve", &failed]).await;
+    let refused = operator.run(&["job", "retry", &child_of(&failed).await, "--from", "failed-task"]).await;
+    assert!(refused.stderr.contains(&format!("its parent job {failed} was resolved")), "{refused:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn corrected_item_is_named_and_can_replace_its_failed_job() {
+    let cluster = Cluster::start("op-corrected-item", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let (service, url) = Service::start().await;
+    deploy(&operator, &document("pay", "1.0.0", &json!([call("pay", &format!("{url}/{{account}}"))]))).await;
+    operator.until_accepted(&words("queue create pay --workflow shop/pay --retries 0")).await;
+    let add = async |account: &str, flag: &str| {
+        let lines = format!("{}\n{}\n", json!({"id": 1, "account": "a"}), json!({"id": 2, "account": account}));
+        let command = format!("queue add pay --data - --reference-field id {flag}");
+        operator.run_with(&words(command.trim()), lines.as_bytes()).await
+    };
+
+    let first = add("refused", "-o json").await.json(0);
+    until_state(&operator, &text(&first["jobs"][1]["jobId"]), &["failed"]).await;
+    let named = add("b", "").await.stderr;
+    assert!(
+        named.contains("line 2: not added") && !named.contains("line 1") && named.contains("--replace-failed"),
+        "{named}"
+    );
+
+    let replaced = add("b", "--replace-failed -o json").await.json(0);
+    assert_eq!((&replaced["added"], &replaced["existing"]), (&json!(1), &json!(1)));
+    service.until_called(2).await;
+    assert_eq!([service.count("a"), service.count("b")], [1, 1]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

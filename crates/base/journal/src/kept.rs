@@ -171,7 +171,7 @@ pub struct Request {
 pub enum Rule {
     /// Code or input have changed. So a new step does not run while a finished one has no match.
     AsksAboutNewSteps,
-    /// The operator keeps all steps of code unseen. That does not hold once a step has the earlier input of another one.
+    /// The operator has chosen `*` to keep all steps of code. That choice ends if a step gets the earlier input of another one.
     AsksAboutShiftedInputs,
     /// The ended job ran while the site's time was ahead. The job's time goes back with it.
     FollowsTimeBack,

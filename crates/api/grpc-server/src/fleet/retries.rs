@@ -94,8 +94,10 @@ impl FleetService {
         let rows = self.jobs.rows(&reader, ended)?;
         // The new job also takes the place of that retry, or both could be continued.
         let last = Some(last).filter(|_| last_state.is_some_and(|state| state.is_ended()));
-        let decision = last.map(|last| resolutions::decision(&reader, last)).transpose()?.flatten();
-        let decision = decision.filter(|_| order.choices.get(resolutions::OWN) != Some(&Choice::Again));
+        let resolved = match last.filter(|_| order.choices.get(resolutions::OWN) != Some(&Choice::Again)) {
+            Some(last) => resolutions::about_job(&reader, last, order.may_drop_steps())?,
+            None => None,
+        };
         drop(reader);
 
         self.check_retry(id, &rows, order)?;
@@ -111,8 +113,9 @@ impl FleetService {
             },
         };
         plan.job_id = ended.as_bytes().to_vec();
-        if let Some(choice) = decision.as_ref().and_then(resolutions::about_job) {
-            let has_only_choices = plan.refusal.is_empty() || plan.next_step.is_empty();
+        if let Some(choice) = resolved {
+            let has_only_choices =
+                plan.refusal.is_empty() || plan.refusal == fleet_protocol::retries::open_choices(&plan.choices);
             plan.choices.insert(0, choice);
             if has_only_choices {
                 plan.refusal = fleet_protocol::retries::open_choices(&plan.choices);

@@ -13,7 +13,7 @@ use fleet_store::record::{
     Content, Ending, FailedAttempt, JobState, JournalMark, Reason, Retries, RetryStart, StopCause,
 };
 use fleet_store::state::tables::{CHILDREN, FAILED_ATTEMPTS, TERMS_USES};
-use fleet_store::state::{jobs, queues};
+use fleet_store::state::{children, jobs, queues};
 use fleet_store::{Error, StateRead};
 
 use super::holder::obey;
@@ -84,6 +84,11 @@ pub(super) fn fault(
     if transition.job.stop >= Some(StopCause::TimeOut) {
         return let_go(scope, transition);
     }
+    if scope.site.gate >= TIME_VERSION
+        && let Some(child) = children::resolved_below(scope.transaction, id, attempt.failed.unwrap_or(0))?
+    {
+        return fail(scope, transition, error, Some(repeats_resolved(child)));
+    }
     if attempt.failed.is_none() && !leave_children(scope, transition)? {
         return fail(scope, transition, error, None);
     }
@@ -139,6 +144,35 @@ fn has_unfinished_work(scope: &Scope<'_, '_>, id: JobId) -> Result<bool, Error> 
     // Its start, and the end of that call.
     let records = first.iter().filter(|record| !matches!(record.mark, JournalMark::EffectStarted(_))).count();
     Ok(records > 2 || may_have_happened(&error))
+}
+
+fn repeats_resolved(child: JobId) -> Reason {
+    Reason::Text(format!("another attempt would repeat child job {child}, which was resolved; a retry asks about it"))
+}
+
+/// The job `child` was resolved. A job above it that waits for its next attempt would run it again, so that job ends.
+pub(super) fn stop_attempts_above(scope: &mut Scope<'_, '_>, child: JobId) -> Result<(), Halt> {
+    let mut below = child;
+    while let Some(parent) = children::parent(scope.transaction, below)?.filter(|parent| parent.awaits) {
+        below = parent.job;
+        let Some(row) = jobs::job(scope.transaction, parent.job)? else { break };
+        let is_resting = matches!(row.state, JobState::Queued | JobState::Suspended);
+        let Some(from) = jobs::next_attempt_from(scope.transaction, parent.job, &row)?.filter(|_| is_resting) else {
+            continue;
+        };
+        if children::resolved_below(scope.transaction, parent.job, from)?.is_none() {
+            continue;
+        }
+
+        let mut transition = Transition::load(scope, parent.job)?;
+        let failures = queues::terms_use(scope.transaction, parent.job)?.failures;
+        if let Some(attempt) = scope.transaction.get(&FAILED_ATTEMPTS, &(parent.job, failures))? {
+            transition.leave(scope, &Ending::Error(attempt.error))?;
+        }
+        transition.end(scope, JobState::DeadLettered, Some(repeats_resolved(child)));
+        transition.save(scope)?;
+    }
+    Ok(())
 }
 
 /// Stops all children for which the job waits, because it starts from the beginning. Returns whether that is possible:

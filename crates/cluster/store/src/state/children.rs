@@ -3,8 +3,12 @@
 use fleet_core::JobId;
 
 use super::tables::{CHILDREN, PARENTS};
-use crate::record::Parent;
+use super::{jobs, queues};
+use crate::record::{JobState, JournalMark, Parent, ResolutionKind};
 use crate::{Error, StateRead};
+
+/// Records of a journal that are searched for child jobs at once.
+const RECORDS_PER_READ: usize = 500;
 
 /// The state of a child for which a parent waits. The numbers are stored in keys: never change them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,4 +39,36 @@ pub fn awaited(
 ) -> Result<Vec<JobId>, Error> {
     let rows = state.scan(&CHILDREN, &(parent, child_state as u8), None, limit)?;
     Ok(rows.into_iter().map(|((_, _, child), ())| child).collect())
+}
+
+/// The child jobs that did not complete, among those whose end the journal of `job` has from the position `from` on. Also
+/// all such jobs below them.
+pub fn unfinished_below(state: &impl StateRead, job: JobId, from: u32) -> Result<Vec<JobId>, Error> {
+    let mut found = Vec::new();
+    let mut open = vec![(job, from)];
+    while let Some((parent, from)) = open.pop() {
+        let records = jobs::journal(state, parent, from, RECORDS_PER_READ)?;
+        if records.len() == RECORDS_PER_READ {
+            open.push((parent, from + RECORDS_PER_READ as u32));
+        }
+        for record in records {
+            if let JournalMark::ChildLeft(child) = record.mark
+                && jobs::job(state, child)?.is_some_and(|row| row.state != JobState::Completed)
+            {
+                found.push(child);
+                open.push((child, 0));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// One of the jobs of [`unfinished_below`] that an operator has resolved.
+pub fn resolved_below(state: &impl StateRead, job: JobId, from: u32) -> Result<Option<JobId>, Error> {
+    for child in unfinished_below(state, job, from)? {
+        if queues::resolution(state, child)?.is_some_and(|decision| decision.kind == ResolutionKind::Resolved) {
+            return Ok(Some(child));
+        }
+    }
+    Ok(None)
 }

@@ -69,6 +69,18 @@ pub fn is_retried(state: &impl StateRead, job: JobId, row: &Job) -> Result<bool,
     Ok(matches!(event, Some(Content::Inline(event)) if fleet_journal::event::is_retried(event.as_slice())))
 }
 
+/// If the next attempt of `job` has not begun: the position of the first record that it repeats.
+pub fn next_attempt_from(state: &impl StateRead, job: JobId, row: &Job) -> Result<Option<u32>, Error> {
+    let Some(last) = row.journal_length.checked_sub(1) else { return Ok(None) };
+    let Some(Content::Inline(event)) = journal(state, job, last, 1)?.pop().map(|record| record.event) else {
+        return Ok(None);
+    };
+    Ok(match serde_json::from_slice(event.as_slice()) {
+        Ok(fleet_journal::event::Event::Retried { failed, .. }) => Some(failed.unwrap_or(0)),
+        _ => None,
+    })
+}
+
 /// The draft of the journal of `job`, which does not exist yet.
 pub fn draft(state: &impl StateRead, job: JobId) -> Result<Option<Draft>, Error> {
     state.get(&DRAFTS, &job)

@@ -14,6 +14,7 @@
 mod answers;
 mod doubts;
 mod history;
+mod numbered;
 mod plan;
 mod preview;
 mod request;

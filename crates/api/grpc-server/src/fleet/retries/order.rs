@@ -62,6 +62,14 @@ fn json_of(what: &str, json: &[u8]) -> Result<Option<Value>, Error> {
 }
 
 impl RetryOrder {
+    /// Whether the new job may start a child job anew, without a question about the earlier one.
+    pub(super) fn may_drop_steps(&self) -> bool {
+        let drops = |(id, choice): (&String, &Choice)| {
+            *choice == Choice::Again && (id.ends_with(":index") || id.ends_with(":undone"))
+        };
+        self.start != Start::Failure || self.choices.iter().any(drops)
+    }
+
     /// An order without corrections and choices.
     pub(crate) fn plain(start: Start) -> Self {
         Self {

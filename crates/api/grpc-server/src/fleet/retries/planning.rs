@@ -9,7 +9,7 @@ use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::read_failed;
-use fleet_store::record::{EXTERNAL_TAG, Ending, JobState};
+use fleet_store::record::{EXTERNAL_TAG, Ending, JobState, Resolution};
 use fleet_store::state::{jobs as state, schedules};
 use fleet_workflow::dsl::run::LATEST;
 use fleet_workflow::machine::Machine;
@@ -91,9 +91,9 @@ impl Pair<'_> {
         self.above.iter().map(|above| format!("{above}/")).collect()
     }
 
-    /// The id of the choice about an operator's decision on `child`.
-    fn resolution_choice(&self, child: &UnfinishedChild) -> String {
-        format!("{}{}{}", self.prefix(), child.task, resolutions::ENDING)
+    /// The id of the choice about an operator's `decision` on `child`.
+    fn resolution_choice(&self, child: &UnfinishedChild, decision: &Resolution) -> String {
+        format!("{}{}:{}", self.prefix(), child.task, resolutions::verb(decision))
     }
 
     /// Its part of `all` choices.
@@ -238,8 +238,9 @@ impl Planning<'_> {
 
         let new = service.machine(pair.job, pair.program.clone()).await?;
         let prefix = pair.prefix();
-        let is_own = |id: &str| history.knows_choice(&new, id.strip_suffix(resolutions::ENDING).unwrap_or(id));
-        self.unknown_choices.retain(|id| !id.strip_prefix(&prefix).is_some_and(is_own));
+        let is_own = |id: &str, choice| history.knows_choice(&new, resolutions::task_in(id), choice);
+        let choices = &self.order.choices;
+        self.unknown_choices.retain(|id| !id.strip_prefix(&prefix).is_some_and(|own| is_own(own, choices[*id])));
 
         let (mut plan, children) = loop {
             if self.order.version.as_deref() == Some(LATEST) {
@@ -284,8 +285,8 @@ impl Planning<'_> {
                 history.child_completed(&child.job, &rows.id.to_string(), &rows.spec.workflow.version, &output);
                 has_results = true;
             } else if let Some(rows) = &ended
-                && self.order.choices.get(&parent.resolution_choice(child)) == Some(&Choice::Keep)
-                && resolutions::decision(&self.service.site.reader()?, rows.id)?.is_some()
+                && let Some(decision) = resolutions::decision(&self.service.site.reader()?, rows.id)?
+                && self.order.choices.get(&parent.resolution_choice(child, &decision)) == Some(&Choice::Keep)
             {
                 history.child_completed(&child.job, &rows.id.to_string(), &rows.spec.workflow.version, &Value::Null);
                 has_results = true;
@@ -303,12 +304,12 @@ impl Planning<'_> {
         child: &UnfinishedChild,
         ended: &Rows,
     ) -> Result<Inherited, Error> {
-        let id = parent.resolution_choice(child);
-        if let Some(decision) = resolutions::decision(&self.service.site.reader()?, ended.id)?
-            && !self.order.choices.contains_key(&id)
-            && self.view.choices.iter().all(|known| known.id != id)
-        {
-            self.view.choices.push(resolutions::about_child(id, &parent.named(&child.task), ended.id, &decision));
+        if let Some(decision) = resolutions::decision(&self.service.site.reader()?, ended.id)? {
+            let id = parent.resolution_choice(child, &decision);
+            if !self.order.choices.contains_key(&id) {
+                let choice = resolutions::about_child(id, &parent.named(&child.task), ended.id, &decision);
+                resolutions::add(&mut self.view.choices, choice);
+            }
         }
 
         let version = match &child.workflow.version {

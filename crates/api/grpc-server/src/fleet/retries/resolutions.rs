@@ -5,10 +5,12 @@ use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{Resolution, ResolutionKind};
-use fleet_store::state::queues;
+use fleet_store::state::{children, queues};
 
-/// The end of the id of such a choice.
-pub(super) const ENDING: &str = ":resolved";
+use super::retries_of;
+
+/// The length after which the reason of a choice names no further child job, bytes.
+const REASON_BYTES_MAX: usize = 1_000;
 /// The id of the choice about the job that is retried.
 pub(super) const OWN: &str = "job:resolved";
 
@@ -18,20 +20,62 @@ pub(super) fn decision(reader: &StateReader, job: JobId) -> Result<Option<Resolu
     Ok(resolution.filter(|resolution| !matches!(resolution.kind, ResolutionKind::Retried(_))))
 }
 
-fn words(Resolution { kind, at, note, .. }: &Resolution) -> String {
-    let verb = if *kind == ResolutionKind::Discarded { "discarded" } else { "resolved" };
+/// The end of the id of the choice about a child job. Resolved and discarded ones often need different answers.
+pub(super) fn verb(decision: &Resolution) -> &'static str {
+    if decision.kind == ResolutionKind::Discarded { "discarded" } else { "resolved" }
+}
+
+/// The task in the `id` of such a choice, or all of another id.
+pub(super) fn task_in(id: &str) -> &str {
+    id.strip_suffix(":resolved").or_else(|| id.strip_suffix(":discarded")).unwrap_or(id)
+}
+
+fn words(decision: &Resolution) -> String {
+    let Resolution { at, note, .. } = decision;
+    let verb = verb(decision);
     let note = if note.is_empty() { String::new() } else { format!(" with the note {note:?}") };
     format!("was {verb} at {at}{note}")
 }
 
-/// The choice about the retried job itself. The retry of a discarded job needs none: its work was not done elsewhere.
-pub(super) fn about_job(decision: &Resolution) -> Option<v1::RetryChoice> {
-    (decision.kind == ResolutionKind::Resolved).then(|| v1::RetryChoice {
-        id: OWN.to_owned(),
-        reason: format!("it {}", words(decision)),
-        keep: String::new(),
-        again: "it runs nevertheless".to_owned(),
-    })
+/// The choice about a retry of `job` that would repeat work which an operator has done in another way. That is so if the
+/// job or one above it is resolved, and for a retry that `repeats_children` also one below it. A discarded job needs no
+/// choice: its work was not done elsewhere.
+pub(super) fn about_job(
+    reader: &StateReader,
+    job: JobId,
+    repeats_children: bool,
+) -> Result<Option<v1::RetryChoice>, Error> {
+    let mut related = vec![(job, "it".to_owned())];
+    let mut lowest = job;
+    while let Some(parent) = children::parent(reader, lowest).map_err(read_failed)? {
+        related.push((parent.job, format!("its parent job {}", parent.job)));
+        lowest = parent.job;
+    }
+    if repeats_children {
+        let below = children::unfinished_below(reader, job, 0).map_err(read_failed)?;
+        related.extend(below.into_iter().map(|child| (child, format!("its child job {child}"))));
+    }
+
+    for (id, subject) in related {
+        let last = retries_of(reader, id)?.pop().unwrap_or(id);
+        if let Some(decision) = decision(reader, last)?.filter(|decision| decision.kind == ResolutionKind::Resolved) {
+            let reason = format!("{subject} {}", words(&decision));
+            let again = "it runs anyway".to_owned();
+            return Ok(Some(v1::RetryChoice { id: OWN.to_owned(), reason, keep: String::new(), again }));
+        }
+    }
+    Ok(None)
+}
+
+/// Adds `choice` to `choices`. One answer holds for all child jobs with its id, so its reason names each of them.
+pub(super) fn add(choices: &mut Vec<v1::RetryChoice>, choice: v1::RetryChoice) {
+    const MORE: &str = "; and further ones";
+    match choices.iter_mut().find(|known| known.id == choice.id) {
+        None => choices.push(choice),
+        Some(known) if known.reason.ends_with(MORE) => {}
+        Some(known) if known.reason.len() > REASON_BYTES_MAX => known.reason.push_str(MORE),
+        Some(known) => known.reason.push_str(&format!("; {}", choice.reason)),
+    }
 }
 
 /// The choice with `id` about the child job of `task`.

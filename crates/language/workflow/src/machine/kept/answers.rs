@@ -70,7 +70,7 @@ pub(super) fn decide_session(steps: &mut [Recorded], id: &str, choice: Choice) -
 
 impl History {
     /// Whether `id` can be the id of a choice when `new` continues this job. A misspelled one would be ignored otherwise.
-    pub fn knows_choice(&self, new: &crate::machine::Machine, id: &str) -> bool {
+    pub fn knows_choice(&self, new: &crate::machine::Machine, id: &str, choice: Choice) -> bool {
         let is_step = |name: &str| {
             let has_name = |step: &KeptStep| {
                 step.request.task == name || step.session().is_some_and(|session| session.server == name)
@@ -86,6 +86,6 @@ impl History {
         [ALL, &Subject::NewSteps.id("")].contains(&id)
             || is_old(id)
             || name != id && (is_old(name) || may_be_new(name))
-            || renaming(id).is_some_and(|(old, new)| is_old(old) && may_be_new(new))
+            || renaming(id).is_some_and(|(old, new)| choice == Choice::Keep && is_old(old) && may_be_new(new))
     }
 }

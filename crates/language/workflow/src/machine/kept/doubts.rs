@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::answers::ALL;
 use super::history::{History, Recorded};
+use super::numbered::loops_of;
 use super::plan::Trial;
 use super::preview::{Question, Subject};
 use super::request::{Request, RequestKind};
-use super::{Choice, Choices, Rule};
+use super::{Choice, Choices, Fate, Rule};
 use crate::machine::Machine;
 
 /// How a new job differs from the ended one.
@@ -23,7 +24,7 @@ pub(super) struct Change {
 impl Change {
     pub(super) fn between(old: &Machine, new: &Machine) -> Self {
         Self {
-            has_other_input: old.state.raw_input != new.state.raw_input,
+            has_other_input: old.state.raw_input.to_json() != new.state.raw_input.to_json(),
             has_other_workflow: old.workflow.fingerprint != new.workflow.fingerprint,
         }
     }
@@ -60,6 +61,41 @@ fn tasks_by_index(steps: &[Recorded]) -> BTreeSet<String> {
     requests.into_keys().map(str::to_owned).collect()
 }
 
+/// Applies the answers about loops of code whose steps are named by index, and returns the questions that have none.
+fn settle_numbered(steps: &mut [Recorded], choices: &Choices) -> Vec<Question> {
+    let names = steps.iter().filter(|recorded| !recorded.step.request.kind.is_harmless());
+    let loops = loops_of(names.map(|recorded| recorded.step.request.task.as_str()));
+
+    let mut questions = Vec::new();
+    for (stem, names) in loops {
+        let choice = choices.get(&Subject::ByIndex.id(&stem)).copied();
+        let is_concerned = |found: &Recorded| names.contains(&found.step.request.task);
+        let finished = settle(steps, choice, is_concerned);
+        let mut unfinished =
+            steps.iter_mut().filter(|found| is_concerned(found) && found.step.matters() && !found.step.has_ended());
+
+        match choice {
+            Some(Choice::Keep) => {}
+            // Another item must not get the key of the call, or continue its child job.
+            Some(Choice::Again) => unfinished.for_each(|found| found.step.fate = Fate::Failed),
+            None => {
+                let warning = |found: &mut Recorded| {
+                    format!(
+                        "step `{}` may have had its effect; if you cannot tell, leave all items at their indexes",
+                        found.step.request.task
+                    )
+                };
+                let detail = unfinished.next().map(warning).unwrap_or_default();
+                if finished.is_some() || !detail.is_empty() {
+                    questions
+                        .push(Question { detail, ..Question::new(Subject::ByIndex, &stem, finished.unwrap_or(0)) });
+                }
+            }
+        }
+    }
+    questions
+}
+
 /// The finished step of another name that had the input which `request` has now, if the step of `request` had another one.
 pub(super) fn shifted_from<'a>(steps: &'a [Recorded], request: &Request) -> Option<&'a str> {
     let finished = || steps.iter().filter(|recorded| recorded.is_finished()).map(|recorded| &recorded.step.request);
@@ -79,7 +115,9 @@ impl History {
             questions.extend(settle(steps, choice, concerned).map(|count| Question::new(subject, name, count)));
         };
 
-        if let Some(task) = &self.compensated {
+        // Without an answer, only the trial can tell whether the new job repeats such an error.
+        let answered = self.compensated_tasks(change).filter(|task| choices.contains_key(&Subject::Undone.id(task)));
+        for task in self.compensated.as_deref().into_iter().chain(answered) {
             ask(Subject::Undone, task, None, &|_| true);
         }
 
@@ -96,7 +134,45 @@ impl History {
                 |found: &Recorded| found.is_by_index && !is_approval(found) && found.step.request.task == *task;
             ask(Subject::ByIndex, task, None, &is_concerned);
         }
+        if change.has_other_input && self.machine.workflow.has_code() {
+            questions.extend(settle_numbered(steps, choices));
+        }
         questions
+    }
+
+    /// The tasks with errors that the ended job may have compensated, if `change` may avoid them.
+    fn compensated_tasks(&self, change: Change) -> impl Iterator<Item = &str> {
+        let places = self.compensations.iter().filter(move |_| change.is_any());
+        places.map(|place| self.steps[*place].step.request.task.as_str())
+    }
+
+    /// The question about an error that the ended job may have compensated, if `trial` keeps earlier steps but not that error.
+    pub(super) fn ask_about_undone(&self, trial: &Trial, change: Change, choices: &Choices) -> Option<Question> {
+        let requests: Vec<&Request> = trial
+            .machine
+            .state
+            .reserve
+            .iter()
+            .flat_map(|reserve| reserve.claims.values())
+            .map(|claim| &claim.request)
+            .collect();
+        let used: BTreeSet<usize> = trial.used.iter().copied().collect();
+        let first_finished = self.steps.iter().position(|recorded| recorded.is_finished() && !recorded.has_failed())?;
+
+        let is_avoided = |place: &&usize| {
+            let failed = &self.steps[**place].step.request;
+            // The item of an error in a loop may have been removed, or may follow later.
+            let is_due = |new: &&Request| {
+                new.task == failed.task && (new.position == failed.position || new.items == failed.items)
+            };
+            first_finished < **place
+                && !used.contains(*place)
+                && (failed.items.is_empty() || requests.iter().any(is_due))
+        };
+        let place =
+            self.compensations.iter().filter(|_| change.is_any() && self.compensated.is_none()).find(is_avoided)?;
+        let question = Question::new(Subject::Undone, &self.steps[*place].step.request.task, 1);
+        (!choices.contains_key(&question.id())).then_some(question)
     }
 
     /// The rules for `new`, a job with code. If its inputs have shifted between steps, a choice for all steps no longer

@@ -30,6 +30,8 @@ pub struct History {
     pub(super) repeats_task: bool,
     /// A task among the repeated ones whose error the job has answered with further effects.
     pub(super) compensated: Option<String>,
+    /// The places of all steps with such an error.
+    pub(super) compensations: Vec<usize>,
     /// Whether all robots of the site know the [`Rule`](super::Rule)s.
     pub(super) has_rules: bool,
 }
@@ -332,17 +334,27 @@ fn note_equal_items(steps: &mut [Recorded]) {
     }
 }
 
-/// The first task in `steps` that has failed for good, and was followed by the effect of another one.
-fn compensated(steps: &[Recorded]) -> Option<String> {
-    let is_compensated = |place: &usize| {
-        let failed = &steps[*place].step.request;
-        let later = steps[place + 1..].iter().filter(|later| later.is_finished());
-        let (own, other): (Vec<_>, Vec<_>) = later.partition(|later| later.step.request.task == failed.task);
-        let has_recovered = own.iter().any(|own| !own.has_failed() && own.step.request.items == failed.items);
-        !has_recovered && other.iter().any(|other| !are_concurrent(&other.step.request.path, &failed.path))
-    };
-    let place = (0..steps.len()).filter(|place| steps[*place].has_failed()).find(is_compensated)?;
-    Some(steps[place].step.request.task.clone())
+/// The places of the `steps` that have failed for good, and were followed by the effect of another task.
+fn compensations(steps: &[Recorded]) -> Vec<usize> {
+    let mut places = Vec::new();
+    let mut succeeded = BTreeSet::new();
+    let mut later: Vec<&Request> = Vec::new();
+    for (place, recorded) in steps.iter().enumerate().rev() {
+        let request = &recorded.step.request;
+        let follows = |other: &&Request| other.task != request.task && !are_concurrent(&other.path, &request.path);
+        if recorded.has_failed()
+            && !succeeded.contains(&(&request.task, &request.items))
+            && later.iter().rev().any(follows)
+        {
+            places.push(place);
+        }
+        if recorded.is_finished() {
+            later.push(request);
+            succeeded.extend((!recorded.has_failed()).then_some((&request.task, &request.items)));
+        }
+    }
+    places.reverse();
+    places
 }
 
 /// Lets only the last attempt of each step of code matter. The steps that are named in `unhandled` run again from their first
@@ -422,6 +434,7 @@ impl History {
         note_equal_items(&mut recorder.steps);
 
         Self {
+            compensations: compensations(&recorder.steps),
             steps: recorder.steps,
             machine,
             items: items.into_iter().collect(),
@@ -443,6 +456,7 @@ impl History {
     /// Lets all steps run again with new keys.
     pub fn repeat_all(&mut self) {
         self.steps.iter_mut().for_each(Recorded::start_anew);
+        self.compensations.clear();
     }
 
     /// Lets the latest run of a task and all later steps run again. Other branches of its forks keep their results. `from`
@@ -467,7 +481,8 @@ impl History {
             return Err(format!("task `{from}` is in a parallel loop; use `--from failed-task`, or name the loop"));
         }
 
-        self.compensated = compensated(&self.steps[*first..]);
+        let failed = self.compensations.iter().find(|place| *place >= first);
+        self.compensated = failed.map(|place| self.steps[*place].step.request.task.clone());
         for recorded in &mut self.steps[*first..] {
             if !are_concurrent(&recorded.step.request.path, path) {
                 recorded.run_again();

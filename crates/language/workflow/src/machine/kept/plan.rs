@@ -179,7 +179,7 @@ impl History {
             false => BTreeSet::new(),
         };
         let choices = &choices;
-        let doubts = self.settle_doubts(&mut steps, change, choices);
+        let mut doubts = self.settle_doubts(&mut steps, change, choices);
         decide_all(&mut steps, choices, self.machine.state.now_ms);
 
         let inserted = machine.inserted_since(&self.machine);
@@ -203,6 +203,7 @@ impl History {
             }
         };
 
+        doubts.extend(self.ask_about_undone(&trial, change, choices));
         let (mut preview, mut unused) = Preview::of(&trial, &steps);
         preview.questions.retain(|question| doubts.iter().all(|doubt| doubt.id() != question.id()));
         preview.questions.extend(doubts);

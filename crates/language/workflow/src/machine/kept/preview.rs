@@ -7,7 +7,7 @@ use super::history::Recorded;
 use super::plan::Trial;
 use super::request::RequestKind;
 use super::reserve::{Claim, Reserve};
-use super::{Choice, Fate, KeptStep, are_concurrent};
+use super::{Choice, Fate, KeptStep, Rule, are_concurrent};
 
 /// Most steps that a question names.
 const NAMED_MAX: usize = 5;
@@ -162,9 +162,10 @@ impl Question {
                 ["its calls count as done, and the next call starts a new session", "it starts again at its first call"]
             }
             Subject::KeptApproval => ["an equal question counts as granted", "the approvers are asked again"],
-            Subject::ByIndex => {
-                ["all data is still at its index, so the results stay", "all its requests are sent again"]
-            }
+            Subject::ByIndex => [
+                "all data is still at its index, so the results stay",
+                "all its requests are sent; choose this if you have removed the finished items",
+            ],
             Subject::Undone => ["the earlier results still hold", "all steps run again"],
             Subject::NewSteps => ["", "the new steps run"],
         }
@@ -203,7 +204,7 @@ impl Question {
         let old = steps.iter().map(|recorded| &recorded.step).find(|step| step.request.task == *name && step.matters());
         let detail = match (old, new) {
             _ if self.subject == Subject::Removed => format!("if it was renamed, keep `{name}=NEW-NAME`"),
-            (Some(old), Some(new)) if old.request.input != new.input => {
+            (Some(old), Some(new)) if !old.request.input.is_empty() && old.request.input != new.input => {
                 let hint = |other| format!(", like step `{other}` before; to take that result, keep `{other}={name}`");
                 let hint = shifted_from(steps, new).map(hint).unwrap_or_default();
                 format!("its input was {}, and is now {}{hint}", old.request.input, new.input)
@@ -283,7 +284,9 @@ impl Preview {
         }
         let contested: BTreeSet<String> =
             unused.values().filter(|step| step.fate != Fate::Failed).map(|step| step.request.task.clone()).collect();
-        unused.retain(|_, step| contested.contains(&step.request.task));
+        // A step that runs again must not count as a new one.
+        let keeps_names = reserve.rules.contains(&Rule::AsksAboutNewSteps) && !contested.is_empty();
+        unused.retain(|_, step| keeps_names || contested.contains(&step.request.task));
         for (server, id) in trial.lost_sessions(steps) {
             let calls = steps.iter().filter(|recorded| recorded.step.session().is_some_and(|used| used.id == id));
             *asked.entry((Subject::Session, server)).or_default() += calls.count() as u64;

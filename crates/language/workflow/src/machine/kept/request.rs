@@ -196,8 +196,9 @@ impl Machine {
 
     /// How often the current items of the loops around `path` occur.
     pub(super) fn equal_items_at(&self, path: &EffectPath) -> usize {
-        let count =
-            |(_, all, index): (&str, &[Val], usize)| all.iter().filter(|item| Some(*item) == all.get(index)).count();
+        let count = |(_, all, index): (&str, &[Val], usize)| {
+            all.iter().filter(|item| all.get(index).is_some_and(|current| item.is_same(current))).count()
+        };
         self.loops_around(path).map(count).product()
     }
 }

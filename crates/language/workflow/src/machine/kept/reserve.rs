@@ -233,7 +233,7 @@ impl Reserve {
         self.undecided.keys().chain(self.to_keep.keys()).map(String::as_str)
     }
 
-    /// Whether the operator keeps the step of `request` unseen, but another kept step has had the input that it has now.
+    /// Whether the operator keeps the step of `request` through `*`, but another kept step has had the input that it has now.
     fn is_shifted(&self, request: &Request) -> bool {
         let is_other = |number| self.step(number).is_some_and(|step| step.request.task != request.task);
         self.rules.contains(&Rule::AsksAboutShiftedInputs)

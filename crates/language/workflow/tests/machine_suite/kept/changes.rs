@@ -122,8 +122,9 @@ fn renamed_and_changed_task_can_count_as_done() {
     for (id, is_known) in
         [("pay", true), ("pay=transfer", true), ("ship:unknown", true), ("pya", false), ("pay=x", false)]
     {
-        assert_eq!(job.history().knows_choice(&new, id), is_known, "{id}");
+        assert_eq!(job.history().knows_choice(&new, id, Choice::Keep), is_known, "{id}");
     }
+    assert!(!job.history().knows_choice(&new, "pay=transfer", Choice::Again));
 }
 
 #[test]
@@ -137,6 +138,27 @@ fn repeating_a_compensated_task_needs_a_choice() {
     for (choice, runs) in [(Choice::Again, "/do/0/flight"), (Choice::Keep, "/do/1/t/try/0/hotel")] {
         assert_eq!(job.continued(&tasks, Some("hotel"), &[("hotel:undone", choice)]).running(), [runs]);
     }
+}
+
+#[test]
+fn correction_that_avoids_a_compensated_error_needs_a_choice() {
+    let raise = json!({ "stop": { "raise": { "error": { "type": "https://e.example/x", "status": 400 } } } });
+    let saga = |hotel: &str| {
+        let booking = json!({ "try": [call_with("hotel", &json!(hotel))], "catch": { "do": [call("cancel"), raise] } });
+        json!([call("flight"), { "t": booking }])
+    };
+    let job = Job::start(&saga("A")).completes(&["flight"]).ends("hotel", status(500)).completes(&["cancel"]);
+
+    assert_eq!(job.plan(&saga("B"), None, &[]).unwrap().preview.questions[0].id(), "hotel:undone");
+    assert_eq!(job.continued(&saga("B"), None, &[("hotel:undone", Choice::Again)]).running(), ["/do/0/flight"]);
+}
+
+#[test]
+fn equal_items_are_counted_in_long_lists() {
+    let tasks = over("$workflow.input", &json!([call_with("pay", &json!("${ $x }"))]));
+    let ended = Ended::run(&tasks, json!(vec!["A"; 600]), 500);
+    let rest: Vec<Value> = std::iter::repeat_n(json!("A"), 100).chain((0..600).map(Value::from)).collect();
+    assert_eq!(ended.continued(&json!(rest), &[("pay", Choice::Again)]).map(|sent| sent.len()), Ok(700));
 }
 
 #[test]
