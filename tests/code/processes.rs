@@ -20,16 +20,29 @@ async fn process_with_a_child_serves_no_further_job(fleet: &CodeFleet) {
     let (first, second) = (ids(fleet, false).await, ids(fleet, true).await);
     assert_eq!(first[0], second[0]);
     until_gone(&BTreeSet::from_iter(second)).await;
+
+    let job = fleet.submit("test/background", &json!({}), &[]).await;
+    let detached = serde_json::from_value(fleet.output(&job).await).expect("they are numbers");
+    let (next, detached): (_, BTreeSet<u32>) = (ids(fleet, false).await, detached);
+    assert!(!detached.contains(&next[0]), "a process that has started a program serves another job");
+    until_gone(&detached).await;
 }
 
 async fn timeout_leaves_out_the_start(fleet: &CodeFleet) {
-    fleet.hold("restart-beside");
+    fleet.hold("restart-waited");
     let job = fleet.submit_named("restart").await;
-    let has_passed = || async { (fleet.runs("restart", ["after"]) == [1]).then_some(()).ok_or("not yet".to_owned()) };
-    until("the second attempt to complete", JOB_BOUND, has_passed).await;
-    fleet.release("restart-beside");
+    // The function beside it has waited longer than the timeout.
+    let has_waited = || async { (fleet.runs("restart", ["waited"]) == [1]).then_some(()).ok_or("not yet".to_owned()) };
+    until("the timeout to pass", JOB_BOUND, has_waited).await;
+    assert_eq!(fleet.runs("restart", ["after"]), [0], "the timeout is reported only when its function is dead");
+    fleet.release("restart-waited");
     assert_eq!(fleet.output(&job).await, 2);
     assert_eq!(fleet.runs("restart", ["beside"]), [1], "the timeout does not repeat the step beside it");
+}
+
+async fn late_result_counts_and_a_blocked_process_ends(fleet: &CodeFleet) {
+    assert_eq!(fleet.output(&fleet.submit("test/late", &json!({}), &[]).await).await, "charged");
+    assert_eq!(fleet.output(&fleet.submit("test/blocking", &json!({}), &[]).await).await, json!([true, "woken"]));
 }
 
 async fn parallel_steps_time_out_together(fleet: &CodeFleet) {
@@ -44,6 +57,7 @@ async fn processes_are_reused_and_replaced(language: Language) {
     fleet.deploy("processes").await;
     process_with_a_child_serves_no_further_job(&fleet).await;
     timeout_leaves_out_the_start(&fleet).await;
+    late_result_counts_and_a_blocked_process_ends(&fleet).await;
     parallel_steps_time_out_together(&fleet).await;
     let crashed = fleet.submit("test/crash", &json!({}), &[]).await;
     assert_eq!(fleet.output(&crashed).await, json!([503, "alive"]));

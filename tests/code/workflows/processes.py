@@ -1,5 +1,6 @@
 """Workflows that show what happens to their process."""
 
+import asyncio
 import os
 import signal
 import subprocess
@@ -22,6 +23,18 @@ def hang_once(step: Step) -> int:
     return step.attempt
 
 
+def outlast(step: Step, outside: Outside) -> None:
+    visit(step, outside)
+    time.sleep(3)
+    visit(step, outside, "waited")
+
+
+@workflow("test/background", version="1.0.0")
+def background(job: Job) -> list[int]:
+    command = "sleep 600 >/dev/null 2>&1 & echo $!"
+    return job.step("ids", lambda: [os.getpid(), int(subprocess.check_output(command, shell=True))])
+
+
 @workflow("test/ids", version="1.0.0")
 def ids(job: Job, child: bool = False) -> list[int]:
     return job.step("ids", process_ids, child)
@@ -29,11 +42,43 @@ def ids(job: Job, child: bool = False) -> list[int]:
 
 @workflow("test/restart", version="1.0.0")
 def restart(job: Job, outside: Outside) -> int:
-    beside = job.start.step("beside", visit, outside)
+    beside = job.start.step("beside", outlast, outside)
     attempt = job.options(timeout="1s", retries=1, retry_delay="10ms").step("hang", hang_once)
     job.step("after", visit, outside)
     beside.result()
     return attempt
+
+
+def after(seconds: float, result: str) -> str:
+    time.sleep(seconds)
+    return result
+
+
+@workflow("test/late", version="1.0.0")
+def late(job: Job) -> str:
+    beside = job.start.step("beside", after, 4, "")
+    charged = job.options(timeout="1s").step("charge", after, 2, "charged")
+    beside.result()
+    return charged
+
+
+async def nap() -> str:
+    await asyncio.sleep(2)
+    return "woken"
+
+
+async def block() -> None:
+    after(600, "")
+
+
+@workflow("test/blocking", version="1.0.0")
+def blocking(job: Job) -> list[object] | None:
+    beside = job.start.step("beside", nap)
+    try:
+        job.options(timeout="1s").step("block", block)
+    except StepError as error:
+        return [error.timed_out, beside.result()]
+    return None
 
 
 @workflow("test/crash", version="1.0.0")

@@ -17,6 +17,8 @@ pub const MESSAGE_MARK: u8 = 0x1e;
 #[derive(Debug, Serialize)]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum ToProcess<'a> {
+    /// Asks whether steps can run. A process whose event loop is blocked does not respond.
+    Ping,
     /// Lists the files of a program without running it.
     Pack {
         /// The package.
@@ -88,6 +90,8 @@ impl<'a> From<&'a Ended> for StepResult<'a> {
 #[derive(Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "camelCase")]
 pub enum FromProcess {
+    /// The response to [`ToProcess::Ping`].
+    Pong,
     /// The response to [`ToProcess::Pack`].
     Packed(Packed),
     /// The response to [`ToProcess::Load`].

@@ -69,7 +69,7 @@ impl Code {
                 }
                 (_, Some(Reason::JobLeft)) => return EffectReport::interrupted(Interruption::Cancelled),
                 (Some(Answer::Killed(report)), _) if request.once => {
-                    let error = lost("its process was killed, because another step was cancelled");
+                    let error = lost("its process was killed, because another step was cancelled or has blocked it");
                     return EffectReport { outcome: Ok(Outcome::Err(error)), ..report };
                 }
                 (None, None) if session.is_retiring() => {}

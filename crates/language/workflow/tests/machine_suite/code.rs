@@ -402,3 +402,27 @@ fn next_attempt_keeps_steps_that_ended_between_two_failures() {
     job.retry(START_MS + 60_000);
     assert_eq!(job.run(&stages, &[]).1, ["flaky"]);
 }
+
+#[test]
+fn listener_rests_for_less_than_a_day() {
+    let mut machine = Machine::start(code(""), context(), &json!({}));
+    let Some(Command::Start { path, .. }) = machine.apply(&Event::started(START_MS)).pop() else {
+        panic!("a turn starts")
+    };
+    let listen = |name: &str| request(name, json!({ "kind": "listen", "type": name }));
+    let first = json!({ "requests": [listen("b"), step("work")] });
+    let Some(Command::Start { path, .. }) =
+        machine.apply(&Event::effect_ended(path, START_MS, Outcome::Ok(first))).pop()
+    else {
+        panic!("the step starts")
+    };
+    let done = Event::effect_ended(path, START_MS, Outcome::Ok(Value::Null));
+    let Some(Command::Start { path, .. }) = machine.apply(&done).pop() else { panic!("a turn starts") };
+
+    let second = json!({ "requests": [listen("other")], "left": { "b": "resting" } });
+    let commands = machine.apply(&Event::effect_ended(path, START_MS, Outcome::Ok(second)));
+    let [Command::SetTimer { path, due_ms }] = &commands[..] else { panic!("{commands:?}") };
+    assert_eq!((machine.listeners().len(), due_ms - START_MS), (1, 12 * 3_600_000));
+    machine.apply(&Event::TimerFired { path: path.clone(), at_ms: *due_ms });
+    assert_eq!(machine.listeners().len(), 2);
+}

@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from threading import Lock, Thread
@@ -24,6 +24,12 @@ def complete(coroutine: Coroutine[Any, Any, Any], root: str) -> Any:
     if error is not None:
         raise error
     return value
+
+
+def call_soon(callback: Callable[[], None]) -> None:
+    """Calls `callback` on the loop, unless a step blocks it."""
+    with _starting:
+        _running_loop().call_soon_threadsafe(callback)
 
 
 async def _outcome(coroutine: Coroutine[Any, Any, Any]) -> tuple[Any, BaseException | None]:

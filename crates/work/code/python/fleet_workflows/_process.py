@@ -6,6 +6,8 @@ Steps run on other threads.
 
 import json
 import os
+import resource
+import sys
 from contextvars import Context, copy_context
 from typing import IO, Any, NoReturn
 
@@ -25,7 +27,18 @@ def main(first: Message, messages: IO[bytes]) -> NoReturn:
     process.serve()
 
 
+def _page_faults_of_children() -> int:
+    return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+
+
+# A program that has started this interpreter may have had children of its own.
+_PAGE_FAULTS_AT_START = _page_faults_of_children()
+
+
 def _has_children() -> bool:
+    """Whether a program runs, or has run. One that has ended may have left others in the background."""
+    if _page_faults_of_children() != _PAGE_FAULTS_AT_START:
+        return True
     try:
         os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
     except ChildProcessError:
@@ -92,6 +105,8 @@ class _Process:
                     return list(message["results"])
                 case "run":
                     self._dispatch(message)
+                case "ping":
+                    self._answer_ping()
                 case "start":
                     self._start(message)
                     if is_waiting:
@@ -107,6 +122,18 @@ class _Process:
         os.chdir(self._working_directory)
         host = Host(self._root, self._imported, self._exchange, warn, self._mentions_chance)
         self._run = Run(self._workflows[message["workflow"]], message, host)
+
+    def _answer_ping(self) -> None:
+        def answer() -> None:
+            self._channel.send({"type": "pong"})
+
+        # Importing `asyncio` takes long, and without it no step can block others.
+        if f"{__package__}._loop" in sys.modules:
+            from ._loop import call_soon
+
+            call_soon(answer)
+        else:
+            answer()
 
     def _dispatch(self, message: Message) -> None:
         assert self._run is not None, "`start` must precede `run`"

@@ -69,7 +69,7 @@ class Host(NamedTuple):
     """The context variables after the import. The workflow function and each attempt start from a copy."""
     exchange: Callable[[list[Message]], list[Message]]
     complain: Callable[[str], None]
-    """Reports a broken rule. It fails a test, but a job that exists must be able to go on."""
+    """Reports a broken rule. It fails a test. A job only gets a warning, because it may be older than the rule."""
     watches_chance: bool = True
     """Whether to look for the clock and random values in the workflow function."""
 
@@ -88,6 +88,8 @@ class Run:
         self._calls: dict[str, tuple[Call, Message]] = {}
         self._results: dict[str, tuple[int, Message]] = {}
         self._unawaited: dict[str, Future[Any]] = {}
+        # The position of the latest result that the function has read.
+        self._read_until = -1
         self.left: dict[str, str] = {}
         """How the function has left steps without reading their results, by their names."""
 
@@ -166,6 +168,7 @@ class Run:
         winner = min(ended, key=lambda future: self._results[future.name][0])
         self.now_ms = max(self.now_ms, self.result_of(winner)["atMs"])
         winner._is_read = True
+        self._read_until = max(self._read_until, self._results[winner.name][0])
         return winner
 
     def race(self, futures: Sequence[Future[Any]]) -> Future[Any]:
@@ -179,12 +182,14 @@ class Run:
         return winner
 
     def cancel(self, future: Future[Any]) -> None:
-        """Gives `future` an error as its result, also if another one has arrived. So a replay sees the same."""
+        """Gives `future` an error as its result, unless it has ended before a step that the function has read."""
         self.require_workflow()
         if future._kind not in ("listen", "sleep", "approve", "child"):
             raise UsageError(f"`{future.name}` cannot be cancelled; only waits, approvals and child jobs can")
-        if not future._is_read and self.left.get(future.name) != "cancelled":
-            self._unawaited.pop(future.name, None)
+        self._unawaited.pop(future.name, None)
+        # A replay receives later results earlier, so they must not count. The event of a listener stays available.
+        has_ended = future._kind != "listen" and self._results.get(future.name, (sys.maxsize,))[0] <= self._read_until
+        if not has_ended and not future._is_read and self.left.get(future.name) != "cancelled":
             self.left[future.name] = "cancelled"
             self._results[future.name] = -1, {"name": future.name, "atMs": self.now_ms, "error": CANCELLED}
 

@@ -1,17 +1,26 @@
-// Knows whether child processes are running. The robot must then end this process, so that they do not outlive their
-// job. Node.js's own list of active resources would leave out a child after its `unref()`.
+// Knows whether this process has started programs. The robot must then end it, so that they do not outlive their job.
+// A program that has ended may have left others in the background.
 
-import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
+import { existsSync, readFileSync } from 'node:fs';
 
-const running = new Set<ChildProcess>();
+const STATUS = '/proc/self/stat';
+/** The position of the page faults of ended children among the fields after the program's name. */
+const CHILD_FAULTS = 8;
 
-subscribe('child_process', (message) => {
-  const { process: child } = message as { process: ChildProcess };
-  child.once('spawn', () => running.add(child)).once('exit', () => running.delete(child));
+/** Changes when a child has ended. No channel reports the children of `execSync` and `spawnSync`. */
+function pageFaultsOfChildren(): string {
+  return existsSync(STATUS) ? readFileSync(STATUS, 'latin1').replace(/^.*\) /s, '').split(' ')[CHILD_FAULTS] : '';
+}
+
+const pageFaultsAtStart = pageFaultsOfChildren();
+let hasSpawned = false;
+
+subscribe('child_process', () => {
+  hasSpawned = true;
 });
 
-/** Whether a child process has started and not yet exited. */
-export function hasRunningChildren(): boolean {
-  return running.size > 0;
+/** Whether a program runs, or has run. */
+export function hasStartedPrograms(): boolean {
+  return hasSpawned || pageFaultsOfChildren() !== pageFaultsAtStart;
 }

@@ -9,14 +9,17 @@ import { scopes } from '../runtime/scope.ts';
 import { describe } from '../runtime/traces.ts';
 import { parseExactly } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
-import { hasRunningChildren } from './children.ts';
+import { hasStartedPrograms } from './children.ts';
 import { load, type Strip } from './load.ts';
 import { Output } from './output.ts';
 
 type First = { type: 'pack'; path: string } | { type: 'load'; files: Files; main: string; installs: boolean };
 
 type Message =
-  ({ type: 'start'; workflow: string } & Start) | { type: 'advance'; results: Result[] } | ({ type: 'run' } & Attempt);
+  | ({ type: 'start'; workflow: string } & Start)
+  | { type: 'advance'; results: Result[] }
+  | ({ type: 'run' } & Attempt)
+  | { type: 'ping' };
 
 const exit = process.exit.bind(process);
 
@@ -54,7 +57,9 @@ class Session {
   }
 
   async #handle(message: Message): Promise<void> {
-    if (message.type === 'start') {
+    if (message.type === 'ping') {
+      this.#respond({ type: 'pong' });
+    } else if (message.type === 'start') {
       const workflow = this.#workflows.find(({ name }) => name === message.workflow);
       if (workflow === undefined) throw new Error(`the program has no workflow \`${message.workflow}\``);
       // A step of the previous job may have changed it.
@@ -62,7 +67,7 @@ class Session {
       this.#execution = new Execution(workflow, message, warn);
     } else if (message.type === 'advance' && this.#execution) {
       const turn = await this.#execution.advance(message.results);
-      const hasChildren = turn.end !== undefined && hasRunningChildren();
+      const hasChildren = turn.end !== undefined && hasStartedPrograms();
       this.#respond({ type: 'turn', ...turn, ...(hasChildren ? { hasChildren } : {}) });
     } else if (message.type === 'run' && this.#execution) {
       const { name } = message;

@@ -20,7 +20,7 @@ export interface Scope {
   readonly work?: Work;
   /** Ends the step or the workflow with an error that its code cannot catch. */
   fail(error: unknown): void;
-  /** Reports a broken rule. It fails a test, but a job that exists must be able to go on. */
+  /** Reports a broken rule. It fails a test, but a job only gets a warning. */
   complain(problem: string): void;
   /** Notes that the code may leave steps or promises unfinished on purpose. */
   race(): void;

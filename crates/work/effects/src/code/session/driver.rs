@@ -1,6 +1,6 @@
 //! The task that owns a process with code. It prepares one call at a time, while the functions of earlier calls keep running.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
 use fleet_core::JobId;
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-use fleet_workflow::machine::effect::code::{CodeRequest, LEFT_STEPS_SINCE, Past};
+use fleet_workflow::machine::effect::code::{CodeRequest, LEFT_STEPS_SINCE, Left, Past};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use fleet_workflow::machine::secret::confidential_parts;
 use fleet_workflow::machine::step_of;
@@ -27,6 +27,9 @@ const IDLE: Duration = Duration::from_secs(10);
 const START: Duration = Duration::from_secs(2);
 /// The age from which a process takes no further job, so that nothing piles up in it.
 const AGE_MAX: Duration = Duration::from_secs(300);
+/// After a timeout, the process lives on for its other steps. It is asked at this interval whether they can still run, and is
+/// killed if it has not answered by the next time.
+const PING_EVERY: Duration = Duration::from_secs(10);
 
 /// A call that has begun.
 struct Open {
@@ -54,11 +57,13 @@ struct Driver {
     current: Option<Open>,
     /// The steps whose functions run.
     steps: BTreeMap<String, Open>,
-    /// The steps whose time limits have ended the process.
-    overdue: Vec<String>,
-    /// The steps whose timeouts were reported while their functions still run.
-    abandoned: BTreeSet<String>,
-    /// Whether there are such steps.
+    /// The steps that have exceeded their time limits. Their timeouts are reported only when their functions are dead.
+    overdue: BTreeMap<String, Open>,
+    /// When to ask the process next whether it is blocked, once a step was overdue.
+    ping_at: Option<Instant>,
+    /// The questions in a row that it has not answered.
+    open_pings: u32,
+    /// Whether a step was overdue.
     is_retiring: Arc<AtomicBool>,
     /// Whether the process repeats earlier turns, whose output is in the log already.
     is_replaying: bool,
@@ -83,8 +88,9 @@ pub(super) async fn run(
         ledger: Ledger::default(),
         current: None,
         steps: BTreeMap::new(),
-        overdue: Vec::new(),
-        abandoned: BTreeSet::new(),
+        overdue: BTreeMap::new(),
+        ping_at: None,
+        open_pings: 0,
         is_retiring,
         is_replaying: false,
         mask: Mask::default(),
@@ -98,9 +104,22 @@ pub(super) async fn run(
     if let Some(process) = &mut driver.process {
         process.kill().await;
     }
-    for name in std::mem::take(&mut driver.overdue) {
+    if driver.has_retired() {
         served = Ok(());
-        driver.report_timeout(&name);
+        for open in driver.steps.values_mut() {
+            open.log.add(
+                Stream::Stderr,
+                b"warning: a step that has timed out blocks this one, so their process is killed\n",
+            );
+        }
+    }
+    for (name, open) in std::mem::take(&mut driver.overdue) {
+        let detail = format!("step `{name}` took longer than its timeout");
+        driver.answer(
+            open,
+            Answer::Report,
+            Ok(Outcome::Err(ErrorObject::standard("timeout", 408, "timed out", detail))),
+        );
     }
     let steps = std::mem::take(&mut driver.steps);
     // Without an answer, a call is sent to a new process. That is right if it has not begun, and another call has ended this one.
@@ -127,7 +146,7 @@ impl Driver {
                 message = self.receive(), if is_started => return Err(unexpected(message?)),
                 order = orders.recv() => match order {
                     // Without an answer, the call goes to a new process.
-                    Some(_) if !self.abandoned.is_empty() => {}
+                    Some(_) if self.ping_at.is_some() => {}
                     Some((call, reply)) => Box::pin(self.begin(call, reply)).await?,
                     None => return Ok(()),
                 },
@@ -137,16 +156,9 @@ impl Driver {
         Ok(())
     }
 
-    /// Whether only abandoned functions keep the process alive.
+    /// Whether a step has timed out, and the process need not wait for others any more.
     fn has_retired(&self) -> bool {
-        !self.abandoned.is_empty() && self.steps.is_empty() && self.current.is_none()
-    }
-
-    fn report_timeout(&mut self, name: &str) {
-        let Some(open) = self.steps.remove(name) else { return };
-        let error =
-            ErrorObject::standard("timeout", 408, "timed out", format!("step `{name}` took longer than its timeout"));
-        self.answer(open, Answer::Report, Ok(Outcome::Err(error)));
+        self.ping_at.is_some() && (self.steps.is_empty() || self.open_pings > 1)
     }
 
     async fn begin(&mut self, call: Call, reply: oneshot::Sender<Answer>) -> Result<(), ErrorObject> {
@@ -221,9 +233,15 @@ impl Driver {
     async fn run_turn(&mut self, context: &EffectContext, past: &Past) -> Result<(), ErrorObject> {
         let message = self.ledger.advance(past);
         let Turn { requests, end, mut left, has_children } = self.turn(&message).await?;
-        left.retain(|_, _| context.interpreter >= LEFT_STEPS_SINCE);
+        if context.interpreter < LEFT_STEPS_SINCE {
+            if left.values().any(|how| *how == Left::Cancelled) {
+                let detail = "only a job that has started after the upgrade of all nodes can cancel a step";
+                return Err(ErrorObject::standard("configuration", 400, "step not cancelled", detail));
+            }
+            left.clear();
+        }
 
-        let is_quiet = !has_children && self.steps.is_empty() && self.abandoned.is_empty();
+        let is_quiet = !has_children && self.steps.is_empty() && self.ping_at.is_none();
         let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
         let outcome = self.ledger.turn(past, requests, &left, end);
         let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
@@ -262,12 +280,12 @@ impl Driver {
             };
             match message {
                 FromProcess::Log { step: None, .. } if self.is_replaying => {}
-                FromProcess::Log { step: Some(name), .. } | FromProcess::Ran { name, .. }
-                    if self.abandoned.contains(&name) => {}
+                FromProcess::Pong => self.open_pings = 0,
                 FromProcess::Log { step, stream, text } => self.log(step.as_deref(), stream.into(), text.as_bytes()),
                 FromProcess::Ran { name, read, end: End(end) } => {
-                    let open =
-                        self.steps.remove(&name).ok_or_else(|| broken(format!("step `{name}` was not running")))?;
+                    // An overdue function that has returned has had its effect, so its result counts.
+                    let open = self.steps.remove(&name).or_else(|| self.overdue.remove(&name));
+                    let open = open.ok_or_else(|| broken(format!("step `{name}` was not running")))?;
                     let mut outcome = end.map_or_else(|error| Outcome::Err(error.raised()), Outcome::Ok);
                     // Other secrets are not masked in a result, because that would change data that equals a part of them.
                     Mask::of(confidential_parts(&open.secrets, &read).iter())
@@ -283,7 +301,8 @@ impl Driver {
     /// The next thing that the process writes. `None` if a step has exceeded its time limit first, and the process lives on.
     async fn next(&mut self) -> Result<Option<Written>, ErrorObject> {
         let written = self.process.as_mut().ok_or_else(not_started)?.next(&self.mask);
-        let Some(due) = self.steps.values().filter_map(|open| open.due).min() else { return written.await.map(Some) };
+        let due = self.steps.values().filter_map(|open| open.due).chain(self.ping_at).min();
+        let Some(due) = due else { return written.await.map(Some) };
         let mut output = None;
         if let Ok(written) = tokio::time::timeout_at(due, written).await {
             let written = written?;
@@ -299,18 +318,18 @@ impl Driver {
         }
 
         let now = Instant::now().max(due);
-        let overdue = self.steps.iter().filter(|(_, open)| open.due.is_some_and(|own| own <= now));
-        let overdue: Vec<String> = overdue.map(|(name, _)| name.clone()).collect();
-        if overdue.len() == self.steps.len() {
-            self.overdue = overdue;
-            return Err(broken("a step has timed out".to_owned()));
-        }
-
+        let steps = std::mem::take(&mut self.steps).into_iter();
+        let (overdue, running): (BTreeMap<_, _>, _) =
+            steps.partition(|(_, open)| open.due.is_some_and(|own| own <= now));
+        self.steps = running;
+        self.overdue.extend(overdue);
         self.is_retiring.store(true, Ordering::Release);
-        for name in overdue {
-            self.report_timeout(&name);
-            self.abandoned.insert(name);
+        if self.ping_at.is_none_or(|at| at <= now) && !self.steps.is_empty() {
+            self.open_pings += 1;
+            self.ping_at = Some(now + PING_EVERY);
+            self.send(&ToProcess::Ping).await?;
         }
+        self.ping_at.get_or_insert(now);
         Ok(output)
     }
 

@@ -8,7 +8,10 @@ use crate::machine::Machine;
 use crate::machine::effect::code::Left;
 use crate::machine::engine::Step;
 use crate::machine::event::ErrorObject;
-use crate::machine::state::{Activation, ActivationId};
+use crate::machine::state::{Activation, ActivationId, Purpose};
+
+/// The longest rest of a listener. It ends well before the site deletes the events that have arrived in the meantime.
+const REST_MS: u64 = 12 * 60 * 60 * 1_000;
 
 impl Machine {
     /// Applies the `changes` that a turn of the conversation `id` reports.
@@ -21,9 +24,35 @@ impl Machine {
                 Some(how) => left.insert(name, how),
                 None => left.remove(&name),
             };
-            if let Some(place) = place.filter(|_| change == Some(Left::Cancelled)) {
+            let Some(place) = place else { continue };
+            if change == Some(Left::Cancelled) {
                 self.cancel_step(id, place);
+            } else if let Some(step) = self.running_step(id, place) {
+                self.cancel_timers(step, Purpose::Rest);
+                if change == Some(Left::Resting) {
+                    self.begin_rest(step);
+                }
             }
+        }
+    }
+
+    fn running_step(&self, id: ActivationId, place: usize) -> Option<ActivationId> {
+        let mut all = self.state.activations.iter();
+        all.find(|(_, step)| step.parent == Some(id) && step.place == place).map(|(step, _)| *step)
+    }
+
+    fn begin_rest(&mut self, listener: ActivationId) {
+        let Some(activation) = self.state.activations.get(&listener) else { return };
+        let path = format!("{}/rest", activation.path);
+        self.set_timer(Some(listener), Purpose::Rest, path, self.state.now_ms.saturating_add(REST_MS));
+    }
+
+    /// Lets `listener` take events until the next turn.
+    pub(in crate::machine) fn end_rest(&mut self, listener: ActivationId) {
+        let Some(activation) = self.state.activations.get(&listener) else { return };
+        let name = self.workflow.tasks[activation.task].name.clone();
+        if let Some(conversation) = activation.parent.and_then(|parent| self.conversation_mut(parent)) {
+            Arc::make_mut(&mut conversation.past.left).insert(name, Left::Lost);
         }
     }
 
@@ -36,8 +65,7 @@ impl Machine {
             .steps
             .iter()
             .position(|step| matches!(step, Step::Enter { parent, place, .. } if is_step(*parent, *place)));
-        let running =
-            self.state.activations.iter().find(|(_, step)| is_step(step.parent, step.place)).map(|(step, _)| *step);
+        let running = self.running_step(id, place);
         if let Some(index) = unstarted {
             self.steps.remove(index);
         } else if let Some(step) = running {
