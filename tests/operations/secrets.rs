@@ -214,3 +214,24 @@ async fn secret_reaches_only_its_sites() {
     assert_eq!(partly.json(4)["secrets"][0]["site"], "plant");
     assert!(partly.stderr.contains("Repeat the command with `--site default`"), "{partly:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn robots_whose_file_hides_a_stored_secret_are_named() {
+    let mut cluster = Cluster::new("secret-hidden", 4);
+    let config = configure(&cluster, "");
+    for _ in 0..2 {
+        cluster.add_node(&["--config", &config]).await;
+    }
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    assert!(!set(&operator, &["db"], "stored").await.stderr.contains("hides"));
+
+    std::fs::write(cluster.root().join("secrets/db"), "old").expect("the directory is writable");
+    until("both robots to be named", START_BOUND, || async {
+        let listed = operator.json(&["secret", "list"]).await;
+        let count = listed["secrets"][0]["hiddenOn"].as_array().map(Vec::len);
+        if count == Some(2) { Ok(()) } else { Err(listed.to_string()) }
+    })
+    .await;
+    let rotated = operator.run_with(&["secret", "rotate", "db"], b"new").await;
+    assert!(rotated.stderr.contains("hides the stored value of `db`"), "{rotated:?}");
+}

@@ -24,7 +24,7 @@ operations! {
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Secrets, Error> {
-    let found = calls.fleet(SecretsClient::list_secrets, v1::ListSecretsRequest {}).await?;
+    let found = calls.fleet(SecretsClient::list_secrets, v1::ListSecretsRequest::default()).await?;
     Ok(Secrets { secrets: found.secrets.iter().map(Secret::from).collect() })
 }
 

@@ -119,12 +119,15 @@ pub const SECRET_WORD: &str = "secret:";
 /// The capability to read files of the robot at `file:` addresses. Only policies restrict it; every robot fits.
 pub const FILE_WORD: &str = "file";
 
+/// The capability to call hosts that the needs do not name. Every policy for a host applies to it; every robot fits.
+pub const ANY_HOST_WORD: &str = "unknown-hosts";
+
 /// The capability to use the graphs of the site. Every robot fits, and a job with it stays at its site.
 pub const GRAPH_WORD: &str = crate::dsl::call::graph::GRAPH;
 
 /// The capabilities that a robot needs to run the whole workflow, sorted: `container`, `file`, `graph`, `http`, `kafka`, `script:js`,
 /// `script:python`, `shell`, `secret:NAME` for each secret, `tool:NAME` for each tool server of the robot, and
-/// `http:HOST` for each host written literally in the file.
+/// `http:HOST` for each host written literally in the file. `unknown-hosts` stands for all others.
 pub fn needs(workflow: &Workflow) -> Vec<String> {
     let mut needs = Needs::new(workflow);
     needs.schemas(workflow.input.as_ref(), workflow.output.as_ref(), None);
@@ -157,6 +160,8 @@ impl<'a> Needs<'a> {
         found.extend(secrets.iter().map(|name| format!("{SECRET_WORD}{name}")));
         if hosts.len() <= HOSTS_MAX {
             found.extend(hosts);
+        } else {
+            found.insert(ANY_HOST_WORD.to_owned());
         }
         found.into_iter().collect()
     }
@@ -193,6 +198,7 @@ impl<'a> Needs<'a> {
             }
             TaskKind::Call(Call::OpenApi(call)) => {
                 // The address of the API is in its document, which has not been read yet.
+                self.unknown_host();
                 self.endpoint(&call.document.endpoint);
                 self.token_host(call.authentication.as_ref());
             }
@@ -206,6 +212,9 @@ impl<'a> Needs<'a> {
             TaskKind::Call(Call::Log(_) | Call::Step(_)) => {}
             TaskKind::Call(Call::A2a(call)) => {
                 // The address of the agent is in its card, which has not been read yet.
+                if call.agent_card.is_some() {
+                    self.unknown_host();
+                }
                 let card = call.agent_card.as_ref().map(|card| &card.endpoint);
                 card.or(call.server.as_ref()).into_iter().for_each(|endpoint| self.endpoint(endpoint));
             }
@@ -288,6 +297,7 @@ impl<'a> Needs<'a> {
                 }
             }
         };
+        self.unknown_host();
         self.file(&file);
     }
 
@@ -318,7 +328,15 @@ impl<'a> Needs<'a> {
     }
 
     fn host(&mut self, uri: &str) {
-        self.hosts.extend(hosts::literal(uri).map(|host| format!("http:{host}")));
+        match hosts::literal(uri) {
+            Some(host) => drop(self.hosts.insert(format!("http:{host}"))),
+            None if uri.starts_with("file:") => {}
+            None => self.unknown_host(),
+        }
+    }
+
+    fn unknown_host(&mut self) {
+        self.found.insert(ANY_HOST_WORD.to_owned());
     }
 }
 

@@ -1,9 +1,10 @@
 //! Reads and changes the site's secrets, on the leader.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SystemClock, Timestamp};
-use fleet_effects::AllowedSecrets;
+use fleet_effects::{AllowedSecrets, SecretProvider};
 use fleet_protocol::pb::v1;
 use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
@@ -36,12 +37,20 @@ impl Document for Secret {
 pub struct SecretKeeper {
     pub(crate) site: Site,
     trust: TrustKeeper,
+    /// The sources of this node that come before the stored secrets.
+    pub(crate) local: Vec<Arc<dyn SecretProvider>>,
 }
 
 impl SecretKeeper {
     /// The secrets of `site`, encrypted with a key that is derived from that in `trust`.
     pub fn new(site: Site, trust: TrustKeeper) -> Self {
-        Self { site, trust }
+        Self { site, trust, local: Vec::new() }
+    }
+
+    /// The same for a node whose `local` sources may hide stored secrets.
+    #[must_use]
+    pub fn behind(self, local: Vec<Arc<dyn SecretProvider>>) -> Self {
+        Self { local, ..self }
     }
 
     pub(crate) async fn set(&self, request: v1::SetSecretRequest) -> Result<v1::SecretInfo, Error> {
@@ -78,11 +87,15 @@ impl SecretKeeper {
         let mut changes = Changes::default();
         changes.put(&name, known.as_ref(), &Secret { namespaces, created_ms, encrypted })?;
         changes.commit(&self.site, "store a secret").await?;
-        Ok(self.info(&existing(&self.site.reader()?, &name)?, &self.robots()?))
+        let mut stored = self.info(&existing(&self.site.reader()?, &name)?, &self.robots()?);
+        self.note_hiding(std::slice::from_mut(&mut stored)).await?;
+        Ok(stored)
     }
 
     pub(crate) async fn list(&self) -> Result<v1::ListSecretsResponse, Error> {
-        Ok(v1::ListSecretsResponse { secrets: self.all(&self.site.current_reader().await?)? })
+        let mut secrets = self.all(&self.site.current_reader().await?)?;
+        self.note_hiding(&mut secrets).await?;
+        Ok(v1::ListSecretsResponse { secrets })
     }
 
     pub(crate) async fn delete(&self, request: v1::DeleteSecretRequest) -> Result<v1::SecretInfo, Error> {
@@ -178,7 +191,7 @@ impl SecretKeeper {
             namespaces: secret.namespaces.clone(),
             created_ms: secret.created_ms,
             changed_ms: secret.changed_at.0,
-            robots: Some(v1::SecretRobots { names: names.collect() }),
+            robots: Some(v1::SecretRobots { names: names.collect(), hiding: Vec::new() }),
         }
     }
 }

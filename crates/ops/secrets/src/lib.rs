@@ -6,6 +6,7 @@
 //! Invariant: no client receives a value, and no error or log contains one.
 
 mod guard;
+mod hiding;
 mod keeper;
 pub mod rules;
 mod service;

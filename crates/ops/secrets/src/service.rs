@@ -7,6 +7,7 @@ use fleet_protocol::pb::v1::secrets_server::Secrets;
 use fleet_protocol::pb::{peer, v1};
 use fleet_protocol::status::status_of;
 use fleet_site_access::forward::answer;
+use fleet_site_access::nodes::is_for_this_node;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
 
@@ -29,6 +30,10 @@ impl Secrets for SecretKeeper {
         &self,
         request: Request<v1::ListSecretsRequest>,
     ) -> Result<Response<v1::ListSecretsResponse>, Status> {
+        if is_for_this_node(&request) && PeerIdentity::of_request(request.extensions()).require_node().is_ok() {
+            let found = self.local_among(request.into_inner().local_among).await;
+            return found.map(Response::new).map_err(|error| status_of(&error));
+        }
         answer(&self.site, request, |_| self.list(), SecretsClient::list_secrets).await
     }
 

@@ -17,12 +17,23 @@ pub struct Secret {
     pub changed_at: Option<String>,
     /// The nodes whose robots may use it; `null` if the site runs an earlier release.
     pub robots: Option<Vec<String>>,
+    /// Those of them with a file or variable of the same name, which they use instead.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hidden_on: Vec<String>,
 }
 
 impl Secret {
     /// Whether it is known that no robot may use it.
     pub fn is_unusable(&self) -> bool {
         self.robots.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// The warning that some robots do not use the stored value.
+    pub fn hiding_warning(&self) -> Option<String> {
+        let Self { name, hidden_on, .. } = self;
+        let nodes = hidden_on.join(", ");
+        (!nodes.is_empty())
+            .then(|| format!("a file or variable hides the stored value of `{name}` on {nodes}; remove it there"))
     }
 
     /// Its robots for people; empty if they are not known.
@@ -40,6 +51,7 @@ impl From<&v1::SecretInfo> for Secret {
             created_at: time(secret.created_ms),
             changed_at: time(secret.changed_ms),
             robots: secret.robots.as_ref().map(|robots| robots.names.clone()),
+            hidden_on: secret.robots.iter().flat_map(|robots| robots.hiding.clone()).collect(),
         }
     }
 }

@@ -68,6 +68,9 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&answer(rows.len(), "secret", &[]), html! {}, SET.button(&visit, &[], Look::Main)))
         (without_robots(&visit, &rows))
+        @for warning in rows.iter().filter_map(Secret::hiding_warning) {
+            (notice::warning(html! { "Some robots use another value" }, text::message(&text::capital(&warning)), html! {}))
+        }
         section.sheet { (Table::new(&visit, "secrets", columns).empty(empty).render(&rows)) }
         p.quiet { "Values are encrypted and never shown. Secrets in files, variables and Vault are not listed." }
     };

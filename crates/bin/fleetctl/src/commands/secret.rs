@@ -86,7 +86,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Rotate { name, value, sites } => {
             let new = NewValue { value: value.read(&name)?.into(), which: Which { name } };
-            at_each(session, sites, async |site| Ok(vec![session.run(secrets::ROTATE, site, new.clone()).await?])).await
+            at_each(session, sites, async |site| {
+                Ok(warned(vec![session.run(secrets::ROTATE, site, new.clone()).await?]))
+            })
+            .await
         }
         Command::List(sites) => {
             let list =
@@ -105,8 +108,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     }
 }
 
-/// Warns about each of the `secrets` that no robot may use, and returns them.
+/// Warns about each of the `secrets` that no robot may use or that some hide, and returns them.
 fn warned(secrets: Vec<Secret>) -> Vec<Secret> {
+    for warning in secrets.iter().filter_map(Secret::hiding_warning) {
+        render::say(&format!("warning: {warning}."));
+    }
     for Secret { name, site, .. } in secrets.iter().filter(|secret| secret.is_unusable()) {
         render::say(&format!("warning: no robot of site {site} may use `{name}`, so jobs that need it stay queued."));
     }

@@ -16,7 +16,7 @@ use super::state::{ActivationId, Running, TrialPhase};
 use super::tasks::Kind;
 use crate::expr::Val;
 use crate::source::pointer_join;
-use crate::validate::credential::is_credential;
+use crate::validate::credential::{credentials_in, is_credential};
 
 /// Runs in a trace. Later ones are left out.
 pub const RUNS_MAX: usize = 10_000;
@@ -164,11 +164,15 @@ fn described(effect: &Effect) -> Value {
         other => json!(other).as_object().and_then(|kind| kind.values().next().cloned()).unwrap_or_default(),
     };
     without_credentials(&mut request, 3);
-    for (place, pointer) in [("arguments", "/with"), ("body", "/with/body")] {
-        if let Some(data) = request.get_mut(place) {
-            mask_credentials(data, pointer);
-        }
+    if let Effect::Process(process) = effect {
+        let variable = |(name, value): &(String, String)| {
+            let mut value = json!(value);
+            mask_credentials(&mut value, name);
+            json!([name, value])
+        };
+        request["environment"] = process.environment.public().iter().map(variable).collect();
     }
+    mask_credentials(&mut request, "");
     if let Value::Object(members) = &mut request {
         members.retain(|_, value| !value.is_null() && value.as_array().is_none_or(|items| !items.is_empty()));
     }
@@ -181,8 +185,12 @@ fn mask_credentials(value: &mut Value, pointer: &str) {
         Value::Object(members) => {
             members.iter_mut().for_each(|(key, member)| mask_credentials(member, &pointer_join(pointer, key)));
         }
+        Value::Array(items) => items.iter_mut().for_each(|item| mask_credentials(item, "")),
         Value::String(text) if text.is_empty() => {}
         Value::String(_) | Value::Number(_) if is_credential(pointer) => *value = MASKED.into(),
+        Value::String(text) => {
+            credentials_in(text).into_iter().rev().for_each(|place| text.replace_range(place, MASKED))
+        }
         _ => {}
     }
 }

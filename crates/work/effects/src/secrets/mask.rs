@@ -21,6 +21,8 @@ const MASKED_BYTES_MIN: usize = 4;
 const LINE_BYTES_MIN: usize = 16;
 /// Most lines of a secret that are masked on their own. Each one is searched in all output.
 const LINES_MAX: usize = 128;
+/// The characters besides letters and digits that the encoders of JavaScript, Python, PHP, Java and .NET leave in an address.
+const KEPT_IN_URLS: [&str; 7] = ["-_.~", "-_.~!*'()", "-_.~!*'();,/?:@&=+$#", "-_.~/", "-_.", "-_.*", "-_.!*()"];
 /// Replaces a secret in a result.
 pub(super) const MASKED: &str = "***";
 /// The last line of standard error of a task in which a secret was replaced.
@@ -53,6 +55,48 @@ fn url_forms(text: &str) -> Vec<String> {
         url.set_path(text);
         forms.push(url.path().trim_start_matches('/').to_owned());
     }
+
+    for kept in KEPT_IN_URLS {
+        let encoded = |byte: u8| match byte.is_ascii_alphanumeric() || kept.as_bytes().contains(&byte) {
+            true => [char::from(byte).to_string(), char::from(byte).to_string()],
+            false => [format!("%{byte:02X}"), format!("%{byte:02x}")],
+        };
+        for case in 0..2 {
+            let form: String = text.bytes().map(|byte| encoded(byte)[case].clone()).collect();
+            forms.extend([form.replace("%20", "+"), form]);
+        }
+    }
+    forms
+}
+
+/// `text` inside a string of JSON, as different libraries write it, and as Python's `repr` does.
+fn escaped_forms(text: &str) -> Vec<String> {
+    let escaped = |text: &str| {
+        let json = Value::from(text).to_string();
+        json[1..json.len() - 1].to_owned()
+    };
+    let plain = escaped(text);
+    let with_codes = |is_coded: &dyn Fn(u16) -> bool, is_upper: bool| -> String {
+        let unit = |unit: u16| match (is_coded(unit), is_upper) {
+            (false, _) => char::from(unit.to_le_bytes()[0]).to_string(),
+            (true, false) => format!("\\u{unit:04x}"),
+            (true, true) => format!("\\u{unit:04X}"),
+        };
+        plain.encode_utf16().map(unit).collect()
+    };
+
+    let mut forms = vec![
+        with_codes(&|unit| unit > 0x7E, false),
+        // .NET also escapes the characters of HTML, and so does Go.
+        with_codes(&|unit| unit > 0x7E || b"<>&'+".contains(&unit.to_le_bytes()[0]), true),
+        plain.replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026"),
+        text.replace('\\', "\\\\").replace('\'', "\\'"),
+        // A response may quote the JSON of its request.
+        escaped(&plain),
+        plain,
+    ];
+    // PHP also escapes slashes.
+    forms.extend([&forms[0], &forms[5]].map(|form| form.replace('/', "\\/")));
     forms
 }
 
@@ -85,10 +129,8 @@ impl Mask {
         while let Some(value) = left.pop() {
             match value {
                 Value::String(text) => {
-                    let json = value.to_string();
-                    let escaped = &json[1..json.len() - 1];
-                    // PHP also escapes slashes.
-                    texts.extend([text.clone(), escaped.to_owned(), escaped.replace('/', "\\/")]);
+                    texts.push(text.clone());
+                    texts.extend(escaped_forms(text));
                     texts.extend(url_forms(text));
                     texts.extend(quoted_forms(text));
                     texts.extend(line_forms(text));
@@ -278,6 +320,23 @@ mod tests {
         let mut outcome = failed(r#"{"ab\/cd": "ab\/cd"}"#, json!({"ab/cd": "ab/cd"}));
         Mask::of([json!("ab/cd")].iter()).outcome(&mut outcome);
         assert_eq!(outcome, failed(r#"{"***": "***"}"#, json!({"***": "***"})));
+    }
+
+    #[test]
+    fn secret_is_found_as_the_libraries_of_python_and_javascript_encode_it() {
+        for (secret, written) in [
+            ("Summer@2024!", "Summer%402024!"),
+            ("p@ss w&=+%2F", "p@ss%20w&=+%252F"),
+            ("wJalr/K7MD+bPx", "wJalr/K7MD%2BbPx"),
+            ("two words~1", "two+words~1"),
+            ("Grüße2024x", r"Gr\u00fc\u00dfe2024x"),
+            ("a'b\"cde", r#"a\'b"cde"#),
+            ("a\"bcde", r#"a\\\"bcde"#),
+        ] {
+            let mut text = format!("[{written}]");
+            Mask::of([json!(secret)].iter()).text(&mut text);
+            assert_eq!(text, "[***]", "{secret}");
+        }
     }
 
     #[test]

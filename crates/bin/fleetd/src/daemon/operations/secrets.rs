@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_effects::{SecretGuard, SecretService};
+use fleet_effects::{SecretFiles, SecretGuard, SecretProvider, SecretService, SecretVariables};
 use fleet_job_runtime::Workflows;
 use fleet_protocol::pb::peer::secret_values_server::SecretValuesServer;
 use fleet_protocol::pb::v1::secrets_server::SecretsServer;
@@ -17,10 +17,18 @@ use super::{Around, Operations, Parts};
 use crate::config::Settings;
 use crate::daemon::start::parts::proxies;
 
-pub(super) fn start(_around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
-    let keeper = SecretKeeper::new(parts.site.clone(), parts.trust.clone());
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    let keeper = SecretKeeper::new(parts.site.clone(), parts.trust.clone()).behind(local_sources(&around.settings));
     operations.services.add_service(SecretsServer::new(keeper.clone())).add_service(SecretValuesServer::new(keeper));
     Ok(())
+}
+
+/// The first sources of the robot's secrets.
+pub(in crate::daemon) fn local_sources(settings: &Settings) -> Vec<Arc<dyn SecretProvider>> {
+    vec![
+        Arc::new(SecretFiles { directory: settings.secrets_dir.clone() }),
+        Arc::new(SecretVariables::among(std::env::vars_os())),
+    ]
 }
 
 /// The sources of the robot's secrets after its files and variables. The site comes last, because only it needs a leader.
