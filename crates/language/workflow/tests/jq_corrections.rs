@@ -43,6 +43,20 @@ fn division_by_zero_names_its_cause() {
 }
 
 #[test]
+fn end_of_a_pattern_also_matches_before_a_final_line_break() {
+    for (program, expected) in [
+        (r#""INV-42\n" | test("^INV-\\d+$")"#, json!(true)),
+        (r#""INV-42\n\n" | test("^INV-\\d+$")"#, json!(false)),
+        (r#""a 7\n" | sub("\\d$"; "x")"#, json!("a x\n")),
+        (r#""12.50 EUR\n" | gsub("\\s*EUR$|E"; "")"#, json!("12.50\n")),
+        (r#""abc\n" | capture("^(?<a>[^,]*?)$").a"#, json!("abc")),
+        (r#""a \n" | sub("\\s+$"; "")"#, json!("a")),
+    ] {
+        assert_eq!(outputs(program, EXACT_SINCE), Ok(json!([expected])), "{program}");
+    }
+}
+
+#[test]
 fn extensions_of_earlier_releases_remain() {
     for (program, expected) in [
         ("[{key: 7, value: 1}, {k: \"a\", v: 2}] | from_entries", json!({"7": 1, "a": 2})),

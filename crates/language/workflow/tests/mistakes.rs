@@ -261,6 +261,10 @@ fn constant_credential_is_warned_about_but_not_shown() {
         (mail("Winter-2026"), "password"),
         (call("endpoint: 'http://h', headers: {Authorization: Bearer Winter}"), "headers/Authorization"),
         (call("endpoint: {uri: 'http://h', authentication: {bearer: {token: Winter}}}"), "bearer/token"),
+        (call("endpoint: 'http://h', headers: {X-API-Key: Winter}, query: {pageToken: a}"), "headers/X-API-Key"),
+        (call("endpoint: 'http://h', body: {users: [{client_secret: Winter}]}"), "users/0/client_secret"),
+        ("- a: {run: {shell: {command: psql, environment: {PGPASSWORD: Winter}}}}".to_owned(), "PGPASSWORD"),
+        ("- a: {run: {shell: {command: psql, environment: {URL: 'postgres://ada:Winter@h'}}}}".to_owned(), "URL"),
     ] {
         let found = warning(&tasks);
         assert!(found.contains(&format!("/{pointer} everyone who can read")) && !found.contains("Winter"), "{found}");
@@ -302,6 +306,7 @@ fn remaining_differences_from_jq_are_reported() {
         (".a = .b // 1", "`(a = b) // c` in jq"),
         ("try tonumber catch .", "other words than in jq"),
         ("[foreach .[] as $x (0; select($x))]", "`foreach` ends at a step without a result"),
+        (r#"strptime("%Y-%m")"#, "needs a year, a month and a day"),
         ("nan", "equal to itself"),
         ("test(\"a(?=b)\")", "no look-around"),
         ("test(\"a.b\"; \"s\")", "the flag `s`"),

@@ -77,10 +77,36 @@ fn about_term(term: &Term<&str>) -> Option<(Severity, String)> {
                            several; filter in its third argument";
             Some((Severity::Warning, message.to_owned()))
         }
+        Term::Def(definitions, _) if definitions.iter().any(|one| results::of(&one.body) == Results::Several) => {
+            let message = "unlike in jq, the results of your own function may be combined in another order; collect them \
+                           with `[ … ]` first";
+            Some((Severity::Note, message.to_owned()))
+        }
+        Term::BinOp(left, BinaryOp::Pipe(None), right) if changes_date(left, right) => {
+            let message = "unlike in jq, `mktime` refuses a day beyond its month; add seconds to the number instead";
+            Some((Severity::Note, message.to_owned()))
+        }
+        Term::Call("strptime", arguments) if plain_text(arguments.first()?).is_some_and(lacks_date) => {
+            let message = "unlike in jq, `strptime` needs a year, a month and a day; add the missing ones to the text";
+            Some((Severity::Note, message.to_owned()))
+        }
         Term::Call("nan", _) => Some((Severity::Note, "unlike in jq, `nan` is equal to itself".to_owned())),
         Term::Call(name, arguments) => about_pattern(name, arguments),
         _ => None,
     }
+}
+
+/// Whether the time `format` has no complete date.
+fn lacks_date(format: &str) -> bool {
+    let fields: String =
+        format.split('%').skip(1).filter_map(|field| field.chars().find(char::is_ascii_alphabetic)).collect();
+    !["YyFDsc", "mbBhjFDsc", "dejFDsc"].iter().all(|letters| fields.contains(|field| letters.contains(field)))
+}
+
+/// Whether `left` changes a part of a date, which `right` converts to a number.
+fn changes_date(left: &Term<&str>, right: &Term<&str>) -> bool {
+    matches!(left, Term::BinOp(_, BinaryOp::Assign | BinaryOp::Update | BinaryOp::UpdateMath(_), _))
+        && all_terms(right).iter().any(|term| matches!(term, Term::Call("mktime", _)))
 }
 
 /// The text of `quoted`, if it is a number and `other` may be one.

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use regex::{Regex, RegexBuilder};
+use regex::{Captures, Regex, RegexBuilder};
 
 use super::arithmetic::{Error, ValR};
 use super::meter;
@@ -56,7 +56,7 @@ pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, group
     let mut found = Vec::new();
     let mut end = 0;
     let mut characters = Characters { text, byte: 0, index: 0 };
-    for groups in expression.captures_iter(text) {
+    for groups in matches(&expression, text) {
         meter::step(1)?;
         let Some(whole) = groups.get(0) else { continue };
         if skip_empty && whole.is_empty() {
@@ -88,6 +88,29 @@ pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, group
         found.push(Val::new_text(&text[end..])?);
     }
     Ok(Val::array(found)?)
+}
+
+/// The matches of `expression` in `text`. In jq, `$` also matches before a final line break.
+fn matches<'t>(expression: &Regex, text: &'t str) -> impl Iterator<Item = Captures<'t>> {
+    let has_end = expression.as_str().replace("\\$", "").contains('$');
+    let shorter = text.strip_suffix('\n').filter(|_| has_end && meter::is_exact());
+    // Of two matches with the same start, a lazy pattern takes the shorter one.
+    let is_lazy = ["*?", "+?"].iter().any(|lazy| expression.as_str().contains(lazy));
+    let mut whole = expression.captures_iter(text).peekable();
+    let mut before_break = shorter.into_iter().flat_map(|text| expression.captures_iter(text)).peekable();
+    let place = |groups: &Captures<'_>| groups.get(0).map_or(0..0, |all| all.range());
+
+    let mut free_from = 0;
+    std::iter::from_fn(move || {
+        while before_break.next_if(|groups| place(groups).start < free_from).is_some() {}
+        while whole.next_if(|groups| place(groups).start < free_from).is_some() {}
+        let next_start = whole.peek().map_or(usize::MAX, |groups| place(groups).start);
+        let is_first =
+            |groups: &Captures<'_>| place(groups).start < next_start || is_lazy && place(groups).start == next_start;
+        let found = before_break.next_if(is_first).or_else(|| whole.next())?;
+        free_from = place(&found).end.max(place(&found).start + 1);
+        Some(found)
+    })
 }
 
 /// Whether [`apply`] accepts the pattern and its flags.

@@ -92,6 +92,8 @@ fn values_that_an_expression_joins_are_checked() {
 
     let optional_query = called(r#"${ "http://h/orders" + .query }"#, &json!({}), EXACT_SINCE);
     assert_eq!(optional_query.as_deref(), Ok("http://h/orders"));
+    let chosen = called(r#"${ "http://h/orders/" + (if .open then "?open" else "" end) }"#, &json!({}), EXACT_SINCE);
+    assert_eq!(chosen.as_deref(), Ok("http://h/orders/"));
 }
 
 #[test]

@@ -20,6 +20,8 @@ enum Operand<E> {
     Literal(String),
     /// An operand of `+`, for which `null` adds nothing.
     Added(E),
+    /// The same for an `if` with an empty text as a branch. It adds nothing on purpose.
+    Optional(E),
     /// The inside of `\( )`, for which `null` gives that word.
     Interpolated(E),
 }
@@ -32,6 +34,12 @@ pub(crate) fn is_unchecked(expression: &str) -> bool {
     };
     Joined::split(expression).is_none()
         && shallow_term(expression).is_some_and(|term| all_terms(&term).iter().any(joins))
+}
+
+fn is_optional(operand: &str) -> bool {
+    let Some(Term::IfThenElse(branches, otherwise)) = shallow_term(operand) else { return false };
+    let mut results = branches.iter().map(|(_, result)| result).chain(otherwise.as_deref());
+    results.any(|result| matches!(result, Term::Str(None, parts) if parts.is_empty()))
 }
 
 impl Joined<String> {
@@ -59,7 +67,8 @@ impl Joined<String> {
                 })),
                 tokens => {
                     let words: Vec<&str> = tokens.iter().map(|token| token.0).collect();
-                    operands.push(Operand::Added(words.join(" ")));
+                    let text = words.join(" ");
+                    operands.push(if is_optional(&text) { Operand::Optional(text) } else { Operand::Added(text) });
                 }
             }
         }
@@ -70,6 +79,7 @@ impl Joined<String> {
         let compiled = self.0.into_iter().map(|operand| match operand {
             Operand::Literal(text) => Ok(Operand::Literal(text)),
             Operand::Added(text) => Program::compile(&text, names).map(Operand::Added),
+            Operand::Optional(text) => Program::compile(&text, names).map(Operand::Optional),
             Operand::Interpolated(text) => Program::compile(&text, names).map(Operand::Interpolated),
         });
         Ok(Joined(compiled.collect::<Result<_, _>>()?))
@@ -87,13 +97,14 @@ impl Joined {
                     address.add_literal(text);
                     continue;
                 }
-                Operand::Added(program) => (program, false),
+                Operand::Added(program) | Operand::Optional(program) => (program, false),
                 Operand::Interpolated(program) => (program, true),
             };
 
             number += 1;
             let name = format!("value {number}");
             match give(program, input, scope)? {
+                value if matches!(operand, Operand::Optional(_)) && value.as_text() == Some("") => {}
                 Val::Null if !shows_null => address.add_value(name, "", false),
                 value => address.add_value(name, &to_text(&value), matches!(value, Val::Null)),
             }
