@@ -301,11 +301,7 @@ impl Subscription for Reader {
                 self.has_unacknowledged = true;
                 self.quiet_since = Instant::now();
                 let bytes = message.payload_len();
-                if bytes <= MESSAGE_BYTES_MAX {
-                    return Ok(received(&message));
-                }
-                // Else the cluster would deliver it again and again.
-                tracing::warn!(bytes, limit = MESSAGE_BYTES_MAX, "skipped a message that is too large");
+                return Ok(if bytes <= MESSAGE_BYTES_MAX { received(&message) } else { Received::too_large(bytes) });
             }
         }
         .boxed()
@@ -362,6 +358,7 @@ fn received(message: &BorrowedMessage<'_>) -> Received {
         payload: message.payload().unwrap_or_default().to_vec().into(),
         headers: headers.unwrap_or_default().into_iter().chain(key).collect(),
         correlation_id: None,
+        error: None,
     }
 }
 

@@ -354,25 +354,19 @@ impl Session {
 impl Subscription for Session {
     fn next(&mut self) -> BoxFuture<'_, Result<Received, Failure>> {
         async move {
-            let publish = loop {
-                let publish = self.next_publish().await?;
-                let is_acknowledged = publish.qos != QoS::AtMostOnce;
-                let bytes = publish.payload.len();
-                if bytes <= MESSAGE_BYTES_MAX {
-                    self.unacknowledged.extend(is_acknowledged.then_some(publish.pkid));
-                    break publish;
-                }
-                tracing::warn!(bytes, limit = MESSAGE_BYTES_MAX, "skipped a message that is too large");
-                if is_acknowledged {
-                    self.connection.write(&Packet::PubAck(PubAck::new(publish.pkid, None))).await?;
-                }
-            };
+            let publish = self.next_publish().await?;
+            self.unacknowledged.extend((publish.qos != QoS::AtMostOnce).then_some(publish.pkid));
+            if publish.payload.len() > MESSAGE_BYTES_MAX {
+                return Ok(Received::too_large(publish.payload.len()));
+            }
+
             let properties = publish.properties.unwrap_or_default();
             let text = |bytes: Bytes| String::from_utf8_lossy(&bytes).into_owned();
             Ok(Received {
                 payload: publish.payload,
                 headers: properties.user_properties,
                 correlation_id: properties.correlation_data.map(text),
+                error: None,
             })
         }
         .boxed()

@@ -20,7 +20,7 @@ use futures_util::future::BoxFuture;
 use serde_json::json;
 
 use self::frames::{Frame, Message, take_frame};
-use super::received::{MESSAGE_BYTES_MAX, Received};
+use super::received::Received;
 use super::wire::{Link, Wire, read_more};
 use super::{Failure, Login, Outgoing, Server, Subscription};
 
@@ -206,13 +206,10 @@ impl Connection {
             match frame.map_err(Failure::Broken)? {
                 None => self.link.read_more().await?,
                 Some(Frame::Message(message)) => return Ok(Some(message)),
-                Some(Frame::TooLarge { reply, bytes }) => {
+                Some(Frame::TooLarge { subscription, reply, bytes }) => {
                     self.skipping = bytes;
-                    tracing::warn!(bytes, limit = MESSAGE_BYTES_MAX, "skipped a message that is too large");
-                    if let Some(reply) = reply.filter(|reply| reply.starts_with(jetstream::ACKNOWLEDGE)) {
-                        self.publish(&reply, None, "", jetstream::DO_NOT_REPEAT).await?;
-                        return Ok(Some(jetstream::too_large()));
-                    }
+                    let content = Received::too_large(bytes - "\r\n".len());
+                    return Ok(Some(Message { subscription, reply, status: None, content }));
                 }
                 Some(Frame::Error(why)) => return Err(failure(why)),
                 Some(Frame::Ping) => self.link.write(b"PONG\r\n").await?,
@@ -252,6 +249,7 @@ impl Subscription for Connection {
 
 #[cfg(test)]
 mod tests {
+    use super::super::received::MESSAGE_BYTES_MAX;
     use super::super::wire::tests::server_with_output;
     use super::*;
 
@@ -270,7 +268,7 @@ mod tests {
         output.extend(b"\r\nMSG a 1 4\r\nfits\r\n");
         let server = server_with_output("nats", output).await;
         let mut subscription = subscribe(&server, None, "a").await.unwrap();
-        let next = tokio::time::timeout(Duration::from_secs(10), subscription.next()).await.expect("it ends in time");
-        assert_eq!(next.unwrap().payload, "fits");
+        assert_eq!(subscription.next().await.unwrap(), Received::too_large(MESSAGE_BYTES_MAX + 1));
+        assert_eq!(subscription.next().await.unwrap().payload, "fits");
     }
 }

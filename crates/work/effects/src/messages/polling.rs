@@ -118,7 +118,7 @@ impl Poll {
 fn message_and_id(Event { data, fields }: Event) -> (Option<Received>, Option<String>) {
     let id = fields.iter().rfind(|(name, _)| name == "id").map(|(_, id)| id.clone());
     let payload = data.map(|data| String::from_utf8_lossy(&data).into_owned().into());
-    (payload.map(|payload| Received { payload, headers: fields, correlation_id: None }), id)
+    (payload.map(|payload| Received { payload, headers: fields, correlation_id: None, error: None }), id)
 }
 
 impl Subscription for Poll {

@@ -31,12 +31,21 @@ pub(super) struct Received {
     pub(super) headers: Vec<(String, String)>,
     /// Its correlation id.
     pub(super) correlation_id: Option<String>,
+    /// Why a part of it is missing.
+    pub(super) error: Option<String>,
 }
 
 impl Received {
+    /// Stands for a message with a payload of `bytes`, which no result could hold.
+    pub(super) fn too_large(bytes: usize) -> Self {
+        let error =
+            format!("the payload is left out: it has {bytes} bytes, and at most {MESSAGE_BYTES_MAX} are allowed");
+        Self { error: Some(error), ..Self::default() }
+    }
+
     /// `{payload, headers}` and an optional `correlationId`. The payload becomes JSON if possible, else text. Binary
     /// data, and data whose JSON form would be too long, becomes Base64 after `mask` has removed secrets. Headers
-    /// beyond the limit are left out.
+    /// beyond the limit are left out, and `error` says so.
     pub(super) fn into_json(self, mask: &Mask) -> Value {
         let payload = match serde_json::from_slice(&self.payload) {
             Ok(value) => Some(value),
@@ -49,9 +58,11 @@ impl Received {
             STANDARD.encode(bytes).into()
         });
         let mut room = HEADERS_JSON_BYTES_MAX.min(MESSAGE_JSON_BYTES_MAX - json_bytes(&payload));
+        let mut is_whole = true;
         let mut fits = |value: &Value| {
             let left = room.checked_sub(json_bytes(value));
             room = left.unwrap_or(room);
+            is_whole &= left.is_some();
             left.is_some()
         };
         let id = self.correlation_id.map(Value::from).filter(&mut fits);
@@ -66,6 +77,9 @@ impl Received {
         message.insert("payload".to_owned(), payload);
         message.insert("headers".to_owned(), headers.into());
         message.extend(id.map(|id| ("correlationId".to_owned(), id)));
+        let error =
+            self.error.or_else(|| (!is_whole).then(|| "some headers are left out: they are too large".to_owned()));
+        message.extend(error.map(|error| ("error".to_owned(), error.into())));
         Value::Object(message)
     }
 
@@ -120,10 +134,12 @@ mod tests {
         for payload in [&nothing, &numbers] {
             let headers = vec![("a".to_owned(), "b".to_owned()), ("b".to_owned(), nothing.clone())];
             let payload = Bytes::from(payload.clone());
-            let message = Received { payload: payload.clone(), headers, correlation_id: Some(nothing.clone()) };
+            let message =
+                Received { payload: payload.clone(), headers, correlation_id: Some(nothing.clone()), error: None };
             let message = message.into_json(&Mask::default());
             assert!(json_bytes(&message) <= longest);
-            assert_eq!(message, json!({"payload": STANDARD.encode(payload), "headers": {"a": "b"}}));
+            let error = "some headers are left out: they are too large";
+            assert_eq!(message, json!({"payload": STANDARD.encode(payload), "headers": {"a": "b"}, "error": error}));
         }
     }
 

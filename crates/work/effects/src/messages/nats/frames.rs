@@ -17,6 +17,8 @@ pub(super) enum Frame {
     Message(Message),
     /// A message that is larger than permitted. This number of bytes must be skipped before the next frame.
     TooLarge {
+        /// The number of its subscription.
+        subscription: u64,
         reply: Option<String>,
         bytes: usize,
     },
@@ -80,7 +82,7 @@ pub(super) fn take_frame(input: &mut BytesMut) -> Result<Option<Frame>, String> 
             let Head { subscription, reply, header_bytes, bytes } = Head::read(command, rest).ok_or_else(unknown)?;
             if header_bytes > HEADERS_BYTES_MAX || bytes - header_bytes > MESSAGE_BYTES_MAX {
                 input.advance(end + 2);
-                return Ok(Some(Frame::TooLarge { reply, bytes: bytes.saturating_add(2) }));
+                return Ok(Some(Frame::TooLarge { subscription, reply, bytes: bytes.saturating_add(2) }));
             }
             if input.len() < end + 2 + bytes + 2 {
                 return Ok(None);
@@ -89,7 +91,7 @@ pub(super) fn take_frame(input: &mut BytesMut) -> Result<Option<Frame>, String> 
             let mut payload = input.split_to(bytes).freeze();
             input.advance(2);
             let (status, headers) = read_headers(&payload.split_to(header_bytes));
-            let content = Received { payload, headers, correlation_id: None };
+            let content = Received { payload, headers, correlation_id: None, error: None };
             return Ok(Some(Frame::Message(Message { subscription, reply, status, content })));
         }
         _ => return Err(unknown()),
@@ -118,7 +120,7 @@ mod tests {
             HMSG a 2 28 28\r\nNATS/1.0 404 No Messages\r\n\r\n\r\n-ERR 'Gone'\r\n";
         let message = |payload: &'static [u8], headers: &[(&str, &str)]| {
             let headers = headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-            Received { payload: Bytes::from_static(payload), headers, correlation_id: None }
+            Received { payload: Bytes::from_static(payload), headers, correlation_id: None, error: None }
         };
         let expected = [
             Frame::Ping,
@@ -148,7 +150,7 @@ mod tests {
     #[test]
     fn too_large_message_is_reported_before_it_arrives() {
         let mut input = BytesMut::from("MSG a 1 reply 999999999\r\nxxx");
-        let expected = Frame::TooLarge { reply: Some("reply".to_owned()), bytes: 1_000_000_001 };
+        let expected = Frame::TooLarge { subscription: 1, reply: Some("reply".to_owned()), bytes: 1_000_000_001 };
         assert_eq!(take_frame(&mut input), Ok(Some(expected)));
         assert_eq!(input, "xxx");
     }

@@ -15,10 +15,6 @@ use super::super::received::Received;
 use super::super::{Failure, Outgoing, Server, Subscription, short_name};
 use super::{Connection, Message, check_name, connect, write_headers};
 
-/// Subjects of acknowledgements begin with this.
-pub(super) const ACKNOWLEDGE: &str = "$JS.ACK.";
-/// Acknowledges a message that must not be delivered again.
-pub(super) const DO_NOT_REPEAT: &[u8] = b"+TERM";
 /// The server delivers a message again if it is not acknowledged within this time.
 const ACKNOWLEDGED_WITHIN: Duration = Duration::from_secs(30);
 /// The server deletes the consumer of a subscription this long after its connection was closed.
@@ -112,11 +108,6 @@ pub(in super::super) async fn subscribe(
     let batch = if queue.is_some() { 1 } else { count_max };
     let (is_shared, unacknowledged) = (queue.is_some(), Vec::new());
     Ok(Box::new(Consumer { session, name, is_shared, batch, requested: 0, unacknowledged }))
-}
-
-/// Stands for a message that was skipped, so that the consumer requests another one.
-pub(super) fn too_large() -> Message {
-    Message { subscription: MESSAGES, status: Some("413 Too Large".to_owned()), ..Message::default() }
 }
 
 fn nanoseconds(duration: Duration) -> u64 {
