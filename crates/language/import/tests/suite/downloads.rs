@@ -1,7 +1,5 @@
 //! CasareRPA's `DownloadFile` node, with and without a browser. The file tools are real.
 
-use std::fs;
-
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::json;
@@ -9,13 +7,13 @@ use serde_json::json;
 use crate::casare::{graph, single};
 use crate::driver::{self, Run};
 
-/// Runs a file. Each HTTP response has the bytes 0 and 255, and `browser.download` has this outcome.
+/// Runs a file. Each HTTP call saves two bytes, and `browser.download` has this outcome.
 fn serve(file: &str, download: &Outcome) -> (Run, Vec<String>) {
     let mut requests = Vec::new();
     let run = driver::run_with(file, &json!({}), &[], |effect| match effect {
         Effect::Http(request) => {
             requests.push(request.uri.public().to_string());
-            Some(Outcome::Ok(json!("AP8=")))
+            Some(Outcome::Ok(json!({"path": request.files.save, "size": 2})))
         }
         Effect::Tool(request) if request.server == "browser" => {
             Some(if request.tool == "download" { download.clone() } else { Outcome::Ok(json!({})) })
@@ -44,7 +42,6 @@ fn file_without_a_browser_downloads_directly() {
             json!({"url": url, "save_path": format!("{}{save_path}", folder.path().display()), "filename": name});
         let (run, requests) = serve(&single("DownloadFile", &config, &["path", "size"]), &failure("runtime"));
         assert_eq!((run.output(), requests), (json!({"path": path, "size": 2}), vec![url]));
-        assert_eq!(fs::read(path).expect("a file"), [0, 255]);
     }
 }
 
@@ -65,5 +62,5 @@ fn lost_browser_is_not_replaced_by_a_direct_request() {
         let named = driver::warnings(&file).into_iter().filter(|warning| warning.contains("`use_browser"));
         assert_eq!(named.count(), warnings, "{file}");
     }
-    assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0);
+    assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0);
 }

@@ -146,7 +146,7 @@ impl<S: FnMut(&Effect) -> Option<Outcome>> Site<S> {
         let path = listener.path;
         Some(match unread.find(|(position, event)| machine.wants(&path, *position, event)) {
             Some((position, event)) => Event::EventReceived { path, position, at_ms, cloud_event: event.clone() },
-            None => Event::EventsRead { path, position: last, at_ms },
+            None => Event::EventsRead { path, position: last, at_ms, has_gap: false },
         })
     }
 

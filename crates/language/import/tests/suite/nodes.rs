@@ -260,13 +260,11 @@ fn error_status_is_a_result_and_no_response_an_error() {
 
 #[test]
 fn download_writes_a_file_and_webhook_posts_a_message() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = json!({"url": "https://shop.example/a", "save_path": folder.path().join("a")});
-    let (run, _) = serve(&single("HttpDownloadFileNode", &config, &["file_size"]), &Outcome::Ok(json!("AP8=")));
-    assert_eq!(
-        (&run.output()["file_size"], std::fs::read(folder.path().join("a")).expect("a file")),
-        (&json!(2), vec![0, 255])
-    );
+    let config = json!({"url": "https://shop.example/a", "save_path": "in/a"});
+    let saved = Outcome::Ok(json!({"path": "in/a", "size": 2}));
+    let (run, requests) = serve(&single("HttpDownloadFileNode", &config, &["file_size"]), &saved);
+    assert_eq!(run.output()["file_size"], 2);
+    assert_eq!(json!(requests[0].files.save), "in/a");
     for (format, key) in [("generic", "message"), ("slack", "text"), ("discord", "content"), ("teams", "summary")] {
         let config = json!({"webhook_url": "https://chat.example", "format": format, "message": "{{x}}", "error_details": {"a": 1}});
         let (run, requests) = serve(&single("WebhookNotifyNode", &config, &["response"]), &response(json!("ok")));

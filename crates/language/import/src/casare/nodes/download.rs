@@ -1,7 +1,7 @@
 //! The node that downloads a file, with or without the browser.
 //!
 //! CasareRPA uses the browser only with `use_browser`. Fleet also uses it in every file that opens one, because the
-//! result of an HTTP call has a size limit. The job never changes this choice: a lost browser looks like one that was
+//! download may need its login. The job never changes this choice: a lost browser looks like one that was
 //! never opened, and a request without its login could save a login page as the file.
 
 use serde_json::{Value, json};
@@ -42,7 +42,7 @@ fn in_browser(node: &Node<'_>) -> Result<Value, String> {
     Ok(tool.pass("fileName", "filename", Expr::text).task())
 }
 
-/// The tasks that choose the path, request the content, and write it.
+/// The tasks that choose the path, and download the content to it.
 fn directly(node: &Node<'_>) -> Result<Value, String> {
     let url = address(node.required("url")?.text());
     let name = node.text("filename", "").pipe(format!(r#"if . == "" then {} else . end"#, url.pipe(NAME_IN_URL)));
@@ -54,10 +54,9 @@ fn directly(node: &Node<'_>) -> Result<Value, String> {
     let limit = time_limit(node).unwrap_or(TIMEOUT_SECONDS.into());
     let request = json!({
         "call": "http",
-        "with": {"method": "get", "endpoint": Expr::jq(url).field(), "output": "raw", "redirect": true},
+        "with": {"method": "get", "endpoint": Expr::jq(url).field(), "redirect": true},
         "timeout": {"after": task::duration(&limit)},
-        "output": {"as": "${ {path: $input.path, content: .} }"},
+        "metadata": {"fleet": {"saveTo": "${ .path }"}},
     });
-    let save = Tool::new(node, "files.write").set("path", Expr::jq(".path")).set("content", Expr::jq(".content"));
-    Ok(json!([{"fetch": inspect}, {"request": request}, {"save": save.set("format", "base64").task()}]))
+    Ok(json!([{"fetch": inspect}, {"request": request}]))
 }

@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-use super::tool::Tool;
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
 use crate::casare::reference::Piece;
@@ -130,12 +129,11 @@ fn request(node: &Node<'_>) -> Outcome {
 }
 
 fn download(node: &Node<'_>) -> Outcome {
-    let mut with = arguments(node, &"get".into(), "url")?;
-    with["output"] = "raw".into();
-    let fetch = json!({"call": "http", "with": with, "timeout": node.timeout("timeout", 300.0)});
-    let save = Tool::new(node, "files.write").need("path", "save_path file_path")?;
-    let save = save.set("content", Expr::jq(".")).set("format", "base64").task();
-    let step = Step::task(json!({"do": [{"fetch": fetch}, {"save": save}]}));
+    let with = arguments(node, &"get".into(), "url")?;
+    let path = node.required("save_path file_path")?.text().field();
+    let timeout = node.timeout("timeout", 300.0);
+    let step =
+        Step::task(json!({"call": "http", "with": with, "timeout": timeout, "metadata": {"fleet": {"saveTo": path}}}));
     Ok(step.ports(&[("file_path", ".path"), ("file_size", ".size"), ("attachment_file", "[.path]")]))
 }
 
