@@ -146,3 +146,25 @@ async fn batch_of_failures_is_summed_up_across_leaders() {
     let messages = until_reported(&receivers, "queue orders", 201).await;
     assert!(failures(&messages) == 201 && messages.len() <= 5, "{messages:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn schedule_that_starts_no_job_notifies() {
+    let (mut cluster, receivers) = (Cluster::new("alerts-unstarted", 2), Receivers::start().await);
+    let mut receiver = webhook(&receivers);
+    receiver["name"] = json!("team");
+    let config = cluster.write_config(&json!({ "alerts": { "receivers": [receiver] } }).to_string());
+    cluster.add_node(&["--config", &config]).await;
+    let (operator, port) = (Operator::at(cluster.nodes[0].endpoint()), cluster.nodes[0].http_port);
+    deploy(&cluster, &operator).await;
+    operator.until_accepted(&words("schedule create often test/pay --every 1s --overlap allow")).await;
+    operator.must(&words("queue pause schedules")).await;
+    operator.must(&words("alert notification add schedule often --receiver team")).await;
+
+    until_api(port).await;
+    for _ in 0..fleet_core::limits::SCHEDULED_JOBS_MAX {
+        let (status, response) = send(port, "POST", "/api/v1/schedules/often/trigger", &[], "{}").await;
+        assert_eq!(status, 200, "{response}");
+    }
+    let message = receivers.until("webhook", &["Schedule often has started no job"]).await;
+    assert!(text(&message["text"]).contains("too many jobs had not ended"), "{message}");
+}

@@ -72,6 +72,9 @@ pub struct FailureRule {
     pub notified_at: Option<Timestamp>,
     /// The pause after that message, milliseconds.
     pub pause_ms: u64,
+    /// For a schedule: the number of its times that needed no message, or have had one.
+    #[serde(default)]
+    pub times_seen: u64,
 }
 
 impl Document for FailureRule {
@@ -149,10 +152,15 @@ impl FailureRule {
     /// The rule after its message about `failures`, which are all up to `position`.
     #[must_use]
     pub fn notified(&self, failures: &Failures, position: u64, now: Timestamp) -> Self {
-        let continues = self.notified_at.is_some_and(|at| failures.since.saturating_since(at) < SERIES_ENDS_AFTER);
+        Self { position, ..self.paused(failures.since, now) }
+    }
+
+    /// The rule after a message at `now` about something that began at `since`.
+    pub(crate) fn paused(&self, since: Timestamp, now: Timestamp) -> Self {
+        let continues = self.notified_at.is_some_and(|at| since.saturating_since(at) < SERIES_ENDS_AFTER);
         let pause = if continues { Duration::from_millis(self.pause_ms.saturating_mul(4)) } else { PAUSE_MIN };
         let pause_ms = u64::try_from(pause.clamp(PAUSE_MIN, PAUSE_MAX).as_millis()).unwrap_or(u64::MAX);
-        Self { position, notified_at: Some(now), pause_ms, ..self.clone() }
+        Self { notified_at: Some(now), pause_ms, ..self.clone() }
     }
 
     /// The message about `failures`. `errors` are those of their examples.

@@ -27,6 +27,7 @@ pub mod silence;
 mod stored_receiver;
 mod template;
 mod text;
+mod unstarted;
 
 pub use alerting::{Alerting, Host};
 pub use incident::Finding;

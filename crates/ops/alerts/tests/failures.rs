@@ -6,7 +6,7 @@ use fleet_store::record::JobState;
 
 fn rule(kind: Subject, name: &str) -> FailureRule {
     let (name, receiver, by) = (name.to_owned(), "team".to_owned(), "ann".to_owned());
-    FailureRule { kind, name, receiver, by, position: 10, notified_at: None, pause_ms: 0 }
+    FailureRule { kind, name, receiver, by, position: 10, notified_at: None, pause_ms: 0, times_seen: 0 }
 }
 
 fn job() -> FailedJob {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, Timestamp, site_clock};
 use fleet_journal::error::ErrorObject;
 use fleet_site_access::documents::{self, Document};
 use fleet_site_access::read_failed;
@@ -15,14 +15,16 @@ use fleet_store::StateReader;
 use fleet_store::record::run::{RunMark, RunStep};
 use fleet_store::record::{Ending, JobState};
 use fleet_store::state::listing::{Listed, listed};
-use fleet_store::state::{jobs, queues, runs};
+use fleet_store::state::{jobs, queues, runs, schedules};
 use serde::{Deserialize, Serialize};
 
 use super::leading::report;
 use super::{Alerting, all};
-use crate::failures::{FailedJob, FailureRule, Failures};
+use crate::failures::{FailedJob, FailureRule, Failures, Subject};
 use crate::limits::FAILURE_RULES_MAX;
+use crate::notice::Notice;
 use crate::settings::AlertSettings;
+use crate::unstarted;
 
 /// The time between two looks at the marks, while this node leads a site that has rules.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -91,6 +93,12 @@ impl Alerting {
         for (rule, failures) in due.values() {
             self.notify_about(rule, failures, reading.position).await?;
         }
+        let watching =
+            all::<FailureRule>(&self.site.reader()?)?.into_iter().filter(|rule| rule.kind == Subject::Schedule);
+        // A rule must not change while failures wait for it.
+        for rule in watching.filter(|rule| is_due(rule) && !reading.waiting.contains_key(&rule.key())) {
+            self.notify_about_times(&rule, now).await?;
+        }
         let start = reading.waiting.values().map(|(_, failures)| failures.first - 1).min().unwrap_or(reading.position);
         if start >= reading.start + STORE_START_EVERY {
             let mut batch = self.batch().await?;
@@ -107,11 +115,25 @@ impl Alerting {
             // The message must not wait for a large error that no node has at the moment.
             errors.push(self.error_of_job(job.id).await.unwrap_or_else(|unread| chain(&unread)));
         }
-        let (mut batch, now) = (self.batch().await?, site_clock().now());
+        let now = site_clock().now();
+        self.commit_notice(rule, rule.notice(failures, &errors, now), &rule.notified(failures, position, now)).await
+    }
+
+    async fn notify_about_times(&self, rule: &FailureRule, now: Timestamp) -> Result<(), Error> {
+        let schedule = schedules::schedule(&self.site.reader()?, &rule.name).map_err(read_failed)?;
+        match schedule.and_then(|schedule| unstarted::notice(rule, &schedule, now)) {
+            Some((notice, notified)) => self.commit_notice(rule, notice, &notified).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Commits `notice` for the receiver of `rule`, which becomes `notified`.
+    async fn commit_notice(&self, rule: &FailureRule, notice: Notice, notified: &FailureRule) -> Result<(), Error> {
+        let mut batch = self.batch().await?;
         let known = documents::get::<FailureRule>(&batch.state, &rule.key())?.filter(|known| known.value == *rule);
         let known = known.filter(|_| self.settings().receiver(&rule.receiver).is_some()).ok_or_else(changed)?;
-        batch.changes.put(&rule.key(), Some(&known), &rule.notified(failures, position, now))?;
-        batch.addressed = Some((rule.receiver.clone(), rule.notice(failures, &errors, now)));
+        batch.changes.put(&rule.key(), Some(&known), notified)?;
+        batch.addressed = Some((rule.receiver.clone(), notice));
         batch.commit("notify about failed jobs").await.map(drop)
     }
 

@@ -28,7 +28,9 @@ pub(super) async fn put(alerting: &Alerting, request: v1::FailureRule) -> Result
         return Err(Error::new(ErrorKind::ResourceExhausted, message)
             .with_next_step("Remove some with `fleetctl alert notification remove`."));
     }
-    let rule = FailureRule { position: runs::last(&batch.state).map_err(read_failed)?, ..rule };
+    let schedule = schedules::schedule(&batch.state, &rule.name).map_err(read_failed)?;
+    let times_seen = schedule.filter(|_| rule.kind == Subject::Schedule).as_ref().map_or(0, crate::unstarted::times_of);
+    let rule = FailureRule { position: runs::last(&batch.state).map_err(read_failed)?, times_seen, ..rule };
     batch.put(&rule.key(), &rule)?;
     batch.commit("add a notification").await?;
     alerting.wake.send_replace(());
@@ -80,6 +82,7 @@ fn rule_of(request: v1::FailureRule) -> Result<FailureRule, Error> {
         position: 0,
         notified_at: None,
         pause_ms: 0,
+        times_seen: 0,
     })
 }
 
