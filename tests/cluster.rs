@@ -16,6 +16,7 @@ mod jobs;
 mod joining;
 mod kills;
 mod large_data;
+mod late_listeners;
 mod links;
 mod links_between_sites;
 mod live_logs;

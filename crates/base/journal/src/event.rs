@@ -100,6 +100,9 @@ pub enum Event {
         position: u64,
         /// When, milliseconds since the epoch.
         at_ms: u64,
+        /// Whether the site had deleted events of the listener's types before it could read them.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        has_gap: bool,
     },
     /// A child job or an approval begins with this record.
     ChildBegun {

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::{NodeId, Timestamp};
+use fleet_store::record::JournalMark;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::Event;
@@ -50,7 +51,10 @@ pub(super) fn deliver(
     // A listener that has paused for an event must not get later ones from this page.
     let mut read: BTreeMap<&EffectPath, u64> = all().map(|listener| (&listener.path, listener.read)).collect();
 
-    let mut applied: Vec<AppliedEvent> = Vec::new();
+    let gaps = readings.iter().filter_map(|reading| Some((&reading.listeners, reading.page.gap_until?)));
+    let gaps =
+        gaps.flat_map(|(listeners, position)| listeners.iter().map(move |one| read_to(one, position, now, true)));
+    let mut applied = apply_events(machine, node, gaps.collect(), progress)?;
     for (position, (event, paths)) in merged(readings, horizon) {
         let before = applied.len();
         for path in paths {
@@ -77,12 +81,23 @@ pub(super) fn deliver(
         let has_unread = |listener: &&Listener| !page.events.is_empty() || page.has_skipped || listener.read == 0;
         let behind =
             listeners.iter().filter(has_unread).filter(|one| read.get(&one.path).is_some_and(|own| *own < horizon));
-        let records = behind.map(|one| Event::EventsRead { path: one.path.clone(), position: horizon, at_ms: now.0 });
-        applied.extend(apply_events(machine, node, records.collect(), progress)?);
+        let mut records: Vec<Event> = behind.map(|one| read_to(one, horizon, now, false)).collect();
+        if records.is_empty() && !page.demanded.is_empty() {
+            records.extend(listeners.first().map(|one| read_to(one, horizon, now, false)));
+        }
+        let before = applied.len();
+        applied.extend(apply_events(machine, node, records, progress)?);
+        if let Some(first) = applied.get_mut(before).filter(|_| !page.demanded.is_empty()) {
+            first.record.mark = JournalMark::Listens(page.demanded.clone());
+        }
     }
 
     let is_complete = readings.iter().all(|reading| !reading.page.has_more);
     Ok((applied, read.into_keys().filter(|_| is_complete).cloned().collect()))
+}
+
+fn read_to(listener: &Listener, position: u64, now: Timestamp, has_gap: bool) -> Event {
+    Event::EventsRead { path: listener.path.clone(), position, at_ms: now.0, has_gap }
 }
 
 /// The events up to `horizon` by their positions, each with the listeners whose page has it.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_replication::command::TIME_VERSION;
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Envelope, EventOrigin, KeptEvent, Milestone, TaskMilestone};
 use fleet_store::state::{events, jobs};
@@ -42,6 +43,10 @@ pub(crate) struct Page {
     pub(crate) has_more: bool,
     /// Whether matching events were skipped: those about the job itself, or about other teams.
     pub(crate) has_skipped: bool,
+    /// The position up to which the site has deleted events, if the listener should have read some of them.
+    pub(crate) gap_until: Option<u64>,
+    /// The listener's types that the site stores only on demand, if it has not asked for them yet.
+    pub(crate) demanded: Vec<String>,
 }
 
 /// Events as stored, in their order.
@@ -97,10 +102,18 @@ impl SiteEvents {
         let Some((group, reader)) = self.group.as_ref().zip(self.reader_for(held_job)?) else { return Ok(None) };
         let Some(job) = jobs::job(&reader, held_job.job).map_err(failed)? else { return Ok(None) };
         // A job sees no events from before it was accepted.
+        let number = first_number.unwrap_or(job.number);
         let from = match listener.read {
-            0 => events::before_job(&reader, first_number.unwrap_or(job.number)).map_err(failed)?,
+            0 => events::before_job(&reader, number).map_err(failed)?,
             read => read,
         };
+        let deleted = events::deleted(&reader, listener.types.as_ref()).map_err(failed)?;
+        let missed = deleted.iter().filter(|event| event.place > listener.read && event.jobs >= number);
+        let gap_until = missed.map(|event| event.place).max();
+        let may_demand = listener.read == 0 && jobs::site(&reader).map_err(failed)?.gate >= TIME_VERSION;
+        let demanded =
+            listener.types.iter().flatten().filter(|name| may_demand && is_lifecycle(name)).cloned().collect();
+
         let StoredPage { events: stored, upto, has_more } =
             StoredPage::read(&reader, listener.types.as_ref(), from).map_err(failed)?;
         let spec = jobs::spec(&reader, held_job.job).map_err(failed)?;
@@ -118,15 +131,18 @@ impl SiteEvents {
                 events.push((position, event));
             }
         }
-        Ok(Some(Page { events, upto, has_more, has_skipped }))
+        Ok(Some(Page { events, upto, has_more, has_skipped, gap_until, demanded }))
     }
 }
 
 /// Whether the event is about `job` itself. A job only receives events about others; otherwise its own start could end
 /// its wait.
 fn is_about(event: &CloudEvent, job: JobId) -> bool {
-    (Milestone::of_type(event.type_name()).is_some() || TaskMilestone::of_type(event.type_name()).is_some())
-        && event.subject() == job.to_string()
+    is_lifecycle(event.type_name()) && event.subject() == job.to_string()
+}
+
+fn is_lifecycle(type_name: &str) -> bool {
+    Milestone::of_type(type_name).is_some() || TaskMilestone::of_type(type_name).is_some()
 }
 
 /// Reads the JSON in `content`; errors name `operation`.

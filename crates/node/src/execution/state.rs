@@ -705,6 +705,7 @@ pub(crate) fn batch_length<'a>(records: impl IntoIterator<Item = &'a JournalReco
         // The path of a nested effect can be long and is stored next to the event.
         let extra = match &record.mark {
             JournalMark::Plain | JournalMark::Checkpoint | JournalMark::ChildLeft(_) => 0,
+            JournalMark::Listens(types) => types.iter().map(|name| name.len() as u64).sum(),
             JournalMark::EffectStarted(path) | JournalMark::EffectEnded(path) => path.len() as u64,
             JournalMark::EventEmitted { path, type_name } => (path.len() + type_name.len()) as u64,
             JournalMark::ChildBegun(child) => {

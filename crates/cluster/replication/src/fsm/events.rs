@@ -8,12 +8,12 @@ use fleet_core::limits::{
 };
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_store::record::{
-    Awaited, Content, EventLog, EventOrigin, EventPlace, JobState, KeptEvent, Listening, OriginKind, Reason,
-    TaskMilestone,
+    Awaited, Content, DeletedEvent, EventLog, EventOrigin, EventPlace, JobState, KeptEvent, Listening, OriginKind,
+    Reason, TaskMilestone,
 };
 use fleet_store::state::events::{self, EVERY_TYPE};
 use fleet_store::state::tables::{
-    EVENT_KEYS, EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, LISTENING, WAKING,
+    DELETED_EVENTS, EVENT_KEYS, EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, LISTENING, WAKING,
 };
 use fleet_store::{Error, StateRead};
 
@@ -21,7 +21,7 @@ use super::holder::park;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{Event, lifecycle};
-use crate::command::{Outcome, Publication, TEAMS_VERSION};
+use crate::command::{Outcome, Publication, TEAMS_VERSION, TIME_VERSION};
 
 /// Types in the reason of a listening job.
 const TYPES_NAMED_MAX: usize = 4;
@@ -148,6 +148,10 @@ fn forget_oldest(scope: &mut Scope<'_, '_>, log: &mut EventLog, oldest: KeptEven
     scope.release_blob(&oldest.content)?;
     if let Some(key) = oldest.key {
         scope.transaction.remove(&EVENT_KEYS, &key)?;
+    }
+    if scope.site.gate >= TIME_VERSION {
+        let deleted = DeletedEvent { place: log.first, jobs: oldest.jobs };
+        scope.transaction.put(&DELETED_EVENTS, &DeletedEvent::group_of(&oldest.type_name), &deleted)?;
     }
     scope.transaction.remove(&EVENTS_BY_TYPE, &(oldest.type_name, log.first))?;
     log.first += 1;

@@ -89,6 +89,26 @@ pub struct EventLog {
     pub bytes: u64,
 }
 
+/// The latest deleted event of some types.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedEvent {
+    /// Its place.
+    pub place: u64,
+    /// See [`KeptEvent::jobs`].
+    pub jobs: u64,
+}
+
+impl DeletedEvent {
+    /// The number of groups of types. It limits the rows, however many types there are.
+    pub const GROUPS: usize = 1 << 16;
+
+    /// The group of `type_name`.
+    pub fn group_of(type_name: &str) -> u64 {
+        let [high, low, ..] = Digest::of(type_name.as_bytes()).0;
+        u64::from(u16::from_be_bytes([high, low]))
+    }
+}
+
 impl Default for EventLog {
     fn default() -> Self {
         Self { first: 1, last: 0, bytes: 0 }

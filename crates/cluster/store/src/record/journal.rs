@@ -34,6 +34,8 @@ pub enum JournalMark {
     ApprovalAsked(Box<ApprovalRequest>),
     /// A replay may begin with this record. Only jobs from interpreter version 9 on have such records.
     Checkpoint,
+    /// A task has begun to listen for these types of events about jobs or tasks, which the site stores only on demand.
+    Listens(Vec<String>),
 }
 
 /// A record of a journal.

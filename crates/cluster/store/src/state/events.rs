@@ -7,8 +7,10 @@ use fleet_journal::lifecycle::TaskMilestone;
 
 use super::schedules;
 use super::sites::SITES_MAX;
-use super::tables::{EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, SUBSCRIPTIONS, TASK_AUDIENCE};
-use crate::record::{Awaited, EventLog, EventOrigin, EventPlace, KeptEvent, Subscription};
+use super::tables::{
+    DELETED_EVENTS, EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, SUBSCRIPTIONS, TASK_AUDIENCE,
+};
+use crate::record::{Awaited, DeletedEvent, EventLog, EventOrigin, EventPlace, KeptEvent, Subscription};
 use crate::{Error, StateRead};
 
 /// Stands for all types among the awaited ones. No event has it.
@@ -64,6 +66,18 @@ pub fn before_job(state: &impl StateRead, number: u64) -> Result<u64, Error> {
         }
     }
     Ok(low - 1)
+}
+
+/// The latest deleted events of `types`, or of all types. Rarely, one belongs to another type.
+pub fn deleted(state: &impl StateRead, types: Option<&BTreeSet<String>>) -> Result<Vec<DeletedEvent>, Error> {
+    let Some(types) = types else {
+        return Ok(state
+            .scan(&DELETED_EVENTS, &(), None, DeletedEvent::GROUPS)?
+            .into_iter()
+            .map(|(_, event)| event)
+            .collect());
+    };
+    types.iter().filter_map(|name| state.get(&DELETED_EVENTS, &DeletedEvent::group_of(name)).transpose()).collect()
 }
 
 /// At most `limit` events after the place `after`, in order; only those of `types` if given.

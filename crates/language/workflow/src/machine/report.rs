@@ -86,6 +86,9 @@ pub struct TaskReport {
     /// For a loop: the iterations that have begun, and the number of its items.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub iteration: Option<(u64, u64)>,
+    /// Why its result may not be the expected one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 /// A task was reached, and its condition was false.
@@ -129,7 +132,12 @@ pub(super) struct Report {
     pub(super) is_answered: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_kept: bool,
+    /// Whether the site has deleted events before this listener could read them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_gap: bool,
 }
+
+const GAP: &str = "it may have missed an event: the site had deleted some of its type before this task could read them";
 
 fn kept(value: &Val) -> Option<Val> {
     (value.bytes() <= REPORT_VALUE_BYTES_MAX).then(|| value.clone())
@@ -222,6 +230,7 @@ impl Report {
             skipped: self.skipped.as_ref().filter(|_| !is_outdated).map(|skip| skip.reason.clone()),
             is_outdated,
             is_kept: self.is_kept,
+            warning: self.has_gap.then(|| GAP.to_owned()),
             iteration: self.round.map(|round| (round.begun, round.items)),
         }
     }

@@ -58,7 +58,7 @@ pub fn outline(mut event: Event) -> Event {
         Event::Kept { steps, items, .. } => (*steps, *items) = Default::default(),
         Event::Checkpoint { state, .. } => *state = String::new(),
         Event::EventReceived { path, position, at_ms, .. } => {
-            return Event::EventsRead { path: path.clone(), position: *position, at_ms: *at_ms };
+            return Event::EventsRead { path: path.clone(), position: *position, at_ms: *at_ms, has_gap: false };
         }
         _ => {}
     }

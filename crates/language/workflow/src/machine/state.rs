@@ -55,6 +55,9 @@ pub(super) struct State {
     /// Positions of the events that the job has consumed, each with the next activation number at that time.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) consumed: BTreeMap<u64, ActivationId>,
+    /// How far the job has read, by the digest of the filters of its listeners.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) read_by_filters: BTreeMap<String, u64>,
     /// The versions of other workflows for which the job requested the latest version, by namespace and name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) versions: BTreeMap<String, String>,
@@ -356,7 +359,7 @@ impl Purpose {
 
     /// Whether it is waiting for a timer.
     pub(super) fn is_timer(self) -> bool {
-        matches!(self, Self::Wait | Self::Retry | Self::AttemptTimeout | Self::Timeout)
+        matches!(self, Self::Wait | Self::Retry | Self::AttemptTimeout | Self::Timeout | Self::Rest)
     }
 }
 
@@ -377,4 +380,6 @@ pub(super) enum Purpose {
     AttemptTimeout,
     /// The timeout of the task, or of the workflow.
     Timeout,
+    /// The end of the time in which a listener of code takes no event.
+    Rest,
 }

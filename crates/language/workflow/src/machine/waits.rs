@@ -50,7 +50,12 @@ impl Machine {
                 }
             }
             Event::EventReceived { path, position, cloud_event, .. } => self.receive(path, *position, cloud_event),
-            Event::EventsRead { path, position, .. } => self.read_to(path, *position),
+            Event::EventsRead { path, position, has_gap, .. } => {
+                if *has_gap {
+                    self.note_gap(path, *position);
+                }
+                self.read_to(path, *position);
+            }
             Event::ChildBegun { path, job, version, .. } => self.child_begun(path, job, version),
             Event::ChildEnded { path, outcome, .. } => {
                 let awaits = self.take_outstanding(path, |purpose| purpose == Purpose::Child);
@@ -143,6 +148,10 @@ impl Machine {
             (Purpose::Timeout, Some(id)) => Err((id, fault::timeout("the task took longer than its timeout"))),
             (Purpose::Wait, Some(id)) => self.end_wait(id).map_err(|error| (id, error)),
             (Purpose::Retry, Some(id)) => self.retry_due(id).map_err(|error| (id, error)),
+            (Purpose::Rest, Some(id)) => {
+                self.end_rest(id);
+                Ok(())
+            }
             (Purpose::AttemptTimeout, Some(id)) => {
                 self.attempt_timed_out(id);
                 Ok(())

@@ -131,7 +131,7 @@ impl Driver {
         let wanted = (1..).zip(events).skip(read as usize).find(wants);
         Some(match wanted {
             Some((position, event)) => Event::EventReceived { path, position, at_ms, cloud_event: event.clone() },
-            None => Event::EventsRead { path, position: last, at_ms },
+            None => Event::EventsRead { path, position: last, at_ms, has_gap: false },
         })
     }
 

@@ -205,3 +205,23 @@ fn listeners_report_their_event_types() {
         assert_eq!(types(open), None, "{open}");
     }
 }
+
+#[test]
+fn listener_warns_about_deleted_events_unless_an_equal_one_has_read_them() {
+    let listen = |name: &str, type_name: &str| {
+        format!("- {name}: {{listen: {{to: {{one: {{with: {{type: {type_name}}}}}}}}}}}\n")
+    };
+    for (second_type, has_warning) in [("paid", false), ("sent", true)] {
+        let tasks = listen("a", "paid") + &listen("b", second_type);
+        let mut machine = Machine::start(compile(&workflow(&tasks)), context(), &json!({}));
+        machine.apply(&Event::started(START_MS));
+        let paid = json!({"specversion": "1.0", "id": "1", "source": "/s", "type": "paid"});
+        let cloud_event = serde_json::from_value(paid).expect("it is an event");
+        let path = machine.listeners().remove(0).path;
+        machine.apply(&Event::EventReceived { path, position: 7, at_ms: START_MS, cloud_event });
+
+        let path = machine.listeners().remove(0).path;
+        machine.apply(&Event::EventsRead { path, position: 7, at_ms: START_MS, has_gap: true });
+        assert_eq!(machine.tasks()[1].warning.is_some(), has_warning, "{second_type}");
+    }
+}

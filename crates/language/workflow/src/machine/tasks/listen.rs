@@ -27,6 +27,8 @@ use crate::expr::{Template, VALUE_BYTES_MAX, Val};
 /// A compiled `listen`.
 #[derive(Debug)]
 pub(in super::super) struct Listen {
+    /// Equal for tasks with equal filters.
+    digest: String,
     to: Strategy,
     until: Option<Until>,
     read: ReadAs,
@@ -85,7 +87,13 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: 
     };
     let to = compile_strategy(builder, pointer, to)?;
     let each = definition.foreach.as_ref().map(|each| compile_each(builder, pointer, each));
-    Some(Listen { to, until, read: definition.read, each })
+    let filters = builder
+        .workflow
+        .source
+        .pointer(&format!("{pointer}/listen/to"))
+        .map_or(pointer.to_owned(), ToString::to_string);
+    let digest = fleet_core::Digest::of(filters.as_bytes()).to_string();
+    Some(Listen { digest, to, until, read: definition.read, each })
 }
 
 fn compile_strategy(builder: &mut Builder<'_>, pointer: &str, strategy: &ConsumptionStrategy) -> Option<Strategy> {
@@ -259,9 +267,27 @@ impl Machine {
 
     /// Records how far the listener at `path` has read.
     pub(in super::super) fn read_to(&mut self, path: &EffectPath, position: u64) {
-        if let Some(listening) = self.listener_at(path, position).and_then(|id| self.listening_mut(id).ok()) {
+        let Some(id) = self.listener_at(path, position) else { return };
+        if let Ok(listening) = self.listening_mut(id) {
             listening.read = position;
         }
+        if let Some(filters) = self.filters_of(id) {
+            let read = self.state.read_by_filters.entry(filters).or_default();
+            *read = position.max(*read);
+        }
+    }
+
+    /// The site has deleted events up to `position`. The listener at `path` has missed none that an equal one has read.
+    pub(in super::super) fn note_gap(&mut self, path: &EffectPath, position: u64) {
+        let Some(id) = self.listener_at(path, position) else { return };
+        let read = self.filters_of(id).and_then(|filters| self.state.read_by_filters.get(&filters));
+        if read.is_none_or(|read| *read < position) {
+            self.report(id, |report| report.has_gap = true);
+        }
+    }
+
+    fn filters_of(&self, id: ActivationId) -> Option<String> {
+        Some(self.listen_plan(self.state.activations.get(&id)?)?.digest.clone())
     }
 
     fn consume(&mut self, id: ActivationId, choice: Choice, event: &Val) -> Result<(), ErrorObject> {
