@@ -30,6 +30,7 @@ mod policies;
 pub(crate) mod proxies;
 mod retries;
 mod roles;
+mod rules;
 mod scopes;
 mod sign_in;
 mod tables;

@@ -118,9 +118,9 @@ async fn backfill_means_the_days_of_its_schedule() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn settings_without_an_effect_get_a_note_or_a_refusal() {
     let (cluster, operator) = start("schedule-notes", 1, "--cron @yearly --timezone Asia/Tokyo").await;
-    operator.must(&["queue", "create", "q", "--key", "${ .customer }", "--per-key", "1"]).await;
+    operator.must(&words("queue create q --priority 3")).await;
     for (settings, note) in [
-        ("--queue q", "have no key"),
+        ("--queue q", "the priority of queue `q`"),
         ("--every 24h", "name Asia/Tokyo again"),
         (r#"--calendar {"days":"mon-fri"}"#, "calendar is in UTC"),
         ("--catch-up-within 20s", "over a minute late"),

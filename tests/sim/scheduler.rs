@@ -114,7 +114,8 @@ impl Scheduler {
         let reader = group.reader();
         let mut commands = Vec::new();
         for event in events {
-            commands.extend(leader_state.applied(step.now, &reader, event).expect("the state can be read"));
+            commands
+                .extend(leader_state.applied((step.now, step.wall), &reader, event).expect("the state can be read"));
         }
         drop(reader);
         self.obey(step, group, commands);

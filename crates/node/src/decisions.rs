@@ -6,6 +6,7 @@
 pub mod placement;
 pub mod policies;
 pub mod queue;
+pub mod queue_key;
 pub mod quotas;
 pub(crate) mod reach;
 pub mod retention;

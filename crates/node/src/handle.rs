@@ -2,6 +2,7 @@
 //!
 //! Only the leader accepts changes; other nodes return [`Error::NotLeader`]. Reads use the state applied on this node.
 
+mod claims;
 mod managing;
 mod moving;
 mod publishing;

@@ -243,7 +243,7 @@ fn explain_describes_a_workflow_without_running_it() {
     assert_eq!(keys(&explained), "workflow interpreter tags site needs timeout tasks");
     assert_eq!(keys(&explained["tasks"][0]), "task name kind next notes needs");
     assert_eq!(keys(&explained["tasks"][0]["next"][0]), "when task ends");
-    assert_eq!((&explained["needs"], &explained["timeout"]), (&json!(["http"]), &json!("5 min")));
+    assert_eq!((&explained["needs"], &explained["timeout"]), (&json!(["http", "unknown-hosts"]), &json!("5 min")));
     let notes = &explained["tasks"][0]["notes"];
     assert_eq!(notes[1], "retries after 1 s, 2 s, 4 s …, plus a random 0 s to 250 ms, at most 5 times", "{notes}");
     let text = stdout(&fleetctl(&["explain", &example("http-retry.yaml")]));

@@ -44,7 +44,8 @@ pub use definition::DefinitionUse;
 pub use document::{DocumentCount, DocumentKey, DocumentRow};
 pub use draft::{Draft, DraftPlan};
 pub use event::{
-    Awaited, Envelope, EventLog, EventOrigin, EventPlace, KeptEvent, Listening, OriginKind, Progress, Subscription,
+    Awaited, DeletedEvent, Envelope, EventLog, EventOrigin, EventPlace, KeptEvent, Listening, OriginKind, Progress,
+    Subscription,
 };
 pub use fleet_journal::lifecycle::TaskMilestone;
 pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Settled, StopCause, WorkflowName};

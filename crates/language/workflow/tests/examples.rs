@@ -43,7 +43,7 @@ fn workflow_needs_the_capabilities_of_its_tasks() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/examples");
     for (name, expected) in [
         ("hello.yaml", &[] as &[&str]),
-        ("http-retry.yaml", &["http"]),
+        ("http-retry.yaml", &["http", "unknown-hosts"]),
         ("shell.yaml", &["shell"]),
         ("python-script.yaml", &["script:python"]),
     ] {

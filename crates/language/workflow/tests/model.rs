@@ -110,15 +110,19 @@ fn literal_hosts_are_needs_of_a_workflow() {
     let call =
         |number: usize, uri: &str| format!("- c{number}: {{call: http, with: {{method: get, endpoint: '{uri}'}}}}\n");
     let known = call(1, "http://B.example/${ .x }") + &call(2, "https://a.example:1/") + &call(3, "${ .url }");
-    assert_eq!(needs(&known), ["http", "http:a.example", "http:b.example"]);
-    assert_eq!(needs(&call(1, "${ .url }")), ["http"]);
+    assert_eq!(needs(&known), ["http", "http:a.example", "http:b.example", "unknown-hosts"]);
+    assert_eq!(needs(&call(1, "${ .url }")), ["http", "unknown-hosts"]);
     let many: String = (0..17).map(|number| call(number, &format!("http://h{number}.example/"))).collect();
-    assert_eq!(needs(&many), ["http"], "too many to name");
+    assert_eq!(needs(&many), ["http", "unknown-hosts"], "too many to name");
     let script =
         |uri: &str| needs(&format!("- s: {{run: {{script: {{language: python, source: {{endpoint: '{uri}'}}}}}}}}\n"));
     assert_eq!(script("https://a.example/x.py"), ["http", "http:a.example", "script:python"], "it is fetched");
     assert_eq!(script("file:///x.py"), ["file", "script:python"]);
-    assert_eq!(script("${ .url }"), ["file", "http", "script:python"], "it may be either kind of address");
+    assert_eq!(
+        script("${ .url }"),
+        ["file", "http", "script:python", "unknown-hosts"],
+        "it may be either kind of address"
+    );
 
     let function =
         |name: &str, uri: &str| format!("    {name}: {{call: http, with: {{method: get, endpoint: '{uri}'}}}}\n");
@@ -127,7 +131,7 @@ fn literal_hosts_are_needs_of_a_workflow() {
     let calls = |name: &str| needs(&format!("- c: {{call: {name}}}\nuse:\n  functions:\n{functions}"));
     assert_eq!(calls("called"), ["http", "http:a.example"], "the other function is not called");
     assert_eq!(calls("outer"), ["http", "http:a.example"], "a function calls it");
-    assert_eq!(calls("https://c.example/f.yaml"), ["http", "http:c.example"], "its file is read");
+    assert_eq!(calls("https://c.example/f.yaml"), ["http", "http:c.example", "unknown-hosts"], "its file is read");
     assert_eq!(calls("f:latest@default"), [""; 0], "it is a job of its own");
 }
 

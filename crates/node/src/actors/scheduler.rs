@@ -6,6 +6,7 @@
 
 pub(crate) mod actor;
 mod assignment;
+mod keys;
 mod leader_state;
 mod retention;
 mod robot_connections;

@@ -16,7 +16,7 @@ use serde::Serialize;
 use fleet_core::{JobId, NodeId, SessionId, Timestamp};
 use fleet_store::record::EXTERNAL_TAG;
 use fleet_workflow::dsl::tools::STANDARD_SERVERS;
-use fleet_workflow::{FILE_WORD, GRAPH_WORD, SECRET_WORD, hosts};
+use fleet_workflow::{ANY_HOST_WORD, FILE_WORD, GRAPH_WORD, SECRET_WORD, hosts};
 
 use crate::decisions::queue::{ClassKey, Queue, QueuedJob};
 use crate::decisions::quotas::{Quotas, StartRule};
@@ -175,7 +175,7 @@ impl RobotView {
         };
         let allows_secrets = || has(&format!("{SECRET_WORD}*"));
         has(word)
-            || [FILE_WORD, GRAPH_WORD].contains(&word)
+            || [FILE_WORD, GRAPH_WORD, ANY_HOST_WORD].contains(&word)
             || word.strip_prefix(HOST_CAPABILITY).is_some_and(allows_host)
             || (word.starts_with(SECRET_WORD) && allows_secrets())
     }

@@ -156,6 +156,13 @@ impl Queue {
         self.classes.entry(class).or_default().insert(number, job);
     }
 
+    /// `job` with its class, if it is queued.
+    pub fn get(&self, job: JobId) -> Option<(&ClassKey, &QueuedJob)> {
+        let (class, number) = self.places.get(&job)?;
+        let jobs = self.classes.get(class)?;
+        Some((class, jobs.fronts.get(number).or_else(|| jobs.behind.get(number))?))
+    }
+
     /// Removes `job`.
     pub fn remove(&mut self, job: JobId) {
         let Some((class, number)) = self.places.remove(&job) else { return };

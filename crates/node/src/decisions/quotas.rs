@@ -4,8 +4,8 @@
 //! queues without such rules are not counted. If a queue holds keys, a started job without a robot still keeps new jobs
 //! with its key from starting.
 //!
-//! A new leader counts the running jobs from the applied state, so their limits are exact. It knows only the starts of
-//! jobs that still run. So in the period of a leader change, up to twice the allowed number of jobs may start.
+//! A new leader counts the running jobs from the applied state, so their limits are exact. For a rate, it also counts the
+//! starts of the queue's newest other jobs.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -189,6 +189,11 @@ impl Quotas {
         self.queues.contains_key(queue)
     }
 
+    /// Whether `queue` groups its jobs by a key.
+    pub fn has_key(&self, queue: &str) -> bool {
+        self.queues.get(queue).is_some_and(|quota| quota.queue.rules.key.is_some())
+    }
+
     /// Whether `job` is counted for its queue, and for all limits of slots.
     pub fn counts(&self, job: JobId) -> bool {
         self.jobs.contains_key(&job) && (self.slots.counts(job) || !self.policies.limit_slots())
@@ -281,6 +286,20 @@ impl Quotas {
         }
     }
 
+    /// The queues that have a rate.
+    pub fn rates(&self) -> Vec<(String, Rate)> {
+        self.queues.iter().filter_map(|(name, quota)| Some((name.clone(), quota.queue.rules.rate?))).collect()
+    }
+
+    /// Counts a job of `queue` that an earlier leader has started `at` that time, and that no longer runs.
+    pub fn started_earlier(&mut self, queue: &str, at: Timestamp) {
+        if let Some(quota) = self.queues.get_mut(queue)
+            && let Some(rate) = quota.queue.rules.rate
+        {
+            quota.starts.add(rate, at);
+        }
+    }
+
     /// The robot released `job`, or its assignment was refused.
     pub fn end(&mut self, job: JobId) {
         self.slots.end(job);
@@ -306,7 +325,11 @@ impl Quotas {
 fn has_start_rule(queue: &Queue) -> bool {
     let rules = &queue.rules;
     let limits = [rules.running_max, rules.per_workflow_max, rules.per_key_max];
-    queue.is_paused || limits.iter().any(Option::is_some) || rules.rate.is_some() || rules.aging_ms.is_some()
+    queue.is_paused
+        || limits.iter().any(Option::is_some)
+        || rules.rate.is_some()
+        || rules.aging_ms.is_some()
+        || rules.key.is_some()
 }
 
 fn decrease(counts: &mut HashMap<Arc<str>, u32>, name: &str) {

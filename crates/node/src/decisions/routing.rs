@@ -7,11 +7,12 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use fleet_core::{SessionId, SiteName};
+use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_store::StateReader;
 use fleet_store::record::{JobSpec, NodeStanding, PeerSite};
 use fleet_store::state::members;
 use fleet_workflow::machine::INTERPRETER_VERSION;
-use fleet_workflow::{FILE_WORD, GRAPH_WORD};
+use fleet_workflow::{ANY_HOST_WORD, FILE_WORD, GRAPH_WORD};
 
 use crate::decisions::placement::{Needs, RobotView, tags_of_node, unplaced};
 use crate::ports::{KnownSites, RobotOffer};
@@ -55,12 +56,26 @@ pub fn site_independent_needs(spec: &JobSpec) -> Needs {
     Needs { tags: spec.tags.clone(), capabilities: spec.capabilities.clone() }
 }
 
-/// Removes the need `file` for a site with `robots` of an older release, whose leader may reject a need that it does not
-/// know.
+/// Removes the needs that only policies see for a site with `robots` of an older release, whose leader may reject a need that
+/// it does not know.
 pub fn fit_to_release(spec: &mut JobSpec, robots: &[RobotOffer]) {
-    if robots.iter().any(|robot| !robot.capabilities.iter().any(|word| word == FILE_WORD)) {
-        spec.capabilities.retain(|word| word != FILE_WORD);
+    for need in [FILE_WORD, ANY_HOST_WORD] {
+        if robots.iter().any(|robot| !robot.capabilities.iter().any(|word| word == need)) {
+            spec.capabilities.retain(|word| word != need);
+        }
     }
+}
+
+/// Removes the need that members of an earlier release do not know, while the site's `gate` says that it may have some.
+pub fn fit_to_site(spec: &mut JobSpec, gate: u32) {
+    if gate < TIME_VERSION {
+        spec.capabilities.retain(|word| word != ANY_HOST_WORD);
+    }
+}
+
+/// Whether all nodes of a site with this `gate` can read the principal of a job.
+pub fn knows_principals(gate: u32) -> bool {
+    gate >= TEAMS_VERSION
 }
 
 /// All robots of this site, connected or not.

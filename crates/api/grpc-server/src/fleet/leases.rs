@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
-use fleet_core::limits::INPUT_BYTES_MAX;
+use fleet_core::limits::{INPUT_BYTES_MAX, WORKER_LEASE_MAX};
 use fleet_core::text::cut;
 use fleet_core::{Clock, Error, ErrorKind, Fence, JobId, site_clock};
 use fleet_node::decisions::policies::Policies;
@@ -24,19 +24,18 @@ use super::FleetService;
 use super::approvals::NOTE_BYTES_MAX;
 use crate::contents::Contents;
 
-const LEASE_MS: RangeInclusive<u64> = 1_000..=3_600_000;
+const LEASE_MS: RangeInclusive<u64> = 1_000..=WORKER_LEASE_MAX.as_secs() * 1_000;
 const LEASE_DEFAULT_MS: u64 = 300_000;
 const WORKER_BYTES_MAX: usize = 128;
-/// Jobs in one proposal. As many workers can claim at the same moment.
-const PROPOSED_MAX: usize = 64;
-/// The oldest suitable jobs of a queue among which priorities count.
+/// The first suitable jobs among which priorities and limits choose.
 const COMPARED_MAX: usize = 1_000;
 /// Searches at the same time. Workers that poll a site with a long backlog must leave processors for its leader.
 static SEARCHES: Semaphore = Semaphore::const_new(1);
 
 impl FleetService {
     pub(super) async fn claim_here(self, request: v1::ClaimJobRequest) -> Result<v1::ClaimJobResponse, Error> {
-        let (lease_ms, worker) = (length(request.lease_ms)?, request.worker.clone());
+        let lease_ms = length(request.lease_ms)?;
+        let worker = request.worker.clone();
         if !(1..=WORKER_BYTES_MAX).contains(&worker.len()) || worker.contains(char::is_control) {
             return Err(invalid(format!("the name of a worker has 1 to {WORKER_BYTES_MAX} bytes on one line")));
         }
@@ -53,12 +52,7 @@ impl FleetService {
         let found = tokio::task::spawn_blocking(search).await;
         let found = found.map_err(|source| Error::new(ErrorKind::Internal, "select jobs").with_source(source))?;
         let jobs = found.map_err(read_failed)?;
-        if jobs.is_empty() {
-            return Ok(v1::ClaimJobResponse::default());
-        }
-        let Outcome::Assigned { job, fence } =
-            self.propose_lease(LeaseCommand::Claim { jobs, worker, lease_ms }).await?
-        else {
+        let Some((job, fence)) = self.claim_first(jobs, worker, lease_ms).await? else {
             return Ok(v1::ClaimJobResponse::default());
         };
         let (reader, contents) = (self.site.reader()?, Contents::new(self.site.clone()));
@@ -71,6 +65,26 @@ impl FleetService {
             input: contents.read(input).await?,
             definition: contents.read(definition).await?,
         })
+    }
+
+    /// Leases the first of `candidates` that the rules of its queue allow, and that nobody else has just claimed.
+    async fn claim_first(
+        &self,
+        mut candidates: Vec<(JobId, u32)>,
+        worker: String,
+        lease_ms: u64,
+    ) -> Result<Option<(JobId, Fence)>, Error> {
+        while !candidates.is_empty() {
+            let reserved = self.node.reserve(candidates.iter().map(|(job, _)| *job).collect()).await;
+            let Some(reservation) = reserved.map_err(|error| self.site.node_failed(error))? else { break };
+            let jobs = candidates.extract_if(.., |(job, _)| *job == reservation.job).collect();
+
+            let claim = LeaseCommand::Claim { jobs, worker: worker.clone(), lease_ms };
+            if let Outcome::Assigned { job, fence } = self.propose_lease(claim).await? {
+                return Ok(Some((job, fence)));
+            }
+        }
+        Ok(None)
     }
 
     pub(super) async fn control_lease_here(self, request: v1::ControlLeaseRequest) -> Result<v1::Lease, Error> {
@@ -138,14 +152,11 @@ impl FleetService {
 
 /// The first jobs that the worker may claim, each with its number of earlier claims.
 fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<(JobId, u32)>, fleet_store::Error> {
-    let (waiting, wanted): (Vec<JobId>, _) = if ["", DEFAULT_QUEUE].contains(&request.queue.as_str()) {
-        (queue::heads(reader, None, ROWS_PER_PAGE_MAX)?.into_iter().map(|(_, job)| job).collect(), PROPOSED_MAX)
+    let waiting: Vec<JobId> = if ["", DEFAULT_QUEUE].contains(&request.queue.as_str()) {
+        queue::heads(reader, None, ROWS_PER_PAGE_MAX)?.into_iter().map(|(_, job)| job).collect()
     } else {
         let queued = (request.queue.clone(), JobState::Queued.number());
-        (
-            reader.scan(&JOBS_BY_QUEUE, &queued, None, ROWS_PER_PAGE_MAX)?.into_iter().map(|(_, job)| job).collect(),
-            COMPARED_MAX,
-        )
+        reader.scan(&JOBS_BY_QUEUE, &queued, None, ROWS_PER_PAGE_MAX)?.into_iter().map(|(_, job)| job).collect()
     };
     let (policies, now) = (Policies::new(access::policies_with_shares(reader)?), site_clock().now());
     let is_paused = pause::at(reader, now)?.is_some();
@@ -171,12 +182,12 @@ fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<
                 row.attempt,
             ));
         }
-        if found.len() == wanted {
+        if found.len() == COMPARED_MAX {
             break;
         }
     }
     found.sort_unstable();
-    Ok(found.into_iter().take(PROPOSED_MAX).map(|(.., job, attempt)| (job, attempt)).collect())
+    Ok(found.into_iter().map(|(.., job, attempt)| (job, attempt)).collect())
 }
 
 fn length(lease_ms: Option<u64>) -> Result<u64, Error> {

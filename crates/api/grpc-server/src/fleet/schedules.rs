@@ -3,6 +3,7 @@
 mod backfill;
 mod following;
 mod input;
+mod needs;
 mod plan;
 mod view;
 

@@ -275,6 +275,7 @@ impl Action {
         match self {
             Self::Queue(command) if matches!(**command, QueueCommand::PutLimited { .. }) => TEAMS_VERSION,
             Self::Queue(command) if matches!(**command, QueueCommand::ResolveAndFree { .. }) => TEAMS_VERSION,
+            Self::Queue(command) if matches!(**command, QueueCommand::SetKeys(_)) => TIME_VERSION,
             Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
             Self::Trigger(command) if command.is_unknown_to_releases() => TEAMS_VERSION,
             Self::Schedule(command) => command.version(),
@@ -323,6 +324,9 @@ pub struct Records {
 impl Records {
     /// The version that introduced the newest of their parts.
     fn version(&self) -> u32 {
+        if self.records.iter().any(|record| matches!(record.mark, JournalMark::Listens(_))) {
+            return TIME_VERSION;
+        }
         if self.records.iter().any(|record| record.mark == JournalMark::Checkpoint) {
             return TEAMS_VERSION;
         }

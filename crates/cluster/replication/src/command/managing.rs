@@ -69,6 +69,8 @@ pub enum QueueCommand {
         /// The decision.
         resolution: Resolution,
     },
+    /// Gives jobs of schedules their keys. A job that has a key, or has started, stays as it is.
+    SetKeys(Vec<(JobId, String)>),
 }
 
 /// A command about schedules.

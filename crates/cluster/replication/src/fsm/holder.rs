@@ -54,6 +54,9 @@ pub(super) fn record(scope: &mut Scope<'_, '_>, records: &Records) -> Result<Out
 
 /// Handles the mark of a new record: children and approvals start, or the job no longer waits for them.
 pub(super) fn obey(scope: &mut Scope<'_, '_>, transition: &Transition, mark: &JournalMark) -> Result<(), Halt> {
+    if let JournalMark::Listens(types) = mark {
+        super::lifecycle::listeners_changed(scope, types, false)?;
+    }
     children::obey(scope, transition, mark)?;
     approvals::obey(scope, transition, mark)
 }

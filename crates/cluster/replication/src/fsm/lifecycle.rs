@@ -92,7 +92,7 @@ fn extend(scope: &mut Scope<'_, '_>, audience: &StateTable<(), Audience>) -> Res
     scope.transaction.put(audience, &(), &Audience { until }).map(|()| true)
 }
 
-/// The listeners for events of these types change: a job is parked or no longer parked.
+/// The listeners for events of these types change: a job is parked, or listens without being parked.
 pub(super) fn listeners_changed(scope: &mut Scope<'_, '_>, types: &[String], is_parked: bool) -> Result<(), Error> {
     // The job may listen again, and must not miss events until then.
     if types.iter().any(|name| Milestone::of_type(name).is_some()) {

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use fleet_core::timing::doubled;
 use fleet_core::{JobId, SessionId};
 use fleet_store::record::Losses;
 use fleet_store::state::tables::{LOSSES, REOPENED_SESSIONS};
@@ -49,7 +50,7 @@ pub(super) fn count(scope: &mut Scope<'_, '_>, transition: &Transition, session:
 /// The pause of `job` after `count` losses in a row. Its random part separates the jobs that a robot had together.
 pub(super) fn pause(job: JobId, count: u32) -> Option<Duration> {
     let doublings = count.checked_sub(LOSSES_WITHOUT_PAUSE + 1)?;
-    let longest = PAUSE_FIRST.saturating_mul(2_u32.saturating_pow(doublings)).min(PAUSE_MAX);
+    let longest = doubled(PAUSE_FIRST, doublings, PAUSE_MAX);
     let thousandths = 500 + u32::try_from(random_of(job, count) % 501).unwrap_or_default();
     Some(longest * thousandths / 1_000)
 }

@@ -12,7 +12,7 @@ use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, ResolutionKind, SchedulePlan, Terms,
 };
-use fleet_store::state::tables::{KEY_HOLDING_QUEUES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS};
+use fleet_store::state::tables::{KEY_HOLDING_QUEUES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS, TERMS};
 use fleet_store::state::{jobs, queues, schedules as stored_schedules};
 
 use super::scope::{Halt, Scope};
@@ -31,6 +31,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
         QueueCommand::Submit { submission, terms, kept_records } => accept(scope, submission, terms, *kept_records),
         QueueCommand::Resolve { job, resolution } => resolve(scope, *job, resolution),
         QueueCommand::ResolveAndFree { job, resolution } => resolve_and_free(scope, *job, resolution),
+        QueueCommand::SetKeys(keys) => set_keys(scope, keys),
         QueueCommand::PutLimited { name, rules, is_new, namespaces, holds_keys } => {
             put_limited(scope, name, rules, *is_new, namespaces, *holds_keys)
         }
@@ -188,6 +189,16 @@ pub(super) fn accept(
     Ok(submitted)
 }
 
+fn set_keys(scope: &mut Scope<'_, '_>, keys: &[(JobId, String)]) -> Result<Outcome, Halt> {
+    for (job, key) in keys {
+        let is_new = jobs::job(scope.transaction, *job)?.is_some_and(|row| row.attempt == 0);
+        if let Some(terms) = queues::terms(scope.transaction, *job)?.filter(|terms| is_new && terms.key.is_none()) {
+            scope.transaction.put(&TERMS, job, &Terms { key: Some(key.clone()), ..terms })?;
+        }
+    }
+    Ok(Outcome::Done)
+}
+
 /// Refuses a reference that another job has. A retry takes over the reference of the ended job.
 fn check_reference(scope: &Scope<'_, '_>, submission: &Submission, terms: &Terms) -> Result<(), Halt> {
     let Some(reference) = &terms.reference else { return Ok(()) };
@@ -220,6 +231,9 @@ fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Re
             scope.transaction.put(&RESOLUTIONS, &job, resolution)?;
             if let Some(timeline) = scope.timeline.as_mut().filter(|_| state == JobState::DeadLettered) {
                 timeline.decided_dead_letters += 1;
+            }
+            if resolution.kind == ResolutionKind::Resolved && scope.site.gate >= crate::command::TIME_VERSION {
+                super::retries::stop_attempts_above(scope, job)?;
             }
             Ok(Outcome::Done)
         }

@@ -22,7 +22,9 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules,
     Schedule, SchedulePlan, Timing,
 };
-use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS};
+use fleet_store::state::tables::{
+    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS,
+};
 use fleet_store::state::{events, queues, schedules};
 
 use super::Event;
@@ -85,7 +87,10 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
         ScheduleCommand::Follow { name, follows } => follow(scope, name, *follows),
         ScheduleCommand::ChangeVersion { name, from, spec, definition } => {
             let known = load(scope, name)?;
-            if known.plan.spec.definition != *from || !schedules::follows(scope.transaction, name)? {
+            let changes_only_needs = spec.definition == *from && scope.site.gate >= TIME_VERSION;
+            if known.plan.spec.definition != *from
+                || !(changes_only_needs || schedules::follows(scope.transaction, name)?)
+            {
                 return Err(ManagedObject::Schedule.changed(name).into());
             }
             let plan = SchedulePlan { spec: spec.clone(), ..known.plan.clone() };
@@ -231,6 +236,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<
     index(scope, name, Some(&known), None)?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
     scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
+    scope.transaction.remove(&DROPPED_TIMES, &name.to_owned())?;
     scope.transaction.remove(&STARTED_TICKS, &name.to_owned())?;
     scope.transaction.remove(&FOLLOWING_SCHEDULES, &name.to_owned())?;
     definitions::release(scope, known.plan.spec.definition)?;

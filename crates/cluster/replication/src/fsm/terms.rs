@@ -17,7 +17,7 @@ use fleet_store::{Error, StateRead};
 use super::schedules;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use crate::command::TEAMS_VERSION;
+use crate::command::{TEAMS_VERSION, TIME_VERSION};
 
 /// Writes the terms of a new job, before its first save.
 pub(super) fn begin(scope: &mut Scope<'_, '_>, id: JobId, job: &mut Job, terms: &Terms) -> Result<(), Error> {
@@ -125,11 +125,13 @@ fn change_place(
     }
 }
 
-/// Counts the time for which a robot held the job, and sets its next time limit.
+/// Counts the time for which a robot or worker held the job, and sets its next time limit.
 fn change_limit(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, terms: &Terms) -> Result<(), Error> {
     let known = queues::terms_use(scope.transaction, id)?;
     let mut used = known;
-    used.held_since = job.assignment.map(|assignment| assignment.at);
+    // Members of an earlier release count only the time at robots.
+    let is_at_worker = scope.site.gate >= TIME_VERSION && job.worker_lease().is_some();
+    used.held_since = job.assignment.map(|assignment| assignment.at).or(is_at_worker.then_some(scope.now));
     if let Some(since) = known.held_since.filter(|_| used.held_since != known.held_since) {
         used.ran_ms = used.ran_ms.saturating_add(scope.due_until().0.saturating_sub(since.0));
     }

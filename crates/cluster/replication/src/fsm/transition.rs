@@ -90,6 +90,7 @@ impl Transition {
         match &record.mark {
             JournalMark::Plain
             | JournalMark::Checkpoint
+            | JournalMark::Listens(_)
             | JournalMark::ChildBegun(_)
             | JournalMark::ChildLeft(_)
             | JournalMark::ApprovalAsked(_) => {}

@@ -1,8 +1,14 @@
 //! The bytes of commands and rows about time and patience.
 
-use fleet_core::Timestamp;
-use fleet_replication::command::{Action, PatienceCommand, ScheduleCommand, TimeCommand};
-use fleet_store::record::{CountedTime, Gap, Losses, Patience, SetBack, StartedTicks, Timeline, WrongGuess};
+use fleet_core::{Digest, Timestamp};
+use fleet_replication::command::{
+    Action, GraphCommand, GraphEdit, PatienceCommand, QueueCommand, ScheduleCommand, TimeCommand,
+};
+use fleet_store::record::schedule::DroppedTimes;
+use fleet_store::record::{
+    Content, CountedTime, DeletedEvent, Gap, JournalMark, JournalRecord, Losses, Patience, SetBack, StartedTicks,
+    Timeline, WrongGuess,
+};
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
 use crate::fsm_suite::test_site::{job_id, session};
@@ -11,6 +17,14 @@ use crate::fsm_suite::test_site::{job_id, session};
 fn time_commands_keep_their_bytes() {
     let (early, late) = (Timestamp(300), Timestamp(900));
     let rewind = ScheduleCommand::Rewind { name: "a/b".to_owned(), id: 7, from: Some(late), to: early };
+    let edit = GraphEdit::Delete;
+    let once = GraphCommand::ChangeOnce {
+        after: 7,
+        graph: "a/b/c/d".to_owned(),
+        by: "ann".to_owned(),
+        edit,
+        key: Digest::of(b"key"),
+    };
     let actions = vec![
         ("time-count", Action::Time(TimeCommand::Count { from_ms: 5, added_ms: 6 })),
         ("time-accept-gap", Action::Time(TimeCommand::AcceptGap { to: late, is_proven: true })),
@@ -22,6 +36,8 @@ fn time_commands_keep_their_bytes() {
         ("time-end-longer-leases", Action::Patience(PatienceCommand::EndLongerLeases { changes: 2 })),
         ("time-reopened", Action::Patience(PatienceCommand::Reopened(session(1, 2)))),
         ("time-forget-jobs", Action::ForgetJobs { before: early, jobs: vec![job_id(2)] }),
+        ("time-set-keys", Action::Queue(Box::new(QueueCommand::SetKeys(vec![(job_id(2), "acme".to_owned())])))),
+        ("time-change-once", Action::Graph(Box::new(once))),
         ("time-rewind", Action::Schedule(Box::new(rewind))),
     ];
     check_commands(include_str!("fixtures/time-commands.txt"), actions);
@@ -47,6 +63,10 @@ fn time_rows_keep_their_bytes() {
     started.add(early, Some(late));
 
     check_in(rows, "timeline", &timeline);
+    check_in(rows, "dropped-times", &DroppedTimes(3));
+    check_in(rows, "deleted-event", &DeletedEvent { place: 7, jobs: 4 });
+    let mark = JournalMark::Listens(vec!["done".to_owned()]);
+    check_in(rows, "listens", &JournalRecord { node: None, mark, event: Content::inline("{}") });
     check_in(rows, "counted", &counted);
     check_in(rows, "started-ticks", &started);
     check_in(rows, "patience", &Patience { factor: 2, longest: 5, changes: 3 });

@@ -11,6 +11,9 @@ use super::queue::Rate;
 /// Stands for every namespace or capability.
 pub const ANY: &str = "*";
 
+/// The need of a job that may call any host.
+pub const ANY_HOST: &str = "unknown-hosts";
+
 /// The namespace and the capability of a policy.
 pub type PolicyKey = (String, String);
 
@@ -78,8 +81,11 @@ pub fn applying<'a, Rules>(
 
 /// Whether a job that needs `capabilities` counts for a policy about `capability`.
 pub fn is_needed(capability: &str, capabilities: &[String]) -> bool {
-    capability == ANY
-        || capabilities.iter().any(|need| need == capability || need.split(':').next() == Some(capability))
+    let is_for_host = capability.starts_with("http:");
+    let counts = |need: &String| {
+        need == capability || need.split(':').next() == Some(capability) || (is_for_host && need == ANY_HOST)
+    };
+    capability == ANY || capabilities.iter().any(counts)
 }
 
 #[cfg(test)]

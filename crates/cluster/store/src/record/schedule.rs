@@ -119,6 +119,10 @@ pub struct Backfill {
     pub job: Option<JobId>,
 }
 
+/// The number of times that a cancelled backfill has not started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DroppedTimes(pub u32);
+
 /// When jobs of a schedule start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timing {

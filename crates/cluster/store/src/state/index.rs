@@ -36,9 +36,10 @@ pub fn time_limit(job: &Job, terms: &Terms, used: &TermsUse) -> Option<(Timestam
     let starts_later = job.started_at.is_none() && job.assignment.is_none();
     let start = terms.start_by.filter(|_| starts_later).map(|due| (due, Reason::NotStarted { due }));
     let end = terms.end_by.map(|due| (due, Reason::NotEnded { due }));
-    let run = job.assignment.zip(terms.run_max_ms).map(|(assignment, max_ms)| {
+    let held_since = job.assignment.map(|assignment| assignment.at).or(used.held_since);
+    let run = held_since.zip(terms.run_max_ms).map(|(since, max_ms)| {
         let rest_ms = max_ms.saturating_sub(used.ran_ms);
-        (Timestamp(assignment.at.0.saturating_add(rest_ms)), Reason::RanTooLong { max_ms })
+        (Timestamp(since.0.saturating_add(rest_ms)), Reason::RanTooLong { max_ms })
     });
     [start, end, run].into_iter().flatten().min_by_key(|(due, _)| *due)
 }

@@ -4,7 +4,7 @@ use fleet_core::{JobId, Timestamp};
 
 use super::queue;
 use super::tables::{
-    BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS,
+    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS,
 };
 use crate::record::{Backfill, Schedule};
 use crate::{Error, StateRead};
@@ -29,6 +29,11 @@ pub fn running(state: &impl StateRead, name: &str, limit: usize) -> Result<Vec<J
 /// The latest backfill of the schedule with this name.
 pub fn backfill(state: &impl StateRead, name: &str) -> Result<Option<Backfill>, Error> {
     state.get(&BACKFILLS, &name.to_owned())
+}
+
+/// The number of times that the cancellation of that backfill has dropped.
+pub fn dropped_times(state: &impl StateRead, name: &str) -> Result<u32, Error> {
+    Ok(state.get(&DROPPED_TIMES, &name.to_owned())?.unwrap_or_default().0)
 }
 
 /// Whether the schedule with this name follows the latest release of its workflow.

@@ -8,11 +8,12 @@ use crate::record::graph::{
     Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
 };
 use crate::record::run::RunMark;
+use crate::record::schedule::DroppedTimes;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, CountedTime,
-    DefinitionUse, DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace,
-    FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Losses, Move, NodeRecord, Origin,
-    Outgoing, Parent, Patience, Peer, Policy, PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption,
+    DefinitionUse, DeletedEvent, DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin,
+    EventPlace, FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Losses, Move, NodeRecord,
+    Origin, Outgoing, Parent, Patience, Peer, Policy, PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption,
     RemovedSite, Resolution, Schedule, SeenFile, Serial, Share, Site, SiteRecord, StartedTicks, Subscription, Terms,
     TermsUse, Timeline, TokenRecord, Trigger, TrustRow,
 };
@@ -213,6 +214,18 @@ pub const PATIENCE: StateTable<(), Patience> = StateTable::new(153, "patience");
 pub const LOSSES: StateTable<JobId, Losses> = StateTable::new(154, "losses");
 /// The latest session that a robot has opened after it lost one, by node.
 pub const REOPENED_SESSIONS: StateTable<NodeId, SessionId> = StateTable::new(155, "reopened_sessions");
+/// The times that the cancellation of its latest backfill has dropped, by the name of the schedule.
+pub const DROPPED_TIMES: StateTable<String, DroppedTimes> = StateTable::new(157, "dropped_times");
+/// The latest deleted event, by the group of its type.
+pub const DELETED_EVENTS: StateTable<u64, DeletedEvent> = StateTable::new(158, "deleted_events");
+
+impl Record for DeletedEvent {
+    const NAME: &'static str = "deleted event";
+}
+
+impl Record for DroppedTimes {
+    const NAME: &'static str = "dropped times";
+}
 
 impl Record for Timeline {
     const NAME: &'static str = "timeline";

@@ -361,3 +361,22 @@ pub(super) fn read_timeout_after(place: &Place<'_>, reader: &mut Reader) -> Opti
     fields.finish(what, reader);
     after
 }
+
+/// The first interpreter version in which a lost task does not append its data again.
+const APPENDS_ONCE_SINCE: u32 = 10;
+
+impl Task {
+    /// What happens in version `interpreter` if its robot is lost. No tool can tell whether it has appended the same data before.
+    pub(crate) fn on_lost_in(&self, interpreter: u32) -> OnLost {
+        let TaskKind::Call(Call::Tool(call)) = &self.kind else { return self.on_lost };
+        let appends = match (call.server.as_str(), call.tool.as_str()) {
+            ("files", "append") => true,
+            ("files", "writeCsv") | ("sheet", "write") => {
+                call.arguments.get("append").is_some_and(|value| value != false)
+            }
+            _ => false,
+        };
+        let is_chosen = self.metadata.get("fleet").is_some_and(|fleet| fleet.get("onLost").is_some());
+        if appends && !is_chosen && interpreter >= APPENDS_ONCE_SINCE { OnLost::Fail } else { self.on_lost }
+    }
+}

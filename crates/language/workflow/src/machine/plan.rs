@@ -344,7 +344,7 @@ impl<'a> Builder<'a> {
             export,
             timeout,
             then,
-            on_lost: task.on_lost,
+            on_lost: task.on_lost_in(self.workflow.interpreter),
             extensions: extension::around(self.workflow, &task.kind),
             kind,
             definition: OnceLock::new(),

@@ -95,7 +95,7 @@ fn calls_need_a_capability_and_an_interpreter_version() {
             format!("{{call: grpc, with: {}}}", grpc.replace("https://p.example", "file://")),
             &["file", "http", "http:s.example"],
         ),
-        (format!("{{call: a2a, with: {card}}}"), &["http", "http:c.example"]),
+        (format!("{{call: a2a, with: {card}}}"), &["http", "http:c.example", "unknown-hosts"]),
         ("{call: a2a, with: {method: tasks/list, server: 'https://s.example'}}".into(), &["http", "http:s.example"]),
         (
             "{call: mcp, with: {method: tools/list, transport: {http: {endpoint: 'https://t.example/mcp'}}}}".into(),

@@ -32,10 +32,10 @@ fn external_function_is_read_once_per_job() {
 #[test]
 fn functions_with_a_url_need_the_http_capability() {
     for (endpoint, needs) in [
-        ("http://h.example/c", &["http", "http:h.example"][..]),
-        ("${ .catalog }", &["file", "http"]),
-        ("file:///srv/c", &["file"]),
-        ("FILE:///srv/c", &["file", "http"]),
+        ("http://h.example/c", &["http", "http:h.example", "unknown-hosts"][..]),
+        ("${ .catalog }", &["file", "http", "unknown-hosts"]),
+        ("file:///srv/c", &["file", "unknown-hosts"]),
+        ("FILE:///srv/c", &["file", "http", "unknown-hosts"]),
     ] {
         let compiled = with_components(
             "- a: {call: 'double:1.0.0@ours'}",

@@ -57,6 +57,9 @@ pub(crate) enum SchedulerMessage {
     Fired { more: bool },
     DeleteMore,
     Submit { submission: Box<Submission>, reply: oneshot::Sender<Result<Outcome, fleet_core::Error>> },
+    KeysSet { term: LeaderTerm, jobs: Vec<JobId>, done: Vec<JobId> },
+    Reserve(Vec<JobId>, RpcReplyPort<Option<JobId>>),
+    EndReservation(JobId),
     Explain(JobId, RpcReplyPort<Option<String>>),
     Observe(RpcReplyPort<SchedulerObservation>),
 }
@@ -194,9 +197,26 @@ impl SchedulerState {
             SchedulerMessage::Explain(job, reply) => {
                 let _ = reply.send(self.explain(job)?);
             }
+            SchedulerMessage::Reserve(candidates, reply) => self.reserve(&candidates, reply)?,
+            SchedulerMessage::EndReservation(job) => self.end_reservation(job)?,
             message => self.lead(myself, message, now)?,
         }
         Ok(())
+    }
+
+    /// Replies with the job that a worker may claim. Without a reply, the caller learns that this node does not lead.
+    fn reserve(&mut self, candidates: &[JobId], reply: RpcReplyPort<Option<JobId>>) -> Result<(), Error> {
+        let Some(leader_state) = &mut self.leader_state else { return Ok(()) };
+        let job = leader_state.reserve(&self.arguments.group.reader()?, candidates, self.arguments.clock.now())?;
+        match (reply.send(job), job) {
+            (Err(_), Some(job)) => self.end_reservation(job),
+            _ => Ok(()),
+        }
+    }
+
+    fn end_reservation(&mut self, job: JobId) -> Result<(), Error> {
+        let Some(leader_state) = &mut self.leader_state else { return Ok(()) };
+        leader_state.end_reservation(&self.arguments.group.reader()?, job, self.arguments.clock.now())
     }
 
     /// Whether robots should connect to this node.
@@ -252,11 +272,13 @@ impl SchedulerState {
                 self.tick(myself)?;
                 self.delete_old(myself, now)?;
                 self.run_schedules()?;
+                self.set_keys(myself);
                 commands
             }
-            SchedulerMessage::Load | SchedulerMessage::Applied { .. } | SchedulerMessage::Missed => {
-                self.read(myself, message, now)?
-            }
+            SchedulerMessage::Load
+            | SchedulerMessage::Applied { .. }
+            | SchedulerMessage::Missed
+            | SchedulerMessage::KeysSet { .. } => self.read(myself, message, now)?,
             SchedulerMessage::Takeover { term, latest: Some(latest) } if term == current => {
                 leader_state.sessions.takeover_known(latest.max(self.renewed_until.unwrap_or_default()));
                 Vec::new()
@@ -338,9 +360,14 @@ impl SchedulerState {
         match message {
             SchedulerMessage::Applied { entry, permit } => {
                 for event in &entry.events {
-                    commands.extend(leader_state.applied(now, &reader, event)?);
+                    commands.extend(leader_state.applied((now, self.arguments.clock.now()), &reader, event)?);
                 }
                 drop(permit);
+            }
+            SchedulerMessage::KeysSet { term, jobs, done } => {
+                if term == leader_state.sessions.term() {
+                    leader_state.keys_set(&reader, &jobs, &done)?;
+                }
             }
             SchedulerMessage::Missed => {
                 commands = leader_state.catch_up(now, &reader)?;
@@ -352,6 +379,7 @@ impl SchedulerState {
                 }
             }
         }
+        leader_state.find_leases(&reader, self.arguments.clock.now())?;
         Ok(commands)
     }
 

@@ -1,7 +1,9 @@
 //! State of the scheduler during one leadership: sessions, queue, stops and pending proposals. It reads the applied
 //! state and sends nothing; the actor executes its decisions.
 
+mod keyless;
 mod queued_jobs;
+mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,12 +11,14 @@ use std::time::Duration;
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
-use fleet_replication::command::{PatienceCommand, interpreter_of};
+use fleet_replication::command::{PatienceCommand, TIME_VERSION, interpreter_of};
 use fleet_replication::fsm::Event;
 use fleet_store::StateReader;
 use fleet_store::record::{Assignment, Job, JobState, NodeStanding, Patience, StopCause};
 use fleet_store::state::{jobs, members, queue, time};
 
+use self::keyless::Keyless;
+use self::workers::Workers;
 use super::schedules::ScheduleTasks;
 use crate::Error;
 use crate::decisions::placement::{INTERPRETER_CAPABILITY, PlannedAssignment};
@@ -35,6 +39,8 @@ pub struct LeaderState {
     queue: Queue,
     /// The rules of queues about starts, and the jobs that count for them.
     quotas: Quotas,
+    workers: Workers,
+    pub(super) keyless: Keyless,
     /// Where to continue loading queued jobs; `None` when all are loaded.
     load_from: Option<Option<queue::QueuePlace>>,
     stops: BTreeMap<JobId, StopCause>,
@@ -53,6 +59,8 @@ pub struct LeaderState {
     is_held: bool,
     /// Nodes with a pending proposal that they have reconciled.
     reconciling: BTreeSet<NodeId>,
+    /// Whether the starts under earlier leaders were counted for the rates of queues.
+    knows_earlier_starts: bool,
     /// Whether a proposal to fire timers is pending.
     is_firing: bool,
     /// When the next timer is due; `None` if it must be read again.
@@ -77,6 +85,8 @@ impl LeaderState {
             sessions: LeaderSessions::new(term, timing, claims).with_patience(patience),
             queue: Queue::default(),
             quotas: Quotas::default(),
+            workers: Workers::default(),
+            keyless: Keyless::default(),
             load_from: Some(None),
             stops,
             proposing: BTreeMap::new(),
@@ -88,6 +98,7 @@ impl LeaderState {
             is_held: false,
             reconciling: BTreeSet::new(),
             is_firing: false,
+            knows_earlier_starts: false,
             timer_next: None,
             delete_after: BootInstant::default(),
             schedules: ScheduleTasks::default(),
@@ -130,6 +141,7 @@ impl LeaderState {
             }
         }
         self.proposing = proposing;
+        self.workers.is_complete = false;
         self.queue = Queue::default();
         self.load_from = Some(None);
         self.timer_next = None;
@@ -145,6 +157,7 @@ impl LeaderState {
         self.node_standings = nodes.into_iter().map(|node| (node.id, node.standing)).collect();
         let site = jobs::site(reader).map_err(Error::store("read the site"))?;
         self.is_held = site.hold.is_some();
+        self.keyless.can_get_keys = site.gate >= TIME_VERSION;
         self.interpreter = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(site.gate));
         self.takes_large_data = interpreter_of(site.gate) >= LARGE_DATA_SINCE;
         Ok(())
@@ -174,7 +187,7 @@ impl LeaderState {
     /// Processes an applied change.
     pub fn applied(
         &mut self,
-        now: BootInstant,
+        (now, wall_now): (BootInstant, Timestamp),
         reader: &StateReader,
         event: &Event,
     ) -> Result<Vec<LeaderCommand>, Error> {
@@ -192,6 +205,10 @@ impl LeaderState {
                 }
                 if *to == JobState::Queued {
                     self.enqueue(reader, *job)?;
+                }
+                let is_claim = *from == Some(JobState::Queued) && *to == JobState::Waiting;
+                if is_claim || self.workers.has(*job) {
+                    return self.follow_lease(reader, *job, wall_now).map(|()| Vec::new());
                 }
                 match assignment {
                     Some(assignment) if self.sessions.claim(*job).is_none() => {
@@ -281,6 +298,12 @@ impl LeaderState {
                 self.proposing.remove(job);
             }
         }
+    }
+
+    /// The task for the keys of `jobs` has ended. Those that are `done` are queued now, and the others wait again.
+    pub fn keys_set(&mut self, reader: &StateReader, jobs: &[JobId], done: &[JobId]) -> Result<(), Error> {
+        self.keyless.end_batch(done);
+        jobs.iter().try_for_each(|job| self.enqueue(reader, *job))
     }
 
     /// Whether the applied state must be read: there are jobs to check, or the timers may have changed.

@@ -37,8 +37,9 @@ pub(super) fn command(
 }
 
 /// A backfill for clients.
-pub(super) fn message(backfill: &Backfill) -> v1::Backfill {
+pub(super) fn message(backfill: &Backfill, dropped: u32) -> v1::Backfill {
     v1::Backfill {
+        dropped,
         started: backfill.started,
         waiting: u32::try_from(backfill.waiting.len()).unwrap_or(u32::MAX),
         next_ms: backfill.waiting.first().map_or(0, |time| time.0),

@@ -12,8 +12,9 @@ use fleet_core::limits::SCHEDULES_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_node::JobRequest;
 use fleet_node::catalog::{WorkflowRow, latest, order};
-use fleet_replication::command::{Action, ScheduleCommand, TEAMS_VERSION};
-use fleet_site_access::{check_gate, read_failed};
+use fleet_node::decisions::routing::fit_to_site;
+use fleet_replication::command::{Action, ScheduleCommand, TEAMS_VERSION, TIME_VERSION};
+use fleet_site_access::{check_gate, gate, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, JobPrincipal, Schedule, SchedulePlan, WorkflowName};
 use fleet_store::state::schedules;
@@ -34,6 +35,15 @@ pub(super) fn newer<'a>(rows: &'a [WorkflowRow], workflow: &WorkflowName) -> Opt
     latest(versions(rows, workflow)).map(|row| &row.name).filter(|name| order(name, workflow).is_lt())
 }
 
+/// Why `workflow` cannot be followed, if `rows` have no version of it.
+pub(super) fn missing(rows: &[WorkflowRow], workflow: &WorkflowName) -> Option<String> {
+    versions(rows, workflow).is_empty().then(|| not_deployed(workflow).message)
+}
+
+fn not_deployed(workflow: &WorkflowName) -> Error {
+    refused(format!("{}/{} is not deployed, so it has no latest release", workflow.namespace, workflow.name))
+}
+
 fn refused(message: String) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
 }
@@ -46,7 +56,7 @@ fn is_lasting(error: &Error) -> bool {
 /// Updates the schedules whenever this node leads. Ends with the service, which it does not keep alive.
 async fn run(shared: Weak<Shared>) {
     let Some(mut changes) = shared.upgrade().map(|shared| shared.catalogs.catalog().changes()) else { return };
-    // The term in which the schedules were compared with the present catalog.
+    // The term in which the schedules were compared with the present catalog, and whether all nodes were upgraded then.
     let mut compared = None;
     loop {
         tokio::select! {
@@ -57,12 +67,15 @@ async fn run(shared: Weak<Shared>) {
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
         let Some(service) = shared.upgrade().map(FleetService::without_sender) else { return };
-        let term = service.site.group().serving_term();
-        if term.is_none() || term == compared {
+        let Some(term) = service.site.group().serving_term() else { continue };
+        // The gate never falls, so an idle leader need not read it again.
+        let is_upgraded = compared == Some((term, true))
+            || service.site.reader().and_then(|state| gate(&state)).is_ok_and(|gate| gate >= TIME_VERSION);
+        if compared == Some((term, is_upgraded)) {
             continue;
         }
-        match service.update_followers().await {
-            Ok(()) => compared = term,
+        match service.update_followers().await.and(service.update_needs().await) {
+            Ok(()) => compared = Some((term, is_upgraded)),
             Err(error) => {
                 let error = fleet_core::error::chain(&error);
                 tracing::warn!(%error, "cannot give schedules the latest release of their workflow");
@@ -172,11 +185,8 @@ impl FleetService {
     /// A job of the latest release among `rows`, with the principal of `plan`. `None` if `plan` runs that release.
     async fn latest_job(&self, rows: &[WorkflowRow], plan: &SchedulePlan) -> Result<Option<JobRequest>, Error> {
         let workflow = &plan.spec.workflow;
-        let not_deployed = || {
-            refused(format!("{}/{} is not deployed, so it has no latest release", workflow.namespace, workflow.name))
-        };
-        let row = latest(versions(rows, workflow)).ok_or_else(not_deployed)?;
-        let file = self.catalogs.catalog().file(&row.name)?.ok_or_else(not_deployed)?;
+        let row = latest(versions(rows, workflow)).ok_or_else(|| not_deployed(workflow))?;
+        let file = self.catalogs.catalog().file(&row.name)?.ok_or_else(|| not_deployed(workflow))?;
         if plan.spec.mandate().is_some() || !self.intake.targets(file.clone()).await?.functions.is_empty() {
             return Err(refused("a schedule cannot follow the releases of a playbook".to_owned()));
         }
@@ -185,6 +195,7 @@ impl FleetService {
             return Err(refused(format!("{} runs at site {site}", row.name)));
         }
         job.spec.principal = Some(JobPrincipal { name: plan.spec.principal_name(), may_use_secrets: row.is_trusted });
+        fit_to_site(&mut job.spec, gate(&self.site.reader()?)?);
         Ok(Some(job).filter(|job| job.spec.definition != plan.spec.definition))
     }
 }

@@ -51,10 +51,13 @@ impl FleetService {
         let follow_latest = Some(schedules::follows(reader, &name).map_err(read_failed)?);
         let newer = following::newer(rows, &schedule.plan.spec.workflow);
         let trigger = triggers::trigger(reader, &name).map_err(read_failed)?;
+        let dropped = schedules::dropped_times(reader, &name).map_err(read_failed)?;
+        let follow_error =
+            following::missing(rows, &schedule.plan.spec.workflow).filter(|_| follow_latest == Some(true));
         Ok(v1::Schedule {
             of_trigger: trigger.is_some_and(|trigger| trigger.schedule == Some(schedule.id)),
             newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
-            follow_error: String::new(),
+            follow_error: follow_error.unwrap_or_default(),
             last_job_id,
             last_result,
             plan: Some(v1::SchedulePlan { follow_latest, ..plan::message(&schedule.plan) }),
@@ -71,7 +74,9 @@ impl FleetService {
             missed: schedule.counts.missed,
             running: running.iter().map(|job| job.as_bytes().to_vec()).collect(),
             site: self.site.name().to_owned(),
-            backfill: schedules::backfill(reader, &name).map_err(read_failed)?.as_ref().map(backfill::message),
+            backfill: schedules::backfill(reader, &name)
+                .map_err(read_failed)?
+                .map(|known| backfill::message(&known, dropped)),
             name,
         })
     }

@@ -6,14 +6,15 @@
 //! Invariant: at most one job of a schedule's backfills has not ended.
 
 use fleet_core::{JobId, Timestamp};
+use fleet_store::record::schedule::DroppedTimes;
 use fleet_store::record::{Backfill, OccurrenceResult, Overlap};
 use fleet_store::state::schedules;
-use fleet_store::state::tables::{BACKFILLS, SCHEDULED_JOBS};
+use fleet_store::state::tables::{BACKFILLS, DROPPED_TIMES, SCHEDULED_JOBS};
 use fleet_store::{Error, StateRead};
 
 use super::starting::{Cause, Start, accept_or_note, note};
 use super::{check_room, load, save};
-use crate::command::{ManagedObject, Outcome};
+use crate::command::{ManagedObject, Outcome, TIME_VERSION};
 use crate::fsm::scope::{Halt, Scope};
 
 /// Stores the backfill `id` of a schedule, and starts its first job if it can.
@@ -25,6 +26,7 @@ pub(super) fn begin(scope: &mut Scope<'_, '_>, name: &str, id: u128, times: &[Ti
         known => known.and_then(|known| known.job),
     };
     check_room(scope, 1)?;
+    scope.transaction.remove(&DROPPED_TIMES, &name.to_owned())?;
     scope.transaction.put(&BACKFILLS, &name.to_owned(), &Backfill { id, waiting: times.to_vec(), started: 0, job })?;
     advance(scope, name)?;
     Ok(Outcome::Done)
@@ -34,6 +36,10 @@ pub(super) fn begin(scope: &mut Scope<'_, '_>, name: &str, id: u128, times: &[Ti
 pub(super) fn cancel(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
     load(scope, name)?;
     let Some(known) = unfinished(scope, name)? else { return Ok(Outcome::Unchanged) };
+    if scope.site.gate >= TIME_VERSION {
+        let dropped = DroppedTimes(u32::try_from(known.waiting.len()).unwrap_or(u32::MAX));
+        scope.transaction.put(&DROPPED_TIMES, &name.to_owned(), &dropped)?;
+    }
     scope.transaction.put(&BACKFILLS, &name.to_owned(), &Backfill { waiting: Vec::new(), ..known })?;
     Ok(Outcome::Done)
 }

@@ -1,13 +1,13 @@
 //! Which queued jobs start: the leader's queue, the rules of queues, and the placement.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::command::Submission;
 use fleet_store::StateReader;
-use fleet_store::record::{DEFAULT_QUEUE, Job, JobSpec, JobState, NodeStanding, Reason};
+use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, Job, JobSpec, JobState, NodeStanding, Reason};
 use fleet_store::state::{access, jobs, pause, queue, queues};
 
 use super::{LOAD_PAGE, LeaderState};
@@ -22,6 +22,8 @@ use crate::decisions::quotas::{Quotas, StartRule};
 
 /// Most assignments proposed at once.
 const ASSIGNMENTS_MAX: usize = 512;
+/// Most jobs of a queue in one state whose starts a new leader reads.
+const EARLIER_STARTS_MAX: usize = 2_000;
 
 impl LeaderState {
     pub(super) fn read_policies(&mut self, reader: &StateReader) -> Result<(), Error> {
@@ -37,6 +39,9 @@ impl LeaderState {
         let all = queues::all(reader).map_err(Error::store("read the queues"))?;
         let names: Vec<String> = all.iter().map(|(name, _)| name.clone()).collect();
         self.quotas.set_rules(all);
+        if !std::mem::replace(&mut self.knows_earlier_starts, true) {
+            self.count_earlier_starts(reader).map_err(Error::store("read the jobs of a queue"))?;
+        }
         for name in names {
             let holds_keys = queues::holds_keys(reader, &name).map_err(Error::store("read the queues"))?;
             if self.quotas.hold_keys(&name, holds_keys) {
@@ -46,6 +51,22 @@ impl LeaderState {
             }
         }
         if self.quotas.is_empty() { Ok(()) } else { self.count_held(reader) }
+    }
+
+    /// Counts the starts of the newest jobs without a robot, so that a change of the leader does not reset a rate.
+    fn count_earlier_starts(&mut self, reader: &StateReader) -> Result<(), fleet_store::Error> {
+        for (queue, rate) in self.quotas.rates() {
+            let limit = EARLIER_STARTS_MAX.min(rate.count as usize);
+            let mut starts = Vec::new();
+            for state in JobState::ALL.into_iter().filter(|state| !state.has_holder()) {
+                for (_, job) in queues::jobs_in(reader, &queue, state, None, limit)? {
+                    starts.extend(jobs::job(reader, job)?.and_then(|row| row.started_at));
+                }
+            }
+            starts.sort_unstable();
+            starts.into_iter().for_each(|at| self.quotas.started_earlier(&queue, at));
+        }
+        Ok(())
     }
 
     /// Counts a started job without a robot for its key, if its queue holds keys.
@@ -59,18 +80,19 @@ impl LeaderState {
         Ok(())
     }
 
-    /// Counts exactly the jobs that robots have, or are about to get.
+    /// Counts exactly the jobs that robots and workers have, or are about to get.
     fn count_held(&mut self, reader: &StateReader) -> Result<(), Error> {
-        let (sessions, proposing) = (&self.sessions, &self.proposing);
-        self.quotas.retain(|job| sessions.claim(job).is_some() || proposing.contains_key(&job));
+        let kept: BTreeSet<JobId> = self.proposing.keys().copied().chain(self.workers.jobs()).collect();
+        let sessions = &self.sessions;
+        self.quotas.retain(|job| sessions.claim(job).is_some() || kept.contains(&job));
         // In the order of their assignments, because rates depend on the times.
         let mut held: Vec<(Fence, JobId)> = sessions.claims().map(|(job, claim)| (claim.fence, job)).collect();
         held.sort_unstable();
-        let held: Vec<JobId> = held.into_iter().map(|(_, job)| job).chain(self.proposing.keys().copied()).collect();
+        let held: Vec<JobId> = held.into_iter().map(|(_, job)| job).chain(kept).collect();
         held.into_iter().try_for_each(|job| self.count(reader, job))
     }
 
-    /// Counts a job that a robot has, or is about to get, for the rules of its queue.
+    /// Counts a job that a robot or worker has, or is about to get, for the rules of its queue.
     pub(super) fn count(&mut self, reader: &StateReader, job: JobId) -> Result<(), Error> {
         if self.quotas.is_empty() || self.quotas.counts(job) {
             return Ok(());
@@ -110,7 +132,10 @@ impl LeaderState {
         let Some(row) = read_waiting(reader, job)? else { return Ok(()) };
         if let Some((class, queued)) = describe(reader, job, &row)? {
             self.queue.remove(job);
-            self.queue.insert(&class, row.number, queued);
+            let lacks_key = class.is_first && queued.key.is_none() && self.quotas.has_key(&class.queue);
+            if !(lacks_key && is_of_schedule(reader, job)? && self.keyless.keep(row.number, job)) {
+                self.queue.insert(&class, row.number, queued);
+            }
         }
         Ok(())
     }
@@ -198,7 +223,8 @@ impl LeaderState {
         // A job that is being assigned counts itself.
         let rule = self.quotas.rule_against(&class, &queued, now).filter(|_| !self.proposing.contains_key(&job));
         // A limit ends by itself, but a missing robot does not.
-        let is_busy = matches!(reason, UnplacedReason::Full | UnplacedReason::Next);
+        let is_busy = matches!(reason, UnplacedReason::Full | UnplacedReason::Next)
+            || class.needs.tags.iter().any(|tag| tag == EXTERNAL_TAG);
         Ok(Some(match rule {
             Some(rule)
                 if is_busy || matches!(rule, StartRule::Paused | StartRule::Policy(_) | StartRule::Maintenance(_)) =>
@@ -229,6 +255,11 @@ fn resting_jobs(reader: &StateReader, queue: &str) -> Result<Vec<JobId>, fleet_s
     Ok(resting)
 }
 
+fn is_of_schedule(reader: &StateReader, job: JobId) -> Result<bool, Error> {
+    let terms = queues::terms(reader, job).map_err(Error::store("read a job"))?;
+    Ok(terms.is_some_and(|terms| terms.schedule.is_some()))
+}
+
 /// The row of `job` if it waits for a robot. A job that waits for a time changes when its timer fires.
 fn read_waiting(reader: &StateReader, job: JobId) -> Result<Option<Job>, Error> {
     let row = jobs::job(reader, job).map_err(Error::store("read a job"))?;
@@ -239,7 +270,7 @@ fn read_waiting(reader: &StateReader, job: JobId) -> Result<Option<Job>, Error> 
 fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(ClassKey, QueuedJob)>, Error> {
     let Some(spec) = jobs::spec(reader, job).map_err(Error::store("read a job"))? else { return Ok(None) };
     let terms = queues::terms(reader, job).map_err(Error::store("read a job"))?;
-    let is_first = row.attempt == u32::from(row.assignment.is_some());
+    let is_first = row.attempt == u32::from(row.assignment.is_some() || row.worker_lease().is_some());
     let is_start =
         is_first || (terms.is_some() && jobs::is_retried(reader, job, row).map_err(Error::store("read a job"))?);
     let is_exempt = pause::is_exempt(reader, job, &spec).map_err(Error::store("read a job"))?;

@@ -1,0 +1,52 @@
+//! Gives the schedules of earlier releases the need `unknown-hosts`, so that the policies for hosts apply to their jobs.
+
+use fleet_core::Error;
+use fleet_core::limits::SCHEDULES_MAX;
+use fleet_replication::command::{Action, ScheduleCommand, TIME_VERSION};
+use fleet_site_access::{gate, read_failed};
+use fleet_store::record::JobSpec;
+use fleet_store::state::{jobs, schedules};
+use fleet_workflow::ANY_HOST_WORD;
+
+use super::job_request;
+use crate::contents::Contents;
+use crate::fleet::FleetService;
+
+fn needs(spec: &JobSpec, need: &str) -> bool {
+    spec.capabilities.iter().any(|word| word == need)
+}
+
+impl FleetService {
+    /// Updates all schedules, once every node knows that need.
+    pub(super) async fn update_needs(&self) -> Result<(), Error> {
+        if gate(&self.site.reader()?)? < TIME_VERSION {
+            return Ok(());
+        }
+        let all = schedules::list(&self.site.reader()?, None, SCHEDULES_MAX as usize).map_err(read_failed)?;
+        let mut result = Ok(());
+        for (name, schedule) in all {
+            let spec = schedule.plan.spec;
+            if needs(&spec, "http") && !needs(&spec, ANY_HOST_WORD) {
+                // The error of one schedule does not delay the others.
+                result = result.and(self.update_needs_of(name, spec).await);
+            }
+        }
+        result
+    }
+
+    async fn update_needs_of(&self, name: String, mut spec: JobSpec) -> Result<(), Error> {
+        let from = spec.definition;
+        let Some(definition) = jobs::definition(&self.site.reader()?, from).map_err(read_failed)? else {
+            return Ok(());
+        };
+        let file = Contents::new(self.site.clone()).read(definition.clone()).await?;
+        if !needs(&self.intake.take(job_request(file)).await?.spec, ANY_HOST_WORD) {
+            return Ok(());
+        }
+
+        spec.capabilities.push(ANY_HOST_WORD.to_owned());
+        spec.capabilities.sort();
+        let command = ScheduleCommand::ChangeVersion { name, from, spec, definition };
+        self.site.propose(Action::Schedule(Box::new(command))).await.map(drop)
+    }
+}
