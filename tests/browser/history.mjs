@@ -99,6 +99,8 @@ await scenario('a failed job continues with a corrected version and input', {}, 
   await person.find('checkbox', `Select ${other}`).check();
   await person.click('button', 'Run again');
   await person.find('textbox', /^Workflow version/).fill('latest');
+  await person.click('button', 'Run the jobs again');
+  await person.sees('because the settings have changed');
   await person.click('button', 'Update the preview');
   await person.sees('shop/settle:1.0.1');
   assert.equal((await api.get(`/jobs/${other}`)).resolution, null, 'a preview changes nothing');

@@ -9,7 +9,7 @@ use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::raw::metric;
-use crate::harness::tool::Operator;
+use crate::harness::tool::{Operator, send, text, words};
 use crate::harness::wait::until;
 
 /// Time limit for a change to reach the other nodes of a site, on a busy machine.
@@ -180,4 +180,41 @@ async fn separated_sites_merge_their_workflow_changes() {
         until_versions(&cluster, index, &["4.0.0", "3.0.0", "2.0.0"], CATCH_UP_BOUND).await;
         until_gauge(&cluster, index, "fleet_catalog_deletions", |count| count == 1.0).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn name_means_the_first_version_for_a_repeat_and_never_a_deleted_one() {
+    let mut cluster = Cluster::start("catalog-names", 3, 2).await;
+    let leader = cluster.leader(&[0, 1, 2]).await;
+    let (away, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let client = cluster.client_of(&[other]);
+    let operator = Operator::at(cluster.nodes[away].endpoint());
+    let answer = async |flags: &[&str]| {
+        operator.json(&[&["submit", "shop/count", "--wait"], flags].concat()).await["answer"].take()
+    };
+    let add = async || {
+        operator.json(&words("queue add default --workflow shop/count --data {} --idempotency-key item")).await
+    };
+
+    deploy(&client, "1.0.0", 1).await.expect("it is deployed");
+    assert_eq!(answer(&["--idempotency-key", "first"]).await, 1);
+    let item = add().await;
+    deploy(&client, "2.0.0", 2).await.expect("it is deployed");
+    assert_eq!([answer(&["--idempotency-key", "first"]).await, answer(&[]).await], [1, 2]);
+    assert_eq!(add().await, item);
+
+    let port = cluster.nodes[other].http_port;
+    let body = r#"{"workflow": "shop/count", "idempotencyKey": "first", "input": {"other": true}}"#;
+    let (status, conflict) = send(port, "POST", "/api/v1/jobs", &[], body).await;
+    assert!(status == 409 && text(&conflict["detail"]).contains(&text(&conflict["jobId"])), "{conflict}");
+    assert!(conflict["jobId"].is_string(), "{conflict}");
+
+    cluster.nodes[away].kill();
+    delete(&client, "2.0.0").await;
+    cluster.start_node(away);
+    assert_eq!(answer(&[]).await, 1);
+
+    delete(&client, "1.0.0").await;
+    assert_eq!(answer(&["--idempotency-key", "first"]).await, 1);
+    assert_eq!(operator.run(&words("submit shop/count")).await.code, Some(3));
 }

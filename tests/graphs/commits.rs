@@ -140,8 +140,10 @@ async fn jobs_lose_no_change_and_can_restore_a_value() {
     let add = |id: &str, parent: &Value| json!({ "operation": "commit", "parentRef": parent, "mutations": [node(id)] });
 
     output_of(&client, start(add("valve", &first)).await).await;
-    let late = until_state(&client, start(add("tank", &first)).await, "failed").await;
-    assert!(String::from_utf8_lossy(&late.error).contains("COMMIT_CONFLICT"), "{late:?}");
+    for id in ["tank", "valve"] {
+        let late = until_state(&client, start(add(id, &first)).await, "failed").await;
+        assert!(String::from_utf8_lossy(&late.error).contains("COMMIT_CONFLICT"), "{late:?}");
+    }
     let newest = output_of(&client, start(json!({ "operation": "get-newest" })).await).await;
     output_of(&client, start(add("tank", &newest["commit_id"])).await).await;
     for id in ["valve", "tank"] {
@@ -154,6 +156,9 @@ async fn jobs_lose_no_change_and_can_restore_a_value() {
         let pump = graph(&operator, "query node pump", &Value::Null).await.json(0);
         assert_eq!(pump["nodes"][0]["labels"], json!([state]));
     }
+
+    let misspelled = start(json!({ "operation": "commit", "mutations": [edge("pump", "vlave")] })).await;
+    assert!(output_of(&client, misspelled).await["warnings"].to_string().contains("`vlave`"));
 
     let on_first = format!("commit - --parent-ref {}", text(&first));
     let notes = graph(&operator, &on_first, &json!([edge("pump", "tnak")])).await.json(0)["diagnostics"].to_string();

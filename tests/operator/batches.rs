@@ -60,7 +60,7 @@ async fn bad_rows_are_named_and_can_be_corrected() {
         assert_eq!(output_of(&cluster.client(), &text(&job["jobId"])).await["amount"].as_f64(), Some(amount));
     }
     let known = add("", b"invoice,amount\nA,1\n").await;
-    assert!(known.stdout.contains("1 already in the queue") && known.stderr.contains("--free-reference"), "{known:?}");
+    assert!(known.stdout.contains("1 already in the queue") && known.stderr.contains("has other data"), "{known:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

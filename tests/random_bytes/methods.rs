@@ -164,7 +164,8 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetControlQueue => v1::ControlQueueRequest { name: text("noise"), action: 1 }.encode_to_vec(),
         Method::FleetAddJobs => {
             let items = vec![v1::JobItem { job_id: id(), input: b"{}".to_vec(), ..Default::default() }];
-            v1::AddJobsRequest { queue: text("noise"), workflow: workflows::set_only(), items }.encode_to_vec()
+            v1::AddJobsRequest { queue: text("noise"), workflow: workflows::set_only(), items, ..Default::default() }
+                .encode_to_vec()
         }
         Method::FleetChangeJobs | Method::FleetCorrectJobs | Method::FleetPreviewRetries => {
             let filter = v1::JobFilter { workflow: text("noise/none"), ..Default::default() };
@@ -274,7 +275,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             v1::ListWorkflowsRequest { namespace, page, limit: 7, with_files: true }.encode_to_vec()
         }
         Method::CatalogGetWorkflow => {
-            v1::GetWorkflowRequest { namespace: text("a"), name: text("b"), version: text("") }.encode_to_vec()
+            v1::GetWorkflowRequest { namespace: text("a"), name: text("b"), ..Default::default() }.encode_to_vec()
         }
         Method::CatalogCheckFiles => v1::CheckFilesRequest { files: vec![workflows::set_only()] }.encode_to_vec(),
         Method::CatalogDeleteWorkflow => {

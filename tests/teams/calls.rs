@@ -172,7 +172,7 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
         }),
         Method::FleetListTicks => foreign(&v1::ListTicksRequest { schedule: name, ..Default::default() }),
         Method::CatalogDeploy => foreign(&v1::DeployRequest { files: vec![workflow] }),
-        Method::CatalogGetWorkflow => foreign(&v1::GetWorkflowRequest { namespace, name, version }),
+        Method::CatalogGetWorkflow => foreign(&v1::GetWorkflowRequest { namespace, name, version, confirmed: false }),
         Method::CatalogDeleteWorkflow => foreign(&v1::DeleteWorkflowRequest { namespace, name, version }),
         _ => return None,
     }])

@@ -23,11 +23,12 @@
 //!
 //! Decisions are pure: `replica` computes changes, `exchange` the messages between two replicas. `handle` applies
 //! changes to the store, `comparison` compares with another replica step by step, `driver` syncs the nodes of a site,
-//! `site_sync` the sites.
+//! `site_sync` the sites. `freshness` compares on request.
 
 mod comparison;
 mod driver;
 mod exchange;
+mod freshness;
 mod handle;
 #[cfg(test)]
 mod handle_tests;
@@ -44,6 +45,7 @@ mod version;
 
 pub use comparison::{Comparison, ComparisonStep};
 pub use driver::{CatalogPeers, SyncPolicy, run};
+pub use freshness::{CatalogWitnesses, Freshness};
 pub use handle::{Catalog, Deployed, WorkflowRow, latest, order};
 pub use row::{NoSignatureVerifier, SignatureVerifier, signed_bytes};
 pub use site_sync::SiteCatalogSync;

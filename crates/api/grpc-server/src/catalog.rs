@@ -84,6 +84,8 @@ impl CatalogService {
             }
         }
         let deployed = self.catalog.deploy(files).await?;
+        // The leader resolves names, so it needs the new versions before the next request of the caller.
+        self.fleet.workflows.freshness().attempt().await;
         let rows = self.catalog.workflows(None);
         let names: Vec<WorkflowName> = deployed.iter().map(|one| one.name.clone()).collect();
         let pinned = self.fleet.pinned_schedules(&rows, &names)?;
@@ -159,6 +161,7 @@ impl CatalogService {
             self.fleet.check_replacement(&name.namespace, &file).await?;
         }
         self.catalog.delete(name).await?;
+        self.fleet.workflows.freshness().attempt().await;
         Ok(v1::DeleteWorkflowResponse {})
     }
 
@@ -240,6 +243,12 @@ impl CatalogApi for CatalogService {
     }
 
     async fn get_workflow(&self, request: Request<v1::GetWorkflowRequest>) -> Result<Response<v1::Workflow>, Status> {
+        let freshness = self.fleet.workflows.freshness();
+        match request.get_ref().confirmed {
+            true => freshness.require().await.map_err(|error| status_of(&error))?,
+            // Clients of earlier releases pass the file on to jobs.
+            false => freshness.attempt().await,
+        }
         done(self.get_here(&request.into_inner()))
     }
 

@@ -4,6 +4,7 @@ mod approvals;
 pub(crate) mod bulk;
 mod jobs;
 mod leases;
+mod names;
 mod pause;
 mod playbooks;
 mod principals;
@@ -23,7 +24,7 @@ use std::time::Duration;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock, site_clock};
 use fleet_http_server::{Base, FactsSource, HealthStatus};
-use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
+use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs, Workflows};
 use fleet_membership::Membership;
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
@@ -97,6 +98,7 @@ pub(crate) struct Shared {
     health: Arc<dyn FactsSource>,
     other_sites: SiteLinks,
     catalogs: SiteCatalogSync,
+    pub(crate) workflows: Workflows,
     others: OtherSites,
     restart: tokio_watch::Sender<bool>,
     log_ins: LogIns,
@@ -134,6 +136,8 @@ pub struct FleetServiceParts {
     pub other_sites: SiteLinks,
     /// The comparison of the catalog with those of other sites.
     pub catalogs: SiteCatalogSync,
+    /// Resolves the names of workflows.
+    pub workflows: Workflows,
     /// Set to true to restart the node.
     pub restart: tokio_watch::Sender<bool>,
     /// The OpenID provider, if the settings name one.
@@ -163,6 +167,7 @@ impl FleetService {
             health,
             other_sites,
             catalogs,
+            workflows,
             restart,
             provider,
             public_url,
@@ -193,6 +198,7 @@ impl FleetService {
             others: OtherSites::new(Arc::new(other_sites.clone())),
             other_sites,
             catalogs,
+            workflows,
             restart,
             log_ins: LogIns::default(),
             provider,
@@ -207,8 +213,11 @@ impl FleetService {
         Self { shared, requester: Requester::Unknown, sender: Sender::default() }
     }
 
-    async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
+    async fn submit_here(self, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
         self.check_reserve()?;
+        if !request.deployed.is_empty() {
+            request.workflow = Box::pin(self.file_for(&request)).await?;
+        }
         self.preferences.check_workflow(&request.workflow)?;
         if queues::has_terms(&request) || self.has_default_rules(&request).await? {
             // Boxed, because its future is large and most jobs do not need it.

@@ -73,7 +73,12 @@ impl BuiltInFunctions {
         }
         let call = fleet_operations::parse(given(arguments)?.into())?;
         let key = Some(key).filter(|_| spec.interpreter >= LINEAR_COMMITS_SINCE);
-        Ok(capsule::run(self.calls_of(acting), call, key).await?.data)
+        let shows_warnings = key.is_some();
+        let capsule::Reply { mut data, warnings } = capsule::run(self.calls_of(acting), call, key).await?;
+        if let Some(members) = data.as_object_mut().filter(|_| shows_warnings && !warnings.is_empty()) {
+            members.insert("warnings".to_owned(), warnings.into());
+        }
+        Ok(data)
     }
 
     fn calls_of(&self, acting: ActingJob) -> Calls {

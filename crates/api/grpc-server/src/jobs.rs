@@ -289,10 +289,12 @@ impl Jobs {
                 // A client without `offset` cannot receive a large record, and has no use for the state in a checkpoint.
                 let outline = outline || offset.is_none() && record.mark == JournalMark::Checkpoint;
                 let event = self.contents.read(record.event).await?;
+                let bytes = event.len();
                 let event = if outline { journal_parts::outline(event)? } else { event };
+                let shortened = Some(event.len() < bytes);
                 let (event, next_offset) =
                     journal_parts::part_of(event, offset.map(|offset| if position == from { offset } else { 0 }))?;
-                records.push(v1::JournalRecord { position, node, event, next_offset });
+                records.push(v1::JournalRecord { position, node, event, next_offset, shortened });
             }
         }
     }

@@ -163,6 +163,7 @@ fn task(report: TaskReport, nodes: &BTreeMap<u64, NodeId>, row: &Job, names: &Na
         skipped: report.skipped.unwrap_or_default(),
         outdated: report.is_outdated,
         kept: report.is_kept,
+        warning: report.warning.unwrap_or_default(),
         iteration: report.iteration.unwrap_or_default().0,
         iterations: report.iteration.unwrap_or_default().1,
     }
@@ -191,6 +192,7 @@ mod tests {
             error: None,
             last_event: Some(0),
             skipped: None,
+            warning: None,
             is_outdated: false,
             is_kept: false,
             iteration: None,

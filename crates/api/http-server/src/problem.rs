@@ -26,6 +26,8 @@ pub fn with_status(status: StatusCode, error: &Error) -> Response {
         "detail": error.message,
         "kind": error.kind.as_str(),
         "nextStep": next_step,
+        "leader": error.leader_hint,
+        "jobId": error.job.as_ref().map(ToString::to_string),
     });
     with_retry_after((status, [(header::CONTENT_TYPE, PROBLEM_JSON)], body.to_string()).into_response(), error)
 }

@@ -111,6 +111,23 @@ fn wait_ms(timeout_ms: Option<u64>) -> u32 {
     timeout_ms.and_then(|ms| u32::try_from(ms).ok()).map_or(longest, |ms| ms.clamp(1, longest))
 }
 
+/// Submits `request` with the workflow of `source`.
+///
+/// # Errors
+/// As the site responds.
+pub async fn send(calls: &Calls, source: Source, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
+    if let Some(name) = source.name() {
+        name.clone_into(&mut request.deployed);
+        match calls.fleet(FleetClient::submit, request.clone()).await {
+            // An older node refuses a request without a file. A newer one repeats its own reason.
+            Err(error) if error.kind == ErrorKind::InvalidInput => {}
+            response => return response,
+        }
+    }
+    request.workflow = source.required(calls).await?;
+    calls.fleet(FleetClient::submit, request).await
+}
+
 async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
     if job.timeout_ms.is_some() && !job.wait {
         return Err(Error::new(ErrorKind::InvalidInput, "timeoutMs: it requires `wait`"));
@@ -118,7 +135,6 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
     let input = if job.input.is_null() { json!({}) } else { job.input };
     let request = v1::SubmitRequest {
         job_id: JobId::generate().as_bytes().to_vec(),
-        workflow: job.source.required(&calls).await?,
         input: input.to_string().into_bytes(),
         site: job.site.0,
         tags: job.tags,
@@ -129,8 +145,9 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
         not_before_ms: job.not_before.ms(),
         deadline_ms: job.deadline.ms(),
         wait_ms: if job.wait { wait_ms(job.timeout_ms) } else { 0 },
+        ..v1::SubmitRequest::default()
     };
-    let mut response = calls.fleet(FleetClient::submit, request).await?;
+    let mut response = send(&calls, job.source, request).await?;
     if job.wait && response.job.is_none() && response.warnings.is_empty() {
         let reason = "the node is too old to wait, or passed the request to another site";
         response.warnings.push(format!("the job was accepted, but its state is unknown: {reason}"));

@@ -99,6 +99,16 @@ async fn set(calls: Calls, change: Change) -> Result<Queue, Error> {
     put(&calls, request).await
 }
 
+/// A note for each of the `rules` of `queue` that does not apply to the jobs of schedules and triggers.
+pub(crate) fn ignored_by_schedules(queue: &str, rules: &v1::QueueRules) -> Vec<String> {
+    let ignored = [
+        rules.priority.map(|_| ("priority", "give the schedule or its workflow a priority")),
+        rules.lease_ms.map(|_| ("lease", "set `onDisconnect` in the workflow")),
+    ];
+    let note = |(rule, advice)| format!("the {rule} of queue `{queue}` does not apply to jobs of schedules; {advice}");
+    ignored.into_iter().flatten().map(note).collect()
+}
+
 async fn delete(calls: Calls, which: Which) -> Result<DeletedQueue, Error> {
     Ok(DeletedQueue::from(&control(&calls, which, v1::QueueAction::Delete).await?))
 }
@@ -128,6 +138,9 @@ pub struct Items {
     /// Add the items only once: a repeated request with the same key and items adds no more jobs. Also the header
     /// `Idempotency-Key`.
     pub idempotency_key: Option<Text>,
+    /// If a failed job has the reference of an item but other data, discard it, and run the item from the beginning.
+    #[serde(default)]
+    pub replace_failed: bool,
 }
 
 /// A job to add.
@@ -171,13 +184,33 @@ impl Item {
     }
 }
 
-async fn add(calls: Calls, Items { queue, source, items, idempotency_key }: Items) -> Result<AddedJobs, Error> {
+/// Frees the references of the failed jobs whose items have other data now. Returns whether there were some.
+async fn discard_outdated(calls: &Calls, added: &[v1::AddedJob]) -> Result<bool, Error> {
+    let outdated = added.iter().filter(|job| job.differs && job.failed);
+    let jobs: Vec<String> = outdated.filter_map(|job| crate::views::job_id(&job.job_id)).collect();
+    if jobs.is_empty() {
+        return Ok(false);
+    }
+    let action = v1::JobsAction::DiscardAndFree.into();
+    let note = "replaced by an item with corrected data".to_owned();
+    // A job that somebody has resolved in the meantime keeps its reference, and its item is reported again.
+    calls.fleet(FleetClient::change_jobs, v1::ChangeJobsRequest { jobs, action, note, ..Default::default() }).await?;
+    Ok(true)
+}
+
+async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error> {
+    let Items { queue, source, items, idempotency_key, replace_failed } = request;
     let run = idempotency_key.map_or_else(JobId::generate, |Text(key)| run_id(calls.site(), &queue, &key));
+    // The leader of another site may not have a new version yet.
+    let deployed = source.name().filter(|_| calls.site().is_none()).unwrap_or_default().to_owned();
     let workflow = source.optional(&calls).await?;
     let lines: Vec<u64> = items.iter().zip(1..).map(|(item, position)| item.line.unwrap_or(position)).collect();
     let items = items.into_iter().zip(&lines).map(|(item, line)| item.message(run, *line)).collect();
-    let request = v1::AddJobsRequest { queue: queue.clone(), workflow, items };
-    let added = calls.fleet(FleetClient::add_jobs, request).await?.jobs;
+    let request = v1::AddJobsRequest { queue: queue.clone(), workflow, items, deployed };
+    let mut added = calls.fleet(FleetClient::add_jobs, request.clone()).await?.jobs;
+    if replace_failed && discard_outdated(&calls, &added).await? {
+        added = calls.fleet(FleetClient::add_jobs, request).await?.jobs;
+    }
     Ok(AddedJobs::new(&queue, lines.into_iter().zip(&added).map(|(line, job)| AddedJob::new(line, job)).collect()))
 }
 

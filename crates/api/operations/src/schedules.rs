@@ -189,10 +189,8 @@ async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedu
     }
     if let Some(queue) = asked.queue.filter(|queue| !queue.is_empty()) {
         let found = calls.fleet(FleetClient::list_queues, v1::ListQueuesRequest { name: queue.clone() }).await;
-        let has_key = |queue: &v1::Queue| queue.rules.as_ref().is_some_and(|rules| rules.key.is_some());
-        if found.is_ok_and(|found| found.queues.iter().any(has_key)) {
-            put.notes.push(format!("jobs of a schedule have no key, so the limit per key of `{queue}` does not apply"));
-        }
+        let rules = found.ok().and_then(|found| found.queues.into_iter().next()?.rules).unwrap_or_default();
+        put.notes.extend(crate::queues::ignored_by_schedules(&queue, &rules));
     }
     if must_follow && !put.schedule.as_ref().is_some_and(|schedule| schedule.plan.follow_latest) {
         return Err(outdated(&format!("schedule `{name}` has the other settings but keeps its version")));

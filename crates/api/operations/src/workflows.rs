@@ -39,6 +39,16 @@ pub struct Source {
 }
 
 impl Source {
+    /// The deployed workflow `name`.
+    pub fn deployed(name: String) -> Self {
+        Self { workflow: Value::String(name), ..Self::default() }
+    }
+
+    /// The name of the deployed workflow, if the request has one instead of a definition.
+    pub fn name(&self) -> Option<&str> {
+        self.workflow.as_str().filter(|_| self.file.is_none())
+    }
+
     /// The definition. Empty if the request names no workflow.
     pub(super) async fn optional(self, calls: &Calls) -> Result<Vec<u8>, Error> {
         match (self.workflow, self.file) {
@@ -46,7 +56,7 @@ impl Source {
             (Value::Null, Some(text)) => Ok(text.into_bytes()),
             (Value::String(name), None) => {
                 let request = named(&name)?;
-                Ok(calls.fleet_once(CatalogClient::get_workflow, request).await?.file)
+                Ok(calls.fleet(CatalogClient::get_workflow, request).await?.file)
             }
             (definition @ Value::Object(_), None) => Ok(definition.to_string().into_bytes()),
             (_, None) => Err(wrong("workflow: use `namespace/name`, or a definition as a JSON object")),
@@ -91,7 +101,7 @@ pub fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
     format!("{major}.{minor}.{}", patch.saturating_add(1))
 }
 
-/// The request for the workflow called `namespace/name[:version]`.
+/// The request for the workflow called `namespace/name[:version]`, which jobs will run.
 fn named(text: &str) -> Result<v1::GetWorkflowRequest, Error> {
     let refused = || wrong(format!("workflow: `{text}` is not `namespace/name` or `namespace/name:version`"));
     let (namespace, rest) = text.split_once('/').ok_or_else(refused)?;
@@ -99,7 +109,8 @@ fn named(text: &str) -> Result<v1::GetWorkflowRequest, Error> {
     if namespace.is_empty() || name.is_empty() || rest.ends_with(':') {
         return Err(refused());
     }
-    Ok(v1::GetWorkflowRequest { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
+    let [namespace, name, version] = [namespace, name, version].map(str::to_owned);
+    Ok(v1::GetWorkflowRequest { namespace, name, version, confirmed: true })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -163,7 +174,7 @@ pub struct Which {
 
 async fn get(calls: Calls, which: Which) -> Result<Workflow, Error> {
     let Which { namespace, name, version } = which;
-    let request = v1::GetWorkflowRequest { namespace, name, version };
+    let request = v1::GetWorkflowRequest { namespace, name, version, confirmed: false };
     Ok(Workflow::with_file(&calls.fleet_once(CatalogClient::get_workflow, request).await?))
 }
 

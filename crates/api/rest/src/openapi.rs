@@ -204,6 +204,8 @@ fn problem() -> Value {
             "detail": text,
             "kind": { "type": "string", "description": "The kind of the error, such as `not_found`" },
             "nextStep": { "type": ["string", "null"], "description": "What to do about it" },
+            "leader": { "type": ["string", "null"], "description": "`host:port` of the leader, if the request must go there" },
+            "jobId": { "type": ["string", "null"], "description": "The job that already has the key or reference" },
         },
     })
 }

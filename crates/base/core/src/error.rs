@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::JobId;
+
 /// The title of a job's error after a denied approval. Workflows catch it by this title, so it never changes.
 pub const APPROVAL_DENIED: &str = "Approval denied";
 /// The same after an approval that nobody decided in time.
@@ -122,13 +124,23 @@ pub struct Error {
     pub retry_after: Option<Duration>,
     /// Address of the leader (`host:port`), for [`ErrorKind::NotLeader`].
     pub leader_hint: Option<String>,
+    /// The job that already has the id, key or reference, for [`ErrorKind::Conflict`]. Boxed to keep every result small.
+    pub job: Option<Box<JobId>>,
     source: Option<Box<dyn std::error::Error + Send + Sync>>,
 }
 
 impl Error {
     /// An error of `kind` with `message`.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), next_step: None, retry_after: None, leader_hint: None, source: None }
+        Self {
+            kind,
+            message: message.into(),
+            next_step: None,
+            retry_after: None,
+            leader_hint: None,
+            job: None,
+            source: None,
+        }
     }
 
     /// The error of `operation`, which cannot read a file that the user has named. `if_missing` is the next step if the
@@ -161,6 +173,13 @@ impl Error {
     #[must_use]
     pub fn with_retry_after(mut self, delay: Duration) -> Self {
         self.retry_after = Some(delay);
+        self
+    }
+
+    /// Adds the job that is in the way.
+    #[must_use]
+    pub fn with_job(mut self, job: JobId) -> Self {
+        self.job = Some(Box::new(job));
         self
     }
 

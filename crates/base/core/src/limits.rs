@@ -257,3 +257,6 @@ pub const POLICIES_MAX: usize = 256;
 pub const POLICY_NAMESPACES_MAX: usize = 1_000;
 /// Most entries of a site's audit log; the oldest are deleted first.
 pub const AUDIT_ENTRIES_MAX: u64 = 500_000;
+
+/// The longest lease of an external worker.
+pub const WORKER_LEASE_MAX: Duration = Duration::from_secs(3_600);

@@ -97,6 +97,11 @@ impl Timing {
     }
 }
 
+/// The pause `first`, doubled `count` times, and at most `longest`.
+pub fn doubled(first: Duration, count: u32, longest: Duration) -> Duration {
+    first.saturating_mul(2_u32.saturating_pow(count)).min(longest)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

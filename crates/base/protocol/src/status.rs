@@ -1,7 +1,7 @@
 //! Maps errors to gRPC statuses and back, and error kinds to HTTP statuses. The kind itself defines whether a retry can
 //! help.
 //!
-//! Invariants: an error that is sent as a [`Status`] keeps its kind, message, next step, delay and leader hint. Its
+//! Invariants: an error that is sent as a [`Status`] keeps its kind, message, next step, delay, leader hint and job. Its
 //! causes are not sent.
 
 use std::io;
@@ -22,6 +22,8 @@ const NEXT_STEP: &str = "fleet-next-step-bin";
 const RETRY_AFTER_MS: &str = "fleet-retry-after-ms";
 /// `host:port` of the leader.
 const LEADER: &str = "fleet-leader";
+/// The id of the job that is in the way.
+const JOB: &str = "fleet-job";
 /// Parts of the transport's messages about a broken connection.
 const TRANSPORT_WORDS: [&str; 3] = ["h2 protocol error", "transport error", "error reading a body from connection"];
 /// Maximum size of a message in bytes. It is sent as a header, and both sides limit the size of headers.
@@ -91,6 +93,9 @@ pub fn status_of(error: &Error) -> Status {
     if let Some(leader) = error.leader_hint.as_deref().and_then(|hint| MetadataValue::try_from(hint).ok()) {
         metadata.insert(LEADER, leader);
     }
+    if let Some(job) = error.job.as_ref().and_then(|job| MetadataValue::try_from(job.to_string()).ok()) {
+        metadata.insert(JOB, job);
+    }
     Status::with_metadata(code(error.kind), bounded(&error.message), metadata)
 }
 
@@ -117,6 +122,7 @@ pub fn error_of(status: &Status) -> Error {
     error.retry_after =
         text(metadata, RETRY_AFTER_MS).and_then(|delay_ms| delay_ms.parse().ok()).map(Duration::from_millis);
     error.leader_hint = text(metadata, LEADER).map(str::to_owned);
+    error.job = text(metadata, JOB).and_then(|job| job.parse().ok()).map(Box::new);
     error
 }
 
@@ -144,6 +150,7 @@ pub fn copy(error: &Error) -> Error {
     copy.next_step.clone_from(&error.next_step);
     copy.retry_after = error.retry_after;
     copy.leader_hint.clone_from(&error.leader_hint);
+    copy.job.clone_from(&error.job);
     copy
 }
 

@@ -57,7 +57,10 @@ pub(crate) fn tasks(tasks: &[Task]) -> String {
         ]
     });
     let skips = tasks.iter().filter_map(|task| Some(format!("{} was skipped: {}", task.name, task.skipped.as_ref()?)));
-    render::columns(&TASKS, rows) + &skips.map(|line| format!("\n{}", render::plain(&line))).collect::<String>()
+    let warnings =
+        tasks.iter().filter_map(|task| Some(format!("Warning for {}: {}", task.name, task.warning.as_ref()?)));
+    render::columns(&TASKS, rows)
+        + &skips.chain(warnings).map(|line| format!("\n{}", render::plain(&line))).collect::<String>()
 }
 
 /// A changed task in one line.
@@ -204,7 +207,7 @@ mod tests {
 
     #[test]
     fn journal_rows_describe_their_events() {
-        let row = |event: Value| row(&JournalRecord { position: 0, node: None, event });
+        let row = |event: Value| row(&JournalRecord { position: 0, node: None, event, shortened: false });
         let ended = row(json!({
             "event": "effectEnded", "path": "/do/0/a/try~2", "startedMs": 5, "atMs": 9, "outcome": {"ok": {"y": 1}}
         }));

@@ -177,7 +177,7 @@ impl Runner {
             }
             let position = self.events.len() as u64;
             if position > read {
-                return Ok(Some(Event::EventsRead { path, position, at_ms }));
+                return Ok(Some(Event::EventsRead { path, position, at_ms, has_gap: false }));
             }
         }
         Ok(None)

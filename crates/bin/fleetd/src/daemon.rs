@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SystemClock};
 use fleet_grpc_server::TASK_EVENTS_WAITING_MAX;
-use fleet_job_runtime::{Intake, InterpreterPort, Workflows};
+use fleet_job_runtime::InterpreterPort;
 use fleet_listener::{Listener, Runtimes};
 use fleet_membership::NodeState;
 use fleet_node::catalog::SiteCatalogSync;
@@ -139,13 +139,12 @@ async fn run_on(
     started.group = Some(group.clone());
     group.keep_reserve(settings.reserve_bytes);
     let site = Site::new(group, store.clone(), peers.clone(), identity.site.as_str());
-    let site_rules = start::parts::site_rules(settings, &identity);
-    let catalog = tasks::catalog::open(store, &tls, site_rules.clone()).await?;
+    let catalog = tasks::catalog::open(store, &tls, start::parts::site_rules(settings, &identity)).await?;
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
-    let workflows = Workflows::new(catalog.clone(), Intake::new(identity.site.clone(), interpreter.clone()));
+    let workflows = tasks::catalog::workflows(&catalog, &site, &identity, &membership, &interpreter);
     let services = fleet_services::Local::open(site.clone(), directory.path())?;
-    let effects = start::parts::open_effects(settings, directory, &site, &trust, workflows, services.clone()).await?;
+    let effects = start::parts::open_effects(settings, directory, &site, &trust, &workflows, services.clone()).await?;
     started.effects = Some(effects.port.clone());
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
     let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
@@ -164,11 +163,13 @@ async fn run_on(
         node,
         membership,
         catalogs: SiteCatalogSync::new(catalog.clone(), identity.site.clone()),
+        site_rules: start::parts::site_rules(settings, &identity),
         identity,
         trust,
         tls,
         gossip_keys,
         catalog,
+        workflows,
         interpreter,
         logs: effects.port.logs().clone(),
         files: effects.port.files().clone(),
@@ -177,7 +178,6 @@ async fn run_on(
         links,
         links_wanted: settings.actor_links,
         sites,
-        site_rules,
         home,
         reserve_bytes: settings.reserve_bytes,
         standing: standing.clone(),

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use fleet_core::timing::doubled;
 use fleet_core::{BootInstant, Timestamp};
 
 use crate::authority::{NODE_LIFETIME, SITE_LIFETIME};
@@ -76,8 +77,8 @@ impl Attempts {
     /// Whether to renew a certificate that ends at `not_after`, when the clocks show `now` and `boot_now`.
     pub fn is_due(&self, not_after: Timestamp, now: Timestamp, boot_now: BootInstant) -> bool {
         if now > not_after {
-            let doubled = |count: u32| EXPIRED_RETRY_MIN.saturating_mul(1 << count.saturating_sub(1).min(20));
-            let pause = doubled(self.failures).min(RETRY_MIN).max(doubled(self.expired_on_arrival).min(RENEWED_PAUSE));
+            let after = |count: u32, longest| doubled(EXPIRED_RETRY_MIN, count.saturating_sub(1), longest);
+            let pause = after(self.failures, RETRY_MIN).max(after(self.expired_on_arrival, RENEWED_PAUSE));
             return self.has_paused(pause, boot_now);
         }
         if self.failures > 0 {
@@ -112,7 +113,7 @@ impl Attempts {
 
 /// The pause after `failures` failed renewals in a row.
 pub fn retry_in(failures: u32) -> Duration {
-    RETRY_MIN.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(RETRY_MAX)
+    doubled(RETRY_MIN, failures.saturating_sub(1), RETRY_MAX)
 }
 
 #[cfg(test)]

@@ -30,6 +30,8 @@ use crate::Error;
 
 /// Maximum number of responses and timers in a dry run.
 pub const STEPS_MAX: usize = 2_000;
+/// 400 days, 1 hour, 1 minute and 1.001 seconds: every part of a time is different that much later.
+const PROBE_LATER_MS: u64 = 400 * 86_400_000 + 3_661_001;
 
 /// How a dry run ended.
 #[derive(Clone, Debug, PartialEq)]
@@ -67,7 +69,7 @@ pub fn run(
     now_ms: u64,
     must_stop: &dyn Fn() -> bool,
 ) -> Result<DryRun, Error> {
-    run_in(World::new(workflow, samples.borrow_mut(), None, now_ms), input, must_stop)
+    run_in(&mut World::new(workflow, samples.borrow_mut(), None, now_ms), input, must_stop)
 }
 
 /// The same with the results of real jobs in place of samples. It goes only as far as these reach, so all its data is real.
@@ -78,12 +80,21 @@ pub fn run_recorded(
     now_ms: u64,
     must_stop: &dyn Fn() -> bool,
 ) -> Result<DryRun, Error> {
-    run_in(World::new(workflow, &mut Samples::default(), Some(recorded), now_ms), input, must_stop)
+    let mut samples = Samples::default();
+    let mut at_other_time = BTreeMap::new();
+    if recorded::varies(&workflow.source) {
+        let mut probe = World::new(workflow, &mut samples, Some(recorded), now_ms.saturating_add(PROBE_LATER_MS));
+        probe.is_probe = true;
+        run_in(&mut probe, input, must_stop)?;
+        at_other_time = probe.at_other_time;
+    }
+    run_in(&mut World { at_other_time, ..World::new(workflow, &mut samples, Some(recorded), now_ms) }, input, must_stop)
 }
 
-fn run_in(mut world: World<'_>, input: &Value, must_stop: &dyn Fn() -> bool) -> Result<DryRun, Error> {
+fn run_in(world: &mut World<'_>, input: &Value, must_stop: &dyn Fn() -> bool) -> Result<DryRun, Error> {
     let (workflow, now_ms) = (world.workflow, world.now_ms);
-    let context = JobContext { job_id: "dry-run".to_owned(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
+    let job_id = if world.is_probe { "probe" } else { "dry-run" }.to_owned();
+    let context = JobContext { job_id, runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
     let mut machine = Machine::start(Arc::new(compile(workflow)?), context, input);
     machine.record_trace(None);
     machine.apply(&Event::started(now_ms));
@@ -99,7 +110,13 @@ fn run_in(mut world: World<'_>, input: &Value, must_stop: &dyn Fn() -> bool) -> 
         machine.apply(&event);
     };
     let (tasks, trace) = (machine.tasks(), machine.take_trace());
-    Ok(DryRun { end, tasks, waited_ms: world.now_ms - now_ms, trace, unanswered: world.unanswered })
+    Ok(DryRun {
+        end,
+        tasks,
+        waited_ms: world.now_ms - now_ms,
+        trace,
+        unanswered: std::mem::take(&mut world.unanswered),
+    })
 }
 
 /// Compiles the workflow with a plain request in place of each call that needs a document.
@@ -133,6 +150,10 @@ struct World<'a> {
     names: BTreeMap<&'a str, &'a str>,
     samples: &'a mut Samples,
     recorded: Option<&'a Recorded>,
+    /// Whether this run only collects the requests of another time and job, to show which of their parts vary.
+    is_probe: bool,
+    /// Those requests, by the names of their tasks.
+    at_other_time: BTreeMap<String, Effect>,
     unanswered: BTreeSet<String>,
     now_ms: u64,
     /// The position of the latest event.
@@ -147,6 +168,8 @@ impl<'a> World<'a> {
         Self {
             workflow,
             names,
+            is_probe: false,
+            at_other_time: BTreeMap::new(),
             samples,
             recorded,
             unanswered: BTreeSet::new(),
@@ -167,9 +190,13 @@ impl<'a> World<'a> {
             .all(|(pointer, other)| *other != name && !(task.starts_with(&format!("{pointer}/")) && is_loop(pointer)));
         // An approval without a form has no result.
         let is_plain = matches!(request, Effect::Approval(question) if question.form.is_none());
-        let varying =
-            self.workflow.task_definition(task).filter(|_| is_alone && recorded::varies(&self.workflow.source));
-        let result = recorded.result(name, request, varying).cloned().or(is_plain.then_some(Value::Null));
+        let found = if self.is_probe {
+            self.at_other_time.insert(name.to_owned(), request.clone());
+            recorded.result(name, request, None).or(recorded.only_result(name))
+        } else {
+            recorded.result(name, request, self.at_other_time.get(name).filter(|_| is_alone))
+        };
+        let result = found.cloned().or(is_plain.then_some(Value::Null));
         self.unanswered.extend(result.is_none().then(|| task.to_owned()));
         result.map(Outcome::Ok)
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::NodeId;
+use fleet_core::timing::doubled;
 
 /// First delay after a failed dial; doubles up to [`DELAY_MAX`].
 const DELAY_MIN: Duration = Duration::from_millis(200);
@@ -99,7 +100,7 @@ impl Plan {
 
     fn failed(&mut self, now: Duration, node: NodeId, jitter: f64) {
         if let Some(peer) = self.peers.get_mut(&node) {
-            let delay = DELAY_MIN.saturating_mul(1 << peer.failures.min(10)).min(DELAY_MAX);
+            let delay = doubled(DELAY_MIN, peer.failures, DELAY_MAX);
             peer.retry_at = now + delay.mul_f64(0.5 + jitter.clamp(0.0, 1.0) / 2.0);
             peer.failures = peer.failures.saturating_add(1);
             peer.dialing_since = None;

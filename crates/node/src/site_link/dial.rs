@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fleet_core::SiteName;
+use fleet_core::timing::doubled;
 
 use super::frame::Hello;
 
@@ -182,7 +183,7 @@ impl DialPlan {
             return;
         }
         let longest = if target.was_contacted { DELAY_MAX } else { DELAY_NO_CONTACT_MAX };
-        let delay = DELAY_MIN.saturating_mul(1 << target.failures.min(6)).min(longest);
+        let delay = doubled(DELAY_MIN, target.failures.min(6), longest);
         target.retry_at = now + delay.mul_f64(jitter.clamp(0.5, 1.5)).clamp(DELAY_MIN, longest);
         target.failures = target.failures.saturating_add(1);
         target.next_address = target.next_address.wrapping_add(1);

@@ -62,13 +62,14 @@ pub(crate) fn plan(state: &StateReader, asked: &v1::CommitGraphRequest, mutation
     }
 
     let newest = found.graph.newest;
+    // The key has shown that this is no repeat. So an equal commit is that of another job, which has read the same data.
+    if asked.is_linear && parent != newest && (known.is_none() || !asked.key.is_empty()) {
+        let message = format!("the parent {} is not the newest commit, which is {}", parent.id, newest.id);
+        return Err(Code::CommitConflict.error(message).with_next_step(
+            "Read the graph again with `get-newest`, or leave out `parentRef`. To begin a branch, add `branch: true`.",
+        ));
+    }
     let Some(known) = known else {
-        if asked.is_linear && parent != newest {
-            let message = format!("the parent {} is not the newest commit, which is {}", parent.id, newest.id);
-            return Err(Code::CommitConflict.error(message).with_next_step(
-                "Read the graph again with `get-newest`, or leave out `parentRef`. To begin a branch, add `branch: true`.",
-            ));
-        }
         return Ok(Plan::New { id, parent: Some(parent), is_parent_implied: asked.parent.is_empty() });
     };
 

@@ -2,7 +2,7 @@
 
 use fleet_core::{Error, NodeId, SiteName};
 use fleet_membership::Membership;
-use fleet_node::catalog::CatalogPeers;
+use fleet_node::catalog::{CatalogPeers, CatalogWitnesses};
 use fleet_protocol::pb::peer::CatalogMessage;
 use fleet_protocol::pb::peer::catalog_sync_client::CatalogSyncClient;
 use fleet_protocol::rpc::Stub;
@@ -41,5 +41,16 @@ impl CatalogPeers for CatalogPort {
             let answer = client.ask(CatalogMessage { payload: message.0.into() }).await;
             answer.map(|answer| answer.into_inner().payload.into()).map_err(|status| error_of(&status))
         })
+    }
+}
+
+impl CatalogWitnesses for CatalogPort {
+    fn witnesses(&self) -> Option<Vec<NodeId>> {
+        let own = self.site.group().node();
+        let status = self.site.group().status().borrow().clone();
+        match status.leader? {
+            leader if leader == own => Some(status.voters().into_iter().filter(|voter| *voter != own).collect()),
+            leader => Some(vec![leader]),
+        }
     }
 }

@@ -22,8 +22,9 @@ pub mod site_time;
 
 pub use actors::{ActorDialer, NodeAnswerer, ServiceAnswerer, cookie};
 pub use catalog::CatalogPort;
+pub use fleet_replication::command::TIME_VERSION;
 pub use link::{LinkPort, pump};
 pub use memory::StoreMemory;
 pub use network::NetworkPort;
 pub use peers::{Peers, Purpose, put_to_use};
-pub use site::{Roster, Site, check_gate, check_reserve, has_principals, not_found, read_failed, refused};
+pub use site::{Roster, Site, check_gate, check_reserve, gate, has_principals, not_found, read_failed, refused};

@@ -163,12 +163,14 @@ fn node_failed(error: fleet_node::Error, leader: impl FnOnce(Option<NodeId>) -> 
         _ => None,
     };
     let kind = error.kind();
-    let next_step = match &error {
-        fleet_node::Error::Refused { refusal, .. } => refusal.next_step(),
-        _ => None,
+    let (next_step, job) = match &error {
+        fleet_node::Error::Refused { refusal: Refusal::JobConflict(job), .. } => (None, Some(*job)),
+        fleet_node::Error::Refused { refusal, .. } => (refusal.next_step(), None),
+        _ => (None, None),
     };
     let mut failed = Error::new(kind, fleet_core::error::chain(&error)).with_source(error);
     failed.next_step = next_step.map(str::to_owned);
+    failed.job = job.map(Box::new);
     if kind == ErrorKind::ResourceExhausted {
         failed.retry_after = Some(FULL_RETRY_AFTER);
     }
@@ -228,7 +230,15 @@ pub fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
 /// # Errors
 /// If the store failed.
 pub fn has_principals(state: &StateReader) -> Result<bool, Error> {
-    Ok(jobs::site(state).map_err(read_failed)?.gate >= fleet_replication::command::TEAMS_VERSION)
+    gate(state).map(fleet_node::decisions::routing::knows_principals)
+}
+
+/// The version of the commands that all nodes of the site know.
+///
+/// # Errors
+/// If the store failed.
+pub fn gate(state: &StateReader) -> Result<u32, Error> {
+    Ok(jobs::site(state).map_err(read_failed)?.gate)
 }
 
 /// The error for an object that does not exist.

@@ -175,16 +175,26 @@ impl Intake {
         default_priority: Option<u8>,
     ) -> Result<JobRequest, Error> {
         let settings = &definition.settings;
-        let asked = if request.site.is_empty() { settings.site.as_deref() } else { Some(request.site.as_str()) };
-        let site = asked.map(|asked| asked.parse::<SiteName>().map_err(refused)).transpose()?;
         Ok(JobRequest {
-            job: job_id(request, &definition.name.namespace, site.as_ref().unwrap_or(&self.site))?,
+            job: self.job_id(request, &definition.name.namespace, settings.site.as_deref())?,
             spec: self.spec(definition, &request.tags)?,
-            site,
+            site: site_of(request, settings.site.as_deref())?,
             priority: priority(request, default_priority)?,
             input: Payload::from(input_of(&request.input)?),
             definition: definition.json.clone(),
         })
+    }
+
+    /// The id of the job of `request`, for a workflow of `namespace` that may name a `site`.
+    ///
+    /// # Errors
+    /// `InvalidInput` for a wrong id or site.
+    pub fn job_id(&self, request: &v1::SubmitRequest, namespace: &str, site: Option<&str>) -> Result<JobId, Error> {
+        if request.idempotency_key.is_empty() {
+            return JobId::from_slice(&request.job_id).ok_or_else(|| refused("the job id is not 16 bytes".to_owned()));
+        }
+        let site = site_of(request, site)?;
+        Ok(JobId::from_idempotency_key(site.as_ref().unwrap_or(&self.site), namespace, &request.idempotency_key))
     }
 
     /// The requirements of a job of `definition`, with the tags in `asked` added.
@@ -306,11 +316,10 @@ fn input_of(input: &[u8]) -> Result<Vec<u8>, Error> {
     Ok(input.to_vec())
 }
 
-fn job_id(request: &v1::SubmitRequest, namespace: &str, site: &SiteName) -> Result<JobId, Error> {
-    if !request.idempotency_key.is_empty() {
-        return Ok(JobId::from_idempotency_key(site, namespace, &request.idempotency_key));
-    }
-    JobId::from_slice(&request.job_id).ok_or_else(|| refused("the job id is not 16 bytes".to_owned()))
+/// The site that `request` names, or else its workflow.
+fn site_of(request: &v1::SubmitRequest, of_workflow: Option<&str>) -> Result<Option<SiteName>, Error> {
+    let asked = if request.site.is_empty() { of_workflow } else { Some(request.site.as_str()) };
+    asked.map(|asked| asked.parse::<SiteName>().map_err(refused)).transpose()
 }
 
 /// Time that a disconnected robot may continue the job; the language limits it to a day.

@@ -1,10 +1,11 @@
-//! The deployed workflows of jobs and child jobs, from this node's copy of the catalog.
+//! The deployed workflows of jobs and child jobs, from this node's copy of the catalog, once that is up to date.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_node::catalog::{Catalog, WorkflowRow};
+use fleet_node::catalog::{Catalog, Freshness, WorkflowRow};
+use fleet_node::decisions::routing::{fit_to_site, knows_principals};
 use fleet_store::record::{ChildJob, JobPrincipal, JobSpec};
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::event::ErrorObject;
@@ -13,28 +14,38 @@ use crate::Intake;
 
 /// Time for a missing workflow to arrive from another node: copies are compared every second while there are changes.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(3);
+/// The pause of a robot that cannot confirm its catalog.
+const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// Tells whether all nodes of the site can read the principal of a job.
-type HasPrincipals = dyn Fn() -> Result<bool, Error> + Send + Sync;
+/// Returns the version of the commands that all nodes of the site know.
+type Gate = dyn Fn() -> Result<u32, Error> + Send + Sync;
 
 /// Finds workflows. A cheap handle.
 #[derive(Clone)]
 pub struct Workflows {
-    catalog: Catalog,
+    freshness: Freshness,
     intake: Intake,
-    has_principals: Option<Arc<HasPrincipals>>,
+    gate: Arc<Gate>,
 }
 
 impl Workflows {
-    /// The workflows of `catalog`, checked by `intake`.
-    pub fn new(catalog: Catalog, intake: Intake) -> Self {
-        Self { catalog, intake, has_principals: None }
+    /// The workflows of the catalog that `freshness` keeps up to date, checked by `intake`. Child jobs get only what the nodes
+    /// of a site with this `gate` can read.
+    pub fn new(
+        freshness: Freshness,
+        intake: Intake,
+        gate: impl Fn() -> Result<u32, Error> + Send + Sync + 'static,
+    ) -> Self {
+        Self { freshness, intake, gate: Arc::new(gate) }
     }
 
-    /// The same, for a robot: its child jobs get a principal once the site `has_principals`.
-    #[must_use]
-    pub fn with_principals(self, has_principals: impl Fn() -> Result<bool, Error> + Send + Sync + 'static) -> Self {
-        Self { has_principals: Some(Arc::new(has_principals)), ..self }
+    /// What keeps the catalog up to date.
+    pub fn freshness(&self) -> &Freshness {
+        &self.freshness
+    }
+
+    fn catalog(&self) -> &Catalog {
+        self.freshness.catalog()
     }
 
     /// The deployed version with the definition of `spec`, if this node has one.
@@ -42,8 +53,8 @@ impl Workflows {
     /// # Errors
     /// If the store failed.
     pub async fn deployment(&self, spec: &JobSpec) -> Result<Option<WorkflowRow>, Error> {
-        let Some(row) = self.catalog.version(&spec.workflow) else { return Ok(None) };
-        let digest = self.intake.definition_digest(row.digest, || self.catalog.file(&row.name)).await?;
+        let Some(row) = self.catalog().version(&spec.workflow) else { return Ok(None) };
+        let digest = self.intake.definition_digest(row.digest, || self.catalog().file(&row.name)).await?;
         Ok((digest == Some(spec.definition)).then_some(row))
     }
 
@@ -53,7 +64,7 @@ impl Workflows {
     /// If the store failed.
     pub async fn awaited_deployment(&self, spec: &JobSpec) -> Result<Option<WorkflowRow>, Error> {
         let name = &spec.workflow;
-        if self.catalog.version(name).is_none()
+        if self.catalog().version(name).is_none()
             && let Err(error) = self.file(&name.namespace, &name.name, Some(&name.version)).await
             && error.kind != ErrorKind::NotFound
         {
@@ -66,9 +77,17 @@ impl Workflows {
     pub(super) async fn find(&self, job: JobId, request: WorkflowRequest) -> Result<ChildJob, ErrorObject> {
         let found = async {
             let WorkflowRequest { namespace, name, version, .. } = &request;
-            let file = self.file(namespace, name, version.as_deref()).await?;
+            let file = loop {
+                match self.file(namespace, name, version.as_deref()).await {
+                    // The child job needs a leader anyway, and the parent's lease limits the wait.
+                    Err(error) if error.kind == ErrorKind::Unavailable => tokio::time::sleep(ASK_AGAIN_AFTER).await,
+                    file => break file?,
+                }
+            };
             let mut child = self.intake.child(file, job, request.clone()).await?;
-            if self.has_principals.as_ref().map_or(Ok(false), |has| has())? {
+            let gate = (self.gate)()?;
+            fit_to_site(&mut child.spec, gate);
+            if knows_principals(gate) {
                 let may_use_secrets = self.deployment(&child.spec).await?.is_some_and(|row| row.is_trusted);
                 // The log adds the name of the parent's principal.
                 child.spec.principal = Some(JobPrincipal { name: String::new(), may_use_secrets });
@@ -78,17 +97,27 @@ impl Workflows {
         found.await.map_err(|error| not_begun(&request, &error))
     }
 
+    /// Like [`Self::file`], without the wait for a workflow that the site does not have.
+    ///
+    /// # Errors
+    /// As [`Self::file`].
+    pub async fn present_file(&self, namespace: &str, name: &str, version: Option<&str>) -> Result<Vec<u8>, Error> {
+        self.freshness.require().await?;
+        self.catalog().workflow(namespace, name, version).map(|(_, file)| file)
+    }
+
     /// The file of a workflow, in `version` or its latest release. If another node has just deployed it, waits briefly
     /// until it arrives.
     ///
     /// # Errors
-    /// `NotFound` if it does not exist.
+    /// `NotFound` if it does not exist; `Unavailable` if the catalog may be outdated.
     pub async fn file(&self, namespace: &str, name: &str, version: Option<&str>) -> Result<Vec<u8>, Error> {
-        let mut changes = self.catalog.changes();
+        self.freshness.require().await?;
+        let mut changes = self.catalog().changes();
         let arrives = async {
             loop {
                 changes.borrow_and_update();
-                match self.catalog.workflow(namespace, name, version) {
+                match self.catalog().workflow(namespace, name, version) {
                     Err(error) if error.kind == ErrorKind::NotFound => {}
                     found => return found,
                 }
@@ -98,7 +127,7 @@ impl Workflows {
             }
         };
         let found = tokio::time::timeout(ARRIVES_WITHIN, arrives).await;
-        found.unwrap_or_else(|_| self.catalog.workflow(namespace, name, version)).map(|(_, file)| file)
+        found.unwrap_or_else(|_| self.catalog().workflow(namespace, name, version)).map(|(_, file)| file)
     }
 }
 

@@ -5,9 +5,9 @@
 //! A retry never gives a definition more rights, whoever asks for it.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_job_runtime::Workflows;
 use fleet_node::JobRequest;
-use fleet_site_access::has_principals;
+use fleet_node::decisions::routing::fit_to_site;
+use fleet_site_access::{gate, has_principals};
 use fleet_store::record::{JobPrincipal, JobSpec};
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
@@ -40,11 +40,12 @@ impl FleetService {
 
     /// Checks a job with a definition that the sender has brought or chosen, and makes the sender its principal.
     pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
-        // A client that runs a workflow by its name sends the file, but is not its author.
+        // A client that runs a deployed workflow is not its author, even if it sends the file.
         let is_trusted = self.trust_of(&job.spec).await?;
         self.admit_playbook(job, is_trusted == Some(false)).await?;
         let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
         job.spec.principal = self.principal(may_use_secrets)?;
+        fit_to_site(&mut job.spec, gate(&self.site.reader()?)?);
         Ok(())
     }
 
@@ -66,10 +67,9 @@ impl FleetService {
 
     /// Whether a trusted site has deployed the definition of `spec`; `None` if no site has, and the sender may still run it.
     async fn trust_of(&self, spec: &JobSpec) -> Result<Option<bool>, Error> {
-        let workflows = Workflows::new(self.catalogs.catalog().clone(), self.intake.clone());
         let deployment = match self.sender.is_deployed_only {
-            true => Some(workflows.awaited_deployment(spec).await?.ok_or_else(|| self.not_deployed(spec))?),
-            false => workflows.deployment(spec).await?,
+            true => Some(self.workflows.awaited_deployment(spec).await?.ok_or_else(|| self.not_deployed(spec))?),
+            false => self.workflows.deployment(spec).await?,
         };
         Ok(deployment.map(|row| row.is_trusted))
     }

@@ -3,21 +3,20 @@
 mod rules;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, limits, site_clock};
-use fleet_job_runtime::Workflows;
-use fleet_node::catalog::WorkflowRow;
 use fleet_node::{JobRequest, Node};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION};
 use fleet_site_access::{Site, check_gate, not_found, read_failed};
+use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{DEFAULT_QUEUE, JobState, Queue, QueueRules, Terms, WorkflowName};
 use fleet_store::state::queue::{QueuePlace, heads};
 use fleet_store::state::tables::JOBS_BY_QUEUE;
-use fleet_store::state::{jobs as state, queues};
+use fleet_store::state::{jobs as state, queues, schedules};
 use fleet_store::{StateRead, StateReader};
 use futures_util::{StreamExt, TryStreamExt};
 
 use super::FleetService;
-use crate::jobs::workflow_name;
+use super::names::Named;
 
 /// Most items in one request.
 const ITEMS_MAX: usize = 1_000;
@@ -70,7 +69,11 @@ impl FleetService {
             ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
             _ => error,
         })?;
-        self.queue_view(&self.site.reader()?, &name)
+
+        let reader = self.site.reader()?;
+        let all = schedules::list(&reader, None, limits::SCHEDULES_MAX as usize).map_err(read_failed)?;
+        let has_schedules = name == SCHEDULES_QUEUE || all.iter().any(|(_, schedule)| schedule.plan.queue == name);
+        Ok(v1::Queue { has_schedules, ..self.queue_view(&reader, &name)? })
     }
 
     pub(super) async fn list_queues_here(
@@ -139,24 +142,55 @@ impl FleetService {
             jobs: JobState::ALL.into_iter().map(|state| (state.as_str().to_owned(), count(state))).collect(),
             oldest_ms: oldest(reader, name).map_err(read_failed)?.unwrap_or_default(),
             site: self.site.name().to_owned(),
+            has_schedules: false,
         })
     }
 
     pub(super) async fn add_jobs_here(self, request: v1::AddJobsRequest) -> Result<v1::AddJobsResponse, Error> {
         self.check_reserve()?;
-        let v1::AddJobsRequest { queue: name, workflow, items } = request;
+        let v1::AddJobsRequest { queue: name, workflow, items, deployed } = request;
         check_items(&items)?;
         self.preferences.check_workflow(&workflow)?;
         let rules = self.rules_of(&name)?;
-        let file = if workflow.is_empty() { self.workflow_of(&name, &rules).await? } else { workflow };
         let requests = items.into_iter().map(|item| submission(&name, item)).collect();
-        let mut taken = self.intake.take_queued(file, requests, rules, site_clock().now()).await?;
+        let mut taken = match (deployed.is_empty(), workflow.is_empty()) {
+            (false, _) => self.take_named(&deployed, requests, rules).await?,
+            (true, true) => self.take_named(&workflow_of(&name, &rules)?, requests, rules).await?,
+            (true, false) => self.intake.take_queued(workflow, requests, rules, site_clock().now()).await?,
+        };
         for (job, _) in taken.iter_mut().flatten() {
             self.admit(job).await?;
         }
         let (node, site) = (&self.node, &self.site);
         let added = futures_util::stream::iter(taken).map(move |job| add(node.clone(), site.clone(), job));
         Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await? })
+    }
+
+    /// The jobs of `requests` for the deployed `workflow`. An item that was added before keeps its version.
+    async fn take_named(
+        &self,
+        workflow: &str,
+        requests: Vec<v1::SubmitRequest>,
+        rules: QueueRules,
+    ) -> Result<Vec<Result<(JobRequest, Terms), Error>>, Error> {
+        let named = Named::parse(workflow)?;
+        let file = match self.deployed_file(workflow).await {
+            Err(error) if error.kind == ErrorKind::NotFound => {
+                self.file_of_repeat(&requests, &named).await?.ok_or(error)?
+            }
+            file => file?,
+        };
+        let now = site_clock().now();
+        let mut taken = self.intake.take_queued(file, requests.clone(), rules.clone(), now).await?;
+
+        for (job, request) in taken.iter_mut().zip(requests) {
+            let Some(id) = JobId::from_slice(&request.job_id) else { continue };
+            let Some(first) = self.first_definition(id, &named).await? else { continue };
+            if let Some(repeat) = self.intake.take_queued(first, vec![request], rules.clone(), now).await?.pop() {
+                *job = repeat;
+            }
+        }
+        Ok(taken)
     }
 
     /// Whether the job of `request` gets the rules of the default queue: an operator has set some, and the job is for this
@@ -179,9 +213,13 @@ impl FleetService {
             taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
         self.admit(&mut job).await?;
         let mut warnings = self.warnings(&job).await?;
+        let input = job.input.clone();
         let (job, existing) = accept(&self.node, &self.site, job, terms).await?;
         // The earlier job has its own input.
         warnings.retain(|_| !existing);
+        if existing && compared(&self.site, job, input.as_slice()).await?.differs {
+            warnings.push(format!("job {job} has this reference and another input; the new input is not used"));
+        }
         Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings, job: None })
     }
 
@@ -191,31 +229,18 @@ impl FleetService {
         check_gate(&reader, CONTINUE_VERSION, "has queues", "submit a job")?;
         Ok(queue(&reader, if name.is_empty() { DEFAULT_QUEUE } else { name })?.rules)
     }
+}
 
-    /// The file of the deployed workflow `namespace/name` or `namespace/name:version`.
-    pub(crate) async fn deployed_file(&self, workflow: &str) -> Result<Vec<u8>, Error> {
-        let (namespace, name, version) =
-            workflow_name(workflow).map_err(|reason| Error::new(ErrorKind::InvalidInput, reason))?;
-        Workflows::new(self.catalogs.catalog().clone(), self.intake.clone()).file(namespace, name, version).await
-    }
-
-    /// The deployed versions of a workflow, the highest first.
-    pub(crate) fn deployed_versions(&self, namespace: &str, name: &str) -> Vec<WorkflowRow> {
-        self.catalogs.catalog().versions(namespace, name)
-    }
-
-    /// The file of the workflow that a queue names.
-    async fn workflow_of(&self, queue: &str, rules: &QueueRules) -> Result<Vec<u8>, Error> {
-        let Some(workflow) = &rules.workflow else {
-            let message = format!("queue `{queue}` has no workflow for its items");
-            let next_step = format!(
-                "Set one with `fleetctl queue set {queue} --workflow NAMESPACE/NAME`, or add the items with \
-                 `--workflow FILE`."
-            );
-            return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step));
-        };
-        self.deployed_file(workflow).await
-    }
+/// The name of the workflow that a queue has for its items.
+fn workflow_of(queue: &str, rules: &QueueRules) -> Result<String, Error> {
+    rules.workflow.clone().ok_or_else(|| {
+        let message = format!("queue `{queue}` has no workflow for its items");
+        let next_step = format!(
+            "Set one with `fleetctl queue set {queue} --workflow NAMESPACE/NAME`, or add the items with \
+             `--workflow FILE`."
+        );
+        Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step)
+    })
 }
 
 /// The queue called `name`. The default queue has no row until an operator changes it.
@@ -285,18 +310,38 @@ fn submission(queue: &str, item: v1::JobItem) -> v1::SubmitRequest {
 /// # Errors
 /// Only those after which the client repeats the whole request; that adds no job twice. Others are in the result.
 async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) -> Result<v1::AddedJob, Error> {
+    let input = taken.as_ref().map(|(job, _)| job.input.clone()).unwrap_or_default();
     let accepted = match taken {
         Ok((job, terms)) => accept(&node, &site, job, terms).await,
         Err(error) => Err(error),
     };
     match accepted {
-        Ok((job, existing)) => Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), error: String::new(), existing }),
+        Ok((job, false)) => Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), ..v1::AddedJob::default() }),
+        Ok((earlier, true)) => compared(&site, earlier, input.as_slice()).await,
         Err(error) if error.kind.is_retryable() => Err(error),
         Err(error) => {
             let message = error.message.strip_prefix("submit: ").unwrap_or(&error.message);
-            Ok(v1::AddedJob { job_id: Vec::new(), error: message.to_owned(), existing: false })
+            Ok(v1::AddedJob { error: message.to_owned(), ..v1::AddedJob::default() })
         }
     }
+}
+
+/// The result for an item with `input`, whose reference the job `earlier` has.
+async fn compared(site: &Site, earlier: JobId, input: &[u8]) -> Result<v1::AddedJob, Error> {
+    let reader = site.reader()?;
+    let has_error = state::job(&reader, earlier)
+        .map_err(read_failed)?
+        .is_some_and(|job| matches!(job.state, JobState::DeadLettered | JobState::Failed | JobState::TimedOut));
+    let failed = has_error && queues::resolution(&reader, earlier).map_err(read_failed)?.is_none();
+    let stored = state::input(&reader, earlier).map_err(read_failed)?;
+    drop(reader);
+
+    let parsed = |json: &[u8]| serde_json::from_slice::<serde_json::Value>(json).ok();
+    let differs = match stored {
+        Some(stored) => parsed(&site.read(stored).await?) != parsed(input),
+        None => false,
+    };
+    Ok(v1::AddedJob { job_id: earlier.as_bytes().to_vec(), error: String::new(), existing: true, differs, failed })
 }
 
 /// Proposes a job. Returns its id, or that of the earlier job of its workflow with its reference, and whether it is that one.
@@ -314,7 +359,9 @@ async fn accept(node: &Node, site: &Site, job: JobRequest, terms: Terms) -> Resu
         Some(spec) if spec.workflow.namespace == namespace => {
             let message =
                 format!("submit: job {earlier} has this reference, but runs another workflow, {}", spec.workflow);
-            Err(Error::new(ErrorKind::Conflict, message).with_next_step("Use another reference or queue."))
+            Err(Error::new(ErrorKind::Conflict, message)
+                .with_job(earlier)
+                .with_next_step("Use another reference or queue."))
         }
         // All namespaces share the references of a queue until the site is upgraded.
         Some(_) => {

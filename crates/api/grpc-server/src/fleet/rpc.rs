@@ -81,7 +81,6 @@ impl Fleet for FleetService {
     at_leader! { FleetService::for_sender:
         control_job(ControlJobRequest) -> Job = |here, r| here.control_here(r);
         retry_job(RetryJobRequest) -> SubmitResponse = |here, r| here.retry_here(r);
-        add_jobs(AddJobsRequest) -> AddJobsResponse = |here, r| here.add_jobs_here(r);
         preview_retries(ChangeJobsRequest) -> ChangeJobsResponse = |here, r| here.change_jobs_here(r, Purpose::Preview);
         put_schedule(PutScheduleRequest) -> PutScheduleResponse = |here, r| here.put_schedule_of_client(r);
         control_schedule(ControlScheduleRequest) -> ControlScheduleResponse = |here, r| here.control_schedule_here(r);
@@ -91,6 +90,16 @@ impl Fleet for FleetService {
 
     async fn submit(&self, request: Request<v1::SubmitRequest>) -> Result<Response<v1::SubmitResponse>, Status> {
         self.submit_and_wait(request).await
+    }
+
+    async fn add_jobs(
+        &self,
+        mut request: Request<v1::AddJobsRequest>,
+    ) -> Result<Response<v1::AddJobsResponse>, Status> {
+        let caller = PeerIdentity::of_request(request.extensions());
+        self.accept_name(&request.get_ref().deployed, &caller).await.map_err(|error| status_of(&error))?;
+        let here = self.for_sender(&mut request);
+        answer(&self.site, request, |request| here.add_jobs_here(request), FleetClient::add_jobs).await
     }
 
     async fn get_job(&self, request: Request<v1::GetJobRequest>) -> Result<Response<v1::Job>, Status> {

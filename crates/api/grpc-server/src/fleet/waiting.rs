@@ -18,7 +18,7 @@ use super::FleetService;
 use crate::ending::{until_ended, until_known};
 
 /// The next step after a submit whose idempotency key belongs to a different job.
-const KEY_IS_USED: &str = "That job has this idempotency key, but another input or version of the workflow. If you only repeated \
+const KEY_IS_USED: &str = "That job has this idempotency key, but another input or definition. If you only repeated \
     a request, use that job: a new key would start a second one.";
 
 /// Removes the wait from a request.
@@ -33,10 +33,11 @@ impl FleetService {
         mut request: Request<v1::SubmitRequest>,
     ) -> Result<Response<v1::SubmitResponse>, Status> {
         let wait = take_wait(&mut request.get_mut().wait_ms);
-        let waiter = wait.map(|wait| (wait, PeerIdentity::of_request(request.extensions())));
-        if let Some((_, caller)) = &waiter {
+        let caller = PeerIdentity::of_request(request.extensions());
+        self.accept_name(&request.get_ref().deployed, &caller).await.map_err(|error| status_of(&error))?;
+        if wait.is_some() {
             // Before the job exists, so that a refusal has no effect.
-            access::check(Protocol::Client, Method::FleetGetJob.path(), caller).map_err(|error| status_of(&error))?;
+            access::check(Protocol::Client, Method::FleetGetJob.path(), &caller).map_err(|error| status_of(&error))?;
         }
         let here = self.for_sender(&mut request);
         let submit = |request: v1::SubmitRequest| async move {
@@ -47,7 +48,7 @@ impl FleetService {
             })
         };
         let mut response = answer(&self.site, request, submit, FleetClient::submit).await?;
-        if let Some((wait, caller)) = waiter {
+        if let Some(wait) = wait {
             let submitted = response.get_mut();
             // An error would make the caller submit the accepted job again.
             match self.result_after(&submitted.job_id, wait, &caller).await {

@@ -282,6 +282,7 @@ fn published(name: &str, mut event: Map<String, Value>, bytes: usize, is_direct:
         }
         if let Some(data) = event.get_mut("data").and_then(Value::as_object_mut) {
             data.insert("body".to_owned(), Value::Null);
+            data.insert("error".to_owned(), format!("the body is left out: the event has {bytes} bytes").into());
         }
     }
     CloudEvent::new(event).map_err(|problem| refused(ErrorKind::InvalidInput, name, &problem))

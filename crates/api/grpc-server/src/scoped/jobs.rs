@@ -77,9 +77,18 @@ impl Call {
         Ok(self.pass(&request.encode_to_vec()).await)
     }
 
+    /// The file of a deployed workflow in the scope.
+    async fn named_file(&self, workflow: &str) -> Result<Vec<u8>, Error> {
+        self.namespace(workflow)?;
+        self.sources.service.deployed_file(workflow).await
+    }
+
     pub(super) async fn submit(&self) -> Answer {
         let mut request: v1::SubmitRequest = self.request()?;
         self.queue(or(&request.queue, DEFAULT_QUEUE))?;
+        if !request.deployed.is_empty() {
+            request.workflow = self.named_file(&request.deployed).await?;
+        }
         let named = self.file(&request.workflow).await?.and_then(|targets| targets.site);
         // A job without a site would go to any site that has a robot for it.
         if request.site.is_empty() && !self.scope.sites.is_empty() {
@@ -94,13 +103,15 @@ impl Call {
         let mut request: v1::AddJobsRequest = self.request()?;
         let name = or(&request.queue, DEFAULT_QUEUE).to_owned();
         self.queue(&name)?;
-        if request.workflow.is_empty() {
+        let mut named = Some(request.deployed.clone()).filter(|deployed| !deployed.is_empty());
+        if named.is_none() && request.workflow.is_empty() {
             let found: v1::ListQueuesResponse =
                 self.read(Method::FleetListQueues, v1::ListQueuesRequest { name }).await?;
-            if let Some(workflow) = found.queues.into_iter().find_map(|queue| queue.rules?.workflow) {
-                self.namespace(&workflow)?;
-                request.workflow = self.sources.service.deployed_file(&workflow).await?;
-            }
+            named = found.queues.into_iter().find_map(|queue| queue.rules?.workflow);
+        }
+        if let Some(workflow) = named {
+            request.workflow = self.named_file(&workflow).await?;
+            request.deployed = workflow;
         }
         self.file(&request.workflow).await?;
         request.items.iter_mut().for_each(|item| self.separate(&mut item.job_id));

@@ -62,6 +62,7 @@ pub struct AuditCopy {
     pub last: u64,
     pub hash: Option<String>,
     pub problem: Option<String>,
+    pub unchecked: bool,
 }
 
 impl From<&v1::AuditCopy> for AuditCopy {
@@ -72,6 +73,8 @@ impl From<&v1::AuditCopy> for AuditCopy {
             last: copy.last,
             hash: digest(&copy.hash),
             problem: text(&copy.problem),
+            // An older node says it only in words.
+            unchecked: copy.unchecked.unwrap_or_else(|| copy.problem.starts_with("not checked")),
         }
     }
 }
@@ -118,10 +121,12 @@ mod tests {
                 r#"{{"entries":[{{"number":7,"at":"1970-01-01T00:00:01.000Z","caller":"API key ci","source":null,"action":"node.drain","object":"robot-1","outcome":"ok","count":1,"node":"node-1","hash":"{hash}"}}],"next":7}}"#
             )
         );
-        let copy = v1::AuditCopy { node: text("node-1"), first: 1, last: 7, hash: vec![1; 32], problem: String::new() };
+        let copy = v1::AuditCopy { node: text("node-1"), first: 1, last: 7, hash: vec![1; 32], ..Default::default() };
         assert_eq!(
             json(&AuditCopies::from(&v1::VerifyAuditResponse { copies: vec![copy] })),
-            format!(r#"{{"copies":[{{"node":"node-1","first":1,"last":7,"hash":"{hash}","problem":null}}]}}"#)
+            format!(
+                r#"{{"copies":[{{"node":"node-1","first":1,"last":7,"hash":"{hash}","problem":null,"unchecked":false}}]}}"#
+            )
         );
     }
 }

@@ -176,6 +176,9 @@ pub struct Task {
     /// If the task was skipped when it was last reached: its condition, and the values in it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,
+    /// Why its result may not be the expected one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// Whether the last run belongs to an earlier iteration or run of a task around it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub outdated: bool,
@@ -222,6 +225,7 @@ impl From<&v1::Task> for Task {
             output: document(&task.output),
             error: document(&task.error),
             skipped: text(&task.skipped),
+            warning: text(&task.warning),
             outdated: task.outdated,
             kept: task.kept,
             iteration: (task.iterations > 0).then_some(task.iteration),
@@ -373,10 +377,17 @@ pub struct JournalRecord {
     pub position: u32,
     pub node: Option<String>,
     pub event: Value,
+    /// Whether a text stands for a large result or state.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub shortened: bool,
 }
 
 impl From<&v1::JournalRecord> for JournalRecord {
     fn from(record: &v1::JournalRecord) -> Self {
-        Self { position: record.position, node: text(&record.node), event: document(&record.event) }
+        let event = document(&record.event);
+        // An older node says it only in words.
+        let is_stand_in = |result: &str| result.ends_with("`fleetctl job journal` shows them)");
+        let shortened = record.shortened.unwrap_or_else(|| event["outcome"]["ok"].as_str().is_some_and(is_stand_in));
+        Self { position: record.position, node: text(&record.node), event, shortened }
     }
 }

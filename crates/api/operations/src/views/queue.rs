@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, counts, job_id, text, time};
-use crate::queues::Rules;
+use crate::queues::{Rules, ignored_by_schedules};
 use fleet_protocol::pb::v1;
 
 /// A queue.
@@ -22,11 +22,16 @@ pub struct Queue {
     pub oldest_at: Option<String>,
     pub rules: Rules,
     pub jobs: BTreeMap<String, u64>,
+    /// After a change: the rules that do not apply to some of its jobs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 impl From<&v1::Queue> for Queue {
     fn from(queue: &v1::Queue) -> Self {
+        let rules = queue.rules.as_ref().filter(|_| queue.has_schedules);
         Self {
+            notes: rules.map(|rules| ignored_by_schedules(&queue.name, rules)).unwrap_or_default(),
             name: queue.name.clone(),
             site: queue.site.clone(),
             paused: queue.paused,
@@ -82,6 +87,12 @@ pub struct AddedJob {
     pub line: u64,
     pub job_id: Option<String>,
     pub existing: bool,
+    /// Whether the existing job has other data than the item.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub differs: bool,
+    /// Whether the existing job has failed, and nobody has decided about it yet.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub failed: bool,
     pub error: Option<String>,
 }
 
@@ -101,7 +112,15 @@ impl AddedJobs {
 
 impl AddedJob {
     pub(crate) fn new(line: u64, added: &v1::AddedJob) -> Self {
-        Self { line, job_id: job_id(&added.job_id), existing: added.existing, error: text(&added.error) }
+        let v1::AddedJob { existing, differs, failed, .. } = *added;
+        Self { line, job_id: job_id(&added.job_id), existing, differs, failed, error: text(&added.error) }
+    }
+
+    /// Why the item needs attention: it was refused, or its data is not that of the job with its reference.
+    pub fn problem(&self) -> Option<String> {
+        let job = self.job_id.as_deref().unwrap_or_default();
+        let which = if self.failed { "the failed job" } else { "job" };
+        self.error.clone().or_else(|| self.differs.then(|| format!("not added: {which} {job} has other data")))
     }
 }
 
@@ -141,6 +160,7 @@ mod tests {
 
     fn queue() -> v1::Queue {
         v1::Queue {
+            has_schedules: false,
             name: "orders".to_owned(),
             rules: Some(v1::QueueRules {
                 workflow: Some("shop/import".to_owned()),
@@ -185,7 +205,7 @@ mod tests {
 
     #[test]
     fn results_name_the_line_of_each_item() {
-        let added = |existing| v1::AddedJob { job_id: vec![1; 16], error: String::new(), existing };
+        let added = |existing| v1::AddedJob { job_id: vec![1; 16], existing, ..v1::AddedJob::default() };
         let refused = v1::AddedJob { error: "not JSON".to_owned(), ..v1::AddedJob::default() };
         let results =
             [(1, added(false)), (2, refused), (4, added(true))].map(|(line, added)| AddedJob::new(line, &added));

@@ -54,12 +54,14 @@ pub struct Backfill {
     pub next: Option<String>,
     /// The newest of these times.
     pub last: Option<String>,
+    /// If it was cancelled: the number of times that got no job.
+    pub dropped: u32,
 }
 
 impl From<&v1::Backfill> for Backfill {
     fn from(backfill: &v1::Backfill) -> Self {
-        let v1::Backfill { started, waiting, next_ms, last_ms } = *backfill;
-        Self { started, waiting, next: time(next_ms), last: time(last_ms) }
+        let v1::Backfill { started, waiting, next_ms, last_ms, dropped } = *backfill;
+        Self { started, waiting, next: time(next_ms), last: time(last_ms), dropped }
     }
 }
 
@@ -358,7 +360,7 @@ mod tests {
             running: vec![vec![1; 16]],
             site: "plant-07".to_owned(),
             principal: "user ann".to_owned(),
-            backfill: Some(v1::Backfill { started: 1, waiting: 2, next_ms: 1_000, last_ms: 2_000 }),
+            backfill: Some(v1::Backfill { started: 1, waiting: 2, next_ms: 1_000, last_ms: 2_000, dropped: 0 }),
             last_job_id: vec![1; 16],
             last_result: "failed".to_owned(),
             newer_version: String::new(),
@@ -410,7 +412,7 @@ mod tests {
             "createdAt": "1970-01-01T00:00:01.000Z",
             "changedAt": "1970-01-01T00:00:02.000Z",
             "principal": "user ann",
-            "backfill": { "started": 1, "waiting": 2, "next": "1970-01-01T00:00:01.000Z", "last": "1970-01-01T00:00:02.000Z" },
+            "backfill": { "started": 1, "waiting": 2, "next": "1970-01-01T00:00:01.000Z", "last": "1970-01-01T00:00:02.000Z", "dropped": 0 },
             "lastJobId": JOB,
             "lastResult": "failed",
             "newerVersion": null,

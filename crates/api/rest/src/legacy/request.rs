@@ -69,7 +69,8 @@ impl Request {
     }
 
     pub(super) fn number(&self, name: &str, range: RangeInclusive<usize>) -> Result<Option<usize>, Error> {
-        let wrong = || invalid(format!("{name}: it must be a number from {} to {}", range.start(), range.end()));
+        let end = if *range.end() == usize::MAX { String::new() } else { format!(" and at most {}", range.end()) };
+        let wrong = || invalid(format!("{name}: it must be a number of at least {}{end}", range.start()));
         let parse = |text: String| text.parse().ok().filter(|number| range.contains(number)).ok_or_else(wrong);
         self.literal(name).map(parse).transpose()
     }

@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
-use fleet_core::{Error, ErrorKind};
+use fleet_core::{Digest, Error, ErrorKind};
 use fleet_operations::AnyOperation;
 use fleet_protocol::ui::{HOME, is_own_address};
 use maud::{Markup, html};
@@ -22,6 +22,15 @@ use crate::visit::{DONE, SITE, Visit};
 const SHOWN: &str = "shown";
 /// The button that shows the form again, and runs nothing.
 const PREVIEW: &str = "preview";
+/// The field with the settings that the preview describes.
+const PREVIEWED: &str = "previewed";
+
+/// The settings in `filled` that determine a preview.
+fn settings_of(filled: &Filled) -> String {
+    let settings =
+        filled.iter().filter(|(name, text)| name.starts_with('/') && !["", "false"].contains(&text.as_str()));
+    Digest::of(format!("{:?}", settings.collect::<Vec<_>>()).as_bytes()).to_string()
+}
 
 /// The action of a request.
 struct Asked<'a> {
@@ -152,6 +161,7 @@ impl<'a> Asked<'a> {
             true => Some(jobs::preview(visit, self.input(filled).await).await),
             false => None,
         };
+        let previewed = settings_of(filled);
         let (here, mut filled) = (visit.here(), filled.clone());
         if self.has_inputs && filled.contains_key(PREVIEW) {
             filled = fields.filled(&Value::Null).into_iter().chain(filled).collect();
@@ -175,7 +185,7 @@ impl<'a> Asked<'a> {
                 @if !action.more_fields.is_empty() {
                     details open[is_open] { summary { "More settings" } (more.render("ask-more", &filled)) }
                 }
-                @if let Some(preview) = &preview { (preview) }
+                @if let Some(preview) = &preview { input type="hidden" name=(PREVIEWED) value=(previewed); (preview) }
                 div.buttons {
                     button.main.danger[consequence.is_some() && preview.is_none()] { (action.title) }
                     @if preview.is_some() { button name=(PREVIEW) value="true" { "Update the preview" } }
@@ -211,6 +221,11 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
     let asked = asked.with_choices(&filled).await;
     if filled.contains_key(PREVIEW) {
         return respond(&visit, Ok(asked.form(&filled, None).await)).await;
+    }
+    if filled.get(PREVIEWED).is_some_and(|previewed| *previewed != settings_of(&filled)) {
+        let error = Error::new(ErrorKind::FailedPrecondition, "nothing has run, because the settings have changed")
+            .with_next_step("Check the new preview, and run the jobs again.");
+        return respond(&visit, Ok(asked.form(&filled, Some(&error)).await)).await;
     }
     let action = asked.action;
     let next = match asked.run(&filled).await {

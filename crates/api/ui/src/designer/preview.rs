@@ -7,7 +7,7 @@ use fleet_editor::dry_run::{DryRun, Recorded};
 use fleet_operations::jobs;
 use fleet_operations::views::Job;
 use fleet_workflow::expr::{Val, paths};
-use fleet_workflow::machine::event::{Event, Outcome};
+use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::trace::{RunData, Trace};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -23,8 +23,6 @@ use crate::visit::Visit;
 pub(super) const TRIALS_MAX: usize = 8;
 /// A job with more runs of tasks is not replayed: that would happen after every pause in typing.
 const RUNS_MAX: u64 = 5_000;
-/// The end of the text that stands for a large result in the outline of a journal.
-const OMITTED: &str = "`fleetctl job journal` shows them)";
 /// Items of a list that the tree shows, and values of a whole tree.
 const ITEMS_MAX: usize = 3;
 const VALUES_MAX: usize = 300;
@@ -46,10 +44,13 @@ impl Past {
         let is_short = job.tasks.iter().map(|task| u64::from(task.runs)).sum::<u64>() <= RUNS_MAX;
         let journal = if is_short { Box::pin(visit.glance(jobs::JOURNAL, asked)).await } else { None };
         let definition = Box::pin(visit.glance(jobs::DEFINITION, which())).await.map(|found| found.definition);
-        let is_large = |event: &Event| matches!(event, Event::EffectEnded { outcome: Outcome::Ok(Value::String(text)), .. } if text.ends_with(OMITTED));
         let records = journal.iter().flat_map(|journal| &journal.records);
         let events: Vec<Event> = records
-            .map_while(|record| Event::deserialize(&record.event).ok().filter(|event| !is_large(event)))
+            .map_while(|record| {
+                Event::deserialize(&record.event)
+                    .ok()
+                    .filter(|event| !record.shortened || !matches!(event, Event::EffectEnded { .. }))
+            })
             .collect();
         let is_whole = definition.is_some() && journal.is_some_and(|journal| journal.total == events.len());
         Self { job, definition: definition.unwrap_or_default(), journal: events, is_whole }
@@ -319,6 +320,7 @@ fn tree(path: &str, name: &str, value: &Value, room: &mut usize) -> Markup {
 #[cfg(test)]
 mod tests {
     use fleet_workflow::machine::command::EffectPath;
+    use fleet_workflow::machine::event::Outcome;
 
     use super::super::request::Request;
     use super::*;

@@ -115,7 +115,7 @@ async fn picture(visit: &Visit, sample: &GraphSample, selected: &Address) -> Res
                 button { "Show its neighbors" }
             }
             @if !center.is_empty() && node.is_none() { p { "The node " (text::name(center)) " does not exist at this commit." } }
-            @if sample.nodes.is_empty() && sample.edges.is_empty() { p.quiet { "There is nothing to draw." } } @else { div.drawing { (drawn) } }
+            @if sample.nodes.is_empty() && sample.edges.is_empty() { p.quiet { "There is nothing to draw." } } @else { div.drawing data-zoom="fit" { (drawn) } }
             p.quiet {
                 (text::count(sample.nodes.len(), "node")) " and " (text::count(sample.edges.len(), "edge"))
                 @if sample.partial { " are shown. The graph has more: select a node to see those around it." } @else { "." }

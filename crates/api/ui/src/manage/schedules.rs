@@ -151,6 +151,9 @@ fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
     let [started, skipped, missed] = [schedule.started, schedule.skipped, schedule.missed].map(text::number);
     html! {
         p.quiet { "So far: " (started) " started, " (skipped) " skipped, " (missed) " missed." }
+        @if let Some(backfill) = schedule.backfill.as_ref().filter(|backfill| backfill.dropped > 0) {
+            p { "The last backfill was cancelled: " (backfill.started) " started, " (backfill.dropped) " dropped." }
+        }
         @if let Some(backfill) = schedule.backfill.as_ref().filter(|backfill| backfill.waiting > 0) {
             p {
                 "Backfill: " (backfill.started) " started, " (backfill.waiting) " waiting, from "

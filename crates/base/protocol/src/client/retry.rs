@@ -11,6 +11,7 @@
 use std::time::Duration;
 
 use fleet_core::ErrorKind;
+use fleet_core::timing::doubled;
 
 use crate::methods::Method;
 
@@ -148,7 +149,7 @@ impl Retries {
 
 /// The delay after `round` rounds. It doubles up to a maximum, and `jitter` reduces it by up to half.
 pub(crate) fn backoff(round: u32, jitter: f64) -> Duration {
-    let whole = BACKOFF_MIN.saturating_mul(1 << round.min(16)).min(BACKOFF_MAX);
+    let whole = doubled(BACKOFF_MIN, round, BACKOFF_MAX);
     whole.mul_f64(0.5 + jitter.clamp(0.0, 1.0) / 2.0)
 }
 

@@ -70,11 +70,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                 vec![copy.node, copy.first.to_string(), copy.last.to_string(), result]
             });
             render::data(session.format, &found, || render::wrapped(&["NODE", "FIRST", "LAST", "RESULT"], rows))?;
-            let problems: Vec<&String> = found.copies.iter().filter_map(|copy| copy.problem.as_ref()).collect();
-            if problems.iter().any(|problem| !problem.starts_with("not checked")) {
+            if found.copies.iter().any(|copy| copy.problem.is_some() && !copy.unchecked) {
                 return Err(Failure::Printed(ErrorKind::FailedPrecondition));
             }
-            if !problems.is_empty() {
+            if found.copies.iter().any(|copy| copy.unchecked) {
                 return Err(Failure::Printed(ErrorKind::Unavailable));
             }
         }

@@ -131,6 +131,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Add(flags) => return add::run(session, *flags).await,
     };
+    for note in &queue.notes {
+        render::say(&format!("Note: {note}."));
+    }
     Ok(render::data(session.format, &queue, || details(&queue))?)
 }
 

@@ -154,7 +154,8 @@ impl Which {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Create { name, workflow, settings, site } => {
-            let (settings, source) = (settings.read(&workflow)?, source_of(session, Some(&workflow)).await?);
+            let settings = settings.read(&workflow)?;
+            let source = source_of(session, Some(&workflow), site.as_deref()).await?;
             show_put(session, &session.run(schedules::CREATE, site.as_deref(), New { name, source, settings }).await?)
         }
         Command::List { site } => list(session, site.as_deref()).await,
@@ -168,7 +169,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             if workflow.is_none() && settings == Settings::default() {
                 return Err(invalid("no setting is given, such as `--cron '0 9 * * *'` or `--overlap skip`").into());
             }
-            let change = Change { schedule: name, source: source_of(session, workflow.as_deref()).await?, settings };
+            let change = Change {
+                schedule: name,
+                source: source_of(session, workflow.as_deref(), site.as_deref()).await?,
+                settings,
+            };
             show_put(session, &session.run(schedules::SET, site.as_deref(), change).await?)
         }
         Command::Pause(which) => {
@@ -232,6 +237,9 @@ async fn backfill(session: &Session, Which { name, site }: Which, flags: RangeFl
 }
 
 fn progress(backfill: &Backfill) -> String {
+    if backfill.dropped > 0 {
+        return format!("cancelled: {} started, {} dropped", backfill.started, backfill.dropped);
+    }
     let times = backfill.next.as_ref().zip(backfill.last.as_ref()).map(|(next, last)| format!(" ({next} to {last})"));
     format!("{} started, {} waiting{}", backfill.started, backfill.waiting, times.unwrap_or_default())
 }
@@ -335,6 +343,7 @@ fn workflow(schedule: &Schedule) -> String {
     let workflow = schedule.workflow.clone().unwrap_or_default();
     match &schedule.newer_version {
         Some(newer) => format!("{workflow} (latest: {newer})"),
+        None if schedule.follow_error.is_some() => format!("{workflow} (not following)"),
         None if schedule.plan.follow_latest => format!("{workflow} (follows)"),
         None => workflow,
     }

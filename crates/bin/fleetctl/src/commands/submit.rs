@@ -1,12 +1,13 @@
 //! `submit`: runs a workflow on the fleet, and optionally waits for its end.
 
 use fleet_core::JobId;
+use fleet_operations::jobs;
 use fleet_operations::views::{self, SubmittedJob};
 use fleet_protocol::pb::v1;
 
 use crate::cli::SubmitFlags;
 use crate::commands::follow::{Shown, completed, follow};
-use crate::commands::workflow::file_of;
+use crate::commands::workflow::file_or_name;
 use crate::error::{Failure, invalid};
 use crate::input::read_input;
 use crate::session::Session;
@@ -17,11 +18,10 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     if flags.timeout.is_some() && !waits {
         return Err(invalid("`--timeout` requires `--wait` or `--watch`").into());
     }
-    let workflow = file_of(session, &flags.file).await?;
+    let source = file_or_name(session, &flags.file).await?;
     let input = read_input(&flags.file, flags.input.as_deref())?;
     let request = v1::SubmitRequest {
         job_id: JobId::generate().as_bytes().to_vec(),
-        workflow,
         input: input.to_string().into_bytes(),
         site: flags.site.unwrap_or_default(),
         tags: flags.tags,
@@ -33,6 +33,7 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
         deadline_ms: flags.deadline.unwrap_or_default(),
         // The id is printed before the wait, which has no time limit.
         wait_ms: 0,
+        ..v1::SubmitRequest::default()
     };
     // With an idempotency key, the job always has another id. Otherwise, another id means that the reference is in use,
     // which an older leader does not state.
@@ -40,7 +41,7 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     let own_id = has_only_reference.then(|| request.job_id.clone());
     let client = session.patient_client();
     interruption::advise("The job may exist. Check `fleetctl job list` before you submit it again.".to_owned())?;
-    let response = session.call(Box::pin(client.submit(request))).await?;
+    let response = session.call(Box::pin(jobs::send(&session.calls_at(None, true)?, source, request))).await?;
     let job_id = views::job_id(&response.job_id).unwrap_or_default();
     interruption::advise(format!("Job {job_id} continues. Run `fleetctl job watch {job_id}` to follow it."))?;
     if response.existing || own_id.is_some_and(|own_id| own_id != response.job_id) {

@@ -121,7 +121,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                 return Err(error.with_next_step(next_step).into());
             }
             let (workflow, settings) = (&settings.workflow, settings.read(files)?);
-            let new = New { name, source: source_of(session, workflow.as_deref()).await?, settings };
+            let new = New { name, source: source_of(session, workflow.as_deref(), site.as_deref()).await?, settings };
             return create(session, site.as_deref(), new).await;
         }
         Command::List { site } => {
@@ -146,8 +146,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                 let error = invalid("no change given");
                 return Err(error.with_next_step("Run `fleetctl trigger set --help` for the settings.").into());
             }
-            let change =
-                Change { trigger: which.name, source: source_of(session, workflow.as_deref()).await?, settings };
+            let change = Change {
+                trigger: which.name,
+                source: source_of(session, workflow.as_deref(), which.site.as_deref()).await?,
+                settings,
+            };
             session.run(triggers::SET, which.site.as_deref(), change).await?
         }
         Command::Enable(which) => which.run(session, triggers::ENABLE).await?,

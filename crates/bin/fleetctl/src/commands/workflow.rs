@@ -146,22 +146,21 @@ fn parse_name(text: &str) -> Result<Which, Error> {
     Ok(Which { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
 }
 
-/// The workflow file `given`, or the deployed workflow with that name if there is no such file. Prints the warnings
-/// about a file.
-pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, Error> {
+/// The workflow file `given`, or the name of a deployed workflow if there is no such file. Prints the warnings about a file.
+pub(crate) async fn file_or_name(session: &Session, given: &str) -> Result<Source, Error> {
     let is_file = given == STDIN || Path::new(given).exists() || CodeFile::of(given).is_some();
     if !is_file && parse_name(given).is_ok() {
-        return deployed_file(session, given).await;
+        return Ok(Source::deployed(given.to_owned()));
     }
     if !is_file && short_name::is_one(given) {
-        return deployed_file(session, &Box::pin(short_name::complete(session, given)).await?).await;
+        return Ok(Source::deployed(Box::pin(short_name::complete(session, given)).await?));
     }
     let file = read_one_workflow(given).await?;
     // The site reports errors, because it may have another version.
     if let Ok(parsed) = fleet_workflow::parse(&file) {
         warn(given, &parsed.notes);
     }
-    Ok(file)
+    Ok(Source { bytes: Some(file), ..Source::default() })
 }
 
 /// The file of the deployed workflow `name`. This is part of new work, so it also waits for a node that restarts.
@@ -170,10 +169,14 @@ pub(crate) async fn deployed_file(session: &Session, name: &str) -> Result<Vec<u
     Ok(found.file.unwrap_or_default().into_bytes())
 }
 
-/// The same as the input of an operation.
-pub(crate) async fn source_of(session: &Session, given: Option<&str>) -> Result<Source, Error> {
+/// The workflow `given` as the input of an operation at `site`. Another site gets the file that this one has under the name.
+pub(crate) async fn source_of(session: &Session, given: Option<&str>, site: Option<&str>) -> Result<Source, Error> {
     let Some(given) = given else { return Ok(Source::default()) };
-    Ok(Source { bytes: Some(file_of(session, given).await?), ..Source::default() })
+    let source = file_or_name(session, given).await?;
+    match source.name().filter(|_| site.is_some()) {
+        Some(name) => Ok(Source { bytes: Some(deployed_file(session, name).await?), ..Source::default() }),
+        None => Ok(source),
+    }
 }
 
 impl Start {

@@ -165,7 +165,7 @@ impl RobotAllow {
     /// The capabilities, secrets, host patterns and tool servers that placement and other sites see, sorted.
     pub fn words(&self) -> Vec<String> {
         let mut words = [self.capabilities(), self.secret_words(), self.host_words(), self.servers.words()].concat();
-        words.push(fleet_workflow::FILE_WORD.to_owned());
+        words.extend([fleet_workflow::FILE_WORD, fleet_workflow::ANY_HOST_WORD].map(str::to_owned));
         words.sort();
         words.dedup();
         words

@@ -20,13 +20,21 @@ type Exchange = (Effect, Value);
 pub struct Recorded {
     /// By the name of the task, oldest first.
     calls: BTreeMap<String, Vec<Exchange>>,
-    /// The call and the result of each task that the latest job with it has run once, outside of any loop.
-    only: BTreeMap<String, (Value, Value)>,
+    /// The only call of each task that the latest job with it has run once, outside of any loop.
+    only: BTreeMap<String, Exchange>,
 }
 
-/// The fields of a `task` that determine its request.
-fn call_of(task: Option<&Value>) -> Value {
-    ["call", "with", "run"].into_iter().map(|key| task.and_then(|task| task.get(key)).cloned()).collect()
+/// The words of `request`. A time or an id is one word.
+fn words(request: &Effect) -> Vec<String> {
+    let text = serde_json::json!(request).to_string();
+    text.split(|letter: char| !letter.is_alphanumeric() && !"-.:".contains(letter)).map(str::to_owned).collect()
+}
+
+/// Whether `request` equals the `recorded` one, except in the words that are different at another time.
+fn differs_only_by_time(request: &Effect, recorded: &Effect, at_other_time: &Effect) -> bool {
+    let [own, recorded, other] = [request, recorded, at_other_time].map(words);
+    let is_explained = |index: usize| own[index] == recorded[index] || own[index] != other[index];
+    own.len() == recorded.len() && own.len() == other.len() && (0..own.len()).all(is_explained)
 }
 
 /// Whether the requests of the workflow in `definition` may differ between two jobs with the same data.
@@ -70,9 +78,7 @@ impl Recorded {
             let is_alone = tasks.iter().filter(|other| other.name == task.name).count() == 1
                 && trace.runs().all(|run| run.task != task.pointer || run.iterations.is_empty());
             match &exchanges[..] {
-                [(_, result)] if is_alone => {
-                    self.only.insert(task.name.clone(), (call_of(definition.pointer(&task.pointer)), result.clone()))
-                }
+                [only] if is_alone => self.only.insert(task.name.clone(), only.clone()),
                 _ => self.only.remove(&task.name),
             };
             self.calls.entry(task.name.clone()).or_default().extend(exchanges);
@@ -80,11 +86,46 @@ impl Recorded {
         Some(trace)
     }
 
-    /// The result of this `request` of the task `name`. If the task is given as `varying`, and its call is unchanged, its only result
-    /// also stands for another request: that may have the time in it.
-    pub(super) fn result(&self, name: &str, request: &Effect, varying: Option<&Value>) -> Option<&Value> {
-        let same = self.calls.get(name)?.iter().rfind(|(effect, _)| effect == request).map(|(_, result)| result);
-        let only = self.only.get(name).filter(|(call, _)| varying.is_some() && *call == call_of(varying));
-        same.or(only.map(|(_, result)| result))
+    /// The result of this `request` of the task `name`. If the same task makes the request `at_other_time` with the same data, its
+    /// only result also stands for a request that differs in the time or the job's id.
+    pub(super) fn result(&self, name: &str, request: &Effect, at_other_time: Option<&Effect>) -> Option<&Value> {
+        let same = self.calls.get(name)?.iter().rfind(|(effect, _)| effect == request);
+        let fits = |(recorded, _): &&Exchange| {
+            at_other_time.is_some_and(|other| differs_only_by_time(request, recorded, other))
+        };
+        same.or(self.only.get(name).filter(fits)).map(|(_, result)| result)
+    }
+
+    /// The only result of the task `name`, whatever its request was.
+    pub(super) fn only_result(&self, name: &str) -> Option<&Value> {
+        self.only.get(name).map(|(_, result)| result)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::dry_run::run_recorded;
+
+    fn definition(amount: u32) -> Value {
+        let body = json!({"amount": amount, "at": "${ now }", "id": "${ $workflow.id }"});
+        let pay = json!({"pay": {"call": "http", "with": {"method": "post", "endpoint": "http://h/", "body": body}}});
+        json!({"document": {"dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0"}, "do": [pay]})
+    }
+
+    #[test]
+    fn result_stands_for_another_time_but_not_for_other_data() {
+        let ended = Event::effect_ended(EffectPath("/do/0/pay".to_owned()), 2_000, Outcome::Ok(json!("paid")));
+        let mut recorded = Recorded::default();
+        recorded.add("first", &definition(100), &json!({}), &[Event::started(1_000), ended]).expect("it is replayed");
+
+        let unanswered = |amount| {
+            let workflow =
+                fleet_workflow::parse_definition(definition(amount).to_string().as_bytes()).unwrap().workflow;
+            run_recorded(&workflow, &json!({}), &recorded, 9_000, &|| false).unwrap().unanswered.len()
+        };
+        assert_eq!([100, 900].map(unanswered), [0, 1]);
     }
 }

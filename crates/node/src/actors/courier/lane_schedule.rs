@@ -9,6 +9,7 @@
 use std::time::Duration;
 
 use fleet_core::BootInstant;
+use fleet_core::timing::doubled;
 use fleet_store::record::Serial;
 
 /// Most batches in flight to one site.
@@ -141,7 +142,7 @@ impl LaneSchedule {
             delay.got_reply &= got_reply;
             return;
         }
-        let delay = DELAY_MIN.saturating_mul(2_u32.saturating_pow(self.failures.min(16))).min(DELAY_MAX);
+        let delay = doubled(DELAY_MIN, self.failures, DELAY_MAX);
         self.failures = self.failures.saturating_add(1);
         let until = now.saturating_add(delay / 2 + delay * jitter.min(JITTER_MAX) / (2 * JITTER_MAX));
         self.delay = Some(Delay { until, got_reply });

@@ -2,16 +2,13 @@
 
 use std::time::Duration;
 
-use fleet_core::{Error, Timestamp, limits};
+use fleet_core::{Error, Timestamp};
 use fleet_node::JobRequest;
+use fleet_node::decisions::queue_key::{KeyError, QueueKey};
 use fleet_protocol::pb::v1;
 use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Terms};
-use fleet_workflow::expr::template::to_text;
-use fleet_workflow::expr::{Names, Program, Val, begin_event, expression_body};
-use fleet_workflow::machine::INTERPRETER_VERSION;
-use serde_json::Value;
 
-use super::{Definition, Intake, check_file, check_size, check_sizes, refused};
+use super::{Definition, Intake, check_file, check_sizes, refused};
 
 impl Intake {
     /// The jobs that `requests` describe, in their order. All run the workflow in `file`, in one queue with `rules`.
@@ -29,9 +26,7 @@ impl Intake {
         self.heavily(bytes, move |intake| {
             check_file(&file)?;
             let definition = intake.definition(&file)?;
-            let key = rules.key.as_deref().map(compile_key).transpose()?;
-            // All keys of a call share the budget of one event, so that no expression can occupy the leader for long.
-            begin_event();
+            let key = rules.key.as_deref().map(QueueKey::new).transpose().map_err(without_key)?;
             Ok(requests.iter().map(|one| intake.queued(&definition, one, &rules, key.as_ref(), now)).collect())
         })
         .await
@@ -42,7 +37,7 @@ impl Intake {
         definition: &Definition,
         request: &v1::SubmitRequest,
         rules: &QueueRules,
-        key: Option<&Program>,
+        key: Option<&QueueKey>,
         now: Timestamp,
     ) -> Result<(JobRequest, Terms), Error> {
         check_sizes(request)?;
@@ -54,31 +49,14 @@ impl Intake {
         if !definition.has_on_disconnect {
             job.spec.finish_within_ms = rules.lease_ms;
         }
-        let key = key.map(|key| key_of(key, job.input.as_slice(), now)).transpose()?.flatten();
+        let key = key.map(|key| key.of(job.input.as_slice(), now)).transpose().map_err(without_key)?.flatten();
         let terms = terms(request, rules, key, now)?;
         Ok((job, terms))
     }
 }
 
-fn compile_key(text: &str) -> Result<Program, Error> {
-    let names = Names { variables: &[], interpreter: INTERPRETER_VERSION };
-    Program::compile(expression_body(text).unwrap_or(text), names)
-        .map_err(|problem| refused(format!("the key of the queue, `{text}`: {problem}")))
-}
-
-/// The value of the expression `key` for `input`, as text. `None` for `null`.
-fn key_of(key: &Program, input: &[u8], now: Timestamp) -> Result<Option<String>, Error> {
-    let input: Value =
-        serde_json::from_slice(input).map_err(|error| refused(format!("the input is not JSON: {error}")))?;
-    match key.evaluate(&Val::from(input), &|_| Val::Null, now.0) {
-        Ok(Val::Null) => Ok(None),
-        Ok(value) => {
-            let value = to_text(&value);
-            check_size("the value of the queue's key", value.len(), limits::REFERENCE_BYTES_MAX)?;
-            Ok(Some(value))
-        }
-        Err(problem) => Err(refused(format!("the key of the queue, `{}`: {problem}", key.text()))),
-    }
+fn without_key(error: KeyError) -> Error {
+    refused(error.to_string())
 }
 
 fn terms(request: &v1::SubmitRequest, rules: &QueueRules, key: Option<String>, now: Timestamp) -> Result<Terms, Error> {
@@ -104,6 +82,7 @@ fn terms(request: &v1::SubmitRequest, rules: &QueueRules, key: Option<String>, n
 
 #[cfg(test)]
 mod tests {
+    use fleet_core::limits;
     use fleet_core::{ErrorKind, JobId, SiteName};
     use fleet_store::record::Retries;
 

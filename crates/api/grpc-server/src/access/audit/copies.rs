@@ -38,17 +38,20 @@ pub(crate) async fn verify(
     let asked = others.map(|node| async move {
         let name = node.profile.name;
         let copy = tokio::time::timeout(VERIFIED_WITHIN, ask(site, node.id, last)).await;
-        let unchecked = |problem: String| v1::AuditCopy { node: name.clone(), problem, ..v1::AuditCopy::default() };
         match copy {
             Ok(Ok(copy)) => copy,
-            Ok(Err(error)) => unchecked(format!("not checked: {error}")),
-            Err(_) => unchecked(format!("not checked: timed out after {VERIFIED_WITHIN:?}")),
+            Ok(Err(error)) => unchecked(name, &error.to_string()),
+            Err(_) => unchecked(name, &format!("timed out after {VERIFIED_WITHIN:?}")),
         }
     });
     let mut copies = join_all(asked).await;
     copies.insert(0, own);
     note_differences(&mut copies);
     Ok(v1::VerifyAuditResponse { copies })
+}
+
+fn unchecked(node: String, cause: &str) -> v1::AuditCopy {
+    v1::AuditCopy { node, problem: format!("not checked: {cause}"), unchecked: Some(true), ..v1::AuditCopy::default() }
 }
 
 async fn ask(site: &Site, node: NodeId, last: u64) -> Result<v1::AuditCopy, Error> {
@@ -87,8 +90,7 @@ async fn checked(site: &Site, name: &str, last: u64) -> Result<v1::AuditCopy, Er
 fn copy(state: &StateReader, node: String, last: u64) -> Result<v1::AuditCopy, Error> {
     let log = access::audit_log(state).map_err(read_failed)?;
     if log.last < last {
-        let problem = format!("not checked: this node has only the entries up to {}", log.last);
-        return Ok(v1::AuditCopy { node, problem, ..v1::AuditCopy::default() });
+        return Ok(unchecked(node, &format!("this node has only the entries up to {}", log.last)));
     }
     let (mut number, mut hash) = (log.deleted, log.deleted_hash);
     let result = |last, hash: Digest, problem: String| v1::AuditCopy {
@@ -97,6 +99,7 @@ fn copy(state: &StateReader, node: String, last: u64) -> Result<v1::AuditCopy, E
         last,
         hash: hash.0.to_vec(),
         problem,
+        unchecked: Some(false),
     };
     while number < last {
         let rows = access::audit(state, number, ROWS_PER_READ).map_err(read_failed)?;

@@ -87,7 +87,7 @@ pub(super) fn chunk() -> v1::LogChunk {
 
 pub(super) fn record() -> v1::JournalRecord {
     let event = br#"{"event": "started", "atMs": 5}"#.to_vec();
-    v1::JournalRecord { position: 4, node: text("node-1"), event, next_offset: None }
+    v1::JournalRecord { position: 4, node: text("node-1"), event, next_offset: None, shortened: None }
 }
 
 pub(super) fn node() -> v1::Node {

@@ -75,7 +75,7 @@ async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -
         match visit.call(queues::ADD, request(visit, draft, items)).await {
             Ok(added) => {
                 tally.count(&added);
-                stop.refused.extend(added.jobs.into_iter().filter(|job| job.error.is_some()));
+                stop.refused.extend(added.jobs.into_iter().filter(|job| job.problem().is_some()));
             }
             Err(error) => {
                 stop.error = Some(error);
@@ -102,5 +102,6 @@ fn request(visit: &Visit, draft: &Draft, items: Vec<Item>) -> queues::Items {
         source: Source { workflow: draft.setting(draft::WORKFLOW).into(), ..Source::default() },
         items: items.into_iter().map(job).collect(),
         idempotency_key: Some(Text(draft.key().to_owned())),
+        replace_failed: draft.setting(draft::REPLACE_FAILED).is_some(),
     }
 }

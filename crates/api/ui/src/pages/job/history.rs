@@ -23,7 +23,7 @@ pub(super) struct Record {
 }
 
 impl From<JournalRecord> for Record {
-    fn from(JournalRecord { position, node, event }: JournalRecord) -> Self {
+    fn from(JournalRecord { position, node, event, .. }: JournalRecord) -> Self {
         Self { position, node, event: Event::deserialize(&event).ok(), json: event }
     }
 }
@@ -237,7 +237,7 @@ mod tests {
             json!({ "event": "childBegun", "path": "/do/1/child", "atMs": 13, "job": "c", "version": "1.0.0" }),
             json!({ "event": "childEnded", "path": "/do/1/child", "atMs": 20, "job": "c", "outcome": { "err": { "type": "t", "status": 400 } } }),
         ]
-        .map(|event| Record::from(JournalRecord { position: 0, node: None, event }));
+        .map(|event| Record::from(JournalRecord { position: 0, node: None, event, shortened: false }));
         let tasks = tasks();
         let history = History::of(&tasks, &records);
         let runs: Vec<_> = history

@@ -66,7 +66,7 @@ mod tests {
         let record = |path: &str, request: Value| {
             let outcome = json!({ "ok": { "requests": [request] } });
             let event = json!({ "event": "effectEnded", "path": path, "startedMs": 1, "atMs": 2, "outcome": outcome });
-            Record::from(JournalRecord { position: 0, node: None, event })
+            Record::from(JournalRecord { position: 0, node: None, event, shortened: false })
         };
         let records = [
             record("/do/0/read/~turn-1", json!({ "name": "read", "kind": "call", "tool": "pdf.text", "at": "a.py:3" })),

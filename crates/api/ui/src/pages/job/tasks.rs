@@ -112,6 +112,9 @@ pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
     }
     html! {
         (timeline::timeline(&rows[..rows.len().min(ROWS_MAX)]))
+        @for (task, warning) in tasks.iter().filter_map(|task| Some((task, task.warning.as_ref()?))).take(SKIPS_MAX) {
+            (crate::parts::notice::warning(html! { "Task " (text::name(&task.name)) }, text::message(&text::capital(warning)), html! {}))
+        }
         @for task in tasks.iter().filter(|task| task.skipped.is_some() && !is_selected(shown, task)).take(SKIPS_MAX) {
             p.hint { a href=(link(shown, task)) data-stay { (text::name(&task.name)) } " was skipped: " (super::task::why_skipped(task)) }
         }

@@ -51,6 +51,9 @@ pub(crate) struct AddFlags {
     /// Add nothing if an item is bad [default: report the bad items, and add the others]
     #[arg(long)]
     all_or_nothing: bool,
+    /// If a failed job has the reference of an item but other data, discard it, and run the item from the beginning
+    #[arg(long)]
+    replace_failed: bool,
     /// Workflow for these items: a file or a deployed workflow [default: the workflow of the queue]
     #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
     workflow: Option<String>,
@@ -74,7 +77,7 @@ pub(crate) struct AddFlags {
 pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failure> {
     // Also without items, a wrong name of a site is refused.
     session.client_at(flags.site.as_deref())?;
-    let source = source_of(session, flags.workflow.as_deref()).await?;
+    let source = source_of(session, flags.workflow.as_deref(), flags.site.as_deref()).await?;
     let Data { reader, options, is_stream } = flags.data.open()?;
     let (schema, warning) =
         match workflow_file(session, &flags, &source).await?.and_then(|file| Schema::of_workflow(&file)) {
@@ -112,6 +115,9 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
 async fn workflow_file(session: &Session, flags: &AddFlags, source: &Source) -> Result<Result<Vec<u8>, String>, Error> {
     if let Some(file) = &source.bytes {
         return Ok(Ok(file.clone()));
+    }
+    if let Some(name) = source.name() {
+        return deployed_file(session, name).await.map(Ok);
     }
     let which = queues::Which { queue: flags.queue.clone() };
     let workflow = match session.call(queues::GET.call(session.calls_at(flags.site.as_deref(), true)?, which)).await {
@@ -181,7 +187,13 @@ impl Sender<'_> {
             line: Some(line),
         };
         let (items, idempotency_key) = (items.into_iter().map(job).collect(), Some(Text(key.clone())));
-        let request = queues::Items { queue: flags.queue.clone(), source: source.clone(), items, idempotency_key };
+        let request = queues::Items {
+            queue: flags.queue.clone(),
+            source: source.clone(),
+            items,
+            idempotency_key,
+            replace_failed: flags.replace_failed,
+        };
         interruption::advise(how_to_continue(report, key))?;
         let added = session.run(queues::ADD, flags.site.as_deref(), request).await?;
         added.jobs.into_iter().for_each(|job| report.add(job));

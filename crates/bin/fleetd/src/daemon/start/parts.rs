@@ -10,7 +10,7 @@ use axum::response::Response;
 use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, Error, ErrorKind, site_clock};
-use fleet_effects::{BaseEnvironment, Effects, Functions, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
+use fleet_effects::{BaseEnvironment, Effects, Functions, JsonClient, Options, Proxies};
 use fleet_grpc_server::{Events, FleetServiceParts, Provider, ServiceParts, ServiceRoutes, SiteUsers, VoterReplicas};
 use fleet_http_server::ServerFiles;
 use fleet_job_runtime::job_files::{FileKeeper, FileLimits};
@@ -28,7 +28,7 @@ use fleet_protocol::tls::CertificateCell;
 use fleet_protocol::{PeerDialer, Revocations};
 use fleet_replication::{Group, GroupConfig, TimeConfig};
 use fleet_site_access::keeper::TrustKeeper;
-use fleet_site_access::{LinkPort, NetworkPort, Peers, Site, StoreMemory, has_principals, read_failed, revoked};
+use fleet_site_access::{LinkPort, NetworkPort, Peers, Site, StoreMemory, read_failed, revoked};
 use fleet_sites::{Home, SiteLinks};
 use fleet_store::Store;
 use fleet_store::record::Keyring;
@@ -74,6 +74,7 @@ pub(crate) struct Parts {
     /// The current gossip keys.
     pub(crate) gossip_keys: watch::Sender<Keyring>,
     pub(crate) catalog: Catalog,
+    pub(crate) workflows: Workflows,
     /// This site's catalog, combined with those of other sites.
     pub(crate) catalogs: SiteCatalogSync,
     pub(crate) interpreter: InterpreterPort,
@@ -135,6 +136,7 @@ impl Parts {
                 health: Arc::new(self.standing.clone()),
                 other_sites: self.sites.clone(),
                 catalogs: self.catalogs.clone(),
+                workflows: self.workflows.clone(),
                 restart: self.restart.clone(),
                 provider: provider(settings)?,
                 public_url: settings.public_url.clone(),
@@ -406,7 +408,7 @@ pub(crate) async fn open_effects(
     directory: &DataDir,
     site: &Site,
     trust: &TrustKeeper,
-    workflows: Workflows,
+    workflows: &Workflows,
     targets: Arc<dyn fleet_effects::Targets>,
 ) -> Result<OpenedEffects, Error> {
     let guard_dir = directory.path().join("guards");
@@ -415,8 +417,7 @@ pub(crate) async fn open_effects(
     let gone = fleet_effects::guard::wait_until_gone(&guard_dir, Timing::LAN.robot_lease).await;
     let logs = JobLogs::open(directory.path(), JOB_LOGS_BYTES_MAX)
         .map_err(|source| Error::new(ErrorKind::Internal, "open the job logs").with_source(source))?;
-    let own = site.clone();
-    let workflows = workflows.with_principals(move || has_principals(&own.reader()?));
+    let workflows = workflows.clone();
     let functions = Functions::default();
     let effects = Effects::new(Options {
         http_timeout: HTTP_TIMEOUT,
@@ -428,10 +429,7 @@ pub(crate) async fn open_effects(
         reserved: crate::daemon::start::job_rights::reserved_folders(settings)?,
         browser: settings.browser,
         user: crate::daemon::start::job_rights::user(settings)?,
-        secrets: vec![
-            Arc::new(SecretFiles { directory: settings.secrets_dir.clone() }),
-            Arc::new(SecretVariables::among(std::env::vars_os())),
-        ],
+        secrets: crate::daemon::operations::secrets::local_sources(settings),
         secret_services: crate::daemon::operations::secrets::sources(settings, site, trust)?,
         secret_guard: Some(crate::daemon::operations::secrets::guard(site, workflows.clone())),
         extra_authorities_pem: Vec::new(),

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use fleet_core::timing::doubled;
+
 /// Shortest pause before a restart within the process, so that a failing disk is not overloaded.
 pub(super) const PAUSE_MIN: Duration = Duration::from_millis(500);
 /// Longest pause.
@@ -61,7 +63,7 @@ impl Restarts {
             return Next::Exit { failures: self.failures };
         }
 
-        let pause = PAUSE_MIN.saturating_mul(1 << self.short_runs.min(16)).min(PAUSE_MAX);
+        let pause = doubled(PAUSE_MIN, self.short_runs, PAUSE_MAX);
         self.short_runs = self.short_runs.saturating_add(1);
         Next::RestartAfter(pause)
     }

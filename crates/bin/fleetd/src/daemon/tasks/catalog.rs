@@ -7,15 +7,18 @@ use std::time::Duration;
 
 use fleet_core::limits::CATALOG_DELETION_RETENTION;
 use fleet_core::{Error, ErrorKind};
-use fleet_node::catalog::{self, Catalog, CatalogTrust, SyncPolicy};
+use fleet_job_runtime::{Intake, InterpreterPort, Workflows};
+use fleet_membership::Membership;
+use fleet_node::catalog::{self, Catalog, CatalogTrust, Freshness, SyncPolicy};
 use fleet_node::decisions::site_rules::SiteRules;
 use fleet_protocol::Revocation;
-use fleet_site_access::{CatalogPort, Roster};
+use fleet_site_access::{CatalogPort, Roster, Site, gate};
 use fleet_sites::deployments::NodeSignatures;
 use fleet_sites::vouching::{AuthoritySignatures, key_of, revocation_of, vouch};
 use fleet_store::Store;
 use fleet_store::record::CatalogKey;
 use fleet_trust::authority::{NODE_LIFETIME, SITE_LIFETIME};
+use fleet_trust::identity::Identity;
 use fleet_trust::renewal::EXPIRED_MAX;
 
 use crate::daemon::clock;
@@ -42,6 +45,21 @@ pub(crate) async fn open(store: &Store, tls: &Tls, rules: SiteRules) -> Result<C
     tls.revocations.extend(catalog.revoked().iter().filter_map(revocation_of));
     let keys = Arc::new(NodeSignatures::new(tls.certificate.clone(), tls.trust.root.clone(), rules.first.clone())?);
     Ok(catalog.with_trust(CatalogTrust { rules, keys, describe: fleet_job_runtime::describe }))
+}
+
+/// What resolves the names of workflows in `catalog`.
+pub(crate) fn workflows(
+    catalog: &Catalog,
+    site: &Site,
+    identity: &Identity,
+    membership: &Membership,
+    interpreter: &InterpreterPort,
+) -> Workflows {
+    let port = CatalogPort::new(site.clone(), identity.site.clone(), membership.clone());
+    let freshness = Freshness::new(catalog.clone(), Arc::new(port));
+    let intake = Intake::new(identity.site.clone(), interpreter.clone());
+    let site = site.clone();
+    Workflows::new(freshness, intake, move || gate(&site.reader()?))
 }
 
 /// Synchronizes the copy with those of the site's other nodes.

@@ -21,6 +21,8 @@ class FleetError(Exception):
         self.outcome_unknown = False
         # The idempotency key with which the call can be repeated.
         self.key: str | None = None
+        # In a conflict, the job that already has the key or reference.
+        self.job_id: str | None = None
 
     def __str__(self) -> str:
         lines = [self.detail, self.next_step]

@@ -24,8 +24,8 @@ def keyed(given: str | None) -> Iterator[str]:
 def job_of_conflict(detail: str) -> str | None:
     """The job that already has the key, if `detail` reports one.
 
-    A repeat gets this error if a newer version of the workflow was deployed in between. Nobody else knows a generated
-    key, so that job is then the one of the first attempt. A given key may instead have been used for another input.
+    A node before version 0.5 refuses a repeat if a newer version of the workflow was deployed in between. Nobody else
+    knows a generated key, so that job is then the one of the first attempt. A given key may have another input.
     """
     found = re.search(r"job ([0-9a-f-]{36}) already exists with different content", detail)
     return found[1] if found else None

@@ -32,13 +32,21 @@ def failure_of(endpoint: Endpoint, status: int, retry_after: str, body: bytes) -
     try:
         problem = json.loads(body)
         error = FleetError(problem["kind"], problem["detail"], problem.get("nextStep"), status)
+        error.job_id = problem.get("jobId")
+        leader = problem["leader"] if "leader" in problem else _leader_of_older_node(error)
     except (ValueError, KeyError, TypeError):
         text = " ".join(body[:200].decode(errors="replace").split())
         detail = f"{endpoint.text} responded with status {status}" + (f": {text}" if text else "")
         error = FleetError(KINDS.get(status, "unexpected_response"), detail, None, status)
-    leader = re.fullmatch(r"Send the request to the leader, (\S+)\.", error.next_step or "")
+        leader = None
     delay = float(retry_after) if retry_after.isdecimal() else 0.0
-    return Failure(error, status >= 500 and error.kind != "not_leader", delay, leader[1] if leader else None)
+    return Failure(error, status >= 500 and error.kind != "not_leader", delay, leader)
+
+
+def _leader_of_older_node(error: FleetError) -> str | None:
+    """A node before version 0.5 names the leader only in a sentence."""
+    found = re.fullmatch(r"Send the request to the leader, (\S+)\.", error.next_step or "")
+    return found[1] if found else None
 
 
 class Retries:

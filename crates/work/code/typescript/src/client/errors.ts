@@ -18,6 +18,10 @@ export class FleetError extends Error {
   outcomeUnknown = false;
   /** The idempotency key with which the call can be repeated. */
   key: string | undefined;
+  /** In a conflict, the job that already has the key or reference. */
+  jobId: string | undefined;
+  /** The address of the leader, if the request must go there. */
+  leader: string | undefined;
 
   constructor(kind: string, detail: string, nextStep?: string, status?: number) {
     super([detail, nextStep].filter(Boolean).join('\n'));

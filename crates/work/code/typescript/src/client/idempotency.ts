@@ -21,8 +21,8 @@ export async function keyed<T>(given: string | undefined, call: (key: string) =>
 /**
  * The job that already has the key, if `detail` reports one.
  *
- * A repeat gets this error if a newer version of the workflow was deployed in between. Nobody else knows a generated
- * key, so that job is then the one of the first attempt. A given key may instead have been used for another input.
+ * A node before version 0.5 refuses a repeat if a newer version of the workflow was deployed in between. Nobody else
+ * knows a generated key, so that job is then the one of the first attempt. A given key may have another input.
  */
 export function jobOfConflict(detail: string): string | undefined {
   return /job ([0-9a-f-]{36}) already exists with different content/.exec(detail)?.[1];

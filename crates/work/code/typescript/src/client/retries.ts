@@ -30,7 +30,8 @@ export class Failure extends Error {
 
   /** The address of the leader, if the request must go there. */
   get leader(): string | undefined {
-    return /^Send the request to the leader, (\S+)\.$/.exec(this.error.nextStep ?? '')?.[1];
+    // A node before version 0.5 names it only in a sentence.
+    return this.error.leader ?? /^Send the request to the leader, (\S+)\.$/.exec(this.error.nextStep ?? '')?.[1];
   }
 }
 
@@ -46,8 +47,10 @@ export function failureOf(endpoint: Endpoint, status: number, retryAfter: string
 
 function problemIn(body: string, status: number): FleetError | undefined {
   try {
-    const { kind, detail, nextStep } = JSON.parse(body);
-    return kind && detail ? new FleetError(kind, detail, nextStep ?? undefined, status) : undefined;
+    const { kind, detail, nextStep, leader, jobId } = JSON.parse(body);
+    if (!kind || !detail) return undefined;
+    const error = new FleetError(kind, detail, nextStep ?? undefined, status);
+    return Object.assign(error, { leader: leader ?? undefined, jobId: jobId ?? undefined });
   } catch {
     return undefined;
   }

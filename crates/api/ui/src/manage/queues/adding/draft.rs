@@ -28,6 +28,8 @@ pub(super) const INTENT: &str = "do";
 pub(super) const ADD: &str = "add";
 pub(super) const ADD_VALID: &str = "add-valid";
 pub(super) const REMOVE_FILE: &str = "remove-file";
+/// Set by the button that replaces failed jobs.
+pub(super) const REPLACE_FAILED: &str = "replace-failed";
 /// The digest of the fields that the last preview was made for, and its idempotency key.
 const PREVIEWED: &str = "previewed";
 const KEY: &str = "key";
@@ -156,7 +158,7 @@ impl Draft {
 
     /// All fields, for the next step.
     pub(super) fn repeated(&self) -> Markup {
-        self.hidden(self.entered().map(|(name, _)| name).chain([PREVIEWED, KEY, INTENT]))
+        self.hidden(self.entered().map(|(name, _)| name).chain([PREVIEWED, KEY, INTENT, REPLACE_FAILED]))
     }
 
     fn hidden<'a>(&self, names: impl Iterator<Item = &'a str>) -> Markup {

@@ -5,7 +5,7 @@ use fleet_operations::views::queue::AddedJob;
 use fleet_operations::views::{AddedJobs, Queue};
 use maud::{Markup, html};
 
-use super::draft::Draft;
+use super::draft::{Draft, REPLACE_FAILED};
 use super::queue_page;
 use crate::address::Address;
 use crate::page::Page;
@@ -37,7 +37,7 @@ pub(super) struct Tally {
 pub(super) struct Stop {
     pub(super) is_finished: bool,
     pub(super) error: Option<Error>,
-    /// The items that the node has refused, and what their numbers count.
+    /// The items that the node has refused or has with other data, and what their numbers count.
     pub(super) refused: Vec<AddedJob>,
     pub(super) unit: &'static str,
 }
@@ -78,10 +78,7 @@ impl Tally {
                 @for (count, words) in others { @if count > 0 { ", " (text::number(count)) " " (words) } }
             }
             @if self.existing > 0 {
-                p.quiet {
-                    "An item adds no job while another job has its reference. To replace a dead letter, run "
-                    code { "fleetctl deadletter discard ID --free-reference" } " first."
-                }
+                p.quiet { "An item adds no job while another job has its reference." }
             }
         }
     }
@@ -92,8 +89,17 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
     let title = format!("Add jobs to {}", visit.segment("name"));
     let reasons = html! {
         ul { @for job in stop.refused.iter().take(REASONS_MAX) {
-            li { (text::capital(stop.unit)) " " (job.line) ": " (text::message(job.error.as_deref().unwrap_or_default())) }
+            li { (text::capital(stop.unit)) " " (job.line) ": " (text::message(&job.problem().unwrap_or_default())) }
         } }
+    };
+    let replace = html! {
+        @if stop.refused.iter().any(|job| job.differs && job.failed) {
+            form method="post" action=(visit.here()) {
+                (visit.token_field())
+                (draft.repeated())
+                button name=(REPLACE_FAILED) value="yes" { "Discard the failed jobs, and run their items with the new data" }
+            }
+        }
     };
     let content = html! {
         (parts::heading(&title, html! {}, html! { a.button href=(queue_page(visit)) { "Back to the queue" } }))
@@ -112,7 +118,7 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
             }
         }
         @if !stop.refused.is_empty() {
-            (notice::fault(html! { "The queue has refused " (text::count(stop.refused.len(), "item")) }, reasons, html! {}))
+            (notice::fault(html! { "The queue has not taken " (text::count(stop.refused.len(), "item")) }, reasons, replace))
         }
     };
     stop.error.iter().fold(Page::new(title, content), Page::failing)

@@ -16,8 +16,11 @@ const REFUSED_SHOWN_MAX: usize = 20;
 pub(super) struct Report {
     pub(super) added: u64,
     existing: u64,
+    /// The existing jobs that have other data than their item, and those of them that have failed.
+    differing: u64,
+    replaceable: u64,
     pub(super) refused: u64,
-    /// All results, or only the first one and some refused ones.
+    /// All results, or only the first one and some with a problem.
     results: Vec<AddedJob>,
     keeps_all: bool,
     /// What the numbers of the items count, such as `line`.
@@ -41,7 +44,9 @@ impl Report {
             (false, false) => &mut self.added,
         };
         *count += 1;
-        if self.keeps_all || is_first || (is_refused && self.results.len() < REFUSED_SHOWN_MAX) {
+        self.differing += u64::from(result.differs);
+        self.replaceable += u64::from(result.differs && result.failed);
+        if self.keeps_all || is_first || (result.problem().is_some() && self.results.len() < REFUSED_SHOWN_MAX) {
             self.results.push(result);
         }
     }
@@ -72,25 +77,24 @@ impl Report {
     /// Prints the results. Fails if an item was refused.
     pub(super) fn print(&self, format: Format, queue: &str) -> Result<(), Failure> {
         render::data(format, &AddedJobs::new(queue, self.results.clone()), || self.text())?;
-        if self.existing > 0 && format == Format::Table {
+        let problems = self.results.iter().filter_map(|result| Some((result.line, result.problem()?)));
+        let mut unnamed = self.refused + self.differing;
+        for (line, problem) in problems.take(REFUSED_SHOWN_MAX) {
+            render::say(&render::one_line(&format!("{} {line}: {problem}", self.unit)));
+            unnamed -= 1;
+        }
+        if unnamed > 0 {
+            render::say(&format!("and {unnamed} more; `-o json` lists all"));
+        }
+
+        if self.replaceable > 0 {
             render::say(
-                "An item adds no job while another job has its reference. To replace a dead letter, run \
-                 `fleetctl deadletter discard ID --free-reference` first.",
+                "To run the items of failed jobs with their new data, repeat the command with `--replace-failed`.",
             );
+        } else if self.existing > 0 && format == Format::Table {
+            render::say("An item adds no job while another job has its reference.");
         }
-        if self.refused == 0 {
-            return Ok(());
-        }
-        let refused = self.results.iter().filter_map(|result| Some((result.line, result.error.as_ref()?)));
-        let mut shown = 0;
-        for (line, error) in refused.take(REFUSED_SHOWN_MAX) {
-            render::say(&render::one_line(&format!("{} {line}: {error}", self.unit)));
-            shown += 1;
-        }
-        if self.refused > shown {
-            render::say(&format!("and {} more; `-o json` lists all", self.refused - shown));
-        }
-        Err(Failure::Printed(ErrorKind::InvalidInput))
+        if self.refused > 0 { Err(Failure::Printed(ErrorKind::InvalidInput)) } else { Ok(()) }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fleet_core::NodeId;
+use fleet_core::timing::doubled;
 use fleet_secrets::rules::{MAIL_TOOLS, may_watch};
 use fleet_store::record::policy::applying;
 use fleet_store::record::{MailWatch, NodeRecord, Policy, PolicyKey};
@@ -20,7 +21,7 @@ pub(super) fn watcher(nodes: &[NodeRecord], id: u128, mail: &MailWatch) -> Optio
 /// The pause after a check. It doubles with each of the `refusals`, because servers lock an account after many.
 pub(super) fn pause(mail: &MailWatch, refusals: u32) -> Duration {
     let usual = Duration::from_millis(mail.check_every_ms);
-    usual.saturating_mul(2_u32.saturating_pow(refusals)).min(REFUSED_PAUSE_MAX).max(usual)
+    doubled(usual, refusals, REFUSED_PAUSE_MAX).max(usual)
 }
 
 /// The policy that denies the namespace of `mail` the tool server or the secret.

@@ -1,0 +1,106 @@
+//! Workflows that a request names. The leader resolves a name once for each job: a repeated request gets the definition of its
+//! first job, whatever was deployed or deleted in between.
+
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_node::catalog::WorkflowRow;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_site_access::read_failed;
+use fleet_store::record::WorkflowName;
+use fleet_store::state::jobs as state;
+use fleet_trust::access::{self, Protocol};
+use fleet_trust::caller::PeerIdentity;
+
+use super::FleetService;
+use crate::contents::Contents;
+use crate::jobs::workflow_name;
+
+/// `namespace/name` or `namespace/name:version`.
+pub(super) struct Named<'a> {
+    namespace: &'a str,
+    name: &'a str,
+    version: Option<&'a str>,
+}
+
+impl<'a> Named<'a> {
+    pub(super) fn parse(text: &'a str) -> Result<Self, Error> {
+        let (namespace, name, version) =
+            workflow_name(text).map_err(|reason| Error::new(ErrorKind::InvalidInput, reason))?;
+        Ok(Self { namespace, name, version })
+    }
+
+    fn covers(&self, workflow: &WorkflowName) -> bool {
+        workflow.namespace == self.namespace
+            && workflow.name == self.name
+            && self.version.is_none_or(|version| workflow.version == version)
+    }
+}
+
+impl FleetService {
+    /// Prepares a request of `caller` that names the workflow `deployed`, at the node that was called.
+    pub(super) async fn accept_name(&self, deployed: &str, caller: &PeerIdentity) -> Result<(), Error> {
+        if deployed.is_empty() || matches!(caller, PeerIdentity::Node(_)) {
+            return Ok(());
+        }
+        // A deployed workflow gets secrets, so the right to submit a file of one's own is not enough.
+        access::check(Protocol::Client, Method::CatalogGetWorkflow.path(), caller)?;
+        // The leader may lack a deployment that this node took while it was cut off.
+        self.workflows.freshness().attempt().await;
+        Ok(())
+    }
+
+    /// The file of the deployed workflow `namespace/name` or `namespace/name:version`.
+    pub(crate) async fn deployed_file(&self, workflow: &str) -> Result<Vec<u8>, Error> {
+        let Named { namespace, name, version } = Named::parse(workflow)?;
+        self.workflows.file(namespace, name, version).await
+    }
+
+    /// The deployed versions of a workflow, the highest first.
+    pub(crate) fn deployed_versions(&self, namespace: &str, name: &str) -> Vec<WorkflowRow> {
+        self.catalogs.catalog().versions(namespace, name)
+    }
+
+    /// The file that `request` means with the name of its workflow.
+    pub(super) async fn file_for(&self, request: &v1::SubmitRequest) -> Result<Vec<u8>, Error> {
+        let named = Named::parse(&request.deployed)?;
+        let job = self.intake.job_id(request, named.namespace, None)?;
+        if let Some(first) = self.first_definition(job, &named).await? {
+            return Ok(first);
+        }
+
+        let file = self.workflows.present_file(named.namespace, named.name, named.version).await?;
+        // The id for an idempotency key depends on the site, which the workflow may name.
+        let Some(site) = self.intake.targets(file.clone()).await?.site else { return Ok(file) };
+        let job = self.intake.job_id(request, named.namespace, Some(&site))?;
+        Ok(self.first_definition(job, &named).await?.unwrap_or(file))
+    }
+
+    /// The definition of one of the jobs of `requests`, if all of them exist and run the workflow `named`.
+    pub(super) async fn file_of_repeat(
+        &self,
+        requests: &[v1::SubmitRequest],
+        named: &Named<'_>,
+    ) -> Result<Option<Vec<u8>>, Error> {
+        let mut file = None;
+        for request in requests {
+            let Some(job) = JobId::from_slice(&request.job_id) else { return Ok(None) };
+            file = self.first_definition(job, named).await?;
+            if file.is_none() {
+                break;
+            }
+        }
+        Ok(file)
+    }
+
+    /// The definition of `job`, if that exists and runs the workflow `named`.
+    pub(super) async fn first_definition(&self, job: JobId, named: &Named<'_>) -> Result<Option<Vec<u8>>, Error> {
+        let reader = self.site.reader()?;
+        let spec = state::spec(&reader, job).map_err(read_failed)?;
+        let Some(spec) = spec.filter(|spec| named.covers(&spec.workflow)) else { return Ok(None) };
+        let Some(definition) = state::definition(&reader, spec.definition).map_err(read_failed)? else {
+            return Ok(None);
+        };
+        drop(reader);
+        Contents::new(self.site.clone()).read(definition).await.map(Some)
+    }
+}
