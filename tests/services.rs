@@ -1,4 +1,4 @@
-//! Long-running services on real nodes. Those under faults of the network are in `chaos`, and those in containers in `robots`.
+//! Long-running services on real nodes. Those under faults of the network are in `chaos`.
 
 mod backups;
 mod callers;
@@ -7,6 +7,7 @@ mod placement;
 mod rollouts;
 mod scaling;
 mod survival;
+mod volumes;
 
 use std::net::{Ipv4Addr, SocketAddr};
 

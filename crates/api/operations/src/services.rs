@@ -114,6 +114,10 @@ pub struct Deployment {
     pub profiles: Vec<String>,
     /// Skip canaries and waits, and replace all replicas at once.
     pub emergency: bool,
+    /// The name of the folder of the file. Without a namespace, a service does not get the data of one from another folder.
+    pub project: Option<String>,
+    /// Let the services get the data of those from another folder.
+    pub take_over: bool,
     /// Only return the plan.
     pub dry_run: bool,
 }
@@ -137,6 +141,8 @@ async fn deploy(calls: Calls, deployment: Deployment) -> Result<ServicePlans, Er
         profiles: deployment.profiles,
         is_emergency: deployment.emergency,
         is_dry_run: deployment.dry_run,
+        project: deployment.project.unwrap_or_default(),
+        takes_over: deployment.take_over,
         request_id: Uuid::new_v4().to_string(),
         within: Vec::new(),
     };

@@ -2,6 +2,7 @@
 //!
 //! A node whose host does not reply sends no report. So it counts as lost, and its replicas are replaced.
 
+mod earlier;
 mod secrets;
 
 use std::collections::BTreeMap;
@@ -66,7 +67,7 @@ pub(crate) async fn run(shared: &Shared, Machine { settings, allowed, trust }: M
     let changed = Arc::new(Notify::new());
     let secrets = Secrets::new(shared, trust, Arc::clone(&changed));
     let agent = Agent { shared, settings, allowed, secrets, granted: Mutex::default(), changed };
-    tokio::join!(agent.keep_host(), agent.keep_reporting(), agent.secrets.keep_fetching());
+    tokio::join!(agent.keep_host(), agent.keep_reporting(), agent.keep_adopting(), agent.secrets.keep_fetching());
 }
 
 /// The host in `address`, which is `host:port`.
@@ -110,15 +111,16 @@ impl Agent<'_> {
     /// Sends the orders, if the host does not have them.
     async fn direct(&self, contact: &mut Contact) -> Result<(), Error> {
         let host = &self.shared.local.host;
+        // The orders depend on the release of the host.
+        let first = if contact.sent.is_none() { host.watch(u64::MAX).await.map_err(unreachable)? } else { None };
+        first.iter().for_each(|(_, report)| self.publish(report.clone()));
         let Some(wanted) = self.orders()?.filter(|wanted| contact.sent.as_ref() != Some(wanted)) else { return Ok(()) };
         // After a crash, the store may be behind what the host already follows, until the log is applied again.
-        if contact.sent.is_none()
-            && let Some((generation, report)) = host.watch(u64::MAX).await.map_err(unreachable)?
+        if let Some((generation, report)) = first
             && report.revision > wanted.1.revision
             && lock(&self.granted).1.is_none_or(|confirmed| confirmed > wanted.1.revision)
         {
             contact.generation = generation;
-            self.publish(report);
             return Ok(());
         }
         let mut report = host.order(&wanted.0, &wanted.1).await;
@@ -185,7 +187,8 @@ impl Agent<'_> {
         }
     }
 
-    fn publish(&self, report: Report) {
+    fn publish(&self, mut report: Report) {
+        self.complete_earlier(&mut report);
         let before = self.shared.local.report.send_replace(Some(Arc::new(report.clone())));
         gauges::count_traffic(before.as_deref(), &report);
     }
@@ -207,6 +210,7 @@ impl Agent<'_> {
                 None => self.secrets.supply(*id, order),
             }
         }
+        self.amend_for_earlier(&mut orders)?;
         Ok(Some((Settings { host, ..self.settings.clone() }, orders)))
     }
 

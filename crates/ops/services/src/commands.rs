@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet_compose::{Given, Named, Options, Sources};
-use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
+use fleet_core::{Digest, Error, ErrorKind, NodeId, Timestamp};
 use fleet_planner::{NodeReport, Planned, Request, Service, State, World};
 use fleet_protocol::pb::v1;
 use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ScalingRule, ServiceName, Spec};
@@ -17,7 +17,7 @@ use crate::{Shared, stored, view};
 
 /// Most errors of a file in one message.
 const ERRORS_MAX: usize = 20;
-/// Most bytes of the id of a request, which a deployment keeps.
+/// Most bytes of the id and of the project of a request, which a service keeps.
 const ID_BYTES_MAX: usize = 64;
 
 pub(crate) fn invalid(message: impl Into<String>) -> Error {
@@ -65,7 +65,14 @@ fn request(id: &str, sender: &Sender, now: Timestamp, is_emergency: bool) -> Res
     if id.len() > ID_BYTES_MAX {
         return Err(invalid(format!("the id of a request has at most {ID_BYTES_MAX} bytes")));
     }
-    Ok(Request { id: id.to_owned(), by: sender.name.clone(), now, is_emergency })
+    Ok(Request { id: id.to_owned(), by: sender.name.clone(), now, is_emergency, ..Request::default() })
+}
+
+/// The project of the file of `asked`, if its `services` are in the default namespace only because it names none.
+fn project(asked: &v1::DeployServicesRequest, services: &[(Declared, Digest)]) -> Option<String> {
+    let is_default = services.iter().all(|(service, _)| service.name.namespace() == DEFAULT_NAMESPACE);
+    let project = given(&asked.project).filter(|_| is_default && asked.namespace.is_empty())?;
+    Some(fleet_core::text::cut(project, ID_BYTES_MAX).to_owned())
 }
 
 fn last_note(state: &State, service: &ServiceName) -> u64 {
@@ -132,8 +139,9 @@ impl Shared {
                 let report = Arc::new(NodeReport { capacity, ..NodeReport::default() });
                 world.nodes.entry(node).and_modify(|node| _ = node.report.get_or_insert(report));
             }
-            let plans =
-                next.deploy(checked, &request(&asked.request_id, &sender, world.now, asked.is_emergency)?, &world)?;
+            let request = request(&asked.request_id, &sender, world.now, asked.is_emergency)?;
+            let request = Request { project: project(&asked, &checked), takes_over: asked.takes_over, ..request };
+            let plans = next.deploy(checked, &request, &world)?;
             let message = |Planned { name, change, deployment, details }| v1::ServicePlan {
                 service: name.to_string(),
                 change: change.as_str().to_owned(),

@@ -29,6 +29,7 @@ pub(crate) fn read(
     named: &BTreeSet<u16>,
 ) -> Option<Scaling> {
     spec.is_exclusive = reader.get(map, "exclusive", words::boolean).unwrap_or(false);
+    spec.is_stateless = reader.get(map, "stateless", words::boolean).unwrap_or(false);
     spec.placement.constraints.extend(reader.texts(map, "tags").into_iter().map(|tag| Constraint::Tag(tag, true)));
     spec.update.deadline_ms = reader.get(map, "deadline", positive).unwrap_or(spec.update.deadline_ms);
     spec.update.canary = reader.section(map, "canary", |reader, canary| Canary {

@@ -12,7 +12,8 @@ const CONFIG_BYTES_MAX: usize = 64 << 10;
 
 /// The declarations of a file, by the names that its services use.
 pub(crate) struct Shared {
-    volumes: BTreeMap<String, Source>,
+    /// The source of each, and its own name if that source is a folder.
+    volumes: BTreeMap<String, (Source, Option<String>)>,
     configs: BTreeMap<String, String>,
     /// The name of the stored secret for each.
     secrets: BTreeMap<String, String>,
@@ -53,7 +54,7 @@ fn own_name(reader: &mut Reader<'_>, key: &str, field: &Field<'_>, map: &mut Map
     name
 }
 
-fn volume(reader: &mut Reader<'_>, key: &str, field: &Field<'_>, map: &mut Map<'_>) -> Source {
+fn volume(reader: &mut Reader<'_>, key: &str, field: &Field<'_>, map: &mut Map<'_>) -> (Source, Option<String>) {
     reader.get(map, "driver", words::one_of(&[("local", ())]));
     if reader.get(map, "external", words::boolean) == Some(true) {
         reader.error(
@@ -73,7 +74,10 @@ fn volume(reader: &mut Reader<'_>, key: &str, field: &Field<'_>, map: &mut Map<'
             format!("`{name}` is a new volume of this namespace, not the engine's volume with that name"),
         );
     }
-    device.flatten().map_or(Source::Volume(name), Source::Path)
+    match device.flatten() {
+        Some(path) => (Source::Path(path), Some(name)),
+        None => (Source::Volume(name), None),
+    }
 }
 
 fn config(reader: &mut Reader<'_>, _: &str, field: &Field<'_>, map: &mut Map<'_>) -> String {
@@ -162,6 +166,33 @@ pub(crate) fn read(reader: &mut Reader<'_>, map: &mut Map<'_>, shared: &Shared, 
     }
 }
 
+/// The notices about storage that several of the `replicas` of `spec` write at once, or whose data ends with a replica.
+pub(crate) fn notices(spec: &Spec, replicas: Option<u32>) -> Vec<String> {
+    let notice = |mount: &Mount| {
+        let target = &mount.target;
+        let is_data = match mount.source {
+            Source::Temporary if spec.passes_on_anonymous_volumes() || spec.is_stateless => return None,
+            Source::Temporary => {
+                return Some(format!(
+                    "an update loses the data in {target}, because two versions run at once; give the volume a name"
+                ));
+            }
+            Source::Volume(_) => !mount.is_read_only,
+            Source::Path(_) => spec.data_folders().any(|folder| folder == mount),
+        };
+        match () {
+            () if is_data && !spec.stops_first() => {
+                Some(format!("during an update, two versions write to {target} at the same time"))
+            }
+            () if is_data && replicas > Some(1) => {
+                Some(format!("its replicas on one node write to {target} at the same time"))
+            }
+            () => None,
+        }
+    };
+    spec.mounts.iter().filter_map(notice).collect()
+}
+
 /// The source of a mount if it has one, its target, and whether it is read-only.
 type MountParts = (Option<String>, String, bool);
 
@@ -192,9 +223,9 @@ fn long_mount(reader: &mut Reader<'_>, item: &Field<'_>) -> Option<MountParts> {
 }
 
 fn mount((source, path, is_read_only): MountParts, shared: &Shared, spec: &Spec) -> Result<Mount, String> {
-    let source = match source {
-        None => Source::Temporary,
-        Some(path) if path.starts_with(['/', '.', '~']) => Source::Path(absolute(&path)?),
+    let (source, volume) = match source {
+        None => (Source::Temporary, None),
+        Some(path) if path.starts_with(['/', '.', '~']) => (Source::Path(absolute(&path)?), None),
         Some(name) => shared
             .volumes
             .get(&name)
@@ -204,7 +235,7 @@ fn mount((source, path, is_read_only): MountParts, shared: &Shared, spec: &Spec)
     if spec.container().is_none() && (is_read_only || source == Source::Temporary) {
         return Err("the volume of a process needs a source, and cannot be read-only".to_owned());
     }
-    Ok(Mount { source, target: target(&path, spec)?, is_read_only })
+    Ok(Mount { source, target: target(&path, spec)?, is_read_only, volume })
 }
 
 /// The value of a config or secret among the `declared` ones, its target, and whether it is executable.

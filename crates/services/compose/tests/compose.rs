@@ -191,3 +191,32 @@ fn saved_forms_and_implied_values_are_read() {
     let errors = compose("services: {web: {image: 'app:$NONE'}}").unwrap_err();
     assert!(errors.iter().any(|error| error.message.contains("`NONE` is not set")), "{errors:?}");
 }
+
+#[test]
+fn writable_storage_stops_first_or_gets_a_notice() {
+    let start_first = "deploy: {update_config: {order: start-first}}";
+    for (keys, stops_first, notice) in [
+        ("volumes: ['/srv/db:/data']".to_owned(), true, ""),
+        ("volumes: [/data]".to_owned(), true, ""),
+        (
+            "volumes: ['/srv/db:/data:ro', '/var/run/docker.sock:/docker.sock', '/etc/localtime:/etc/localtime']"
+                .to_owned(),
+            false,
+            "",
+        ),
+        ("volumes: ['/srv/logs:/logs', /cache], x-fleet: {stateless: true}".to_owned(), false, ""),
+        ("volumes: ['/srv/db:/data'], scale: 2".to_owned(), true, "replicas on one node write to /data"),
+        (
+            "volumes: ['/srv/db:/data'], x-fleet: {canary: {replicas: 1}}".to_owned(),
+            false,
+            "two versions write to /data",
+        ),
+        (format!("volumes: ['/srv/db:/data'], {start_first}"), false, "two versions write to /data"),
+        (format!("volumes: [/data], {start_first}"), false, "an update loses the data in /data"),
+    ] {
+        let (services, notices) = compose(&format!("services: {{db: {{image: 'db:1', {keys}}}}}")).unwrap();
+        let notices: String = notices.into_iter().map(|notice| notice.message).collect();
+        assert_eq!(services[0].spec.stops_first(), stops_first, "{keys}");
+        assert!(notices.contains(notice) && notices.is_empty() == notice.is_empty(), "{keys}: {notices}");
+    }
+}

@@ -4,7 +4,6 @@ use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_service_spec::host::Health;
 use fleet_service_spec::{REPLICA_PORTS_MAX, REPLICAS_MAX, Scaling, ServiceName, Spec};
 
-use crate::placement::volume_keys;
 use crate::{Outcome, Replica, Service, Stage, State};
 
 /// The circumstances of a command.
@@ -18,6 +17,10 @@ pub struct Request {
     pub now: Timestamp,
     /// Whether its rollout skips the canary and all waits.
     pub is_emergency: bool,
+    /// The folder of its file, if nothing else tells that file from those of other projects.
+    pub project: Option<String>,
+    /// Whether its services may get the data of another project.
+    pub takes_over: bool,
 }
 
 impl Request {
@@ -284,7 +287,7 @@ impl State {
     pub fn remove(&mut self, name: &ServiceName, forgets_volumes: bool, request: &Request) -> Result<(), Error> {
         let volumes_of = |service: &Service| -> Vec<String> {
             let specs = service.versions_in_use().into_iter().map(|version| self.spec(service, version));
-            specs.flat_map(|spec| volume_keys(service, &spec)).collect()
+            specs.flat_map(|spec| service.volume_keys(&spec)).collect()
         };
         let forgotten = if forgets_volumes { volumes_of(self.find(name.as_str())?) } else { Vec::new() };
         for other in self.services.values().filter(|other| other.name != *name && !other.is_removed) {
@@ -293,7 +296,7 @@ impl State {
                     .with_next_step("Remove that service first."));
             }
         }
-        self.ledger.volumes.retain(|volume, _| !forgotten.contains(volume));
+        self.ledger.forget_volumes(&forgotten);
         if let Some(service) = self.services.get_mut(name).filter(|service| !service.is_removed) {
             service.end_deployment(Outcome::Superseded, request.now);
             (service.is_removed, service.rollout) = (true, None);

@@ -68,7 +68,10 @@ impl State {
         let (mut next, mut plans) = (self.clone(), Vec::new());
         for (declared, digest) in services {
             check_nodes(&declared, world)?;
-            let plan = next.deploy_one(declared, digest.to_string(), &plans, request)?;
+            let known = next.services.get(&declared.name).filter(|known| !known.is_removed);
+            let warning = known.and_then(|known| next.left_behind(known, &declared.spec, world));
+            let mut plan = next.deploy_one(declared, digest.to_string(), &plans, request)?;
+            plan.details.extend(warning);
             plans.push(plan);
         }
         for service in plans.iter().filter_map(|plan| next.services.get(&plan.name)) {
@@ -93,9 +96,12 @@ impl State {
         let mut service = known.unwrap_or_else(|| Service::new(name.clone(), self.free_number(&name), request.now));
         let repeated = service.history.last().filter(|last| request.is(&last.request)).map(|last| last.number);
         let mut plan = Planned { name: name.clone(), change, deployment: repeated, details: Vec::new() };
+        self.check_project(&service, &spec, request)?;
+        service.project = request.project.clone().or(service.project);
         if change == Change::Create {
             // Its old replicas may still be stopping.
             (service.is_removed, service.stable, service.scaling, service.count) = (false, None, None, 1);
+            service.homes.clear();
         }
         if scaling.is_some() && scaling != service.scaling {
             plan.details.extend(scaling.as_ref().map(|scaling| format!("scaling: {}", scaling.summary())));
@@ -255,7 +261,7 @@ impl State {
     fn check_limits(&self) -> Result<(), Error> {
         let mut volumes: BTreeSet<String> = self.ledger.volumes.keys().cloned().collect();
         for service in self.services.values() {
-            volumes.extend(crate::placement::volume_keys(service, &self.current_spec(service)));
+            volumes.extend(service.volume_keys(&self.current_spec(service)));
         }
         let message = match (self.services.len() > SERVICES_MAX, volumes.len() > VOLUMES_MAX) {
             (true, _) => format!("a site has at most {SERVICES_MAX} services"),
@@ -291,6 +297,9 @@ impl Service {
             incident_notes: Vec::new(),
             notes: Vec::new(),
             is_removed: false,
+            homes: Vec::new(),
+            has_anonymous_volumes: false,
+            project: None,
         }
     }
 

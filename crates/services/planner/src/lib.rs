@@ -7,6 +7,7 @@
 //! Invariants:
 //! - A healthy replica stops only after its replacement is healthy, unless the service stops first.
 //! - It stops only after every node that reports has confirmed that it has no request for it, or after [`DRAIN_MAX`].
+//! - A replica with state starts on the node of its predecessor, unless new constraints exclude that node.
 //! - An exclusive replica starts only after its predecessor has certainly ended; see [`contacts`].
 
 pub mod autoscale;
@@ -19,6 +20,7 @@ mod placement;
 mod reconcile;
 mod rollout;
 mod state;
+mod storage;
 mod trouble;
 mod world;
 
@@ -47,6 +49,7 @@ pub fn step(state: &mut State, world: &World) {
         let Some(mut service) = state.services.remove(&name) else { continue };
         observe::observe(&mut service, state, world);
         rollout::advance(&mut service, state, world);
+        storage::remember(&mut service, state, world);
         trouble::respond(&mut service, state, world);
         reconcile::reconcile(&mut service, state, world, &mut usage);
         rollout::complete(&mut service, state, world);

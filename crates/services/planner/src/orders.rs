@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use fleet_core::{BootInstant, NodeId};
 use fleet_service_spec::breaker::Rule;
-use fleet_service_spec::host::{Addresses, Health, Order, Orders, SecretValues};
+use fleet_service_spec::host::{Addresses, Health, Order, Orders, SecretValues, Storage};
 use fleet_service_spec::routes::{Backend, Route, container_address, local_address};
 use fleet_service_spec::{Port, Protocol, Spec};
 
@@ -73,6 +73,14 @@ fn image_key(service: &Service, version: u32) -> String {
 
 fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Order {
     let spec = state.spec(service, replica.version);
+    let older = service.replicas.iter().filter(|other| other.id < replica.id && other.node == replica.node);
+    let siblings = older.filter(|other| other.phase != Phase::Stop && spec.container().is_some());
+    let storage = Storage {
+        filled: service.filled_volumes(replica, &spec, &state.ledger),
+        siblings: siblings.map(|other| other.id).collect(),
+        stops_first: service.stops_first(&spec),
+    };
+
     Order {
         service: service.name.clone(),
         version: replica.version,
@@ -83,6 +91,7 @@ fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Or
         lease_end: spec.is_exclusive.then_some(here.lease_end),
         secrets: SecretValues::default(),
         obstacle: None,
+        storage,
         spec,
     }
 }

@@ -43,6 +43,15 @@ pub(crate) fn mismatch(spec: &Spec, node: &Node) -> Option<String> {
             None => format!("`robot.allow.{word}` is off"),
         });
     }
+    broken_constraint(spec, node)
+}
+
+/// Whether the constraints of `spec` exclude `node`.
+pub(crate) fn is_excluded(spec: &Spec, node: &Node) -> bool {
+    broken_constraint(spec, node).is_some()
+}
+
+fn broken_constraint(spec: &Spec, node: &Node) -> Option<String> {
     spec.placement.constraints.iter().find_map(|constraint| match constraint {
         Constraint::Tag(tag, wanted) => {
             // Swarm's labels have values, and `gpu=true` is the usual way to write a tag.
@@ -70,12 +79,6 @@ pub(crate) fn is_unsure(world: &World) -> bool {
     world.nodes.values().any(|node| !node.is_lost() && (node.report.is_none() || node.silence >= FRESH))
 }
 
-/// The keys of the volumes that tie the replicas of `service` to one node.
-pub(crate) fn volume_keys(service: &Service, spec: &Spec) -> Vec<String> {
-    let volumes = spec.volumes().filter(|_| !spec.placement.is_global);
-    volumes.map(|volume| format!("{}/{volume}", service.name.namespace())).collect()
-}
-
 /// The search for nodes for replicas of one version.
 pub(crate) struct Search {
     reservations: Resources,
@@ -87,6 +90,8 @@ pub(crate) struct Search {
     refusals: Vec<(NodeId, String)>,
     /// Whether all replicas must be on the node of the first one.
     is_tied: bool,
+    /// The nodes that have the data for the next replicas. No other node gets one before them.
+    vacancies: Vec<NodeId>,
 }
 
 struct Candidate {
@@ -111,7 +116,7 @@ impl Search {
         world: &World,
         usage: &Usage,
     ) -> Self {
-        let keys = volume_keys(service, spec);
+        let keys = service.volume_keys(spec);
         let homes: Vec<_> = keys.iter().filter_map(|key| Some((key, *state.ledger.volumes.get(key)?))).collect();
         let per_node_max = if spec.placement.is_global { 1 } else { spec.placement.per_node_max.unwrap_or(u32::MAX) };
         let mut search = Self {
@@ -121,6 +126,7 @@ impl Search {
             spread: Vec::new(),
             refusals: Vec::new(),
             is_tied: !keys.is_empty(),
+            vacancies: Vec::new(),
         };
         let mut values: Vec<Option<&str>> = Vec::new();
         for (&id, node) in &world.nodes {
@@ -148,7 +154,7 @@ impl Search {
             let capacity = node.report.as_ref().map(|report| report.capacity).unwrap_or_default();
             let here = || service.replicas.iter().filter(|replica| replica.node == id);
             // A replica that stops first leaves its room to its replacement.
-            let leaving = if spec.stops_first() { here().count() - own as usize } else { 0 } as u64;
+            let leaving = if service.stops_first(spec) { here().count() - own as usize } else { 0 } as u64;
             let before =
                 here().next().map(|replica| state.spec(service, replica.version).reservations).unwrap_or_default();
             let free = Resources {
@@ -159,6 +165,15 @@ impl Search {
             search.candidates.push(Candidate { node: id, free, own, all, group, is_avoided });
         }
         search
+    }
+
+    /// The same search, which fills `vacancies` first.
+    pub(crate) fn returning_to(self, vacancies: Vec<NodeId>) -> Self {
+        Self { vacancies, ..self }
+    }
+
+    fn is_next(&self, node: NodeId) -> bool {
+        self.vacancies.is_empty() || self.vacancies.contains(&node)
     }
 
     /// Why `candidate` has no room for another replica.
@@ -175,8 +190,11 @@ impl Search {
     }
 
     fn best(&self, is_wanted: impl Fn(NodeId) -> bool) -> Option<usize> {
-        let fitting =
-            self.candidates.iter().enumerate().filter(|(_, one)| self.lack(one).is_none() && is_wanted(one.node));
+        let fitting = self
+            .candidates
+            .iter()
+            .enumerate()
+            .filter(|(_, one)| self.lack(one).is_none() && self.is_next(one.node) && is_wanted(one.node));
         fitting
             .min_by_key(|(_, one)| (one.is_avoided, self.spread[one.group], one.own, one.all))
             .map(|(index, _)| index)
@@ -191,6 +209,9 @@ impl Search {
         (best.own, best.all) = (best.own + 1, best.all + 1);
         self.spread[best.group] += 1;
         let node = best.node;
+        if let Some(filled) = self.vacancies.iter().position(|vacancy| *vacancy == node) {
+            self.vacancies.swap_remove(filled);
+        }
         if self.is_tied {
             self.candidates.retain(|candidate| candidate.node == node);
         }
@@ -215,7 +236,13 @@ impl Search {
     /// Why no node has room.
     pub(crate) fn obstacle(&self, world: &World) -> String {
         let full = self.candidates.iter().filter_map(|one| Some((one.node, self.lack(one)?.to_owned())));
-        explain(full.chain(self.refusals.iter().cloned()).map(|(node, reason)| (world.name(node), reason)))
+        let mut reasons = full.chain(self.refusals.iter().cloned());
+        let Some(home) = self.vacancies.first() else {
+            return explain(reasons.map(|(node, reason)| (world.name(node), reason)));
+        };
+        let reason =
+            reasons.find(|(node, _)| node == home).map_or("it is not available".to_owned(), |(_, reason)| reason);
+        format!("its data is on node {}, but {reason}", world.name(*home))
     }
 }
 

@@ -8,7 +8,7 @@ use fleet_service_spec::host::Health;
 use fleet_service_spec::{REPLICAS_MAX, ReplicaId, Spec};
 
 use crate::placement::{self, Search, Usage};
-use crate::{Phase, Replica, Service, Stage, State, World};
+use crate::{Phase, Replica, Service, Stage, State, World, storage};
 
 /// Most replicas in all phases. Each needs room in the service's document.
 const RECORDS_MAX: usize = REPLICAS_MAX as usize + 80;
@@ -209,6 +209,21 @@ impl Round<'_> {
         }
     }
 
+    /// The replicas that may keep one with `spec` from starting on `node`, and the number of them from which they do.
+    fn rivals(&self, spec: &Spec, node: NodeId) -> (Vec<usize>, usize) {
+        let here = self.find(|other, _| other.phase != Phase::Prepare && other.node == node);
+        if spec.placement.is_global {
+            return (here, 1);
+        }
+        // The end of a replica on another node does not free the data of this one.
+        let homes = self.service.homes.iter().filter(|home| **home == node).count();
+        let room = homes.max(self.find(|other, stays| stays && other.node == node).len());
+        if self.service.has_state(spec) && here.len() >= room {
+            return (here, room);
+        }
+        (self.find(|other, _| other.phase != Phase::Prepare), if spec.is_exclusive { 1 } else { self.total })
+    }
+
     /// Lets a prepared replica start when its predecessor has ended, and retires that predecessor.
     fn start_prepared(&mut self) {
         let prepared =
@@ -217,10 +232,7 @@ impl Round<'_> {
         for index in prepared {
             let (node, version) = (self.service.replicas[index].node, self.service.replicas[index].version);
             let spec = self.state.spec(self.service, version);
-            let is_rival =
-                |other: &Replica| other.phase != Phase::Prepare && (!spec.placement.is_global || other.node == node);
-            let rivals = self.find(|other, _| is_rival(other));
-            let room = if spec.placement.is_global || spec.is_exclusive { 1 } else { self.total };
+            let (rivals, room) = self.rivals(&spec, node);
             if rivals.len() < room {
                 self.service.replicas[index].enter(Phase::Run, self.state.ledger.revision, self.world.now);
                 continue;
@@ -262,8 +274,8 @@ impl Round<'_> {
         let turns = if is_due { at_once.saturating_sub(unproven) } else { 0 };
         let allowed = missing.min(gaps.max(turns)).min(RECORDS_MAX.saturating_sub(self.service.replicas.len()));
         let taken: Vec<NodeId> = present.iter().map(|index| self.service.replicas[*index].node).collect();
-        let mut search =
-            (allowed > 0).then(|| Search::new(self.service, &spec, &nodes, self.state, self.world, usage))?;
+        let search = (allowed > 0).then(|| Search::new(self.service, &spec, &nodes, self.state, self.world, usage))?;
+        let mut search = search.returning_to(self.vacancies(version, &spec));
         for number in 0..allowed {
             let must_be_empty = spec.placement.is_global && number < gaps;
             let found = search.take(|node| !must_be_empty || !taken.contains(&node));
@@ -276,9 +288,17 @@ impl Round<'_> {
         None
     }
 
+    /// The homes that wait for a replica of `version`, which has `spec`. A canary shares one with the previous version.
+    fn vacancies(&self, version: u32, spec: &Spec) -> Vec<NodeId> {
+        let is_trial = matches!(self.service.stage(), Some(Stage::Canary | Stage::AwaitingPromotion));
+        let staying = self.find(|replica, stays| stays && (!is_trial || replica.version == version));
+        let taken: Vec<NodeId> = staying.into_iter().map(|index| self.service.replicas[index].node).collect();
+        storage::vacancies(self.service, spec, &taken, self.state, self.world)
+    }
+
     fn place(&mut self, version: u32, spec: &Spec, node: NodeId) {
         let ledger = &mut self.state.ledger;
-        ledger.volumes.extend(placement::volume_keys(self.service, spec).into_iter().map(|key| (key, node)));
+        ledger.volumes.extend(self.service.volume_keys(spec).into_iter().map(|key| (key, node)));
         ledger.replicas += 1;
         // The last version of a task that completed does not run again only because a later one has failed.
         let is_fallback = version != self.service.current || self.service.stage() == Some(Stage::RollingBack);
@@ -287,7 +307,7 @@ impl Round<'_> {
             id: ReplicaId(ledger.replicas),
             version,
             node,
-            phase: if spec.stops_first() && !is_done { Phase::Prepare } else { Phase::Run },
+            phase: if self.service.stops_first(spec) && !is_done { Phase::Prepare } else { Phase::Run },
             revision: ledger.revision,
             health: if is_done { Health::Exited } else { Health::Pending },
             since: self.world.now,
@@ -309,7 +329,8 @@ impl Round<'_> {
             && self.staying.iter().all(|stays| *stays)
             && self.service.replicas.iter().all(is_calm)
             && self.world.ms_since(self.service.moved_at) >= MOVE_EVERY_MS;
-        if !is_quiet || spec.is_task || spec.stops_first() || spec.placement.is_global || self.total < 2 {
+        let is_bound = spec.is_task || self.service.stops_first(&spec) || self.service.has_state(&spec);
+        if !is_quiet || is_bound || spec.placement.is_global || self.total < 2 {
             return;
         }
         let search =

@@ -1,6 +1,6 @@
 //! The replicated state of a site's services. It is stored as JSON: later releases may only add optional fields.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
 use fleet_core::text::cut;
@@ -41,6 +41,9 @@ pub struct Ledger {
     pub replicas: u64,
     /// The node of each volume, by `namespace/name`. The entry outlives the services, as the data does.
     pub volumes: BTreeMap<String, NodeId>,
+    /// Short digests of the names of those volumes that a replica has used.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub filled: BTreeSet<String>,
     /// The breakers, by `namespace/name` of a service, by the host of workflows' requests, or `*` for all services.
     pub breakers: BTreeMap<String, Rule>,
     /// The length of the leases of exclusive replicas.
@@ -92,6 +95,15 @@ pub struct Service {
     pub notes: Vec<Note>,
     /// Whether it is deleted when its replicas have stopped.
     pub is_removed: bool,
+    /// The node of each replica that has state. Its successor starts there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub homes: Vec<NodeId>,
+    /// Whether its replicas have reported anonymous volumes. Only a node sees those that an image declares.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_anonymous_volumes: bool,
+    /// The folder from which its file was deployed, if that file has not named a namespace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub project: Option<String>,
 }
 
 /// A version of a service.

@@ -114,7 +114,7 @@ fn crash_loop(service: &mut Service, state: &State, world: &World) {
     // The pause grows with the age of the trouble, because no node may be better.
     let age_ms = service.troubles.get(&Trouble::CrashLoop).map_or(0, |(since, _)| world.ms_since(*since));
     let spec = state.spec(service, replica.version);
-    let may_move = !spec.placement.is_global && status.health != Health::Failed;
+    let may_move = !spec.placement.is_global && !service.has_state(&spec) && status.health != Health::Failed;
     if may_move && world.ms_since(service.moved_at) >= MOVE_EVERY_MS.max(age_ms / 2) {
         let nodes: Vec<_> = service.replicas.iter().filter(|other| other.is_active()).map(|other| other.node).collect();
         if Search::new(service, &spec, &nodes, state, world, &Usage::of(state)).has_other(replica.node) {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use fleet_core::Digest;
 use fleet_effects::supervised::{Event, Start, Supervisor};
 use fleet_effects::{BaseEnvironment, Options};
+use fleet_service_spec::{ReplicaId, ServiceName};
 
 use crate::Settings;
 
@@ -33,6 +34,28 @@ impl Context {
         });
         let id = Digest::of(directory.as_os_str().as_encoded_bytes()).to_string()[..8].to_owned();
         Self { directory: directory.to_owned(), settings, supervisor, id }
+    }
+
+    /// The same surroundings with the engine of this `name`.
+    pub(crate) fn with_engine(&self, name: &str) -> Self {
+        let supervisor = self.supervisor.with_engine(name);
+        Self { directory: self.directory.clone(), settings: self.settings.clone(), supervisor, id: self.id.clone() }
+    }
+
+    /// The same surroundings with each installed engine.
+    pub(crate) fn with_each_engine(&self) -> Vec<Self> {
+        self.supervisor.engines().into_iter().map(|name| self.with_engine(name)).collect()
+    }
+
+    /// The name of its engine.
+    pub(crate) async fn engine_name(&self) -> Result<String, String> {
+        let client = self.supervisor.engine(&[]).await?.command.concat();
+        Ok(client.rsplit('/').next().unwrap_or_default().to_owned())
+    }
+
+    /// The name of the container of `replica`, which belongs to `service`.
+    pub(crate) fn container_name(&self, replica: ReplicaId, service: &ServiceName) -> String {
+        format!("fleet-{}-{}", self.id, replica.name(service))
     }
 
     /// The folder for the files of replicas and for the volumes of processes. Another user cannot enter the data directory.

@@ -23,6 +23,11 @@ pub(crate) fn path(context: &Context, replica: ReplicaId) -> PathBuf {
     context.files().join("replicas").join(replica.0.to_string())
 }
 
+/// The folder that is the volume `name` of the process of `order`.
+pub(crate) fn volume(context: &Context, order: &Order, name: &str) -> PathBuf {
+    context.files().join("volumes").join(order.service.namespace()).join(name)
+}
+
 /// Creates the folder anew. Returns its files, each with its target.
 pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io::Result<Vec<(PathBuf, String)>> {
     let (folder, spec) = (path(context, replica), &order.spec);
@@ -79,7 +84,7 @@ fn link(context: &Context, folder: &Path, order: &Order, files: &[(PathBuf, Stri
     for mount in &order.spec.mounts {
         let source = match &mount.source {
             Source::Path(path) => PathBuf::from(path),
-            Source::Volume(name) => context.files().join("volumes").join(order.service.namespace()).join(name),
+            Source::Volume(name) => volume(context, order, name),
             Source::Temporary => continue,
         };
         if matches!(mount.source, Source::Volume(_)) {

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 use fleet_core::Digest;
 use fleet_service_spec::Container;
+use serde::de::IgnoredAny;
 
 use crate::context::Context;
 
@@ -22,17 +23,25 @@ static TAGGING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 pub(crate) struct Image {
     /// Its own tag.
     pub(crate) tag: String,
-    /// The TCP ports that it declares.
-    pub(crate) ports: Vec<u16>,
+    pub(crate) declares: Declarations,
     /// What people should know about its origin.
     pub(crate) remark: Option<String>,
+}
+
+/// What an image declares.
+pub(crate) struct Declarations {
+    /// Its TCP ports.
+    pub(crate) ports: Vec<u16>,
+    /// The paths of its volumes.
+    pub(crate) volumes: Vec<String>,
 }
 
 fn folder(context: &Context) -> PathBuf {
     context.directory.join("images")
 }
 
-fn tag(context: &Context, key: &str) -> String {
+/// The tag for the version `key`.
+pub(crate) fn tag(context: &Context, key: &str) -> String {
     format!("localhost/fleet-{}:{key}", context.id)
 }
 
@@ -40,22 +49,26 @@ fn pulled_file(context: &Context, name: &str) -> PathBuf {
     folder(context).join(Digest::of(name.as_bytes()).to_string()).with_extension(PULLED)
 }
 
-/// The ports of the image `name`; an error if it is missing.
-async fn inspect(context: &Context, name: &str) -> Result<Vec<u16>, String> {
-    let text = context.engine(&["image", "inspect", "--format", "{{json .Config}}", name]).await?;
-    // The output of an image with very many labels is cut.
-    let config: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
-    let ports = config["ExposedPorts"].as_object().into_iter().flat_map(|ports| ports.keys());
-    Ok(ports.filter_map(|port| port.trim_end_matches("/tcp").parse().ok()).collect())
+/// The declarations of the image `name`; an error if it is missing.
+async fn inspect(context: &Context, name: &str) -> Result<Declarations, String> {
+    // The whole configuration may be longer than the output that is kept.
+    let format = "[{{json .Config.ExposedPorts}}, {{json .Config.Volumes}}]";
+    let text = context.engine(&["image", "inspect", "--format", format, name]).await?;
+    let sets: [Option<BTreeMap<String, IgnoredAny>>; 2] =
+        serde_json::from_str(&text).map_err(|error| format!("its configuration cannot be read: {error}"))?;
+
+    let [ports, volumes] = sets.map(|set| set.unwrap_or_default().into_keys());
+    let ports = ports.filter_map(|port| port.trim_end_matches("/tcp").parse().ok()).collect();
+    Ok(Declarations { ports, volumes: volumes.collect() })
 }
 
 /// Fetches the image of the version `key`, unless this host has it.
 pub(crate) async fn fetch(context: &Context, key: &str, container: &Container) -> Result<Image, String> {
     let (tag, name, record) = (tag(context, key), container.image.as_str(), folder(context).join(key));
     if record.exists()
-        && let Ok(ports) = inspect(context, &tag).await
+        && let Ok(declares) = inspect(context, &tag).await
     {
-        return Ok(Image { tag, ports, remark: None });
+        return Ok(Image { tag, declares, remark: None });
     }
     let unwritten = |error: std::io::Error| format!("cannot record the image {name}: {error}");
     fs::create_dir_all(folder(context)).map_err(unwritten)?;
@@ -74,11 +87,11 @@ pub(crate) async fn fetch(context: &Context, key: &str, container: &Container) -
             Err(error) => return Err(format!("cannot pull {name}: {error}")),
         }
     }
-    let ports = found.map_err(|error| format!("cannot use the image {name}: {error}"))?;
+    let declares = found.map_err(|error| format!("cannot use the image {name}: {error}"))?;
     fs::write(record, name).map_err(unwritten)?;
     let _tagging = TAGGING.lock().await;
     context.engine(&["tag", name, &tag]).await.map_err(|error| format!("cannot tag {name}: {error}"))?;
-    Ok(Image { tag, ports, remark })
+    Ok(Image { tag, declares, remark })
 }
 
 /// The recorded versions, with the names of their images.
@@ -100,17 +113,29 @@ pub(crate) fn unused(context: &Context, kept: &BTreeSet<String>) -> Vec<String> 
 
 /// Removes the images of the versions `keys`. One that a container still uses stays for a later attempt.
 pub(crate) async fn prune(context: &Context, keys: Vec<String>) {
+    // A replica runs in the engine that has its volumes.
+    let engines = context.with_each_engine();
     for key in keys {
         let (tag, _tagging) = (tag(context, &key), TAGGING.lock().await);
-        if context.engine(&["rmi", &tag]).await.is_err() && inspect(context, &tag).await.is_ok() {
+        let mut had_it = Vec::new();
+        let mut is_used = false;
+        for engine in &engines {
+            match engine.engine(&["rmi", &tag]).await {
+                Ok(_) => had_it.push(engine),
+                Err(_) => is_used |= inspect(engine, &tag).await.is_ok(),
+            }
+        }
+        if is_used {
             continue;
         }
         let mut records = records(context);
         let name = records.remove(&key).unwrap_or_default();
         let _ = fs::remove_file(folder(context).join(&key));
         if !records.values().any(|other| *other == name) && fs::remove_file(pulled_file(context, &name)).is_ok() {
-            // It fails if somebody else uses the image now.
-            let _ = context.engine(&["rmi", &name]).await;
+            for engine in had_it {
+                // It fails if somebody else uses the image now.
+                let _ = engine.engine(&["rmi", &name]).await;
+            }
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 
-use fleet_core::{Clock, Digest, SystemClock};
+use fleet_core::{Clock, SystemClock};
 use fleet_effects::Limits;
 use fleet_effects::supervised::Start;
 use fleet_service_spec::host::{Addresses, Order};
@@ -13,7 +13,8 @@ use fleet_service_spec::{Container, Probe, Program, ReplicaId, Source, TEMPLATES
 use crate::checks::Trial;
 use crate::context::Context;
 use crate::images::Image;
-use crate::{folder, platform};
+use crate::storage::Volumes;
+use crate::{folder, platform, volumes};
 
 /// The ports that replicas get. They are below those that the kernel gives to outgoing connections.
 const PORTS: std::ops::Range<u16> = 10_000..20_000;
@@ -63,12 +64,14 @@ pub(crate) struct Launch<'a> {
     pub(crate) order: &'a Order,
     pub(crate) names: &'a Names,
     pub(crate) ports: &'a BTreeMap<u16, u16>,
+    /// Its anonymous volumes.
+    pub(crate) anonymous: &'a Volumes,
 }
 
 impl Launch<'_> {
     /// The name of its container.
     pub(crate) fn container_name(&self) -> String {
-        format!("fleet-{}-{}", self.context.id, self.id.name(&self.order.service))
+        self.context.container_name(self.id, &self.order.service)
     }
 
     /// Creates its folder, and returns its start and its check.
@@ -182,11 +185,14 @@ impl Launch<'_> {
         for mount in &spec.mounts {
             let (target, mode) = (&mount.target, if mount.is_read_only { ":ro" } else { "" });
             options.push(match &mount.source {
-                Source::Volume(volume) => format!("--volume={}:{target}{mode}", self.volume_name(volume)),
+                Source::Volume(volume) => {
+                    format!("--volume={}:{target}{mode}", volumes::engine_name(self.order, volume))
+                }
                 Source::Path(path) => format!("--volume={path}:{target}{mode}"),
-                Source::Temporary => format!("--volume={target}"),
+                Source::Temporary => continue,
             });
         }
+        options.extend(volumes::options(self.anonymous));
         let (program, arguments) = container.entrypoint.as_deref().and_then(<[String]>::split_first).unzip();
         options.extend(
             container.entrypoint.as_ref().map(|_| format!("--entrypoint={}", program.map_or("", String::as_str))),
@@ -194,12 +200,6 @@ impl Launch<'_> {
         options.push(image.tag.clone());
         options.extend(arguments.unwrap_or_default().iter().chain(&container.command).cloned());
         Ok(Start { container: Some(name), ..start })
-    }
-
-    /// The engine's name for `volume`. Names may contain every separator, so a digest keeps namespaces apart.
-    fn volume_name(&self, volume: &str) -> String {
-        let namespace = self.order.service.namespace();
-        format!("fleet-{namespace}-{volume}-{}", &Digest::of(namespace.as_bytes()).to_string()[..8])
     }
 
     fn hostname(&self, container: &Container) -> String {

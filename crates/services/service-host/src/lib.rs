@@ -10,6 +10,7 @@
 mod checks;
 mod client;
 mod context;
+mod earlier;
 mod folder;
 mod images;
 mod launch;
@@ -19,7 +20,9 @@ mod protocol;
 mod replica;
 mod sampling;
 mod serving;
+mod storage;
 mod vitals;
+mod volumes;
 
 use std::ffi::OsString;
 use std::path::PathBuf;

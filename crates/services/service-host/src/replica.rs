@@ -18,8 +18,9 @@ use crate::checks::Trial;
 use crate::context::Context;
 use crate::images::{self, Image};
 use crate::launch::{Launch, Names, Ports};
+use crate::storage::Volumes;
 use crate::vitals::{Verdict, Vitals, backoff, check_of};
-use crate::{folder, lock, logs};
+use crate::{folder, lock, logs, volumes};
 use output::Output;
 
 /// A replica that has been healthy for this time has no failures any more.
@@ -27,6 +28,8 @@ const FORGIVEN_AFTER: Duration = Duration::from_secs(60);
 /// The longest pause between two checks during the watch time.
 const WATCHED_PAUSE: Duration = Duration::from_secs(1);
 const STOP_GRACE: Duration = Duration::from_secs(10);
+/// The pause between two looks for volumes that are missing.
+const LOCATE_EVERY: Duration = Duration::from_secs(2);
 /// Most bytes of a reason, and of the output of a check.
 const TEXT_BYTES_MAX: usize = 400;
 
@@ -43,6 +46,8 @@ pub(crate) struct Runner {
     changed: Arc<Notify>,
     output: Output,
     ports: Ports,
+    /// The anonymous volumes of its last run.
+    anonymous: Volumes,
 }
 
 /// How a run has ended.
@@ -65,7 +70,16 @@ impl Runner {
         (status, changed): (Arc<Mutex<ReplicaStatus>>, Arc<Notify>),
         log: Arc<Mutex<logs::Writer>>,
     ) -> Self {
-        Self { context, id, duty, status, changed, output: Output::new(id, log), ports: Ports::default() }
+        Self {
+            context,
+            id,
+            duty,
+            status,
+            changed,
+            output: Output::new(id, log),
+            ports: Ports::default(),
+            anonymous: Volumes::new(),
+        }
     }
 
     /// Runs it until it must stop, and all its processes have ended.
@@ -98,6 +112,17 @@ impl Runner {
 
     fn order(&self) -> Option<Order> {
         self.duty.borrow().as_ref().map(|(order, _)| order.clone())
+    }
+
+    fn launch<'a>(&'a self, order: &'a Order, names: &'a Names) -> Launch<'a> {
+        Launch {
+            context: &self.context,
+            id: self.id,
+            order,
+            names,
+            ports: &self.ports.numbers,
+            anonymous: &self.anonymous,
+        }
     }
 
     fn update(&self, change: impl FnOnce(&mut ReplicaStatus)) {
@@ -153,9 +178,24 @@ impl Runner {
         end
     }
 
-    /// Fetches its image, reserves its ports, and waits until it may start.
+    /// Waits until it can reach its data, and returns its order. From then on it uses the engine that has this data.
+    async fn locate_data(&mut self) -> Result<Order, String> {
+        loop {
+            let order = self.order().ok_or("it was stopped")?;
+            match volumes::locate(&self.context, &order).await {
+                Ok(context) => {
+                    self.context = context;
+                    return Ok(order);
+                }
+                Err(obstacle) => self.set(Health::Pending, &obstacle),
+            }
+            tokio::time::sleep(LOCATE_EVERY).await;
+        }
+    }
+
+    /// Finds its data, fetches its image, reserves its ports, and waits until it may start.
     async fn prepare(&mut self) -> Result<Option<Image>, String> {
-        let order = self.order().ok_or("it was stopped")?;
+        let order = self.locate_data().await?;
         let mut image = None;
         if let Some(container) = order.spec.container() {
             self.update(|status| status.detail = format!("fetching {}", container.image));
@@ -163,7 +203,8 @@ impl Runner {
         }
         image.iter().filter_map(|image| image.remark.as_ref()).for_each(|remark| self.output.remark(remark));
         let declared = order.spec.ports.iter().map(|port| port.target);
-        self.ports.reserve(declared.chain(image.iter().flat_map(|image| image.ports.clone())), &order.ports)?;
+        self.ports
+            .reserve(declared.chain(image.iter().flat_map(|image| image.declares.ports.clone())), &order.ports)?;
         self.update(|status| status.ports.clone_from(&self.ports.numbers));
         loop {
             let order =
@@ -182,8 +223,14 @@ impl Runner {
 
     async fn start(&mut self, image: Option<Image>) -> Result<Option<Run>, String> {
         let Some((order, names)) = self.duty.borrow_and_update().clone() else { return Ok(None) };
-        let launch =
-            Launch { context: &self.context, id: self.id, order: &order, names: &names, ports: &self.ports.numbers };
+        if let Some(image) = &image {
+            let paths = volumes::anonymous_paths(&order.spec, image);
+            self.anonymous =
+                volumes::provide(&self.context, self.id, &order, &paths, |text| self.output.remark(&text)).await?;
+            self.update(|status| status.anonymous_volumes = paths);
+        }
+
+        let launch = self.launch(&order, &names);
         let check = check_of(&order.spec);
         let (start, trial) = launch.prepare(image.as_ref(), &check.probe).await?;
         let container = start.container.clone();
@@ -348,14 +395,12 @@ impl Run {
             self.process.renew(end).await;
         }
         if names != self.names {
-            let launch = Launch {
-                context: &runner.context,
-                id: runner.id,
-                order: &order,
-                names: &names,
-                ports: &runner.ports.numbers,
-            };
-            launch.write_hosts().err().into_iter().for_each(|problem| runner.output.remark(&problem));
+            runner
+                .launch(&order, &names)
+                .write_hosts()
+                .err()
+                .into_iter()
+                .for_each(|problem| runner.output.remark(&problem));
         }
         (self.order, self.names) = (order, names);
     }

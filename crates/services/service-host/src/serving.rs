@@ -21,7 +21,8 @@ use crate::platform::{self, Lock, UnixListener, UnixStream};
 use crate::protocol::{Call, Reply, receive, send};
 use crate::replica::{Duty, Runner};
 use crate::sampling::Sampler;
-use crate::{Settings, folder, images, lock, logs};
+use crate::storage::Memory;
+use crate::{Settings, folder, images, lock, logs, volumes};
 
 const TICK: Duration = Duration::from_secs(1);
 const SAMPLE_EVERY: Duration = Duration::from_secs(2);
@@ -133,7 +134,7 @@ struct Serving {
     roots: watch::Sender<BTreeMap<ReplicaId, i32>>,
     samples: watch::Receiver<BTreeMap<ReplicaId, Sample>>,
     tidying: Option<JoinHandle<()>>,
-    /// Whether the orders have changed since images and logs were last tidied.
+    /// Whether the orders have changed since images, volumes and logs were last tidied.
     is_untidy: bool,
     is_stopping: bool,
     _tasks: JoinSet<()>,
@@ -259,7 +260,8 @@ impl Serving {
             });
             let mut order = order.clone();
             // The leader has forgotten a replica on a node that was lost, but that replica may still have the volume.
-            order.may_start &= !(order.spec.stops_first() && leaving.contains(&order.service));
+            order.may_start &=
+                !((order.storage.stops_first || order.spec.stops_first()) && leaving.contains(&order.service));
             let names = Arc::new(self.orders.names.get(order.service.namespace()).cloned().unwrap_or_default());
             running.duty.send_if_modified(|duty| replace(duty, Some((order, names))));
         }
@@ -278,8 +280,13 @@ impl Serving {
                 problem.clone_from(cause);
             }
         }
-        let report =
-            Report { revision: self.orders.revision, replicas, samples: self.samples.borrow().clone(), balancing };
+        let report = Report {
+            revision: self.orders.revision,
+            replicas,
+            samples: self.samples.borrow().clone(),
+            balancing,
+            keeps_volumes: true,
+        };
         self.replies.send_if_modified(|reply| {
             let essence = |report: &Report| {
                 (report.revision, report.balancing.draining.clone(), report.balancing.unbound.clone())
@@ -313,9 +320,14 @@ impl Serving {
             }
         }
         let (context, unused) = (Arc::clone(&self.context), images::unused(&self.context, &self.orders.kept_images));
+        // Each start of a container reports a record that cannot be read.
+        let memory = Memory::read(&self.context.directory).unwrap_or_default();
+        let ended = volumes::ended(&memory, &self.orders);
         self.is_untidy = false;
         self.tidying = Some(tokio::spawn(async move {
             context.supervisor.remove_due(SystemClock.now()).await;
+            // The next attempt comes in a minute.
+            let _ = volumes::prune(&context, memory, ended).await;
             images::prune(&context, unused).await;
         }));
     }

@@ -66,6 +66,28 @@ pub struct Order {
     pub secrets: SecretValues,
     /// Why this node cannot start it at the moment.
     pub obstacle: Option<String>,
+    /// What the site knows about its data.
+    #[serde(default)]
+    pub storage: Storage,
+}
+
+impl Order {
+    /// Identifies its service among all that ever had this name.
+    pub fn service_key(&self) -> &str {
+        self.image_key.rsplit_once('-').map_or(&self.image_key, |(service, _)| service)
+    }
+}
+
+/// What the site knows about the data of a replica.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Storage {
+    /// Its named volumes that have had data. It must not start without them.
+    pub filled: BTreeSet<String>,
+    /// The older replicas of its service on this node that still need their anonymous volumes.
+    pub siblings: BTreeSet<ReplicaId>,
+    /// Whether it waits for the end of its predecessor.
+    pub stops_first: bool,
 }
 
 /// The values of secrets by name. `Debug` leaves them out.
@@ -90,6 +112,8 @@ pub struct Report {
     pub samples: BTreeMap<ReplicaId, Sample>,
     /// The state of its balancer.
     pub balancing: Balancing,
+    /// Whether it keeps anonymous volumes. A host of release 0.4 deletes them with their container.
+    pub keeps_volumes: bool,
 }
 
 /// The state of one replica.
@@ -112,6 +136,8 @@ pub struct ReplicaStatus {
     pub detail: String,
     /// Its last failure.
     pub failure: Option<Failure>,
+    /// The paths of its anonymous volumes, with those that its image declares.
+    pub anonymous_volumes: BTreeSet<String>,
 }
 
 /// The health of a replica.

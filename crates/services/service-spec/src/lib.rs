@@ -15,6 +15,7 @@ mod name;
 pub mod routes;
 mod scaling;
 mod spec;
+mod storage;
 
 pub use name::{DEFAULT_NAMESPACE, ReplicaId, ServiceName, check_name};
 pub use scaling::{QueueTarget, Scaling, ScalingRule};

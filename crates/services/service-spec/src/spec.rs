@@ -68,6 +68,9 @@ pub struct Spec {
     pub placement: Placement,
     /// Whether at most one replica may run at any time.
     pub is_exclusive: bool,
+    /// Whether its folders and anonymous volumes have no data that a successor needs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_stateless: bool,
     /// Whether another service waits for its end. Its deployment then completes only when it has exited with code 0.
     pub is_task: bool,
     /// When a replica starts again.
@@ -108,14 +111,6 @@ impl Spec {
         }
     }
 
-    /// The names of its volumes.
-    pub fn volumes(&self) -> impl Iterator<Item = &str> {
-        self.mounts.iter().filter_map(|mount| match &mount.source {
-            Source::Volume(name) => Some(name.as_str()),
-            _ => None,
-        })
-    }
-
     /// The words of `robot.allow` that a node needs for it.
     pub fn capabilities(&self) -> Vec<String> {
         let kind = if self.container().is_some() { "container" } else { "shell" };
@@ -127,11 +122,6 @@ impl Spec {
     pub fn missing_capability(&self, allowed: &[String]) -> Option<String> {
         let covers = |own: &String, word: &String| own == word || own == "secret:*" && word.starts_with("secret:");
         self.capabilities().into_iter().find(|word| !allowed.iter().any(|own| covers(own, word)))
-    }
-
-    /// Whether an old replica stops before its replacement starts. By default two replicas never share a volume by accident.
-    pub fn stops_first(&self) -> bool {
-        self.is_exclusive || self.update.stops_first.unwrap_or_else(|| self.volumes().next().is_some())
     }
 }
 
@@ -378,6 +368,9 @@ pub struct Mount {
     pub target: String,
     /// Whether a container can only read it.
     pub is_read_only: bool,
+    /// The named volume that stands for its path, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<String>,
 }
 
 /// The place of a [`Mount`] on the node.
@@ -388,7 +381,7 @@ pub enum Source {
     Volume(String),
     /// An absolute path.
     Path(String),
-    /// Storage that ends with the container.
+    /// An anonymous volume. See [`Spec::passes_on_anonymous_volumes`].
     Temporary,
 }
 

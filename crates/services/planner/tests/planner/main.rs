@@ -4,3 +4,4 @@ mod faults;
 mod rollouts;
 mod scaling;
 mod site;
+mod storage;

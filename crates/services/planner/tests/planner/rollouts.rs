@@ -108,7 +108,12 @@ fn drained_node_is_emptied_and_filled_again() {
 #[test]
 fn replica_waits_for_the_node_of_its_volume() {
     let mut db = service("db", "one", 1);
-    db.spec.mounts.push(Mount { source: Source::Volume("data".into()), target: "data".into(), is_read_only: false });
+    db.spec.mounts.push(Mount {
+        source: Source::Volume("data".into()),
+        target: "data".into(),
+        is_read_only: false,
+        volume: None,
+    });
     let mut site = running(&db);
     let replica = site.get("db").replicas[0].clone();
     site.machine(replica.node).is_cut_off = true;

@@ -1,7 +1,7 @@
 //! A site in memory. Its hosts follow the real orders, and its leader has the real timing.
 //!
 //! A replica is healthy one tick after its start, unless its command is `crash`. With `flaky`, its last check has always failed.
-//! With `hanging`, no check after the watch time ends.
+//! With `hanging`, no check after the watch time ends. A command that ends with `volume` has an anonymous one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use fleet_core::{BootInstant, Digest, Error, NodeId, Timestamp};
 use fleet_planner::autoscale::Autoscaler;
 use fleet_planner::contacts::{Contacts, LEASE, Lease};
 use fleet_planner::orders::{Here, orders};
-use fleet_planner::{Node, NodeReport, Planned, Request, Service, State, World, step};
+use fleet_planner::{Ledger, Node, NodeReport, Planned, Request, Service, State, World, step};
 use fleet_service_spec::host::{Failure, Health, Orders, ReplicaStatus};
 use fleet_service_spec::{Declared, Port, Program, ReplicaId, Resources, ServiceName, Spec};
 
@@ -160,7 +160,9 @@ impl Site {
         next.ledger.revision += 1;
         self.autoscaler.scale(&mut next, &self.world);
         step(&mut next, &self.world);
-        if next.services != self.state.services || next.ledger.leases != self.state.ledger.leases {
+        if next.services != self.state.services
+            || next.ledger != (Ledger { revision: revision + 1, ..self.state.ledger.clone() })
+        {
             self.state = next;
         }
     }
@@ -188,6 +190,8 @@ impl Machine {
             let status = self.running.entry(*id).or_default();
             status.ports = BTreeMap::from([(80, 10_000 + id.0 as u16)]);
             status.has_held = order.spec.summary() != "hanging";
+            status.anonymous_volumes =
+                order.spec.summary().ends_with("volume").then(|| "/data".to_owned()).into_iter().collect();
             status.detail = if order.spec.summary() == "flaky" { "status 503".to_owned() } else { String::new() };
             status.health = match status.health {
                 Health::Exited | Health::Failed => status.health,

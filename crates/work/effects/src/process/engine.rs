@@ -19,22 +19,42 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The selected engine.
 #[derive(Debug, Default)]
-pub(super) struct Engine(OnceCell<String>);
+pub(super) struct Engine {
+    selected: OnceCell<String>,
+    /// The name of the only client that may be used.
+    required: Option<String>,
+}
+
+/// The names of the installed clients, in order of preference.
+pub(super) fn installed(options: &Options) -> Vec<&'static str> {
+    CLIENTS.into_iter().filter(|client| platform::find_program(client, &options.environment.path).is_some()).collect()
+}
 
 impl Engine {
+    /// The engine of the client with this `name`, whether it responds or not.
+    pub(super) fn named(name: &str) -> Self {
+        Self { required: Some(name.to_owned()), ..Self::default() }
+    }
+
     /// The path of its client, which runs with `environment`.
     pub(super) async fn client(
         &self,
         options: &Options,
         environment: &[(String, String)],
     ) -> Result<String, ErrorObject> {
+        if let Some(name) = &self.required {
+            let path = platform::find_program(name, &options.environment.path).map(|path| path.display().to_string());
+            let detail = || format!("there is no {name} in the robot's PATH");
+            return path
+                .ok_or_else(|| ErrorObject::standard("configuration", 500, "no engine for containers", detail()));
+        }
         let found = CLIENTS.iter().filter_map(|client| platform::find_program(client, &options.environment.path));
         let found: Vec<String> = found.map(|path| path.display().to_string()).collect();
         match found.as_slice() {
             [] => Err(no_engine(&format!("there is neither {} in the robot's PATH: install", CLIENTS.join(" nor ")))),
             // Its own messages explain a missing engine best.
             [only] => Ok(only.clone()),
-            _ => self.0.get_or_try_init(|| first_working(&found, options, environment)).await.cloned(),
+            _ => self.selected.get_or_try_init(|| first_working(&found, options, environment)).await.cloned(),
         }
     }
 }

@@ -12,7 +12,7 @@ use fleet_tool_api::reserved::Extent;
 use serde_json::Value;
 
 use super::container::configures_client;
-use super::engine::Engine;
+use super::engine::{self, Engine};
 use super::guarded::{ChildEvent, Guarded};
 use super::plan::base_environment;
 use crate::effects::Options;
@@ -34,7 +34,7 @@ pub struct Start {
     pub limits: Limits,
     /// The time at which it is killed, unless [`Supervised::renew`] moves it.
     pub lease_end: Option<BootInstant>,
-    /// The container that it runs, which is removed when it ends.
+    /// The container that it runs, which is removed when it ends. Its volumes stay.
     pub container: Option<String>,
     /// The texts that its output must not show.
     pub secrets: Vec<String>,
@@ -71,6 +71,17 @@ impl Supervisor {
     /// A supervisor with the user, environment, reserved folders and guard directory of `options`.
     pub fn new(options: Options) -> Self {
         Self { options, engine: Engine::default() }
+    }
+
+    /// The same supervisor with one of its [engines](Self::engines).
+    #[must_use]
+    pub fn with_engine(&self, name: &str) -> Self {
+        Self { options: self.options.clone(), engine: Engine::named(name) }
+    }
+
+    /// The names of the installed engines, in order of preference.
+    pub fn engines(&self) -> Vec<&'static str> {
+        engine::installed(&self.options)
     }
 
     /// Waits until the guards of an earlier supervisor have ended, and removes the containers that they left.
@@ -137,7 +148,7 @@ impl Supervisor {
         let user = self.options.user.clone();
         let removal = container.map(|name| Removal {
             program: program.clone(),
-            arguments: ["rm", "--force", "--volumes", &name].map(str::to_owned).to_vec(),
+            arguments: ["rm", "--force", &name].map(str::to_owned).to_vec(),
             is_always: true,
             after_ms: None,
             user: user.clone(),

@@ -49,6 +49,9 @@ pub(in crate::commands) struct SharedFlags {
     /// Skip canaries and waits, and replace all replicas at once
     #[arg(long)]
     emergency: bool,
+    /// Use the data of services that were deployed from another folder
+    #[arg(long)]
+    take_over: bool,
     /// Only print the plan
     #[arg(long)]
     dry_run: bool,
@@ -140,9 +143,15 @@ fn unread_override(file: &str) -> Option<String> {
     Some(format!("{} is not read; merge both files with `docker compose config`", found.display()))
 }
 
+/// The name of the folder of `file`, which Docker Compose takes for the project. Standard input has none.
+fn project_of(file: &str) -> Option<String> {
+    let path = Path::new(file).canonicalize().ok().filter(|path| path.is_file())?;
+    Some(path.parent()?.file_name()?.to_string_lossy().into_owned())
+}
+
 pub(super) async fn deploy(at: At<'_>, flags: DeployFlags) -> Result<(), Failure> {
     let DeployFlags { file: file_name, service, image, profiles, shared } = flags;
-    let SharedFlags { config: config_name, namespace, emergency, dry_run, wait } = shared;
+    let SharedFlags { config: config_name, namespace, emergency, take_over, dry_run, wait } = shared;
     let (file, config) = (file_name.as_deref().map(read).transpose()?, config_name.as_deref().map(read).transpose()?);
     let mut here = Here::beside(file_name.as_deref().unwrap_or_default());
     if let Some(text) = &file {
@@ -155,6 +164,8 @@ pub(super) async fn deploy(at: At<'_>, flags: DeployFlags) -> Result<(), Failure
     };
     let local_notice = file_name.as_deref().and_then(unread_override);
     let deployment = Deployment {
+        project: file_name.as_deref().and_then(project_of),
+        take_over,
         file,
         file_name,
         service,

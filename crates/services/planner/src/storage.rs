@@ -1,0 +1,164 @@
+//! Keeps services with their data.
+//!
+//! A named volume ties all its services to one node, in the ledger. Other state belongs to single replicas, whose nodes are
+//! the *homes* of their service. A home without a replica is a *vacancy*, and a new replica must fill one.
+
+use std::collections::BTreeSet;
+
+use fleet_core::{Digest, Error, ErrorKind, NodeId};
+use fleet_service_spec::{ServiceName, Spec};
+
+use crate::placement::is_excluded;
+use crate::{Ledger, Replica, Request, Service, State, World};
+
+/// The hexadecimal digits of an entry in [`Ledger::filled`].
+const FILLED_DIGITS: usize = 12;
+
+impl Service {
+    /// Whether its replicas with `spec` have data that their successors need.
+    pub(crate) fn has_state(&self, spec: &Spec) -> bool {
+        spec.has_state() || self.has_anonymous_volumes && spec.passes_on_anonymous_volumes()
+    }
+
+    /// Whether a replica with `spec` starts only after the end of its predecessor.
+    pub(crate) fn stops_first(&self, spec: &Spec) -> bool {
+        spec.stops_first() || self.has_anonymous_volumes && spec.passes_on_anonymous_volumes()
+    }
+
+    /// The keys of the volumes that tie its replicas with `spec` to one node.
+    pub(crate) fn volume_keys(&self, spec: &Spec) -> Vec<String> {
+        // A service that already has data in such a folder on several nodes must not leave any of them.
+        let is_spread = self.homes.iter().any(|home| Some(home) != self.homes.first());
+        let in_folders = spec.data_folders().filter_map(|mount| mount.volume.as_deref()).filter(|_| !is_spread);
+        let volumes = spec.volumes().chain(in_folders).filter(|_| !spec.placement.is_global);
+        volumes.map(|volume| volume_key(&self.name, volume)).collect()
+    }
+
+    /// The named volumes of `replica`, which has `spec`, that have had data.
+    pub(crate) fn filled_volumes(&self, replica: &Replica, spec: &Spec, ledger: &Ledger) -> BTreeSet<String> {
+        let is_filled = |volume: &str| {
+            !spec.placement.is_global && ledger.filled.contains(&filled_entry(&volume_key(&self.name, volume)))
+        };
+        spec.volumes().filter(|volume| replica.is_proven || is_filled(volume)).map(str::to_owned).collect()
+    }
+}
+
+fn volume_key(service: &ServiceName, volume: &str) -> String {
+    format!("{}/{volume}", service.namespace())
+}
+
+/// The ledger has no room for each name a second time.
+fn filled_entry(volume_key: &str) -> String {
+    Digest::of(volume_key.as_bytes()).to_string()[..FILLED_DIGITS].to_owned()
+}
+
+impl Ledger {
+    /// Lets the volumes with these `keys` begin empty, on any node.
+    pub(crate) fn forget_volumes(&mut self, keys: &[String]) {
+        for key in keys {
+            self.volumes.remove(key);
+            self.filled.remove(&filled_entry(key));
+        }
+    }
+}
+
+/// Records where the replicas of `service` have data.
+pub(crate) fn remember(service: &mut Service, state: &mut State, world: &World) {
+    if service.is_removed {
+        return;
+    }
+    follow_anonymous_volumes(service, state, world);
+
+    let mut homes = Vec::new();
+    for replica in service.replicas.iter().filter(|one| one.is_active() && (one.is_proven || one.health.is_good())) {
+        let spec = state.spec(service, replica.version);
+        let tied = service.volume_keys(&spec).into_iter().filter(|key| state.ledger.volumes.contains_key(key));
+        state.ledger.filled.extend(tied.map(|key| filled_entry(&key)));
+        homes.extend(Some(replica.node).filter(|_| service.has_state(&spec) && !spec.placement.is_global));
+    }
+
+    // With fewer, a successor has not started yet. With more, some are about to stop.
+    let count = service.count as usize;
+    if (service.homes.len().min(count).max(1)..=count).contains(&homes.len()) {
+        homes.sort_unstable();
+        service.homes = homes;
+    }
+}
+
+/// Learns from the working replicas of the current version whether they have anonymous volumes.
+fn follow_anonymous_volumes(service: &mut Service, state: &State, world: &World) {
+    let working = service.replicas.iter().filter(|one| one.version == service.current && one.health.is_good());
+    let Some(statuses) = working.map(|replica| world.status(replica)).collect::<Option<Vec<_>>>() else { return };
+    let path = statuses.iter().find_map(|status| status.anonymous_volumes.first());
+    if statuses.is_empty() || path.is_some() == service.has_anonymous_volumes {
+        return;
+    }
+    service.has_anonymous_volumes = path.is_some();
+
+    let spec = state.current_spec(service);
+    let Some(path) = path.filter(|_| !spec.is_stateless) else { return };
+    let effect = match spec.passes_on_anonymous_volumes() {
+        true => {
+            "Its replicas stay on their nodes, and stop before their successors start. If the data does not matter, set `x-fleet.stateless`"
+        }
+        false => "An update loses that data, because two versions run at once. To keep it, mount a named volume there",
+    };
+    service.note(world.now, format!("The service has an anonymous volume at {path}. {effect}."));
+}
+
+/// Whether the new `spec` of `service` has constraints that take it away from its `home`. A changed tag of the node does not.
+fn leaves(service: &Service, spec: &Spec, home: NodeId, state: &State, world: &World) -> bool {
+    let before = state.spec(service, service.stable.unwrap_or(service.current));
+    before.placement.constraints != spec.placement.constraints
+        && world.nodes.get(&home).is_none_or(|node| is_excluded(spec, node))
+}
+
+/// The homes to which new replicas of `service` with `spec` must go, if others stay on the nodes in `taken`.
+pub(crate) fn vacancies(service: &Service, spec: &Spec, taken: &[NodeId], state: &State, world: &World) -> Vec<NodeId> {
+    let is_tied = service.volume_keys(spec).iter().any(|key| state.ledger.volumes.contains_key(key));
+    if is_tied || spec.placement.is_global || !service.has_state(spec) {
+        return Vec::new();
+    }
+
+    let mut vacancies = service.homes.clone();
+    for node in taken {
+        if let Some(index) = vacancies.iter().position(|home| home == node) {
+            vacancies.swap_remove(index);
+        }
+    }
+    vacancies.retain(|home| !leaves(service, spec, *home, state, world));
+    vacancies
+}
+
+impl State {
+    /// The warning that the replicas of `service` will start without their data, if the new `spec` moves them.
+    pub(crate) fn left_behind(&self, service: &Service, spec: &Spec, world: &World) -> Option<String> {
+        let has_only_homes = service.has_state(spec) && service.volume_keys(spec).is_empty();
+        let home = service.homes.iter().find(|home| has_only_homes && leaves(service, spec, **home, self, world))?;
+        Some(format!("its data stays on node {}, which its constraints now exclude", world.name(*home)))
+    }
+
+    /// Refuses to give `service`, with the new `spec`, the data of a service from another project than that of `request`.
+    pub(crate) fn check_project(&self, service: &Service, spec: &Spec, request: &Request) -> Result<(), Error> {
+        let Some(project) = request.project.as_ref().filter(|_| !request.takes_over) else { return Ok(()) };
+        let keys = service.volume_keys(spec);
+        let shares_data = |other: &Service| {
+            let theirs = self.current_spec(other);
+            other.name == service.name && other.has_state(&theirs)
+                || other.volume_keys(&theirs).iter().any(|key| keys.contains(key))
+        };
+
+        for other in self.services.values().chain([service]).filter(|other| !other.is_removed) {
+            if let Some(owner) = other.project.as_ref().filter(|owner| *owner != project && shares_data(other)) {
+                let message = format!(
+                    "cannot deploy {} from the folder `{project}`: it would get the data of {}, which came from `{owner}`",
+                    service.name, other.name
+                );
+                return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(
+                    "For another project, give the file a `name`. For the same one, add `--take-over`.",
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,178 @@
+//! Finds the volumes of a replica. An engine creates a missing volume without a word, so the host first checks each one
+//! that has had data, in the engine that [its node remembers](crate::storage).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use fleet_core::Digest;
+use fleet_service_spec::host::{Order, Orders};
+use fleet_service_spec::{ReplicaId, Source, Spec};
+
+use crate::context::Context;
+use crate::folder;
+use crate::images::Image;
+use crate::storage::{Memory, Place, Volumes};
+
+/// The start of the name of each volume that a host creates.
+pub(crate) const PREFIX: &str = "fleet-";
+
+fn short_digest(text: &str) -> String {
+    Digest::of(text.as_bytes()).to_string()[..8].to_owned()
+}
+
+/// The engine's name for the named `volume`. Names may contain every separator, so a digest keeps namespaces apart.
+pub(crate) fn engine_name(order: &Order, volume: &str) -> String {
+    let namespace = order.service.namespace();
+    format!("{PREFIX}{namespace}-{volume}-{}", short_digest(namespace))
+}
+
+/// The options of an engine that mount `volumes`.
+pub(crate) fn options(volumes: &Volumes) -> impl Iterator<Item = String> {
+    volumes.iter().map(|(path, name)| format!("--volume={name}:{path}"))
+}
+
+async fn inspect(context: &Context, name: &str) -> Result<(), String> {
+    context.engine(&["volume", "inspect", name]).await.map(drop)
+}
+
+fn missing(volume: &str, cause: &str) -> String {
+    format!(
+        "the volume `{volume}` had data, and is missing; restore it, or begin empty after `service remove --forget-volumes` ({cause})"
+    )
+}
+
+/// The surroundings in which the replica of `order` has its data. The error says what it must wait for.
+pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<Context>, String> {
+    if order.spec.container().is_none() {
+        for volume in &order.storage.filled {
+            let path = folder::volume(context, order, volume);
+            let found = context.supervisor.as_user(|| std::fs::metadata(&path));
+            found.map_err(|error| missing(volume, &format!("{}: {error}", path.display())))?;
+        }
+        return Ok(Arc::clone(context));
+    }
+
+    let context = engine_with_data(context, order).await?.map_or_else(|| Arc::clone(context), Arc::new);
+    for volume in &order.storage.filled {
+        inspect(&context, &engine_name(order, volume)).await.map_err(|error| missing(volume, &error))?;
+    }
+    Ok(context)
+}
+
+async fn engine_with_data(context: &Context, order: &Order) -> Result<Option<Context>, String> {
+    let memory = Memory::read(&context.directory)?;
+    let named: Vec<String> = order.spec.volumes().map(|volume| engine_name(order, volume)).collect();
+    // The site does not know on which nodes a global service has had data.
+    let filled = named.iter().filter(|_| order.spec.placement.is_global || !order.storage.filled.is_empty());
+    let anonymous = memory.places_of(order).flat_map(|(_, place)| place.volumes.values());
+    let remembered = filled.chain(anonymous).filter_map(|name| memory.engines.get(name)).next();
+    if let Some(name) = remembered {
+        let engine = context.with_engine(name);
+        engine
+            .engine(&["version"])
+            .await
+            .map_err(|error| format!("waiting for {name}, which has its volumes: {error}"))?;
+        return Ok(Some(engine));
+    }
+
+    // Earlier releases have not recorded the engine.
+    for engine in context.with_each_engine() {
+        for name in &named {
+            if inspect(&engine, name).await.is_ok() {
+                return Ok(Some(engine));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// The paths at which a container with `spec` and `image` has anonymous volumes.
+pub(crate) fn anonymous_paths(spec: &Spec, image: &Image) -> BTreeSet<String> {
+    let plain = |path: &str| format!("/{}", path.trim_matches('/'));
+    let (anonymous, others): (Vec<_>, Vec<_>) = spec.mounts.iter().partition(|mount| mount.source == Source::Temporary);
+    let options = spec.container().into_iter().flat_map(|container| &container.options);
+    let in_memory = options.filter_map(|option| option.strip_prefix("--tmpfs=")?.split(':').next());
+    let covered: BTreeSet<String> =
+        others.iter().map(|mount| mount.target.as_str()).chain(in_memory).map(plain).collect();
+
+    let paths = anonymous.iter().map(|mount| &mount.target).chain(&image.declares.volumes);
+    paths.map(|path| plain(path)).filter(|path| !covered.contains(path)).collect()
+}
+
+/// Returns the anonymous volumes of `replica` at `paths`, and records the engine of all its volumes. `remark` receives what
+/// people should know about them.
+pub(crate) async fn provide(
+    context: &Context,
+    replica: ReplicaId,
+    order: &Order,
+    paths: &BTreeSet<String>,
+    mut remark: impl FnMut(String),
+) -> Result<Volumes, String> {
+    let claimed = Memory::change(&context.directory, |memory| memory.claim(replica, order))?;
+    let mut place = claimed.unwrap_or_else(|| Place::new(order));
+    release(context, &mut place).await;
+
+    for path in paths {
+        if let Some(name) = place.volumes.get(path) {
+            inspect(context, name).await.map_err(|error| missing(path, &error))?;
+            continue;
+        }
+        let name = format!("{PREFIX}{}-{}-{}-{}", context.id, order.service_key(), replica.0, short_digest(path));
+        if inspect(context, &name).await.is_err() {
+            context
+                .engine(&["volume", "create", &name])
+                .await
+                .map_err(|error| format!("cannot create a volume: {error}"))?;
+        }
+        remark(format!("It begins with the new volume {name} at {path}."));
+        place.volumes.insert(path.clone(), name);
+    }
+
+    let (used, unused): (Volumes, Volumes) =
+        place.volumes.clone().into_iter().partition(|(path, _)| paths.contains(path));
+    unused.iter().for_each(|(path, name)| remark(format!("The earlier data of {path} stays in the volume {name}.")));
+    let engine = context.engine_name().await?;
+    Memory::change(&context.directory, |memory| {
+        let named = order.spec.volumes().map(|volume| engine_name(order, volume));
+        memory.engines.extend(named.chain(used.values().cloned()).map(|name| (name, engine.clone())));
+        if !place.volumes.is_empty() {
+            memory.places.insert(replica, place);
+        }
+    })?;
+    Ok(used)
+}
+
+/// Removes the container that has held the volumes of `place`. After a failure, the next start tries again.
+async fn release(context: &Context, place: &mut Place) {
+    if let Some(holder) = &place.holder
+        && context.engine(&["rm", "--force", holder]).await.is_ok()
+    {
+        place.holder = None;
+    }
+}
+
+/// The replicas with temporary volumes that nothing in `orders` needs or may take over.
+pub(crate) fn ended(memory: &Memory, orders: &Orders) -> Vec<ReplicaId> {
+    let is_needed = |owner: &ReplicaId, place: &Place| {
+        let may_claim =
+            |order: &Order| order.service_key() == place.service && order.spec.passes_on_anonymous_volumes();
+        !place.is_temporary || orders.replicas.contains_key(owner) || orders.replicas.values().any(may_claim)
+    };
+    memory.places.iter().filter(|(owner, place)| !is_needed(owner, place)).map(|(owner, _)| *owner).collect()
+}
+
+/// Deletes the temporary volumes of the `ended` replicas. One that cannot be deleted stays for a later attempt.
+pub(crate) async fn prune(context: &Context, memory: Memory, ended: Vec<ReplicaId>) -> Result<(), String> {
+    for (owner, mut place) in memory.places.into_iter().filter(|(owner, _)| ended.contains(owner)) {
+        for name in place.volumes.clone().values() {
+            let Some(engine) = memory.engines.get(name).map(|engine| context.with_engine(engine)) else { continue };
+            release(&engine, &mut place).await;
+            engine.engine(&["volume", "rm", "--force", name]).await?;
+        }
+        Memory::change(&context.directory, |memory| {
+            memory.engines.retain(|name, _| place.volumes.values().all(|deleted| deleted != name));
+            memory.places.remove(&owner);
+        })?;
+    }
+    Ok(())
+}

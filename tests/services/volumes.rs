@@ -1,0 +1,176 @@
+//! Containers keep their data. Each start of one adds a line to a file in each volume, and prints how many the files have.
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+
+use crate::harness::cluster::Cluster;
+use crate::harness::engine::{Engine, IMAGE};
+use crate::harness::node::binary;
+use crate::harness::services::SERVICE_BOUND;
+use crate::harness::tool::{Operator, admin, words};
+use crate::harness::wait::until;
+
+/// Like [`IMAGE`], with `VOLUME /image`.
+const WITH_VOLUME: &str = "localhost/database:1";
+const PROGRAM: &str = "trap 'exit 0' TERM; for v in named file image; do echo >>/$$v/starts; n=\"$$n $$(wc -l </$$v/starts)\"; done; \
+    echo \"starts:$$n.\"; while :; do sleep 0.1; done";
+
+struct Machine {
+    cluster: Cluster,
+    admin: Operator,
+    engine: Engine,
+}
+
+impl Machine {
+    async fn start(name: &str, program: PathBuf) -> Self {
+        let engine = Engine::new();
+        engine.podman(&["create", "--name", "base", IMAGE, "true"]);
+        engine.podman(&["commit", "--change", "VOLUME /image", "base", WITH_VOLUME]);
+        engine.podman(&["rm", "base"]);
+
+        let mut cluster = Cluster::new_secured(name, 2);
+        let config = cluster.write_config("robot: {allow: {container: true}}");
+        cluster.prepare_node(None);
+        let node = &mut cluster.nodes[0];
+        node.program = program;
+        node.machine.launcher =
+            vec!["env".to_owned(), format!("PATH={}:/usr/bin:/bin", engine.folder.path().display())];
+        node.extra_arguments = vec!["--config".to_owned(), config];
+        cluster.start_node(0);
+        cluster.wait_until_serving(0).await;
+        let admin = admin(&cluster, 0);
+        admin.until_services().await;
+        Self { cluster, admin, engine }
+    }
+
+    async fn deploy(&self, release: u32, update: &Value) {
+        let db = json!({
+            "image": WITH_VOLUME,
+            "command": ["sh", "-c", PROGRAM],
+            "environment": { "RELEASE": release },
+            "volumes": ["data:/named", "/file"],
+            "deploy": { "update_config": update },
+        });
+        let output = self.admin.deploy_with(&json!({ "services": { "db": db }, "volumes": { "data": {} } }), &[]).await;
+        assert_eq!(output.code, Some(0), "{output:#?}");
+    }
+
+    /// Waits until a replica has found these numbers of starts in its named volume, and in its two anonymous ones.
+    async fn until_starts(&self, named: u32, anonymous: u32) {
+        let line = format!("starts: {named} {anonymous} {anonymous}.");
+        until(&line, SERVICE_BOUND, || async {
+            let lines = self.admin.try_run(&words("service logs db")).await?;
+            if lines.contains(&line) { Ok(()) } else { Err(lines) }
+        })
+        .await;
+    }
+
+    async fn until_detail(&self, detail: &str) {
+        self.admin.until_service("db", detail, |service| service["replicas"].to_string().contains(detail)).await;
+    }
+
+    fn crash_replica(&self) {
+        self.engine.podman(&["kill", self.engine.podman(&["ps", "--quiet"]).trim()]);
+    }
+
+    fn shut_down(&mut self) {
+        self.cluster.nodes[0].kill();
+        let mut command = std::process::Command::new(binary("fleetd"));
+        let stopped = command.arg("stop-services").arg("--data-dir").arg(&self.cluster.nodes[0].data_dir).output();
+        assert!(stopped.as_ref().is_ok_and(|output| output.status.success()), "{stopped:?}");
+    }
+
+    fn volumes(&self) -> Vec<String> {
+        self.engine.podman(&["volume", "ls", "--quiet"]).lines().map(str::to_owned).collect()
+    }
+}
+
+fn quickly() -> Value {
+    json!({ "monitor": "0s" })
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn data_survives_a_crash_an_update_and_a_late_engine() {
+    let mut machine = Machine::start("volumes", binary("fleetd")).await;
+    machine.deploy(1, &quickly()).await;
+    machine.until_starts(1, 1).await;
+    machine.crash_replica();
+    machine.until_starts(2, 2).await;
+    machine.deploy(2, &quickly()).await;
+    machine.until_starts(3, 3).await;
+
+    // After the restart of the machine, another engine works before the one with the volumes.
+    machine.shut_down();
+    let other = Engine::new();
+    let podman = fs::read(machine.engine.path("podman")).unwrap();
+    fs::copy(machine.engine.path("docker"), machine.engine.path("podman")).unwrap();
+    fs::write(machine.engine.path("docker"), format!("#!/bin/sh\nexec {} \"$@\"\n", other.path("podman").display()))
+        .unwrap();
+    machine.cluster.start_node(0);
+    machine.until_detail("waiting for podman, which has its volumes").await;
+    fs::write(machine.engine.path("podman"), podman).unwrap();
+    machine.until_starts(4, 4).await;
+    assert_eq!(other.podman(&["volume", "ls", "--quiet"]), "");
+    fs::remove_file(machine.engine.path("docker")).unwrap();
+
+    machine.shut_down();
+    let named = machine.volumes().into_iter().find(|name| name.starts_with("fleet-default-data")).unwrap();
+    machine.engine.podman(&["volume", "rm", &named]);
+    machine.cluster.start_node(0);
+    machine.until_detail("the volume `data` had data, and is missing").await;
+    assert!(!machine.volumes().contains(&named));
+    machine.admin.must(&words("service remove db --yes --forget-volumes")).await;
+    machine.deploy(3, &quickly()).await;
+    machine.until_starts(1, 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn anonymous_volumes_end_with_a_replica_that_starts_first() {
+    let machine = Machine::start("volumes-temporary", binary("fleetd")).await;
+    let update = json!({ "monitor": "0s", "order": "start-first" });
+    machine.deploy(1, &update).await;
+    machine.until_starts(1, 1).await;
+    machine.crash_replica();
+    machine.until_starts(2, 2).await;
+    machine.deploy(2, &update).await;
+    machine.until_starts(3, 1).await;
+
+    until("the volumes of the first replica to be deleted", SERVICE_BOUND, || async {
+        let volumes = machine.volumes();
+        if volumes.len() == 3 { Ok(()) } else { Err(volumes.join(" ")) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman, and FLEET_EARLIER_FLEETD"]
+async fn data_of_the_last_release_survives_the_upgrade() {
+    let earlier = std::env::var_os("FLEET_EARLIER_FLEETD").expect("it names the fleetd of an earlier release");
+    let mut machine = Machine::start("volumes-upgrade", earlier.into()).await;
+    machine.deploy(1, &quickly()).await;
+    machine.until_starts(1, 1).await;
+
+    machine.cluster.nodes[0].kill();
+    machine.cluster.nodes[0].program = binary("fleetd");
+    machine.cluster.start_node(0);
+    machine
+        .admin
+        .until_service("db", "adopted", |service| service.to_string().contains("has an anonymous volume"))
+        .await;
+    // The host of the earlier release still runs.
+    machine.crash_replica();
+    machine.until_starts(2, 2).await;
+    machine.deploy(2, &quickly()).await;
+    machine.until_starts(3, 3).await;
+
+    machine.shut_down();
+    machine.cluster.start_node(0);
+    machine.until_starts(4, 4).await;
+    assert_eq!(machine.engine.podman(&["ps", "--all", "--quiet"]).lines().count(), 1);
+    machine.crash_replica();
+    machine.until_starts(5, 5).await;
+}
