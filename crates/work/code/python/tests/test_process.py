@@ -136,19 +136,21 @@ def w(job):
             self.assertEqual(end["value"], [[str(self.folder)], value])
         self.assertEqual(len(process.logs), 2)
 
-    def test_last_turn_tells_of_a_running_child(self):
+    def test_last_turn_tells_of_a_started_program(self):
         process = self.started("""
             import subprocess
             children = []
             def start():
                 children.append(subprocess.Popen("cat", stdin=subprocess.PIPE))
-            def stop():
-                children.pop().communicate()
+            def run():
+                subprocess.run("true")
+            def idle():
+                pass
             @workflow("t/w")
             def w(job, name: str):
                 job.step(name, globals()[name])
         """)
-        for name, expected in [("start", True), ("stop", None)]:
+        for name, expected in [("idle", None), ("run", True), ("start", True)]:
             process.start({"name": name})
             process.advance()
             process.run(name)

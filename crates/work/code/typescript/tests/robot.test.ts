@@ -106,18 +106,18 @@ test('a long error is not cut inside a secret, because the robot could not mask 
   assert.match(detail.replaceAll(key, '***'), /^\*\*\* [^Q]+$/);
 });
 
-test('the last turn tells whether a child process still runs', async (t) => {
+test('the last turn tells whether a program was started', async (t) => {
   // `cat` runs until its input ends, at the latest with its parent.
   const cases: [string, true | undefined][] = [
     ["spawn('cat')", true],
     ["spawn('cat').unref()", true],
-    ["await new Promise((resolve) => spawn('true').on('exit', resolve))", undefined],
-    ["await new Promise((resolve) => spawn('cat').on('exit', resolve).kill())", undefined],
-    ["await new Promise((resolve) => spawn('/absent').on('error', resolve))", undefined],
+    ["await new Promise((resolve) => spawn('true').on('exit', resolve))", true],
+    ["spawnSync('true')", true],
+    ['', undefined],
   ];
   for (const [code, expected] of cases) {
     const robot = await loaded(t, {
-      a: `await job.step('a', async () => { const { spawn } = await import('node:child_process'); ${code}; });
+      a: `await job.step('a', async () => { const { spawn, spawnSync } = await import('node:child_process'); ${code}; });
         await job.sleep('b', '1s');`,
     });
     await robot.start('a');

@@ -18,6 +18,7 @@ class TaskRecord(TypedDict):
     output: Any
     error: Any
     skipped: NotRequired[str | None]
+    warning: NotRequired[str | None]
     outdated: NotRequired[bool]
     kept: NotRequired[bool]
     iteration: NotRequired[int | None]
@@ -111,6 +112,7 @@ class Queue(TypedDict):
     oldestAt: str | None
     rules: Rules
     jobs: dict[str, int]
+    notes: NotRequired[list[str]]
 
 
 class AddedJob(TypedDict):
@@ -119,6 +121,8 @@ class AddedJob(TypedDict):
     line: int
     jobId: str | None
     existing: bool
+    differs: NotRequired[bool]
+    failed: NotRequired[bool]
     error: str | None
 
 

@@ -14,6 +14,7 @@ export interface TaskRecord {
   output: unknown;
   error: unknown;
   skipped?: string | null;
+  warning?: string | null;
   outdated?: boolean;
   kept?: boolean;
   iteration?: number | null;
@@ -102,6 +103,7 @@ export interface Queue {
   oldestAt: string | null;
   rules: Rules;
   jobs: Record<string, number>;
+  notes?: string[];
 }
 
 /** The result of adding one item. */
@@ -109,6 +111,8 @@ export interface AddedJob {
   line: number;
   jobId: string | null;
   existing: boolean;
+  differs?: boolean;
+  failed?: boolean;
   error: string | null;
 }
 
