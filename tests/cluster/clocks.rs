@@ -211,6 +211,12 @@ async fn long_power_off_fires_timers_but_deletes_nothing() {
     assert_eq!(shop.bank.of_step("pay0").len(), 1, "the key has not aged");
     assert!(shop.operator(0).must(&words("deadletter list")).await.contains("unpaid"));
 
+    // The warning below is about jobs that wait.
+    let document = json!({ "dsl": "1.0.3", "namespace": "test", "name": "nap", "version": "1.0.0" });
+    shop.operator(0)
+        .submit(json!({ "document": document, "do": [{ "nap": { "wait": "PT1H" } }] }).to_string().as_bytes())
+        .await;
+
     // The clock was wrong after all.
     shop.clocks[0].shift(0);
     shop.until_warning(0, "set back by 3").await;
