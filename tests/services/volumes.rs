@@ -99,8 +99,12 @@ async fn data_survives_a_crash_an_update_and_a_late_engine() {
     machine.until_starts(1, 1).await;
     machine.crash_replica();
     machine.until_starts(2, 2).await;
+    // A further replica has anonymous volumes of its own, which no successor of the first one may get.
+    machine.admin.must(&words("service scale db=2")).await;
+    machine.until_starts(3, 1).await;
+    machine.admin.must(&words("service scale db=1")).await;
     machine.deploy(2, &quickly()).await;
-    machine.until_starts(3, 3).await;
+    machine.until_starts(4, 3).await;
 
     // After the restart of the machine, another engine works before the one with the volumes.
     machine.shut_down();
@@ -112,7 +116,7 @@ async fn data_survives_a_crash_an_update_and_a_late_engine() {
     machine.cluster.start_node(0);
     machine.until_detail("waiting for podman, which has its volumes").await;
     fs::write(machine.engine.path("podman"), podman).unwrap();
-    machine.until_starts(4, 4).await;
+    machine.until_starts(5, 4).await;
     assert_eq!(other.podman(&["volume", "ls", "--quiet"]), "");
     fs::remove_file(machine.engine.path("docker")).unwrap();
 

@@ -59,7 +59,9 @@ pub(crate) fn read(
     if let Some(problem) = contradiction(&spec, replicas) {
         reader.error(field, problem);
     }
-    storage::notices(&spec, replicas).into_iter().for_each(|notice| reader.notice(field, notice));
+    storage::notices(&spec, replicas.max(scaling.as_ref().map(|scaling| scaling.max)))
+        .into_iter()
+        .for_each(|notice| reader.notice(field, notice));
     let is_always_new = spec.container().is_some_and(|container| container.is_moving());
     Some(Declared { name, spec, replicas, scaling, depends_on, is_always_new })
 }

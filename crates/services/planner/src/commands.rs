@@ -147,6 +147,16 @@ impl State {
                         "Change the policy, or end it with `fleetctl service autoscale --off {name}`."
                     )));
             }
+            let spec = state.current_spec(service);
+            if count > 1
+                && service.count <= 1
+                && (spec.volumes().next().is_some() || spec.data_folders().next().is_some())
+            {
+                service.note(
+                    request.now,
+                    "Its replicas on one node will write to the same volume or folder at the same time.",
+                );
+            }
             service.set_count(count, request.now, &format!("{} asked for it", request.by));
             Ok(())
         })

@@ -68,10 +68,9 @@ impl State {
         let (mut next, mut plans) = (self.clone(), Vec::new());
         for (declared, digest) in services {
             check_nodes(&declared, world)?;
-            let known = next.services.get(&declared.name).filter(|known| !known.is_removed);
-            let warning = known.and_then(|known| next.left_behind(known, &declared.spec, world));
+            let warnings = next.data_warnings(&declared, world);
             let mut plan = next.deploy_one(declared, digest.to_string(), &plans, request)?;
-            plan.details.extend(warning);
+            plan.details.extend(warnings);
             plans.push(plan);
         }
         for service in plans.iter().filter_map(|plan| next.services.get(&plan.name)) {
@@ -102,6 +101,7 @@ impl State {
             // Its old replicas may still be stopping.
             (service.is_removed, service.stable, service.scaling, service.count) = (false, None, None, 1);
             service.homes.clear();
+            service.has_anonymous_volumes = false;
         }
         if scaling.is_some() && scaling != service.scaling {
             plan.details.extend(scaling.as_ref().map(|scaling| format!("scaling: {}", scaling.summary())));

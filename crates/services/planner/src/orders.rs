@@ -73,11 +73,8 @@ fn image_key(service: &Service, version: u32) -> String {
 
 fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Order {
     let spec = state.spec(service, replica.version);
-    let older = service.replicas.iter().filter(|other| other.id < replica.id && other.node == replica.node);
-    let siblings = older.filter(|other| other.phase != Phase::Stop && spec.container().is_some());
     let storage = Storage {
         filled: service.filled_volumes(replica, &spec, &state.ledger),
-        siblings: siblings.map(|other| other.id).collect(),
         stops_first: service.stops_first(&spec),
     };
 

@@ -90,8 +90,10 @@ pub(crate) struct Search {
     refusals: Vec<(NodeId, String)>,
     /// Whether all replicas must be on the node of the first one.
     is_tied: bool,
-    /// The nodes that have the data for the next replicas. No other node gets one before them.
+    /// The nodes that have the data for the next replicas.
     vacancies: Vec<NodeId>,
+    /// The missing replicas beyond those. They may go to any node.
+    further: usize,
 }
 
 struct Candidate {
@@ -127,6 +129,7 @@ impl Search {
             refusals: Vec::new(),
             is_tied: !keys.is_empty(),
             vacancies: Vec::new(),
+            further: 0,
         };
         let mut values: Vec<Option<&str>> = Vec::new();
         for (&id, node) in &world.nodes {
@@ -167,13 +170,13 @@ impl Search {
         search
     }
 
-    /// The same search, which fills `vacancies` first.
-    pub(crate) fn returning_to(self, vacancies: Vec<NodeId>) -> Self {
-        Self { vacancies, ..self }
+    /// The same search, which reserves one of the `missing` replicas for each of the `vacancies`.
+    pub(crate) fn returning_to(self, vacancies: Vec<NodeId>, missing: usize) -> Self {
+        Self { further: missing.saturating_sub(vacancies.len()), vacancies, ..self }
     }
 
     fn is_next(&self, node: NodeId) -> bool {
-        self.vacancies.is_empty() || self.vacancies.contains(&node)
+        self.vacancies.is_empty() || self.further > 0 || self.vacancies.contains(&node)
     }
 
     /// Why `candidate` has no room for another replica.
@@ -196,7 +199,9 @@ impl Search {
             .enumerate()
             .filter(|(_, one)| self.lack(one).is_none() && self.is_next(one.node) && is_wanted(one.node));
         fitting
-            .min_by_key(|(_, one)| (one.is_avoided, self.spread[one.group], one.own, one.all))
+            .min_by_key(|(_, one)| {
+                (!self.vacancies.contains(&one.node), one.is_avoided, self.spread[one.group], one.own, one.all)
+            })
             .map(|(index, _)| index)
     }
 
@@ -209,8 +214,9 @@ impl Search {
         (best.own, best.all) = (best.own + 1, best.all + 1);
         self.spread[best.group] += 1;
         let node = best.node;
-        if let Some(filled) = self.vacancies.iter().position(|vacancy| *vacancy == node) {
-            self.vacancies.swap_remove(filled);
+        match self.vacancies.iter().position(|vacancy| *vacancy == node) {
+            Some(filled) => _ = self.vacancies.swap_remove(filled),
+            None => self.further = self.further.saturating_sub(1),
         }
         if self.is_tied {
             self.candidates.retain(|candidate| candidate.node == node);
@@ -237,11 +243,14 @@ impl Search {
     pub(crate) fn obstacle(&self, world: &World) -> String {
         let full = self.candidates.iter().filter_map(|one| Some((one.node, self.lack(one)?.to_owned())));
         let mut reasons = full.chain(self.refusals.iter().cloned());
-        let Some(home) = self.vacancies.first() else {
+        // The reasons of the other nodes name a volume that ties the service.
+        let Some(home) = self.vacancies.first().filter(|_| !self.is_tied) else {
             return explain(reasons.map(|(node, reason)| (world.name(node), reason)));
         };
-        let reason =
-            reasons.find(|(node, _)| node == home).map_or("it is not available".to_owned(), |(_, reason)| reason);
+        let reason = reasons.find(|(node, _)| node == home).map_or(
+            "it has left the site; to begin without that data, change the constraints".to_owned(),
+            |(_, reason)| reason,
+        );
         format!("its data is on node {}, but {reason}", world.name(*home))
     }
 }

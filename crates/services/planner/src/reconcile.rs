@@ -275,7 +275,7 @@ impl Round<'_> {
         let allowed = missing.min(gaps.max(turns)).min(RECORDS_MAX.saturating_sub(self.service.replicas.len()));
         let taken: Vec<NodeId> = present.iter().map(|index| self.service.replicas[*index].node).collect();
         let search = (allowed > 0).then(|| Search::new(self.service, &spec, &nodes, self.state, self.world, usage))?;
-        let mut search = search.returning_to(self.vacancies(version, &spec));
+        let mut search = search.returning_to(self.vacancies(version, &spec), missing);
         for number in 0..allowed {
             let must_be_empty = spec.placement.is_global && number < gaps;
             let found = search.take(|node| !must_be_empty || !taken.contains(&node));

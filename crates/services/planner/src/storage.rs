@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{Digest, Error, ErrorKind, NodeId};
-use fleet_service_spec::{ServiceName, Spec};
+use fleet_service_spec::{Declared, ServiceName, Spec};
 
 use crate::placement::is_excluded;
 use crate::{Ledger, Replica, Request, Service, State, World};
@@ -77,26 +77,30 @@ pub(crate) fn remember(service: &mut Service, state: &mut State, world: &World) 
         homes.extend(Some(replica.node).filter(|_| service.has_state(&spec) && !spec.placement.is_global));
     }
 
+    // A version that moves the service may still fail.
+    let is_final = service.rollout.is_none() || service.stable.is_none() || service.homes.is_empty();
     // With fewer, a successor has not started yet. With more, some are about to stop.
     let count = service.count as usize;
-    if (service.homes.len().min(count).max(1)..=count).contains(&homes.len()) {
+    if is_final && (service.homes.len().min(count).max(1)..=count).contains(&homes.len()) {
         homes.sort_unstable();
         service.homes = homes;
     }
 }
 
-/// Learns from the working replicas of the current version whether they have anonymous volumes.
+/// Learns that `service` has anonymous volumes. It never unlearns that, because a rollback may need them again.
 fn follow_anonymous_volumes(service: &mut Service, state: &State, world: &World) {
-    let working = service.replicas.iter().filter(|one| one.version == service.current && one.health.is_good());
-    let Some(statuses) = working.map(|replica| world.status(replica)).collect::<Option<Vec<_>>>() else { return };
-    let path = statuses.iter().find_map(|status| status.anonymous_volumes.first());
-    if statuses.is_empty() || path.is_some() == service.has_anonymous_volumes {
+    let active = service.replicas.iter().filter(|replica| replica.is_active() && !service.has_anonymous_volumes);
+    let Some(path) =
+        active.filter_map(|replica| world.status(replica)).find_map(|status| status.anonymous_volumes.first())
+    else {
         return;
-    }
-    service.has_anonymous_volumes = path.is_some();
+    };
+    service.has_anonymous_volumes = true;
 
     let spec = state.current_spec(service);
-    let Some(path) = path.filter(|_| !spec.is_stateless) else { return };
+    if spec.is_stateless {
+        return;
+    }
     let effect = match spec.passes_on_anonymous_volumes() {
         true => {
             "Its replicas stay on their nodes, and stop before their successors start. If the data does not matter, set `x-fleet.stateless`"
@@ -108,15 +112,14 @@ fn follow_anonymous_volumes(service: &mut Service, state: &State, world: &World)
 
 /// Whether the new `spec` of `service` has constraints that take it away from its `home`. A changed tag of the node does not.
 fn leaves(service: &Service, spec: &Spec, home: NodeId, state: &State, world: &World) -> bool {
-    let before = state.spec(service, service.stable.unwrap_or(service.current));
-    before.placement.constraints != spec.placement.constraints
+    let before = service.stable.map(|stable| state.spec(service, stable));
+    before.is_none_or(|before| before.placement.constraints != spec.placement.constraints)
         && world.nodes.get(&home).is_none_or(|node| is_excluded(spec, node))
 }
 
 /// The homes to which new replicas of `service` with `spec` must go, if others stay on the nodes in `taken`.
 pub(crate) fn vacancies(service: &Service, spec: &Spec, taken: &[NodeId], state: &State, world: &World) -> Vec<NodeId> {
-    let is_tied = service.volume_keys(spec).iter().any(|key| state.ledger.volumes.contains_key(key));
-    if is_tied || spec.placement.is_global || !service.has_state(spec) {
+    if spec.placement.is_global || !service.has_state(spec) {
         return Vec::new();
     }
 
@@ -131,11 +134,19 @@ pub(crate) fn vacancies(service: &Service, spec: &Spec, taken: &[NodeId], state:
 }
 
 impl State {
-    /// The warning that the replicas of `service` will start without their data, if the new `spec` moves them.
-    pub(crate) fn left_behind(&self, service: &Service, spec: &Spec, world: &World) -> Option<String> {
-        let has_only_homes = service.has_state(spec) && service.volume_keys(spec).is_empty();
-        let home = service.homes.iter().find(|home| has_only_homes && leaves(service, spec, **home, self, world))?;
-        Some(format!("its data stays on node {}, which its constraints now exclude", world.name(*home)))
+    /// What the plan must say about the data of `declared`: that it leaves some behind, or gets some that it did not have.
+    pub(crate) fn data_warnings(&self, declared: &Declared, world: &World) -> Vec<String> {
+        let Declared { name, spec, .. } = declared;
+        let Some(service) = self.services.get(name).filter(|known| !known.is_removed) else {
+            let filled =
+                spec.volumes().filter(|volume| self.ledger.filled.contains(&filled_entry(&volume_key(name, volume))));
+            return filled.map(|volume| format!("it gets the existing data of the volume `{volume}`")).collect();
+        };
+        let left =
+            service.homes.iter().find(|home| service.has_state(spec) && leaves(service, spec, **home, self, world));
+        let warning =
+            |home: &NodeId| format!("its data stays on node {}, which its constraints now exclude", world.name(*home));
+        left.map(warning).into_iter().collect()
     }
 
     /// Refuses to give `service`, with the new `spec`, the data of a service from another project than that of `request`.

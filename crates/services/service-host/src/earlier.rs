@@ -45,39 +45,44 @@ impl Host {
     /// # Errors
     /// The message of the engine, or of the file system.
     pub async fn adopt_volumes(&self, settings: Settings, replica: ReplicaId, order: &Order) -> Result<(), String> {
-        if Memory::read(self.directory())?.places_of(order).any(|(owner, _)| *owner == replica) {
-            return Ok(());
-        }
+        let mut place = Memory::read(self.directory())?.places.remove(&replica).unwrap_or_else(|| Place::new(order));
         let context = Context::new(self.directory(), settings);
         let container = context.container_name(replica, &order.service);
         let (engine, found) = find(&context, &container).await?;
-        if found.is_empty() {
+        if found.iter().all(|(path, name)| place.volumes.get(path) == Some(name)) {
             return Ok(());
         }
+        place.volumes.extend(found);
 
         let holder = format!("{container}-volumes");
-        // It exists only after an attempt that was interrupted.
-        let _missing = engine.engine(&["rm", "--force", &holder]).await;
+        for earlier in place.holder.iter().chain([&holder]) {
+            // The running container holds the volumes in the meantime.
+            let _missing = engine.engine(&["rm", "--force", earlier]).await;
+        }
         let mut create = engine.supervisor.engine(&["create", "--pull=never", "--name", &holder]).await?;
-        create
-            .command
-            .extend(volumes::options(&found).chain([images::tag(&context, &order.image_key), "true".to_owned()]));
+        create.command.extend(
+            volumes::options(&place.volumes).chain([images::tag(&context, &order.image_key), "true".to_owned()]),
+        );
         engine.run(create).await?;
 
         let engine = engine.engine_name().await?;
         Memory::change(self.directory(), |memory| {
-            memory.engines.extend(found.values().map(|name| (name.clone(), engine.clone())));
-            memory.places.insert(replica, Place { volumes: found, holder: Some(holder), ..Place::new(order) });
+            memory.engines.extend(place.volumes.values().map(|name| (name.clone(), engine.clone())));
+            memory.places.insert(replica, Place { holder: Some(holder), ..place });
         })
     }
 
-    /// Changes `orders` so that a host of an earlier release mounts the adopted volumes.
+    /// Changes `orders` so that a host of an earlier release mounts the adopted volumes, and waits for each predecessor with state.
     ///
     /// # Errors
     /// If the record of the volumes cannot be read or written.
     pub fn name_adopted_volumes(&self, orders: &mut Orders) -> Result<(), String> {
         Memory::change(self.directory(), |memory| {
+            memory.follow(orders);
             for (replica, order) in orders.replicas.iter_mut().filter(|(_, order)| order.may_start) {
+                if order.storage.stops_first {
+                    Arc::make_mut(&mut order.spec).update.stops_first = Some(true);
+                }
                 let Some(Place { volumes: mut adopted, .. }) = memory.claim(*replica, order) else { continue };
                 let spec = Arc::make_mut(&mut order.spec);
                 let is_at = |target: &str, path: &str| target.trim_end_matches('/') == path;

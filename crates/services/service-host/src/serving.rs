@@ -143,7 +143,7 @@ struct Serving {
 impl Serving {
     async fn begin(directory: PathBuf, settings: Settings, replies: watch::Sender<Reply>) -> io::Result<Self> {
         let (context, changed) = (Arc::new(Context::new(&directory, settings)), Arc::new(Notify::new()));
-        context.supervisor.take_over(TAKEOVER).await.map_err(io::Error::other)?;
+        context.supervisor.take_over(TAKEOVER).await?;
         // A folder that stays is deleted when its replica starts, or reported then.
         let _ = folder::remove(&context, None);
         let (roots, sampled, mut tasks) = (watch::Sender::default(), watch::Sender::default(), JoinSet::new());
@@ -180,6 +180,8 @@ impl Serving {
         if has_containers(&orders) && !has_containers(&self.orders) {
             self.network_problem = self.add_network().await.err();
         }
+        // After a failure, a successor may take no place, and says so.
+        let _ = Memory::change(&self.context.directory, |memory| memory.follow(&orders));
         self.is_untidy |= orders.kept_images != self.orders.kept_images;
         self.orders = orders;
     }

@@ -2,13 +2,14 @@
 //!
 //! A place has the anonymous volumes of one replica. Its successor takes the place over, and so gets the data.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Mutex;
 
 use fleet_service_spec::ReplicaId;
-use fleet_service_spec::host::Order;
+use fleet_service_spec::host::{Order, Orders};
 use serde::{Deserialize, Serialize};
 
 use crate::lock;
@@ -27,6 +28,8 @@ pub(crate) type Volumes = BTreeMap<String, String>;
 pub(crate) struct Memory {
     /// The engine of each volume, by its name there.
     pub(crate) engines: BTreeMap<String, String>,
+    /// The [service](Order::service_key) that has last used each named volume.
+    pub(crate) users: BTreeMap<String, String>,
     /// The places, by the replica that had them last.
     pub(crate) places: BTreeMap<ReplicaId, Place>,
 }
@@ -40,6 +43,8 @@ pub(crate) struct Place {
     pub(crate) volumes: Volumes,
     /// Whether they are deleted after the end of that replica.
     pub(crate) is_temporary: bool,
+    /// The revision of the first orders without that replica.
+    pub(crate) left_at: Option<u64>,
     /// The container that keeps an earlier host from deleting them.
     pub(crate) holder: Option<String>,
 }
@@ -90,15 +95,22 @@ impl Memory {
         self.places.iter().filter(|(_, place)| place.service == order.service_key())
     }
 
-    /// The place of `replica`: its own, or else the one that a predecessor has left.
+    /// Notes which places have no replica in `orders`.
+    pub(crate) fn follow(&mut self, orders: &Orders) {
+        for (owner, place) in &mut self.places {
+            place.left_at = place.left_at.or(Some(orders.revision)).filter(|_| !orders.replicas.contains_key(owner));
+        }
+    }
+
+    /// The place of `replica`: its own, or else the one that was left last. Others belong to replicas that ended before its
+    /// predecessor did.
     pub(crate) fn claim(&mut self, replica: ReplicaId, order: &Order) -> Option<Place> {
         if let Some((_, own)) = self.places_of(order).find(|(owner, _)| **owner == replica) {
             return Some(own.clone());
         }
-        let owners =
-            self.places_of(order).map(|(owner, _)| *owner).filter(|_| order.spec.passes_on_anonymous_volumes());
-        let predecessor = owners.filter(|owner| *owner < replica && !order.storage.siblings.contains(owner)).max()?;
-        let place = Place { is_temporary: false, ..self.places.remove(&predecessor)? };
+        let left = self.places_of(order).filter_map(|(owner, place)| Some((place.left_at?, Reverse(*owner))));
+        let (_, Reverse(predecessor)) = left.max().filter(|_| order.spec.passes_on_anonymous_volumes())?;
+        let place = Place { is_temporary: false, left_at: None, ..self.places.remove(&predecessor)? };
         self.places.insert(replica, place.clone());
         Some(place)
     }

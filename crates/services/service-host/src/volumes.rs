@@ -35,6 +35,18 @@ async fn inspect(context: &Context, name: &str) -> Result<(), String> {
     context.engine(&["volume", "inspect", name]).await.map(drop)
 }
 
+/// Creates the volume `name`, unless it exists.
+async fn ensure(context: &Context, name: &str) -> Result<(), String> {
+    if inspect(context, name).await.is_ok() {
+        return Ok(());
+    }
+    match context.engine(&["volume", "create", name]).await {
+        Ok(_) => Ok(()),
+        // Another replica may have been quicker.
+        Err(error) => inspect(context, name).await.map_err(|_| format!("cannot create the volume {name}: {error}")),
+    }
+}
+
 fn missing(volume: &str, cause: &str) -> String {
     format!(
         "the volume `{volume}` had data, and is missing; restore it, or begin empty after `service remove --forget-volumes` ({cause})"
@@ -52,20 +64,32 @@ pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<
         return Ok(Arc::clone(context));
     }
 
-    let context = engine_with_data(context, order).await?.map_or_else(|| Arc::clone(context), Arc::new);
-    for volume in &order.storage.filled {
+    let memory = Memory::read(&context.directory)?;
+    // The site does not know on which nodes a global service has had data.
+    let was_used =
+        |volume: &str| memory.users.get(&engine_name(order, volume)).is_some_and(|user| user == order.service_key());
+    let is_filled =
+        |volume: &&str| order.storage.filled.contains(*volume) || order.spec.placement.is_global && was_used(volume);
+    let filled: Vec<&str> = order.spec.volumes().filter(is_filled).collect();
+
+    let context =
+        engine_with_data(context, order, &memory, &filled).await?.map_or_else(|| Arc::clone(context), Arc::new);
+    for volume in filled {
         inspect(&context, &engine_name(order, volume)).await.map_err(|error| missing(volume, &error))?;
     }
     Ok(context)
 }
 
-async fn engine_with_data(context: &Context, order: &Order) -> Result<Option<Context>, String> {
-    let memory = Memory::read(&context.directory)?;
-    let named: Vec<String> = order.spec.volumes().map(|volume| engine_name(order, volume)).collect();
-    // The site does not know on which nodes a global service has had data.
-    let filled = named.iter().filter(|_| order.spec.placement.is_global || !order.storage.filled.is_empty());
-    let anonymous = memory.places_of(order).flat_map(|(_, place)| place.volumes.values());
-    let remembered = filled.chain(anonymous).filter_map(|name| memory.engines.get(name)).next();
+/// The engine that has the `filled` volumes of `order`, or any other of its volumes.
+async fn engine_with_data(
+    context: &Context,
+    order: &Order,
+    memory: &Memory,
+    filled: &[&str],
+) -> Result<Option<Context>, String> {
+    let filled = filled.iter().map(|volume| engine_name(order, volume));
+    let anonymous = memory.places_of(order).flat_map(|(_, place)| place.volumes.values().cloned());
+    let remembered = filled.chain(anonymous).find_map(|name| memory.engines.get(&name));
     if let Some(name) = remembered {
         let engine = context.with_engine(name);
         engine
@@ -77,8 +101,8 @@ async fn engine_with_data(context: &Context, order: &Order) -> Result<Option<Con
 
     // Earlier releases have not recorded the engine.
     for engine in context.with_each_engine() {
-        for name in &named {
-            if inspect(&engine, name).await.is_ok() {
+        for volume in order.spec.volumes() {
+            if inspect(&engine, &engine_name(order, volume)).await.is_ok() {
                 return Ok(Some(engine));
             }
         }
@@ -92,8 +116,9 @@ pub(crate) fn anonymous_paths(spec: &Spec, image: &Image) -> BTreeSet<String> {
     let (anonymous, others): (Vec<_>, Vec<_>) = spec.mounts.iter().partition(|mount| mount.source == Source::Temporary);
     let options = spec.container().into_iter().flat_map(|container| &container.options);
     let in_memory = options.filter_map(|option| option.strip_prefix("--tmpfs=")?.split(':').next());
+    let files = spec.files.iter().map(|file| &file.target).chain(spec.secrets.iter().map(|secret| &secret.target));
     let covered: BTreeSet<String> =
-        others.iter().map(|mount| mount.target.as_str()).chain(in_memory).map(plain).collect();
+        others.iter().map(|mount| &mount.target).chain(files).map(String::as_str).chain(in_memory).map(plain).collect();
 
     let paths = anonymous.iter().map(|mount| &mount.target).chain(&image.declares.volumes);
     paths.map(|path| plain(path)).filter(|path| !covered.contains(path)).collect()
@@ -118,12 +143,7 @@ pub(crate) async fn provide(
             continue;
         }
         let name = format!("{PREFIX}{}-{}-{}-{}", context.id, order.service_key(), replica.0, short_digest(path));
-        if inspect(context, &name).await.is_err() {
-            context
-                .engine(&["volume", "create", &name])
-                .await
-                .map_err(|error| format!("cannot create a volume: {error}"))?;
-        }
+        ensure(context, &name).await?;
         remark(format!("It begins with the new volume {name} at {path}."));
         place.volumes.insert(path.clone(), name);
     }
@@ -131,10 +151,15 @@ pub(crate) async fn provide(
     let (used, unused): (Volumes, Volumes) =
         place.volumes.clone().into_iter().partition(|(path, _)| paths.contains(path));
     unused.iter().for_each(|(path, name)| remark(format!("The earlier data of {path} stays in the volume {name}.")));
+
+    let named: Vec<String> = order.spec.volumes().map(|volume| engine_name(order, volume)).collect();
+    for name in &named {
+        ensure(context, name).await?;
+    }
     let engine = context.engine_name().await?;
     Memory::change(&context.directory, |memory| {
-        let named = order.spec.volumes().map(|volume| engine_name(order, volume));
-        memory.engines.extend(named.chain(used.values().cloned()).map(|name| (name, engine.clone())));
+        memory.users.extend(named.iter().map(|name| (name.clone(), order.service_key().to_owned())));
+        memory.engines.extend(named.into_iter().chain(used.values().cloned()).map(|name| (name, engine.clone())));
         if !place.volumes.is_empty() {
             memory.places.insert(replica, place);
         }
@@ -154,9 +179,12 @@ async fn release(context: &Context, place: &mut Place) {
 /// The replicas with temporary volumes that nothing in `orders` needs or may take over.
 pub(crate) fn ended(memory: &Memory, orders: &Orders) -> Vec<ReplicaId> {
     let is_needed = |owner: &ReplicaId, place: &Place| {
-        let may_claim =
-            |order: &Order| order.service_key() == place.service && order.spec.passes_on_anonymous_volumes();
-        !place.is_temporary || orders.replicas.contains_key(owner) || orders.replicas.values().any(may_claim)
+        let may_claim = |(replica, order): (&ReplicaId, &Order)| {
+            order.service_key() == place.service
+                && order.spec.passes_on_anonymous_volumes()
+                && !memory.places.contains_key(replica)
+        };
+        !place.is_temporary || orders.replicas.contains_key(owner) || orders.replicas.iter().any(may_claim)
     };
     memory.places.iter().filter(|(owner, place)| !is_needed(owner, place)).map(|(owner, _)| *owner).collect()
 }

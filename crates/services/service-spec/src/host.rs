@@ -84,8 +84,6 @@ impl Order {
 pub struct Storage {
     /// Its named volumes that have had data. It must not start without them.
     pub filled: BTreeSet<String>,
-    /// The older replicas of its service on this node that still need their anonymous volumes.
-    pub siblings: BTreeSet<ReplicaId>,
     /// Whether it waits for the end of its predecessor.
     pub stops_first: bool,
 }

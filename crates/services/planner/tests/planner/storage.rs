@@ -150,3 +150,25 @@ fn other_project_gets_no_data_without_a_confirmation() {
     deploy("db", "wiki", true).unwrap();
     deploy("db", "wiki", false).unwrap();
 }
+
+#[test]
+fn move_that_fails_returns_to_the_data() {
+    let mut site = running(&with_folder("one", 1));
+    let mut moved = with_folder("flaky", 1);
+    moved.spec.placement.constraints.push(Constraint::Name("n2".into(), true));
+    moved.spec.update.deadline_ms = 10_000;
+    site.deploy(&[moved]).unwrap();
+    site.run(60, |_| {});
+    assert_eq!((nodes(&site), site.result("db").1), (vec![node(0)], "rolled_back"));
+}
+
+#[test]
+fn lost_home_keeps_only_its_own_replica_waiting() {
+    let mut site = running(&with_folder("one", 2));
+    site.machine(node(0)).is_cut_off = true;
+    site.run(30, |_| {});
+    site.deploy(&[with_folder("one", 4)]).unwrap();
+    site.run(30, |_| {});
+    assert_eq!(site.get("db").healthy(), 3);
+    assert!(site.get("db").obstacle.as_ref().unwrap().contains("its data is on node n0"));
+}

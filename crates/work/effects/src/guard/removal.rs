@@ -86,6 +86,26 @@ pub(crate) async fn remove_due(guard_dir: &Path, environment: &[(String, String)
     }
 }
 
+/// Turns the recorded removals that have `argument` into pending ones without it.
+pub(crate) fn drop_argument(guard_dir: &Path, argument: &str) -> io::Result<()> {
+    for entry in fs::read_dir(guard_dir)?.collect::<io::Result<Vec<_>>>()? {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let removal: Option<Removal> = match () {
+            () if name.starts_with(PENDING_PREFIX) => serde_json::from_slice(&fs::read(entry.path())?).ok(),
+            () if name.starts_with(DELAYED_PREFIX) => {
+                serde_json::from_slice(&fs::read(entry.path())?).ok().map(|delayed: DelayedRemoval| delayed.removal)
+            }
+            () => None,
+        };
+        if let Some(mut removal) = removal.filter(|removal| removal.arguments.iter().any(|word| word == argument)) {
+            removal.arguments.retain(|word| word != argument);
+            record(guard_dir, &removal)?.keep()?;
+            fs::remove_file(entry.path())?;
+        }
+    }
+    Ok(())
+}
+
 /// Runs all removals that guards of an earlier run left pending, concurrently. Call it after these guards have exited
 /// and before the first effect.
 pub(crate) async fn remove_pending(guard_dir: &Path, environment: &[(String, String)]) {

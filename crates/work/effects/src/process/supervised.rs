@@ -87,10 +87,12 @@ impl Supervisor {
     /// Waits until the guards of an earlier supervisor have ended, and removes the containers that they left.
     ///
     /// # Errors
-    /// If they remain after `patience`.
-    pub async fn take_over(&self, patience: Duration) -> Result<(), crate::Error> {
+    /// If they remain after `patience`, or their records cannot be changed.
+    pub async fn take_over(&self, patience: Duration) -> io::Result<()> {
         let Some(guard_dir) = &self.options.guard_dir else { return Ok(()) };
-        guard::wait_until_gone(guard_dir, patience).await?;
+        guard::wait_until_gone(guard_dir, patience).await.map_err(io::Error::other)?;
+        // Release 0.4 removed anonymous volumes with their container.
+        removal::drop_argument(guard_dir, "--volumes")?;
         removal::remove_pending(guard_dir, &self.engine_environment()).await;
         Ok(())
     }
