@@ -11,6 +11,9 @@ use crate::{Outcome, Problem, Surroundings, VARIABLES_FILE, interpolation, words
 /// The words of the notice about a variable without a value.
 const UNSET: &str = "is not set, so it is empty";
 
+/// Most bytes that variables, env files and configs may add to one file, with each use counted.
+const ADDED_BYTES_MAX: usize = 16 << 20;
+
 /// A value and its place.
 #[derive(Clone)]
 pub(crate) struct Field<'a> {
@@ -69,6 +72,8 @@ pub(crate) struct Reader<'s> {
     defaults: BTreeMap<String, String>,
     errors: Vec<Problem>,
     notices: Vec<Problem>,
+    /// See [`ADDED_BYTES_MAX`].
+    added_bytes: usize,
 }
 
 impl<'s> Reader<'s> {
@@ -81,10 +86,16 @@ impl<'s> Reader<'s> {
         let problem = |error: source::SyntaxError| Problem { line: error.position.line, message: error.message };
         let tree = source::parse_literally(file).map_err(|error| vec![problem(error)])?;
         let errors = tree.errors.into_iter().map(problem).collect();
-        let mut reader = Self { surroundings, defaults: BTreeMap::new(), errors, notices: Vec::new() };
+        let mut reader = Self { surroundings, defaults: BTreeMap::new(), errors, notices: Vec::new(), added_bytes: 0 };
         let root = Field { node: &tree.root, line: 1, path: String::new() };
         reader.defaults = reader.variables_in(&root, VARIABLES_FILE, false).into_iter().collect();
         let content = read(&mut reader, &root);
+        if reader.is_full() {
+            let message =
+                format!("its variables, env files and configs expand to more than {} MiB", ADDED_BYTES_MAX >> 20);
+            return Err(vec![Problem { line: 1, message }]);
+        }
+
         for problems in [&mut reader.errors, &mut reader.notices] {
             problems.sort();
             problems.dedup();
@@ -110,6 +121,17 @@ impl<'s> Reader<'s> {
 
     pub(crate) fn notice(&mut self, field: &Field<'_>, text: impl AsRef<str>) {
         self.notices.push(Self::problem(field, text.as_ref()));
+    }
+
+    /// Whether the file has grown too much. Reading then continues without further values, and its result is an error.
+    pub(crate) fn is_full(&self) -> bool {
+        self.added_bytes > ADDED_BYTES_MAX
+    }
+
+    /// Counts `text`, which is added to the file.
+    pub(crate) fn counted(&mut self, text: String) -> String {
+        self.added_bytes += text.len();
+        text
     }
 
     pub(crate) fn has_errors(&self) -> bool {
@@ -216,8 +238,11 @@ impl<'s> Reader<'s> {
     fn interpolate(&mut self, field: &Field<'_>, text: &str, own: &[(String, String)]) -> Option<String> {
         let mut unset = Vec::new();
         let earlier = |name: &str| own.iter().rfind(|(known, _)| known == name).map(|(_, value)| value.clone());
-        let result =
-            interpolation::interpolate(text, &mut |name| self.variable(name).or_else(|| earlier(name)), &mut unset);
+        let mut lookup = |name: &str| match self.variable(name) {
+            None if !self.is_full() => earlier(name).map(|value| self.counted(value)),
+            found => found,
+        };
+        let result = interpolation::interpolate(text, &mut lookup, &mut unset);
         for name in unset {
             self.notice(field, format!("the variable `{name}` {UNSET}; write `$$` for a dollar sign"));
         }
@@ -230,17 +255,25 @@ impl<'s> Reader<'s> {
     }
 
     pub(crate) fn variable(&mut self, name: &str) -> Option<String> {
-        self.surroundings.as_mut()?.variable(name).or_else(|| self.defaults.get(name).cloned())
+        if self.is_full() {
+            return None;
+        }
+        let value = self.surroundings.as_mut()?.variable(name).or_else(|| self.defaults.get(name).cloned())?;
+        Some(self.counted(value))
     }
 
     /// The text of the file at `path`, which `field` names.
     pub(crate) fn file(&mut self, field: &Field<'_>, path: &str, is_required: bool) -> Option<String> {
+        if self.is_full() {
+            return None;
+        }
         let missing = || Err("it does not exist, or was not sent with this file".to_owned());
         let found = match self.surroundings.as_mut()?.file(path) {
             Ok(None) if is_required => missing(),
             found => found,
         };
-        found.map_err(|problem| self.error(field, format!("cannot read `{path}`: {problem}"))).ok()?
+        let text = found.map_err(|problem| self.error(field, format!("cannot read `{path}`: {problem}"))).ok()??;
+        Some(self.counted(text))
     }
 
     /// The variables in the file at `path`.

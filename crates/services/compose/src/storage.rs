@@ -272,7 +272,8 @@ fn file_use(
     };
     let path = path.unwrap_or_else(|| name.clone());
     let is_whole = path.starts_with('/') || spec.container().is_none() && path != name;
-    let found = declared.get(&name).cloned().ok_or_else(|| format!("the top of the file does not declare `{name}`"));
+    let found = declared.get(&name).filter(|_| !reader.is_full()).map(|value| reader.counted(value.clone()));
+    let found = found.ok_or_else(|| format!("the top of the file does not declare `{name}`"));
     let found = found.and_then(|value| {
         Ok((value, target(&if is_whole { path } else { format!("{folder}{path}") }, spec)?, is_program))
     });

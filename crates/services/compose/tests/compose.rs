@@ -220,3 +220,20 @@ fn writable_storage_stops_first_or_gets_a_notice() {
         assert!(notices.contains(notice) && notices.is_empty() == notice.is_empty(), "{keys}: {notices}");
     }
 }
+
+#[test]
+fn expansion_has_a_limit() {
+    let tenfold = (1..12).map(|step| format!("A{step}={}\n", format!("${{A{}}}", step - 1).repeat(10)));
+    let many_uses = (0..500).map(|number| format!("s{number}: {{image: a, configs: [c]}}, ")).collect::<String>();
+    for (services, variables) in [
+        (format!("web: {{image: a, command: '{}'}}", "${A}".repeat(40_000)), String::new()),
+        ("web: {image: a}".to_owned(), format!("A0=xxxxxxxxxx\n{}", tenfold.collect::<String>())),
+        (many_uses, String::new()),
+    ] {
+        let file = format!("services: {{{services}}}\nconfigs: {{c: {{environment: A}}}}");
+        let mut given =
+            Given { variables: [("A".into(), "x".repeat(60_000))].into(), files: [(".env".into(), variables)].into() };
+        let errors = read(file.as_bytes(), &Options::default(), &mut given).unwrap_err();
+        assert!(matches!(&errors[..], [only] if only.message.contains("more than 16 MiB")), "{errors:?}");
+    }
+}
