@@ -14,6 +14,9 @@ const UNSET: &str = "is not set, so it is empty";
 /// Most bytes that variables, env files and configs may add to one file, with each use counted.
 const ADDED_BYTES_MAX: usize = 16 << 20;
 
+/// The values of variables, by name.
+pub(crate) type Variables = BTreeMap<String, String>;
+
 /// A value and its place.
 #[derive(Clone)]
 pub(crate) struct Field<'a> {
@@ -69,7 +72,7 @@ pub(crate) struct Reader<'s> {
     /// Without them, texts have no variables.
     surroundings: Option<&'s mut dyn Surroundings>,
     /// The variables in [`VARIABLES_FILE`].
-    defaults: BTreeMap<String, String>,
+    defaults: Variables,
     errors: Vec<Problem>,
     notices: Vec<Problem>,
     /// See [`ADDED_BYTES_MAX`].
@@ -88,7 +91,7 @@ impl<'s> Reader<'s> {
         let errors = tree.errors.into_iter().map(problem).collect();
         let mut reader = Self { surroundings, defaults: BTreeMap::new(), errors, notices: Vec::new(), added_bytes: 0 };
         let root = Field { node: &tree.root, line: 1, path: String::new() };
-        reader.defaults = reader.variables_in(&root, VARIABLES_FILE, false).into_iter().collect();
+        reader.defaults = reader.variables_in(&root, VARIABLES_FILE, false, &Variables::new(), Variables::new());
         let content = read(&mut reader, &root);
         if reader.is_full() {
             let message =
@@ -234,10 +237,10 @@ impl<'s> Reader<'s> {
         if self.surroundings.is_none() { Some(raw) } else { self.interpolate(field, &raw, &[]) }
     }
 
-    /// `text` with the values of its variables. `own` are those that its file has set before.
-    fn interpolate(&mut self, field: &Field<'_>, text: &str, own: &[(String, String)]) -> Option<String> {
+    /// `text` with the values of its variables. The `own` ones apply if the person who deploys has none, in their order.
+    fn interpolate(&mut self, field: &Field<'_>, text: &str, own: &[&Variables]) -> Option<String> {
         let mut unset = Vec::new();
-        let earlier = |name: &str| own.iter().rfind(|(known, _)| known == name).map(|(_, value)| value.clone());
+        let earlier = |name: &str| own.iter().find_map(|variables| variables.get(name)).cloned();
         let mut lookup = |name: &str| match self.variable(name) {
             None if !self.is_full() => earlier(name).map(|value| self.counted(value)),
             found => found,
@@ -276,15 +279,21 @@ impl<'s> Reader<'s> {
         Some(self.counted(text))
     }
 
-    /// The variables in the file at `path`.
-    pub(crate) fn variables_in(&mut self, field: &Field<'_>, path: &str, is_required: bool) -> Vec<(String, String)> {
+    /// `variables` with those in the file at `path`. Its values can use them, and the `preferred` ones.
+    pub(crate) fn variables_in(
+        &mut self,
+        field: &Field<'_>,
+        path: &str,
+        is_required: bool,
+        preferred: &Variables,
+        mut variables: Variables,
+    ) -> Variables {
         let text = self.file(field, path, is_required).unwrap_or_default();
         let lines = words::assignments(&text)
             .map_err(|(line, problem)| self.error(field, format!("`{path}`, line {line}: {problem}")));
-        let mut variables = Vec::new();
         for (name, template) in lines.unwrap_or_default() {
             let value = match template {
-                Some(template) => self.interpolate(field, &template, &variables),
+                Some(template) => self.interpolate(field, &template, &[preferred, &variables]),
                 None => self.variable(&name),
             };
             variables.extend(value.map(|value| (name, value)));

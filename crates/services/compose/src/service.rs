@@ -4,7 +4,7 @@ use fleet_service_spec::{
     Check, Condition, Declared, Dependency, Probe, REPLICA_PORTS_MAX, REPLICAS_MAX, ServiceName, Spec, TEMPLATES,
 };
 
-use crate::reader::{Field, Map, Reader};
+use crate::reader::{Field, Map, Reader, Variables};
 use crate::storage::Shared;
 use crate::{deploy, extension, ports, program, storage, words};
 
@@ -107,23 +107,45 @@ pub(crate) fn check_templates(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
+/// Reads `env_file` and `environment`. The files can use the variables of the latter, which replace theirs.
 fn environment(reader: &mut Reader<'_>, map: &mut Map<'_>, spec: &mut Spec) {
+    let unset = variables(reader, map, "environment", spec);
+    let mut of_files = Variables::new();
     for item in reader.items(map, "env_file") {
-        let (mut path, mut is_required) = (None, true);
-        if item.is_map() {
-            let mut long = reader.map(&item);
-            path = reader.get(&mut long, "path", words::text);
-            is_required = reader.get(&mut long, "required", words::boolean).unwrap_or(true);
-            reader.finish(long);
-        }
-        let path = path.or_else(|| reader.text(&item)).unwrap_or_default();
-        spec.environment.extend(reader.variables_in(&item, &path, is_required));
+        of_files = env_file(reader, &item, &spec.environment, of_files);
     }
-    variables(reader, map, "environment", spec);
+
+    of_files.retain(|name, _| !unset.contains(name));
+    of_files.append(&mut spec.environment);
+    spec.environment = of_files;
 }
 
-/// Adds the variables at `key` to `spec`.
-pub(crate) fn variables(reader: &mut Reader<'_>, map: &mut Map<'_>, key: &'static str, spec: &mut Spec) {
+/// The `earlier` variables with those of the env file that `item` names.
+fn env_file(reader: &mut Reader<'_>, item: &Field<'_>, preferred: &Variables, mut earlier: Variables) -> Variables {
+    let mut long = if item.is_map() { reader.map(item) } else { Map::default() };
+    let path = reader.get(&mut long, "path", words::text).or_else(|| reader.text(item)).unwrap_or_default();
+    let is_required = reader.get(&mut long, "required", words::boolean).unwrap_or(true);
+    let is_raw = reader.get(&mut long, "format", words::one_of(&[("raw", ())])).is_some();
+    reader.finish(long);
+    if !is_raw {
+        return reader.variables_in(item, &path, is_required, preferred, earlier);
+    }
+
+    let text = reader.file(item, &path, is_required).unwrap_or_default();
+    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim_start);
+    for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let (name, value) = line.split_once('=').map_or((line, None), |(name, value)| (name, Some(value.to_owned())));
+        if name.is_empty() || name.contains(char::is_whitespace) {
+            reader.error(item, format!("`{path}` has a line that is not NAME=VALUE"));
+        }
+        earlier.extend(value.or_else(|| reader.variable(name)).map(|value| (name.to_owned(), value)));
+    }
+    earlier
+}
+
+/// Adds the variables at `key` to `spec`. Returns the names that have no value.
+pub(crate) fn variables(reader: &mut Reader<'_>, map: &mut Map<'_>, key: &'static str, spec: &mut Spec) -> Vec<String> {
+    let mut unset = Vec::new();
     for (name, value, field) in reader.pairs(map, key) {
         match value.or_else(|| reader.variable(&name)).map(|value| check_templates(&value)) {
             _ if name.is_empty() || name.contains(['=', '*']) || name.contains(char::is_whitespace) => {
@@ -132,10 +154,12 @@ pub(crate) fn variables(reader: &mut Reader<'_>, map: &mut Map<'_>, key: &'stati
             Some(Ok(value)) => drop(spec.environment.insert(name, value)),
             Some(Err(problem)) => reader.error(&field, problem),
             None => {
-                reader.notice(&field, format!("the variable `{name}` has no value, so the service does not get it"))
+                reader.notice(&field, format!("the variable `{name}` has no value, so the service does not get it"));
+                unset.push(name);
             }
         }
     }
+    unset
 }
 
 fn signal(text: &str) -> Result<String, String> {

@@ -76,14 +76,19 @@ pub fn memory(text: &str) -> Parsed<u64> {
     }
 }
 
-/// Splits a command at spaces. Quotes and backslashes work as in a shell, but nothing else does.
+/// Splits a command at spaces. Quotes and backslashes work as in a shell, except that `\n` and `\t` are a line break and a tab.
 pub(crate) fn split(text: &str) -> Parsed<Vec<String>> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     let mut signs = text.chars();
     while let Some(sign) = signs.next() {
         match (sign, quote) {
             ('\\', None | Some('"')) => {
-                word.get_or_insert_default().push(signs.next().ok_or("it ends with a backslash")?)
+                let escaped = match signs.next().ok_or("it ends with a backslash")? {
+                    'n' => '\n',
+                    't' => '\t',
+                    other => other,
+                };
+                word.get_or_insert_default().push(escaped);
             }
             ('\'' | '"', None) => (quote, _) = (Some(sign), word.get_or_insert_default()),
             (_, Some(open)) if sign == open => quote = None,

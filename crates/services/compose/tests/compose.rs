@@ -95,10 +95,10 @@ x-base: &base {image: "app:${TAG:-1}", stop_grace_period: 1m30s}
 services:
   one:
     <<: *base
-    command: sh -c 'echo "a b" $$HOME' two\ words "" "it's"
+    command: sh -c 'echo "a b" $$HOME' two\ words "" "it's" "printf 'a\nb\tc'"
     entrypoint: [/bin/env, "${EMPTY:-default}", "${EMPTY-default}", "${TAG:+set}", "${NONE:-${TAG}}", "$TAG.x"]
-    env_file: [first.env, {path: none.env, required: false}]
-    environment: [SECOND=own, EQUALS=a=b, "SPACE= x ", FROM_SHELL]
+    env_file: [first.env, {path: none.env, required: false}, second.env, {path: raw.env, format: raw}]
+    environment: [SECOND=own, HASH, EQUALS=a=b, "SPACE= x ", FROM_SHELL]
     ports: ["8080:80", "127.0.0.1:9000-9001:90-91/tcp", {target: 443, published: "8443"}]
     mem_limit: 1.5g
     cpus: 0.25
@@ -110,12 +110,15 @@ services:
 "#;
 const VARIABLES: &str = "TAG=7 # comment\nEMPTY=\n";
 const FIRST: &str = "export PLAIN=a b\r\nSECOND=file\nSINGLE='$TAG \\n'\nDOUBLE=\"$TAG\\n\\\"\"\nHASH=a#b\nLONG=\"one\ntwo\"\nUSES=${PLAIN}!\n";
+const SECOND: &str = "URL=${PLAIN:-none}/${EQUALS:-none}/${SECOND}/${TAG}\n";
+const RAW: &str = "# comment\r\nRAW=\"pa$word\" #x\r\n";
 
 #[test]
 #[ignore = "needs Docker Compose"]
 fn values_are_those_of_docker_compose() {
     let folder = tempfile::tempdir().unwrap();
-    let files = [("compose.yaml", FORMS), (".env", VARIABLES), ("first.env", FIRST)];
+    let files =
+        [("compose.yaml", FORMS), (".env", VARIABLES), ("first.env", FIRST), ("second.env", SECOND), ("raw.env", RAW)];
     files.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).unwrap());
     let servers = std::env::var("FLEET_SERVERS_DIR").expect("FLEET_SERVERS_DIR is not set; run `.ci/install`");
     let mut judge = std::process::Command::new(format!("{servers}/docker-compose"));
@@ -127,7 +130,9 @@ fn values_are_those_of_docker_compose() {
     let output = judge.output().unwrap();
     assert!(output.status.success(), "{output:?}");
     // Its output is a Compose file again.
-    let theirs: Value = serde_json::from_str(&String::from_utf8(output.stdout).unwrap().replace("$$", "$")).unwrap();
+    let mut theirs: Value =
+        serde_json::from_str(&String::from_utf8(output.stdout).unwrap().replace("$$", "$")).unwrap();
+    assert_eq!(theirs["services"]["one"]["environment"].as_object_mut().unwrap().remove("HASH"), Some(Value::Null));
     let files = files.map(|(name, text)| (name.to_owned(), text.to_owned())).into();
     let mut given = Given { variables: [("FROM_SHELL".into(), "shell".into())].into(), files };
     let (services, _) = read(FORMS.as_bytes(), &Options::default(), &mut given).unwrap();
