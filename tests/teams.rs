@@ -8,6 +8,7 @@ mod fixture;
 mod queues;
 mod references;
 mod secrets;
+mod services;
 mod sites;
 mod tasks;
 mod waiting;

@@ -6,12 +6,11 @@ use fleet_compose::{Given, Named, Options, Sources};
 use fleet_core::{Digest, Error, ErrorKind, NodeId, Timestamp};
 use fleet_planner::{NodeReport, Planned, Request, Service, State, World};
 use fleet_protocol::pb::v1;
-use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ScalingRule, ServiceName, Spec};
-use fleet_site_access::{nodes, read_failed};
-use fleet_store::record::DEFAULT_QUEUE;
-use fleet_store::state::queues;
+use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, ServiceName};
+use fleet_site_access::nodes;
 use fleet_trust::sender::Sender;
 
+use crate::permissions::check_hosts;
 use crate::questions::{Live, Question};
 use crate::{Shared, stored, view};
 
@@ -131,6 +130,13 @@ impl Shared {
             let mut checked = Vec::new();
             for service in services {
                 self.check(&service, &asked.within, &sender)?;
+                let known = state.services.get(&service.name).filter(|known| !known.is_removed);
+                check_hosts(
+                    state,
+                    &known.map(|known| state.current_spec(known)).unwrap_or_default(),
+                    &service.spec,
+                    &asked.within,
+                )?;
                 let digest = stored::digest_of(&service)?;
                 checked.push((service, digest));
             }
@@ -174,31 +180,8 @@ impl Shared {
             let message = format!("cannot deploy {name}: secrets need the right to deploy workflows to its namespace");
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
-        self.check_secrets(name, spec)?;
-        service.scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(name, scaling))
-    }
-
-    /// Refuses new replicas that would wait for a secret.
-    fn check_secrets(&self, name: &ServiceName, spec: &Spec) -> Result<(), Error> {
-        for secret in &spec.secrets {
-            self.areas.secret_changed_at(name.namespace(), &secret.name).map_err(|mut error| {
-                error.message = format!("cannot start replicas of {name}: {}", error.message);
-                error
-            })?;
-        }
-        Ok(())
-    }
-
-    /// Refuses a policy whose queue does not exist: it would look empty for ever.
-    fn check_queue(&self, name: &ServiceName, scaling: &Scaling) -> Result<(), Error> {
-        let ScalingRule::Targets { queue: Some(queue), .. } = &scaling.rule else { return Ok(()) };
-        if queue.name == DEFAULT_QUEUE
-            || queues::queue(&self.site.reader()?, &queue.name).map_err(read_failed)?.is_some()
-        {
-            return Ok(());
-        }
-        Err(invalid(format!("the policy for {name} names the queue `{}`, which does not exist", queue.name))
-            .with_next_step("Create it with `fleetctl queue set`."))
+        self.check_start(name, spec)?;
+        service.scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(name, scaling, within))
     }
 
     pub(crate) async fn control(
@@ -207,8 +190,10 @@ impl Shared {
         sender: Sender,
     ) -> Result<v1::ServicePlan, Error> {
         let control = |state: &mut State, world: &World| {
-            let (name, count_before) =
-                find(state, &asked.service, &asked.within).map(|one| (one.name.clone(), one.count))?;
+            let before = find(state, &asked.service, &asked.within)?;
+            let name = before.name.clone();
+            let count_before = before.count;
+            let spec_before = state.current_spec(before);
             let (request, last_note) =
                 (request(&asked.request_id, &sender, world.now, false)?, last_note(state, &name));
             let (change, deployment) = match (asked.action.as_str(), asked.replicas) {
@@ -222,7 +207,8 @@ impl Shared {
             };
             let service = state.find(name.as_str())?;
             if change == "update" || service.count > count_before {
-                self.check_secrets(&name, &state.current_spec(service))?;
+                self.check_start(&name, &state.current_spec(service))?;
+                check_hosts(state, &spec_before, &state.current_spec(service), &asked.within)?;
             }
             let details = match change {
                 "scale" => vec![format!("replicas: {}", service.count)],
@@ -251,7 +237,7 @@ impl Shared {
             let all = policies.into_iter().map(|(name, scaling)| (name, Some(scaling)));
             for (wanted, scaling) in all.chain(asked.off.iter().map(|name| (name.clone(), None))) {
                 let name = find(state, &wanted, &asked.within)?.name.clone();
-                scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(&name, scaling))?;
+                scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(&name, scaling, &asked.within))?;
                 state.set_policy(&name, scaling, &request)?;
                 names.push(name);
             }

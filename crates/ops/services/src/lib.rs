@@ -19,6 +19,7 @@ mod leader;
 mod load;
 mod local;
 mod output;
+mod permissions;
 mod questions;
 mod service;
 mod stored;

@@ -218,12 +218,15 @@ impl State {
         (0..NUMBER_MAX).map(|step| (first + step) % NUMBER_MAX + 1).find(|number| !taken.contains(number)).unwrap_or(1)
     }
 
+    /// The ports of all versions of `service` that run or should run.
+    pub fn ports_in_use(&self, service: &Service) -> Vec<Port> {
+        service.versions_in_use().into_iter().flat_map(|version| self.spec(service, version).ports.clone()).collect()
+    }
+
     /// Refuses a published port of `spec` that another service than `own` has.
     pub(crate) fn check_ports_of(&self, own: &Service, spec: &Spec) -> Result<(), Error> {
         for other in self.services.values().filter(|other| !other.is_removed && other.name != own.name) {
-            for theirs in
-                other.versions_in_use().into_iter().flat_map(|version| self.spec(other, version).ports.clone())
-            {
+            for theirs in self.ports_in_use(other) {
                 let is_taken = |port: &&Port| port.published == theirs.published && !can_share(port, &theirs);
                 if let Some(number) = spec.ports.iter().find(is_taken).and_then(|port| port.published) {
                     let message =

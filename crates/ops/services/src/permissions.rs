@@ -1,0 +1,83 @@
+//! Checks that a service may run, and reaches nothing outside the scope of its caller.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_planner::State;
+use fleet_service_spec::{Port, Scaling, ScalingRule, ServiceName, Spec};
+use fleet_site_access::read_failed;
+use fleet_store::record::DEFAULT_QUEUE;
+use fleet_store::record::policy::applying;
+use fleet_store::state::{access, queues};
+
+use crate::Shared;
+use crate::commands::{invalid, reaches};
+
+impl Shared {
+    /// Refuses new replicas that a policy denies, or that would wait for a secret.
+    pub(crate) fn check_start(&self, name: &ServiceName, spec: &Spec) -> Result<(), Error> {
+        let policies = access::policies(&self.site.reader()?).map_err(read_failed)?;
+        let needs = spec.capabilities();
+        let denying = applying(&policies, name.namespace(), &needs)
+            .find(|(_, policy)| policy.quota.is_some_and(|quota| quota.count == 0));
+        if let Some(((namespace, capability), _)) = denying {
+            let message =
+                format!("cannot start replicas of {name}: the policy for `{namespace}` denies `{capability}`");
+            return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step(
+                "Run `fleetctl policy list`, and ask an administrator to allow it for this namespace.",
+            ));
+        }
+
+        for secret in &spec.secrets {
+            self.areas.secret_changed_at(name.namespace(), &secret.name).map_err(|mut error| {
+                error.message = format!("cannot start replicas of {name}: {}", error.message);
+                error
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Refuses a policy whose queue does not exist, because it would look empty for ever. A caller that reaches only the
+    /// namespaces `within` must not learn the length of another team's queue.
+    pub(crate) fn check_queue(&self, name: &ServiceName, scaling: &Scaling, within: &[String]) -> Result<(), Error> {
+        let ScalingRule::Targets { queue: Some(queue), .. } = &scaling.rule else { return Ok(()) };
+        let reader = self.site.reader()?;
+        if queue.name != DEFAULT_QUEUE && queues::queue(&reader, &queue.name).map_err(read_failed)?.is_none() {
+            return Err(invalid(format!(
+                "the policy for {name} names the queue `{}`, which does not exist",
+                queue.name
+            ))
+            .with_next_step("Create it with `fleetctl queue set`."));
+        }
+
+        let owners = queues::namespaces(&reader, &queue.name).map_err(read_failed)?;
+        if within.is_empty() || owners.is_empty() || owners.iter().any(|owner| within.contains(owner)) {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::PermissionDenied, format!("queue `{}` is outside your scope", queue.name))
+            .with_next_step("Name a queue of your namespaces."))
+    }
+}
+
+/// Whether `other` receives the requests for `host`, which may be a pattern, as long as nobody has that very name.
+fn receives(other: &Port, host: &str) -> bool {
+    other.hosts.is_empty()
+        || other.hosts.iter().filter_map(|pattern| pattern.strip_prefix('*')).any(|end| host.ends_with(end))
+}
+
+/// Refuses a host name that `spec` has and `before` has not, if a service outside `within` receives its requests now.
+pub(crate) fn check_hosts(state: &State, before: &Spec, spec: &Spec, within: &[String]) -> Result<(), Error> {
+    let others = state.services.values().filter(|other| !other.is_removed && !reaches(within, &other.name));
+    let theirs: Vec<Port> = others.flat_map(|other| state.ports_in_use(other)).collect();
+    for port in &spec.ports {
+        let Some(number) = port.published else { continue };
+        let is_here = |other: &&Port| other.published == port.published;
+        let is_new = |host: &&String| !before.ports.iter().filter(is_here).any(|own| own.hosts.contains(host));
+        let is_taken = |host: &&String| theirs.iter().filter(is_here).any(|other| receives(other, host));
+
+        if let Some(host) = port.hosts.iter().filter(is_new).find(is_taken) {
+            let message = format!("a service outside your scope receives the requests for {host} at port {number}");
+            return Err(Error::new(ErrorKind::PermissionDenied, message)
+                .with_next_step("Choose another name or port, or ask an administrator to deploy this name."));
+        }
+    }
+    Ok(())
+}
