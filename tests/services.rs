@@ -1,5 +1,6 @@
 //! Long-running services on real nodes. Those under faults of the network are in `chaos`.
 
+mod audit;
 mod backups;
 mod callers;
 mod limits;

@@ -42,6 +42,13 @@ pub trait AuditLog: Send + Sync + 'static {
 #[derive(Clone, Debug)]
 pub struct Object(pub String);
 
+/// `response` with the `object` for the entry about its call.
+pub fn about<T>(mut response: tonic::Response<T>, object: impl FnOnce(&T) -> String) -> tonic::Response<T> {
+    let object = Object(object(response.get_ref()));
+    response.extensions_mut().insert(object);
+    response
+}
+
 /// Counts a change that `caller` was not allowed to request.
 pub fn refused(log: &Arc<dyn AuditLog>, method: Method, caller: &PeerIdentity, origin: &Origin, refusal: &Error) {
     if method.rules().is_mutating

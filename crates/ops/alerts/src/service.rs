@@ -17,7 +17,7 @@ use fleet_protocol::pb::v1::alerts_server::{Alerts, AlertsServer};
 use fleet_protocol::status::{error_of, status_of};
 use fleet_site_access::forward::answer;
 use fleet_trust::access::may_see_settings;
-use fleet_trust::audit::Object;
+use fleet_trust::audit::about;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
 
@@ -59,11 +59,8 @@ fn signed<T>(mut request: Request<T>, by: fn(&mut T) -> &mut String) -> Request<
 }
 
 /// `response` with its whole rule as the object in the audit log.
-fn audited(mut response: Response<v1::FailureRule>) -> Response<v1::FailureRule> {
-    let v1::FailureRule { kind, name, receiver, .. } = response.get_ref();
-    let object = Object(format!("{kind} {name}: receiver {receiver}"));
-    response.extensions_mut().insert(object);
-    response
+fn audited(response: Response<v1::FailureRule>) -> Response<v1::FailureRule> {
+    about(response, |v1::FailureRule { kind, name, receiver, .. }| format!("{kind} {name}: receiver {receiver}"))
 }
 
 #[tonic::async_trait]

@@ -154,6 +154,7 @@ impl Shared {
                 deployment: deployment.filter(|_| !asked.is_dry_run).unwrap_or(0),
                 details,
                 last_note: last_note(state, &name),
+                version: next.services.get(&name).map_or(0, |service| service.current),
             };
             let response = v1::DeployServicesResponse { services: plans.into_iter().map(message).collect(), notices };
             if !asked.is_dry_run {
@@ -215,7 +216,15 @@ impl Shared {
                 "update" => vec![format!("version {}: {}", service.current, state.current_spec(service).summary())],
                 _ => Vec::new(),
             };
-            Ok(v1::ServicePlan { service: name.to_string(), change: change.to_owned(), deployment, details, last_note })
+            let version = if service.is_removed { 0 } else { service.current };
+            Ok(v1::ServicePlan {
+                service: name.to_string(),
+                change: change.to_owned(),
+                deployment,
+                details,
+                last_note,
+                version,
+            })
         };
         self.command("change a service", control).await
     }

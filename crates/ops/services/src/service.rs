@@ -10,6 +10,7 @@ use fleet_protocol::pb::{peer, v1};
 use fleet_protocol::status::status_of;
 use fleet_service_spec::ReplicaId;
 use fleet_site_access::forward::{answer, trusted_sender};
+use fleet_trust::audit::about;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
 
@@ -20,6 +21,14 @@ type Reply<Message> = Result<Response<Message>, Status>;
 
 fn reply<Message>(result: Result<Message, Error>) -> Reply<Message> {
     result.map(Response::new).map_err(|error| status_of(&error))
+}
+
+/// The service of `plan` with its `change`, for the audit log.
+fn described(plan: &v1::ServicePlan, change: &str) -> String {
+    match plan.version {
+        0 => format!("{}: {change}", plan.service),
+        version => format!("{}: {change}, version {version}", plan.service),
+    }
 }
 
 /// The node that sends `request`.
@@ -34,7 +43,13 @@ impl services_server::Services for Services {
         mut request: Request<v1::DeployServicesRequest>,
     ) -> Reply<v1::DeployServicesResponse> {
         let sender = trusted_sender(&mut request, "services")?;
-        answer(&self.0.site, request, |asked| self.0.deploy(asked, sender), Client::deploy_services).await
+        let kind = if request.get_ref().is_dry_run { "dry run: " } else { "" };
+        let response =
+            answer(&self.0.site, request, |asked| self.0.deploy(asked, sender), Client::deploy_services).await?;
+        Ok(about(response, |plans| {
+            let each: Vec<String> = plans.services.iter().map(|plan| described(plan, &plan.change)).collect();
+            format!("{kind}{}", each.join("; "))
+        }))
     }
 
     async fn list_services(&self, request: Request<v1::ListServicesRequest>) -> Reply<v1::ListServicesResponse> {
@@ -43,12 +58,23 @@ impl services_server::Services for Services {
 
     async fn control_service(&self, mut request: Request<v1::ControlServiceRequest>) -> Reply<v1::ServicePlan> {
         let sender = trusted_sender(&mut request, "services")?;
-        answer(&self.0.site, request, |asked| self.0.control(asked, sender), Client::control_service).await
+        let action = match request.get_ref() {
+            v1::ControlServiceRequest { replicas: Some(count), action, .. } => format!("{action} to {count}"),
+            v1::ControlServiceRequest { forgets_volumes: true, action, .. } => format!("{action}, forget volumes"),
+            v1::ControlServiceRequest { action, .. } => action.clone(),
+        };
+        let response =
+            answer(&self.0.site, request, |asked| self.0.control(asked, sender), Client::control_service).await?;
+        Ok(about(response, |plan| described(plan, &action)))
     }
 
     async fn set_scaling(&self, mut request: Request<v1::SetScalingRequest>) -> Reply<v1::SetScalingResponse> {
         let sender = trusted_sender(&mut request, "services")?;
-        answer(&self.0.site, request, |asked| self.0.set_scaling(asked, sender), Client::set_scaling).await
+        let response =
+            answer(&self.0.site, request, |asked| self.0.set_scaling(asked, sender), Client::set_scaling).await?;
+        Ok(about(response, |scaled| {
+            scaled.services.iter().map(|one| one.service.as_str()).collect::<Vec<_>>().join(", ")
+        }))
     }
 
     /// Never forwarded: output can be read without a leader.

@@ -20,7 +20,8 @@ use fleet_replication::command::{ACCESS_VERSION, AccessCommand, Action};
 use fleet_site_access::{Purpose, Site, read_failed};
 use fleet_store::record::AuditEntry;
 use fleet_store::state::{access, jobs};
-use fleet_trust::audit::{AuditLog, Object};
+use fleet_trust::audit::AuditLog;
+pub(crate) use fleet_trust::audit::about;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use tokio::sync::{mpsc, oneshot};
@@ -112,13 +113,6 @@ impl AuditLog for Auditor {
         // An error means that the node is stopping.
         async move { drop(tokio::time::timeout(STORED_WITHIN, told).await) }.boxed()
     }
-}
-
-/// `response` with the `object` for the entry about its call.
-pub(crate) fn about<T>(mut response: tonic::Response<T>, object: impl FnOnce(&T) -> String) -> tonic::Response<T> {
-    let object = Object(object(response.get_ref()));
-    response.extensions_mut().insert(object);
-    response
 }
 
 /// Passes `entry` to this node's `audit.log`. The subscriber sends events with this target to no other output.

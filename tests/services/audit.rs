@@ -1,0 +1,35 @@
+//! The audit log names each service and its change.
+
+use serde_json::json;
+
+use super::Site;
+use crate::harness::services::process;
+use crate::harness::tool::{text, words};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_tell_the_changes_apart() {
+    let site = Site::start("audit", 1).await;
+    let file = json!({ "services": { "a": process("one", &json!({})), "b": process("one", &json!({})) } });
+    site.admin.deploy_with(&file, &words("-o json")).await.json(0);
+    site.admin.deploy("a", &process("two", &json!({}))).await;
+    let policies = site.write("policies.yaml", "b: {min: 1, max: 2, cpu: 70}");
+    for line in ["scale a=2", "restart a", "rollback a", "remove a --yes", &format!("autoscale {policies}")] {
+        site.admin.must(&words(&format!("service {line}"))).await;
+    }
+
+    let log = site.admin.json(&words("audit list")).await;
+    let entries =
+        log["entries"].as_array().unwrap().iter().filter(|entry| text(&entry["action"]).starts_with("service."));
+    let mut objects: Vec<String> = entries.map(|entry| text(&entry["object"])).collect();
+    objects.sort();
+    let expected = [
+        "default/a: create, version 1; default/b: create, version 1",
+        "default/a: remove",
+        "default/a: restart, version 3",
+        "default/a: rollback, version 1",
+        "default/a: scale to 2, version 2",
+        "default/a: update, version 2",
+        "default/b",
+    ];
+    assert_eq!(objects, expected);
+}
