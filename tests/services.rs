@@ -3,7 +3,9 @@
 mod audit;
 mod backups;
 mod callers;
+mod images;
 mod limits;
+mod machine;
 mod placement;
 mod rollouts;
 mod scaling;

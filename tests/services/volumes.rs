@@ -5,46 +5,25 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use crate::harness::cluster::Cluster;
-use crate::harness::engine::{Engine, IMAGE};
+use super::machine::Machine;
+use crate::harness::engine::Engine;
 use crate::harness::node::binary;
 use crate::harness::services::SERVICE_BOUND;
-use crate::harness::tool::{Operator, admin, words};
+use crate::harness::tool::words;
 use crate::harness::wait::until;
 
-/// Like [`IMAGE`], with `VOLUME /image`.
+/// An image with `VOLUME /image`.
 const WITH_VOLUME: &str = "localhost/database:1";
 const PROGRAM: &str = "trap 'exit 0' TERM; for v in named file image; do echo >>/$$v/starts; n=\"$$n $$(wc -l </$$v/starts)\"; done; \
     echo \"starts:$$n.\"; while :; do sleep 0.1; done";
 
-struct Machine {
-    cluster: Cluster,
-    admin: Operator,
-    engine: Engine,
+async fn start(name: &str, program: PathBuf) -> Machine {
+    let machine = Machine::start(name, program).await;
+    machine.build(WITH_VOLUME, "VOLUME /image");
+    machine
 }
 
 impl Machine {
-    async fn start(name: &str, program: PathBuf) -> Self {
-        let engine = Engine::new();
-        engine.podman(&["create", "--name", "base", IMAGE, "true"]);
-        engine.podman(&["commit", "--change", "VOLUME /image", "base", WITH_VOLUME]);
-        engine.podman(&["rm", "base"]);
-
-        let mut cluster = Cluster::new_secured(name, 2);
-        let config = cluster.write_config("robot: {allow: {container: true}}");
-        cluster.prepare_node(None);
-        let node = &mut cluster.nodes[0];
-        node.program = program;
-        node.machine.launcher =
-            vec!["env".to_owned(), format!("PATH={}:/usr/bin:/bin", engine.folder.path().display())];
-        node.extra_arguments = vec!["--config".to_owned(), config];
-        cluster.start_node(0);
-        cluster.wait_until_serving(0).await;
-        let admin = admin(&cluster, 0);
-        admin.until_services().await;
-        Self { cluster, admin, engine }
-    }
-
     async fn deploy(&self, release: u32, update: &Value) {
         let db = json!({
             "image": WITH_VOLUME,
@@ -94,7 +73,7 @@ fn quickly() -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and podman"]
 async fn data_survives_a_crash_an_update_and_a_late_engine() {
-    let mut machine = Machine::start("volumes", binary("fleetd")).await;
+    let mut machine = start("volumes", binary("fleetd")).await;
     machine.deploy(1, &quickly()).await;
     machine.until_starts(1, 1).await;
     machine.crash_replica();
@@ -134,7 +113,7 @@ async fn data_survives_a_crash_an_update_and_a_late_engine() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and podman"]
 async fn anonymous_volumes_end_with_a_replica_that_starts_first() {
-    let machine = Machine::start("volumes-temporary", binary("fleetd")).await;
+    let machine = start("volumes-temporary", binary("fleetd")).await;
     let update = json!({ "monitor": "0s", "order": "start-first" });
     machine.deploy(1, &update).await;
     machine.until_starts(1, 1).await;
@@ -154,7 +133,7 @@ async fn anonymous_volumes_end_with_a_replica_that_starts_first() {
 #[ignore = "needs root and podman, and FLEET_EARLIER_FLEETD"]
 async fn data_of_the_last_release_survives_the_upgrade() {
     let earlier = std::env::var_os("FLEET_EARLIER_FLEETD").expect("it names the fleetd of an earlier release");
-    let mut machine = Machine::start("volumes-upgrade", earlier.into()).await;
+    let mut machine = start("volumes-upgrade", earlier.into()).await;
     machine.deploy(1, &quickly()).await;
     machine.until_starts(1, 1).await;
 

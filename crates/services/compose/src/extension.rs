@@ -48,7 +48,7 @@ pub(crate) fn read(
     }
     if let Some(field) = map.take("check") {
         let mut own = reader.map(&field);
-        if spec.check.replace(check(reader, &mut own)).is_some() {
+        if spec.check.replace(check(reader, &mut own)).is_some() || spec.check_times.is_some() {
             reader.error(&field, "the service has `healthcheck` too");
         }
         reader.finish(own);

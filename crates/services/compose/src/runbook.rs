@@ -90,9 +90,7 @@ fn amend<'a>(reader: &mut Reader<'_>, field: &Field<'a>, mut map: Map<'a>, servi
             reader.get(own, "update_failure_action", words::one_of(deploy::ROLLS_BACK)).unwrap_or(update.rolls_back);
     });
     spec.update.rolls_back = reader.get(&mut map, "rollback_enabled", words::boolean).unwrap_or(spec.update.rolls_back);
-    let check =
-        reader.section(&mut map, "health_check_config", |reader, own| service::health_check(reader, field, own));
-    spec.check = check.or(spec.check.take());
+    reader.section(&mut map, "health_check_config", |reader, own| service::health_check(reader, field, own, spec));
     reader.section(&mut map, "resource_limits", |reader, own| {
         let (limits, reserved) = (&mut spec.limits, &mut spec.reservations);
         limits.millicores = reader.get(own, "cpu_limit", words::processors).unwrap_or(limits.millicores);

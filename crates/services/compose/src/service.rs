@@ -1,7 +1,7 @@
 //! Reads one service of a Compose file. Its modules read the groups of keys.
 
 use fleet_service_spec::{
-    Check, Condition, Declared, Dependency, Probe, REPLICA_PORTS_MAX, REPLICAS_MAX, ServiceName, Spec, TEMPLATES,
+    CheckTimes, Condition, Declared, Dependency, Probe, REPLICA_PORTS_MAX, REPLICAS_MAX, ServiceName, Spec, TEMPLATES,
 };
 
 use crate::reader::{Field, Map, Reader, Variables};
@@ -39,7 +39,7 @@ pub(crate) fn read(
     spec.working_dir = reader.get(&mut map, "working_dir", storage::absolute);
     spec.stop_signal = reader.get(&mut map, "stop_signal", signal);
     spec.stop_grace_ms = reader.get(&mut map, "stop_grace_period", words::duration);
-    spec.check = reader.section(&mut map, "healthcheck", |reader, check| health_check(reader, field, check));
+    reader.section(&mut map, "healthcheck", |reader, check| health_check(reader, field, check, &mut spec));
     spec.aliases = aliases(reader, &mut map);
     storage::read(reader, &mut map, &file.shared, &mut spec);
     let mut labels = reader.pairs(&mut map, "labels");
@@ -172,8 +172,16 @@ fn signal(text: &str) -> Result<String, String> {
         .ok_or_else(|| format!("expected one of SIG{}", NAMES.join(", SIG")))
 }
 
-/// A check with the keys and the defaults of Docker.
-pub(crate) fn health_check(reader: &mut Reader<'_>, owner: &Field<'_>, map: &mut Map<'_>) -> Check {
+/// Reads a check with the keys of Docker into `spec`. Without `test`, it adjusts the check of the image.
+pub(crate) fn health_check(reader: &mut Reader<'_>, owner: &Field<'_>, map: &mut Map<'_>, spec: &mut Spec) {
+    let times = CheckTimes {
+        interval_ms: reader.get(map, "interval", words::duration).unwrap_or_default(),
+        timeout_ms: reader.get(map, "timeout", words::duration).unwrap_or_default(),
+        retries: reader.get(map, "retries", words::number(0..=10_000)).unwrap_or_default(),
+        start_period_ms: reader.get(map, "start_period", words::duration).unwrap_or_default(),
+    };
+    reader.notice_of(map, "start_interval", "it is not applied: a starting replica is checked at least every second");
+
     let is_disabled = reader.get(map, "disable", words::boolean) == Some(true);
     let test = map.take("test");
     let mut command: Vec<String> =
@@ -181,26 +189,16 @@ pub(crate) fn health_check(reader: &mut Reader<'_>, owner: &Field<'_>, map: &mut
     if test.as_ref().is_some_and(|test| !test.is_list()) {
         command.insert(0, "CMD-SHELL".to_owned());
     }
-    let probe = match command.split_first().map(|(kind, rest)| (kind.as_str(), rest)) {
-        _ if is_disabled => Probe::Running,
-        Some(("NONE", _)) => Probe::Running,
-        Some(("CMD", rest @ [_, ..])) => Probe::Command(rest.to_vec()),
-        Some(("CMD-SHELL", [line])) => Probe::Command(vec!["/bin/sh".to_owned(), "-c".to_owned(), line.clone()]),
-        _ => {
-            reader.error(
-                test.as_ref().unwrap_or(owner),
-                "a check needs `test`: a command, `[CMD, …]`, `[CMD-SHELL, LINE]` or `[NONE]`",
-            );
-            Probe::Running
-        }
-    };
-    // Docker reads 0 as the default.
-    let mut time = |key, default| reader.get(map, key, words::duration).filter(|ms| *ms > 0).unwrap_or(default);
-    let (interval_ms, timeout_ms, start_ms) =
-        (time("interval", 30_000), time("timeout", 30_000), time("start_period", 0));
-    let retries = reader.get(map, "retries", words::number(0..=10_000)).filter(|count| *count > 0).unwrap_or(3);
-    reader.notice_of(map, "start_interval", "it is not applied: a starting replica is checked at least every second");
-    Check { probe, interval_ms, timeout_ms, retries, start_ms: start_ms + u64::from(retries) * interval_ms }
+
+    let probe = if is_disabled { Some(Probe::Running) } else { Probe::of_test(&command) };
+    if probe.is_none() && (test.is_some() || spec.container().is_none()) {
+        reader.error(
+            test.as_ref().unwrap_or(owner),
+            "a check needs `test`: a command, `[CMD, …]`, `[CMD-SHELL, LINE]` or `[NONE]`",
+        );
+    }
+    spec.check_times = Some(times).filter(|_| probe.is_none());
+    spec.check = probe.map(|probe| times.of(probe));
 }
 
 /// The further names of a service, from `container_name` and its networks.

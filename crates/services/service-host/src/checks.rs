@@ -18,7 +18,7 @@ const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 pub(crate) enum Trial {
     Nothing,
     Tcp { address: String, is_container: bool },
-    Http { address: String, path: String },
+    Http { address: String, host: String, path: String },
     Command(Start),
 }
 
@@ -28,8 +28,8 @@ impl Trial {
             match self {
                 Self::Nothing => Ok(()),
                 Self::Tcp { address, is_container } => tcp(address, *is_container).await,
-                Self::Http { address, path } => {
-                    http(address, path).await.map_err(|problem| format!("GET {path}: {problem}"))
+                Self::Http { address, host, path } => {
+                    http(address, host, path).await.map_err(|problem| format!("GET {path}: {problem}"))
                 }
                 Self::Command(start) => context.run(start.clone()).await.map(drop),
             }
@@ -54,10 +54,10 @@ async fn tcp(address: &str, is_container: bool) -> Result<(), String> {
     Ok(())
 }
 
-async fn http(address: &str, path: &str) -> Result<(), String> {
+async fn http(address: &str, host: &str, path: &str) -> Result<(), String> {
     let mut stream = connect(address).await?;
     let request =
-        format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: fleet-check\r\nConnection: close\r\n\r\n");
+        format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: fleet-check\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.map_err(|error| error.to_string())?;
     let (mut response, mut line) = (BufReader::new(stream.take(RESPONSE_BYTES_MAX)), Vec::new());
     response.read_until(b'\n', &mut line).await.map_err(|error| error.to_string())?;

@@ -8,7 +8,8 @@ use std::fs;
 use std::path::PathBuf;
 
 use fleet_core::Digest;
-use fleet_service_spec::Container;
+use fleet_service_spec::{CheckTimes, Container, Probe};
+use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::context::Context;
@@ -34,6 +35,8 @@ pub(crate) struct Declarations {
     pub(crate) ports: Vec<u16>,
     /// The paths of its volumes.
     pub(crate) volumes: Vec<String>,
+    /// Its health check.
+    pub(crate) check: Option<(Probe, CheckTimes)>,
 }
 
 fn folder(context: &Context) -> PathBuf {
@@ -59,7 +62,34 @@ async fn inspect(context: &Context, name: &str) -> Result<Declarations, String> 
 
     let [ports, volumes] = sets.map(|set| set.unwrap_or_default().into_keys());
     let ports = ports.filter_map(|port| port.trim_end_matches("/tcp").parse().ok()).collect();
-    Ok(Declarations { ports, volumes: volumes.collect() })
+    Ok(Declarations { ports, volumes: volumes.collect(), check: check(context, name).await? })
+}
+
+/// The `HEALTHCHECK` of an image. Its times are in nanoseconds.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct Healthcheck {
+    test: Option<Vec<String>>,
+    interval: u64,
+    timeout: u64,
+    retries: u32,
+    start_period: u64,
+}
+
+/// The check of the image `name`, unless it has none or switches it off.
+async fn check(context: &Context, name: &str) -> Result<Option<(Probe, CheckTimes)>, String> {
+    let text = match context.engine(&["image", "inspect", "--format", "{{json .Config.Healthcheck}}", name]).await {
+        Ok(text) => text,
+        // podman has it in another place.
+        Err(_) => context.engine(&["image", "inspect", "--format", "{{json .HealthCheck}}", name]).await?,
+    };
+    let found: Option<Healthcheck> =
+        serde_json::from_str(&text).map_err(|error| format!("its health check cannot be read: {error}"))?;
+
+    let Healthcheck { test, interval, timeout, retries, start_period } = found.unwrap_or_default();
+    let [interval_ms, timeout_ms, start_period_ms] = [interval, timeout, start_period].map(|time| time / 1_000_000);
+    let probe = Probe::of_test(&test.unwrap_or_default()).filter(|probe| *probe != Probe::Running);
+    Ok(probe.map(|probe| (probe, CheckTimes { interval_ms, timeout_ms, retries, start_period_ms })))
 }
 
 /// Fetches the image of the version `key`, unless this host has it.

@@ -78,7 +78,7 @@ impl Launch<'_> {
     pub(crate) async fn prepare(&self, image: Option<&Image>, probe: &Probe) -> Result<(Start, Trial), String> {
         let spec = &self.order.spec;
         let files = folder::create(self.context, self.id, self.order)
-            .map_err(|error| format!("its files cannot be prepared: {error}"))?;
+            .map_err(|error| format!("its files cannot be prepared in {}: {error}", self.context.files().display()))?;
         let limits = Limits { millicores: spec.limits.millicores, memory_bytes: spec.limits.memory_bytes };
         let mut start = match (&spec.program, image) {
             (Program::Container(container), Some(image)) => self.container(container, image, &files, limits).await?,
@@ -90,7 +90,7 @@ impl Launch<'_> {
         let trial = match (probe, spec.container()) {
             (Probe::Running, _) => Trial::Nothing,
             (Probe::Tcp, container) => Trial::Tcp { address, is_container: container.is_some() },
-            (Probe::Http(path), _) => Trial::Http { address, path: path.clone() },
+            (Probe::Http(path), _) => Trial::Http { address, host: self.checked_host(), path: path.clone() },
             (Probe::Command(command), None) => {
                 Trial::Command(Start { secrets: start.secrets.clone(), ..self.process(command) })
             }
@@ -101,6 +101,12 @@ impl Launch<'_> {
             }
         };
         Ok((start, trial))
+    }
+
+    /// The host name in its checks with HTTP. Some servers accept only their own names.
+    fn checked_host(&self) -> String {
+        let hosts = self.order.spec.ports.first().into_iter().flat_map(|port| &port.hosts);
+        hosts.min_by_key(|host| host.starts_with('*')).map_or("localhost".to_owned(), |host| host.replace('*', "www"))
     }
 
     fn first_port(&self) -> Option<u16> {
@@ -166,6 +172,8 @@ impl Launch<'_> {
             self.context.supervisor.engine(&["run", "--name", &name, "--pull=never", "--stop-timeout=0"]).await?;
         start.pass_variables(self.variables().into_iter().collect());
         let options = &mut start.command;
+        // The host keeps the output. The copy of Docker would have no limit, and would show secrets.
+        options.push("--log-driver=none".to_owned());
         options.extend([
             format!("--hostname={}", self.hostname(container)),
             format!("--label=fleet.service={}", self.order.service),

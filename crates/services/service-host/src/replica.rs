@@ -231,7 +231,7 @@ impl Runner {
         }
 
         let launch = self.launch(&order, &names);
-        let check = check_of(&order.spec);
+        let check = check_of(&order.spec, image.as_ref().and_then(|image| image.declares.check.clone()));
         let (start, trial) = launch.prepare(image.as_ref(), &check.probe).await?;
         let container = start.container.clone();
         let process =

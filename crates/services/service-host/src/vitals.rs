@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet_service_spec::host::Health;
-use fleet_service_spec::{Check, Probe, Restart, Spec};
+use fleet_service_spec::{Check, CheckTimes, Probe, Restart, Spec};
 
 /// The first and the longest pause between the checks of a replica that is starting.
 const STARTING_PAUSE: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
@@ -12,10 +12,15 @@ const SURVIVAL: Duration = Duration::from_millis(500);
 /// The longest pause before a restart.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
-/// The check of `spec`, with the default if it declares none.
-pub(crate) fn check_of(spec: &Spec) -> Check {
+/// The check of `spec`: its own, else that `of_image`, else the default.
+pub(crate) fn check_of(spec: &Spec, of_image: Option<(Probe, CheckTimes)>) -> Check {
     let probe = if spec.ports.is_empty() { Probe::Running } else { Probe::Tcp };
-    spec.check.clone().unwrap_or(Check { probe, ..Check::default() })
+    match (&spec.check, of_image, spec.check_times) {
+        (Some(own), ..) => own.clone(),
+        (None, Some((probe, times)), own) => own.unwrap_or_default().or(times).of(probe),
+        (None, None, Some(own)) => own.of(probe),
+        (None, None, None) => Check { probe, ..Check::default() },
+    }
 }
 
 /// The checks of one run of a replica.

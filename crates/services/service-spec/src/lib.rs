@@ -10,6 +10,7 @@
 //! add optional fields.
 
 pub mod breaker;
+mod check;
 pub mod host;
 mod name;
 pub mod routes;
@@ -17,11 +18,12 @@ mod scaling;
 mod spec;
 mod storage;
 
+pub use check::{Check, CheckTimes, Probe};
 pub use name::{DEFAULT_NAMESPACE, ReplicaId, ServiceName, check_name};
 pub use scaling::{QueueTarget, Scaling, ScalingRule};
 pub use spec::{
-    Canary, Check, Condition, Constraint, Container, Declared, Dependency, File, Mount, Placement, Port, Probe,
-    Program, Protocol, Resources, Restart, SecretUse, Source, Spec, Update,
+    Canary, Condition, Constraint, Container, Declared, Dependency, File, Mount, Placement, Port, Program, Protocol,
+    Resources, Restart, SecretUse, Source, Spec, Update,
 };
 
 /// The templates of Swarm that a host fills in, in variables and the host name.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Scaling, ServiceName};
+use crate::{Check, CheckTimes, Scaling, ServiceName};
 
 /// A service as a file declares it.
 #[derive(Clone, Debug, PartialEq)]
@@ -58,8 +58,11 @@ pub struct Spec {
     pub working_dir: Option<String>,
     /// The ports on which it listens. A process receives the first one in `PORT`.
     pub ports: Vec<Port>,
-    /// Its health check. Without one, the first port must accept connections.
+    /// Its health check. Without one, that of its image applies, or else the first port must accept connections.
     pub check: Option<Check>,
+    /// The times that replace those of the check of its image.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub check_times: Option<CheckTimes>,
     /// The most that a replica may use.
     pub limits: Resources,
     /// What a replica needs on its node.
@@ -224,42 +227,6 @@ impl Protocol {
             Self::Http => "http",
         }
     }
-}
-
-/// A health check.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Check {
-    /// What it tries.
-    pub probe: Probe,
-    /// The time between two checks of a healthy replica, milliseconds.
-    pub interval_ms: u64,
-    /// The time for one check, milliseconds.
-    pub timeout_ms: u64,
-    /// The failures in a row that make a replica unhealthy. Twice as many restart it.
-    pub retries: u32,
-    /// The time in which a new replica must pass for the first time, milliseconds.
-    pub start_ms: u64,
-}
-
-impl Default for Check {
-    fn default() -> Self {
-        Self { probe: Probe::Tcp, interval_ms: 5_000, timeout_ms: 5_000, retries: 3, start_ms: 300_000 }
-    }
-}
-
-/// What a check tries.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Probe {
-    /// Nothing: the replica is healthy while it runs.
-    Running,
-    /// A connection to the first port.
-    Tcp,
-    /// A `GET` of this path at the first port, with a status below 400.
-    Http(String),
-    /// A program beside the process or in the container, with exit code 0.
-    Command(Vec<String>),
 }
 
 /// Processor time and memory. 0 means that there is no value.
