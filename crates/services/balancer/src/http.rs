@@ -3,6 +3,7 @@
 //! A request goes to another replica only if that is safe: it was not sent, or it has no body and its method changes nothing.
 
 mod headers;
+mod upload;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -21,6 +22,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpStream;
 
+use self::upload::Upload;
 use crate::pool::{Pool, Pools, Search};
 use crate::target::{Claim, Usage};
 
@@ -31,10 +33,10 @@ const BREAKS_MAX: usize = 2;
 /// The largest body of a [brief](Usage::Brief) request, bytes.
 const BRIEF_BYTES_MAX: u64 = 32 << 10;
 
-type Outbound = Request<Either<Incoming, Empty<Bytes>>>;
+type Outbound = Request<Either<Upload, Empty<Bytes>>>;
 type Reply = Response<Either<Relayed, Full<Bytes>>>;
 /// A connection to a replica.
-pub(crate) type Sender = SendRequest<Either<Incoming, Empty<Bytes>>>;
+pub(crate) type Sender = SendRequest<Either<Upload, Empty<Bytes>>>;
 
 /// Serves the requests of one connection.
 pub(crate) async fn serve(stream: TcpStream, client: SocketAddr, pools: Pools) {
@@ -45,7 +47,8 @@ pub(crate) async fn serve(stream: TcpStream, client: SocketAddr, pools: Pools) {
         async move { Ok::<_, Infallible>(answer(request, &shared.0, &shared.1).await) }
     });
     let mut builder = hyper::server::conn::http1::Builder::new();
-    builder.timer(TokioTimer::new()).half_close(true).header_read_timeout(CLIENT_TIMEOUT);
+    // Only the end of its data shows that a client has left. That drops its request, and so the connection to the replica.
+    builder.timer(TokioTimer::new()).half_close(false).header_read_timeout(CLIENT_TIMEOUT);
     // A client that breaks off or sends nonsense has had its response.
     let _ = builder.serve_connection(TokioIo::new(stream), service).with_upgrades().await;
 }
@@ -53,6 +56,9 @@ pub(crate) async fn serve(stream: TcpStream, client: SocketAddr, pools: Pools) {
 async fn answer(mut request: Request<Incoming>, client: &HeaderValue, pools: &Pools) -> Reply {
     if request.method() == Method::CONNECT {
         return own(StatusCode::METHOD_NOT_ALLOWED, "This port does not accept CONNECT.".to_owned(), None);
+    }
+    if !headers::has_one_host(&request) {
+        return own(StatusCode::BAD_REQUEST, "A request needs exactly one `Host` header.".to_owned(), None);
     }
     let Some(pool) = Pool::of(pools, headers::host(&request)) else {
         // The port may have closed. Only a new connection reaches a service that has it later.
@@ -79,16 +85,17 @@ async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut se
     let usage = if is_brief { Usage::Brief } else { Usage::Long };
     let (spare, mut unsent): (_, Option<Outbound>) = match is_repeatable {
         true => (Some(head), None),
-        false => (None, Some(Request::from_parts(head, Either::Left(body)))),
+        false => (None, Some(Upload::of(Request::from_parts(head, body)).map(Either::Left))),
     };
     let (mut breaks, mut may_reuse) = (0, is_brief);
     while let Some(claim) = search.next().await {
         let reused = may_reuse.then(|| claim.reuse()).flatten();
         let is_new = reused.is_none();
-        let Some(mut sender) = (if is_new { Box::pin(connect(&claim, usage)).await } else { reused }) else {
-            search.pass_over(&claim);
-            continue;
+        let sender = match reused {
+            Some(sender) => Some(sender),
+            None => Box::pin(connect(&mut search, &claim, usage)).await,
         };
+        let Some(mut sender) = sender else { continue };
         let again = || spare.clone().map(|head| Request::from_parts(head, Either::Right(Empty::new())));
         let Some(request) = unsent.take().or_else(again) else { break };
         let mut error = match sender.try_send_request(request).await {
@@ -108,12 +115,16 @@ async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut se
             return own(StatusCode::BAD_GATEWAY, text, None);
         }
     }
-    let text = format!("Service {} has no healthy replica.", search.pool.service);
+    let text = match search.pool.is_empty() {
+        true => format!("Service {} has no healthy replica.", search.pool.service),
+        false => format!("No replica of service {} accepts a connection.", search.pool.service),
+    };
     own(StatusCode::SERVICE_UNAVAILABLE, text, Some(Duration::from_secs(1)))
 }
 
-async fn connect(claim: &Claim, usage: Usage) -> Option<Sender> {
-    let (sender, connection) = handshake(TokioIo::new(claim.connect(usage).await.ok()?)).await.ok()?;
+async fn connect(search: &mut Search<'_>, claim: &Claim, usage: Usage) -> Option<Sender> {
+    let stream = search.connect(claim, usage).await?;
+    let (sender, connection) = handshake(TokioIo::new(stream)).await.inspect_err(|_| search.pass_over(claim)).ok()?;
     // Its errors reach the request or the body that they concern.
     tokio::spawn(connection.with_upgrades());
     Some(sender)

@@ -1,5 +1,6 @@
 //! The replicas behind one route, and the choice among them.
 
+use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -8,13 +9,16 @@ use fleet_core::{Clock, SystemClock};
 use fleet_service_spec::breaker::{Breaker, Rule};
 use fleet_service_spec::routes::{Route, Traffic};
 use fleet_service_spec::{Protocol, ReplicaId, ServiceName};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 use crate::lock;
-use crate::target::{Claim, Target};
+use crate::target::{Claim, Target, Usage};
 
 /// The time for which a request waits if no replica takes it. A crashed replica is usually back sooner.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// The same if a connection was neither accepted nor refused. Linux drops it while the queue of a busy replica is full.
+const BUSY_PATIENCE: Duration = Duration::from_secs(10);
 /// The pause between two looks during that time.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
@@ -101,6 +105,11 @@ impl Pool {
             .map(|(_, pool)| Arc::clone(pool))
     }
 
+    /// Whether it has no replica.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.targets.is_empty()
+    }
+
     /// Claims the least busy target that was not `tried`. An ejected one is the last resort.
     fn claim(&self, tried: &[ReplicaId]) -> Option<Claim> {
         let first = self.tally.turn.fetch_add(1, Ordering::Relaxed).checked_rem(self.targets.len())?;
@@ -122,13 +131,25 @@ pub(crate) struct Search<'a> {
     /// The pool, as of the last look.
     pub(crate) pool: Arc<Pool>,
     tried: Vec<ReplicaId>,
-    /// The end of its patience, once all replicas were tried.
-    deadline: Option<Instant>,
+    /// The time at which it had first tried all replicas.
+    waits_since: Option<Instant>,
+    patience: Duration,
 }
 
 impl<'a> Search<'a> {
     pub(crate) fn new(pools: &'a Pools, pool: Arc<Pool>) -> Self {
-        Self { pools, pool, tried: Vec::new(), deadline: None }
+        Self { pools, pool, tried: Vec::new(), waits_since: None, patience: PATIENCE }
+    }
+
+    /// Connects to `claim`, or passes over it.
+    pub(crate) async fn connect(&mut self, claim: &Claim, usage: Usage) -> Option<TcpStream> {
+        let failed = |error: &io::Error| {
+            if error.kind() == io::ErrorKind::TimedOut {
+                self.patience = BUSY_PATIENCE;
+            }
+            self.pass_over(claim);
+        };
+        claim.connect(usage).await.inspect_err(failed).ok()
     }
 
     /// Notes that `claim` did not take the request.
@@ -146,7 +167,7 @@ impl<'a> Search<'a> {
             if !Arc::ptr_eq(&std::mem::replace(&mut self.pool, latest), &self.pool) {
                 continue;
             }
-            if *self.deadline.get_or_insert_with(|| Instant::now() + PATIENCE) <= Instant::now() {
+            if self.waits_since.get_or_insert_with(Instant::now).elapsed() >= self.patience {
                 return None;
             }
             tokio::time::sleep(LOOK_EVERY).await;

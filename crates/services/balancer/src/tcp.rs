@@ -16,10 +16,7 @@ pub(crate) async fn serve(mut stream: TcpStream, client: SocketAddr, pools: &Poo
     if tally.admit().is_ok() {
         let mut search = Search::new(pools, pool);
         while let Some(claim) = search.next().await {
-            let Ok(mut replica) = claim.connect(Usage::Long).await else {
-                search.pass_over(&claim);
-                continue;
-            };
+            let Some(mut replica) = search.connect(&claim, Usage::Long).await else { continue };
             claim.succeeded();
             tally.record(true);
             let header =

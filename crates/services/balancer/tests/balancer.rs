@@ -105,15 +105,57 @@ async fn connection_names_its_client_and_a_taken_port_is_reported() {
 }
 
 #[tokio::test]
-async fn client_that_has_closed_its_half_gets_the_response() {
+async fn replica_learns_that_its_client_has_left() {
     let (replica, alive) = listener().await;
     let (_balancer, address, _) = start(Protocol::Http, &[alive]).await;
-    let mut client = send(address, "POST").await;
-    client.shutdown().await.unwrap();
-    let mut served = replica.accept().await.unwrap().0;
-    read_until(&mut served, "\r\n\r\nhi").await;
-    served.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await.unwrap();
-    assert!(read_until(&mut client, "\r\n\r\nok").await.starts_with("HTTP/1.1 200"));
+    for beginning in ["", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok"] {
+        let mut client = send(address, "POST").await;
+        let mut served = replica.accept().await.unwrap().0;
+        read_until(&mut served, "\r\n\r\nhi").await;
+        served.write_all(beginning.as_bytes()).await.unwrap();
+        read_until(&mut client, if beginning.is_empty() { "" } else { "\r\n\r\nok" }).await;
+        drop(client);
+        assert!(served.read_u8().await.is_err());
+    }
+}
+
+async fn send_head(address: SocketAddr, lines: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(address).await.expect("it listens");
+    stream.write_all(format!("PUT / HTTP/1.1\r\n{lines}\r\n").as_bytes()).await.expect("it is open");
+    stream
+}
+
+#[tokio::test]
+async fn doubtful_host_is_refused_and_headers_of_the_connection_stay_behind() {
+    let (replica, alive) = listener().await;
+    let (_balancer, address, _) = start(Protocol::Http, &[alive]).await;
+    for hosts in ["", "Host: a\r\nHost: b\r\n"] {
+        assert_eq!(read_until(&mut send_head(address, hosts).await, "\r\n").await, "HTTP/1.1 400 Bad Request\r\n");
+    }
+
+    for own in [
+        "TE: gzip\r\nUpgrade: websocket\r\nProxy-Connection: close",
+        "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AA",
+    ] {
+        let _client = send_head(address, &format!("Host: a\r\n{own}\r\n")).await;
+        let head = read_until(&mut replica.accept().await.unwrap().0, "\r\n\r\n").await;
+        let mut names: Vec<&str> = head.lines().filter_map(|line| Some(line.split_once(':')?.0)).collect();
+        names.sort_unstable();
+        assert_eq!(names, ["host", "x-forwarded-for", "x-forwarded-proto"]);
+    }
+}
+
+#[tokio::test]
+async fn replica_decides_whether_an_upload_begins() {
+    for status in ["401 Unauthorized", "100 Continue"] {
+        let (replica, alive) = listener().await;
+        let (_balancer, address, _) = start(Protocol::Http, &[alive]).await;
+        let mut client = send_head(address, "Host: a\r\nExpect: 100-continue\r\nContent-Length: 50000000\r\n").await;
+        let mut served = replica.accept().await.unwrap().0;
+        read_until(&mut served, "\r\n\r\n").await;
+        served.write_all(format!("HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n").as_bytes()).await.unwrap();
+        assert_eq!(read_until(&mut client, "\r\n").await, format!("HTTP/1.1 {status}\r\n"));
+    }
 }
 
 #[tokio::test]

@@ -1,11 +1,20 @@
 //! Adapts the heads of messages to the next connection (RFC 9110, section 7.6). Pure.
 
-use hyper::header::{CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, UPGRADE};
+use hyper::header::{CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, TE, UPGRADE};
 use hyper::{Request, Response, Uri, Version};
 
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
+const PROXY_CONNECTION: HeaderName = HeaderName::from_static("proxy-connection");
+
+/// Whether `request` leaves no doubt about its host (RFC 9112, section 3.2).
+pub(super) fn has_one_host<Body>(request: &Request<Body>) -> bool {
+    match request.headers().get_all(HOST).iter().count() {
+        0 => request.version() < Version::HTTP_11,
+        count => count == 1,
+    }
+}
 
 /// The host name of `request`, without its port.
 pub(super) fn host<Body>(request: &Request<Body>) -> &str {
@@ -24,7 +33,9 @@ pub(super) fn forward<Body>(request: &mut Request<Body>, client: &HeaderValue) -
     }
     *request.version_mut() = Version::HTTP_11;
     let headers = request.headers_mut();
-    let upgrade = headers.get(UPGRADE).filter(|_| has_option(headers, "upgrade")).cloned();
+    // In a tunnel with HTTP/2, a client could send requests that the balancer does not see.
+    let is_http2 = |value: &HeaderValue| value.as_bytes().windows(3).any(|part| part.eq_ignore_ascii_case(b"h2c"));
+    let upgrade = headers.remove(UPGRADE).filter(|value| has_option(headers, "upgrade") && !is_http2(value));
     remove_own(headers);
     let wants_upgrade = upgrade.is_some();
     if let Some(upgrade) = upgrade {
@@ -73,7 +84,7 @@ fn remove_own(headers: &mut HeaderMap) {
     };
     let named: Vec<HeaderName> =
         options(headers).filter(|name| !is_kept(name)).filter_map(|name| name.parse().ok()).collect();
-    for name in named.into_iter().chain([CONNECTION, KEEP_ALIVE]) {
+    for name in named.into_iter().chain([CONNECTION, KEEP_ALIVE, PROXY_CONNECTION, TE]) {
         headers.remove(name);
     }
 }
