@@ -32,6 +32,7 @@ pub(crate) fn read(
     spec.is_stateless = reader.get(map, "stateless", words::boolean).unwrap_or(false);
     spec.placement.constraints.extend(reader.texts(map, "tags").into_iter().map(|tag| Constraint::Tag(tag, true)));
     spec.update.deadline_ms = reader.get(map, "deadline", positive).unwrap_or(spec.update.deadline_ms);
+    spec.update.drain_ms = reader.get(map, "drain", words::duration);
     spec.update.canary = reader.section(map, "canary", |reader, canary| Canary {
         replicas: reader.get(canary, "replicas", words::number(1..=50)).unwrap_or(1),
         promote_after_ms: reader.get(canary, "promote-after", words::duration),

@@ -6,7 +6,7 @@
 //!
 //! Invariants:
 //! - A healthy replica stops only after its replacement is healthy, unless the service stops first.
-//! - It stops only after every node that reports has confirmed that it has no request for it, or after [`DRAIN_MAX`].
+//! - It stops only after every node that reports has confirmed that it has no request for it, or after its time for draining.
 //! - A replica with state starts on the node of its predecessor, unless new constraints exclude that node.
 //! - An exclusive replica starts only after its predecessor has certainly ended; see [`contacts`].
 
@@ -35,7 +35,7 @@ pub use state::{
 pub use trouble::FAILURES_MAX;
 pub use world::{Node, NodeReport, World};
 
-/// The longest wait for the requests of a replica that must stop.
+/// The longest wait for the requests of a replica that must stop, unless its version has another one.
 pub const DRAIN_MAX: Duration = Duration::from_secs(30);
 
 /// Moves every service of `state` one step towards what is wanted.

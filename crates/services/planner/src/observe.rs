@@ -1,10 +1,15 @@
 //! Takes the reports of the nodes into the state, and moves retired replicas to their end.
 
+use std::time::Duration;
+
 use fleet_service_spec::host::Health;
-use fleet_service_spec::{ServiceName, Spec};
+use fleet_service_spec::{Protocol, ServiceName, Spec};
 
 use crate::contacts::LEASE;
 use crate::{DRAIN_MAX, Phase, Replica, Service, State, World};
+
+/// The default drain of a replica that stops first, and whose traffic is balanced by connection.
+const DRAIN_BEFORE_GAP: Duration = Duration::from_secs(2);
 
 /// Updates the replicas of `service`.
 pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
@@ -19,7 +24,7 @@ pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
         if replica.is_active() && replica.health != Health::Exited && !world.nodes.contains_key(&replica.node) {
             replica.enter(Phase::Stop, state.ledger.revision, world.now);
         }
-        if replica.phase == Phase::Drain && is_drained(&replica, world) {
+        if replica.phase == Phase::Drain && is_drained(&replica, drain_time(service, &spec), world) {
             replica.enter(Phase::Stop, state.ledger.revision, world.now);
         }
         if replica.phase != Phase::Stop || !has_ended(&replica, &spec, world) {
@@ -65,11 +70,18 @@ fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, worl
     }
 }
 
+/// The longest drain of a replica of `service` with `spec`.
+fn drain_time(service: &Service, spec: &Spec) -> Duration {
+    // An idle connection of a pool looks like a busy one, and new connections fail until the successor has started.
+    let is_hurried = service.stops_first(spec) && spec.ports.iter().all(|port| port.protocol != Protocol::Http);
+    spec.update.drain_ms.map_or(if is_hurried { DRAIN_BEFORE_GAP } else { DRAIN_MAX }, Duration::from_millis)
+}
+
 /// Whether no balancer can have a request for `replica` any more, or its time is over.
-fn is_drained(replica: &Replica, world: &World) -> bool {
+fn is_drained(replica: &Replica, longest: Duration, world: &World) -> bool {
     let mut nodes = world.nodes.values().filter(|node| !node.is_lost());
     replica.health == Health::Lost
-        || world.now.saturating_since(replica.since) >= DRAIN_MAX
+        || world.now.saturating_since(replica.since) >= longest
         || nodes.all(|node| node.drains.0 >= replica.revision && !node.drains.1.contains(&replica.id))
 }
 

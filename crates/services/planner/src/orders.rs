@@ -122,12 +122,18 @@ fn ports_of(spec: &Spec, replica: Option<&Replica>) -> Vec<Port> {
 fn routes(state: &State, service: &Service, here: &Here, has_containers: bool) -> BTreeMap<SocketAddr, Route> {
     let mut routes: BTreeMap<SocketAddr, Route> = BTreeMap::new();
     let running = service.replicas.iter().filter(|replica| replica.phase == Phase::Run);
+    // A replica keeps running while its `fleetd` is stopped. Its lease ends an exclusive one.
+    let is_last_resort = |replica: &Replica| {
+        replica.health == Health::Lost && service.healthy() == 0 && !state.spec(service, replica.version).is_exclusive
+    };
     for replica in std::iter::once(None).chain(running.map(Some)) {
         let spec = state.spec(service, replica.map_or(service.current, |replica| replica.version));
         for (index, port) in ports_of(&spec, replica).iter().enumerate() {
             // The host knows the health of its own replicas first, and also without a leader.
             let backend = replica
-                .filter(|replica| replica.health == Health::Healthy || replica.node == here.node)
+                .filter(|replica| {
+                    replica.health == Health::Healthy || replica.node == here.node || is_last_resort(replica)
+                })
                 .and_then(|replica| {
                     let address = format!("{}:{}", here.hosts.get(&replica.node)?, replica.ports.get(&port.target)?);
                     Some(Backend { replica: replica.id, address })

@@ -297,6 +297,9 @@ pub struct Update {
     pub stops_first: Option<bool>,
     /// Whether a failure brings the previous version back. Otherwise the rollout pauses.
     pub rolls_back: bool,
+    /// The longest wait for the requests and connections of a replica that must stop, milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drain_ms: Option<u64>,
     /// Extra replicas that run beside the previous version first.
     pub canary: Option<Canary>,
 }
@@ -310,6 +313,7 @@ impl Default for Update {
             deadline_ms: 600_000,
             stops_first: None,
             rolls_back: true,
+            drain_ms: None,
             canary: None,
         }
     }

@@ -47,6 +47,8 @@ impl Shape {
 fn version(shape: Shape, command: &str) -> Declared {
     let mut declared = service("web", command, if shape.is_exclusive() { 1 } else { 4 });
     declared.spec.update.stops_first = (shape == Shape::StopsFirst).then_some(true);
+    // Every request of the model ends within this time.
+    declared.spec.update.drain_ms = Some(30_000);
     (declared.spec.placement.is_global, declared.spec.is_exclusive) = (shape == Shape::Global, shape.is_exclusive());
     if shape == Shape::Scaled {
         let rule = ScalingRule::Thresholds { up: 85.0, down: 30.0, up_step: 2, down_step: 1 };

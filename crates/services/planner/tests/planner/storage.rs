@@ -42,7 +42,9 @@ fn each_kind_of_state_has_one_writer_and_stays_through_updates_and_a_rollback() 
         |command, replicas| service("db", &format!("{command} with a volume"), replicas),
     ];
     for (kind, replicas, parallelism) in kinds.into_iter().flat_map(|kind| [(kind, 1, 1), (kind, 2, 1), (kind, 2, 0)]) {
-        let mut site = running(&kind("one", replicas));
+        let mut first = kind("one", replicas);
+        first.spec.update.drain_ms = Some(20_000);
+        let mut site = running(&first);
         let homes = nodes(&site);
         let mut next = kind("two", replicas);
         next.spec.update.parallelism = parallelism;
@@ -171,4 +173,29 @@ fn lost_home_keeps_only_its_own_replica_waiting() {
     site.run(30, |_| {});
     assert_eq!(site.get("db").healthy(), 3);
     assert!(site.get("db").obstacle.as_ref().unwrap().contains("its data is on node n0"));
+}
+
+#[test]
+fn idle_connection_delays_a_replica_that_stops_first_only_as_long_as_its_file_says() {
+    for (drain_ms, is_replaced) in [(None, true), (Some(20_000), false)] {
+        let mut db = with_folder("one", 1);
+        db.spec.update.drain_ms = drain_ms;
+        let mut site = running(&db);
+        let first = site.get("db").replicas[0].id;
+        site.machine(node(1)).busy.insert(first);
+        site.deploy(&[with_folder("two", 1)]).unwrap();
+        site.run(5, |_| {});
+        assert_eq!(site.get("db").healthy() == 1, is_replaced);
+    }
+}
+
+#[test]
+fn lost_replica_without_a_replacement_keeps_its_traffic() {
+    let mut site = running(&with_folder("one", 1));
+    site.machine(node(0)).is_cut_off = true;
+    site.run(60, |site| {
+        let routes = site.machines[&node(1)].orders.routes.listeners.values().flatten();
+        assert_eq!(routes.flat_map(|route| &route.backends).count(), 1);
+    });
+    assert_eq!(site.get("db").replicas[0].health, Health::Lost);
 }
