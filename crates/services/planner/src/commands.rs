@@ -2,9 +2,9 @@
 
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_service_spec::host::Health;
-use fleet_service_spec::{REPLICA_PORTS_MAX, REPLICAS_MAX, Scaling, ServiceName, Spec};
+use fleet_service_spec::{Container, REPLICA_PORTS_MAX, REPLICAS_MAX, Scaling, ServiceName, Spec};
 
-use crate::{Outcome, Replica, Service, Stage, State};
+use crate::{Deployment, Outcome, Replica, Service, Stage, State};
 
 /// The circumstances of a command.
 #[derive(Clone, Debug, Default)]
@@ -235,6 +235,15 @@ impl State {
         })
     }
 
+    /// Whether somebody has rolled back from the settings of `version`, and nobody has deployed them since.
+    fn is_withdrawn(&self, service: &Service, version: u32) -> bool {
+        let spec = self.spec(service, version);
+        let is_moving = spec.container().is_some_and(Container::is_moving);
+        let has_it = |one: &Deployment| one.version == version || !is_moving && self.spec(service, one.version) == spec;
+        let later = service.history.iter().rev().filter(|one| one.outcome != Outcome::RolledBack);
+        later.take_while(|one| !has_it(one)).last().is_some_and(|next| next.cause == "rollback")
+    }
+
     fn target(&self, service: &Service, target: &str) -> Result<u32, Error> {
         let next_step = format!("Run `fleetctl service history {}`.", service.name);
         let missing = |message: String| refused(message).with_next_step(&next_step);
@@ -247,7 +256,12 @@ impl State {
             let is_other = |version: &u32| {
                 *version != service.current && (is_moving(&current) || self.spec(service, *version) != current)
             };
-            let previous = service.stable.into_iter().chain(completed()).find(is_other);
+            let previous = service
+                .stable
+                .into_iter()
+                .chain(completed())
+                .filter(is_other)
+                .find(|version| !self.is_withdrawn(service, *version));
             return previous
                 .ok_or_else(|| missing(format!("service {} has no earlier version that worked", service.name)));
         }

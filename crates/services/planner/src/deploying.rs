@@ -326,6 +326,14 @@ fn can_share(one: &Port, other: &Port) -> bool {
 
 /// Refuses a service that no node of the site may run. A lack of room may pass, so it is no reason.
 fn check_nodes(declared: &Declared, world: &World) -> Result<(), Error> {
+    if world.nodes.is_empty() {
+        return Err(Error::new(
+            ErrorKind::Unavailable,
+            format!("cannot deploy {}: no node is ready yet", declared.name),
+        )
+        .with_next_step("Try again."));
+    }
+
     let reserved = declared.spec.reservations;
     let refusal = |node: &crate::Node| {
         let capacity = node.report.as_ref().map(|report| report.capacity);

@@ -342,3 +342,20 @@ fn largest_service_fits_into_its_document() {
     while service.forget_detail() {}
     assert!(serde_json::to_vec(&service).unwrap().len() <= fleet_core::limits::DOCUMENT_BYTES_MAX);
 }
+
+#[test]
+fn second_rollback_skips_the_version_that_the_first_has_withdrawn() {
+    let mut site = running(&service("web", "one", 1));
+    for command in ["two", "three"] {
+        site.deploy(&[service("web", command, 1)]).unwrap();
+        site.run(20, |_| {});
+    }
+
+    let mut roll_back = |target: &str| {
+        let request = site.request();
+        site.state.roll_back(&name("web"), target, &request).ok()?;
+        site.run(20, |_| {});
+        Some(site.get("web").current)
+    };
+    assert_eq!([roll_back(""), roll_back(""), roll_back(""), roll_back("3")], [Some(2), Some(1), None, Some(3)]);
+}
