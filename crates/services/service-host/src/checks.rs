@@ -10,6 +10,8 @@ use crate::context::Context;
 
 /// An engine's proxy accepts every connection, and closes it within this time if nothing listens in the container.
 const PROXY_CLOSES_WITHIN: Duration = Duration::from_millis(50);
+/// The host name in a check of a service that has none.
+pub(crate) const LOCAL_HOST: &str = "localhost";
 /// Most bytes of a response that are read.
 const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 
@@ -29,7 +31,12 @@ impl Trial {
                 Self::Nothing => Ok(()),
                 Self::Tcp { address, is_container } => tcp(address, *is_container).await,
                 Self::Http { address, host, path } => {
-                    http(address, host, path).await.map_err(|problem| format!("GET {path}: {problem}"))
+                    let mut result = http(address, host, path).await;
+                    // Other servers offer their health only to their own machine.
+                    if result.is_err() && host != LOCAL_HOST {
+                        result = http(address, LOCAL_HOST, path).await.or(result);
+                    }
+                    result.map_err(|problem| format!("GET {path}: {problem}"))
                 }
                 Self::Command(start) => context.run(start.clone()).await.map(drop),
             }

@@ -10,7 +10,7 @@ use fleet_effects::supervised::Start;
 use fleet_service_spec::host::{Addresses, Order};
 use fleet_service_spec::{Container, Probe, Program, ReplicaId, Source, TEMPLATES, address_variable};
 
-use crate::checks::Trial;
+use crate::checks::{LOCAL_HOST, Trial};
 use crate::context::Context;
 use crate::images::Image;
 use crate::storage::Volumes;
@@ -106,7 +106,7 @@ impl Launch<'_> {
     /// The host name in its checks with HTTP. Some servers accept only their own names.
     fn checked_host(&self) -> String {
         let hosts = self.order.spec.ports.first().into_iter().flat_map(|port| &port.hosts);
-        hosts.min_by_key(|host| host.starts_with('*')).map_or("localhost".to_owned(), |host| host.replace('*', "www"))
+        hosts.min_by_key(|host| host.starts_with('*')).map_or(LOCAL_HOST.to_owned(), |host| host.replace('*', "www"))
     }
 
     fn first_port(&self) -> Option<u16> {

@@ -15,7 +15,9 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// The check of `spec`: its own, else that `of_image`, else the default.
 pub(crate) fn check_of(spec: &Spec, of_image: Option<(Probe, CheckTimes)>) -> Check {
     let probe = if spec.ports.is_empty() { Probe::Running } else { Probe::Tcp };
-    match (&spec.check, of_image, spec.check_times) {
+    // A migration often has the image of a server, whose check it never passes.
+    let runs_once = spec.is_task || spec.restart.failures_max == Some(0);
+    match (&spec.check, of_image.filter(|_| !runs_once), spec.check_times) {
         (Some(own), ..) => own.clone(),
         (None, Some((probe, times)), own) => own.unwrap_or_default().or(times).of(probe),
         (None, None, Some(own)) => own.of(probe),
@@ -99,6 +101,15 @@ mod tests {
             results.into_iter().map(|result| letter(vitals.judge(result, Duration::from_secs(9)))).collect();
         assert_eq!(seen, "ssssshhuhhuu!");
         assert_eq!(Vitals::new(Check::default()).judge(false, Duration::from_secs(300)), Verdict::TimedOut);
+    }
+
+    #[test]
+    fn check_of_the_image_does_not_apply_to_a_task() {
+        let of_image = Probe::Command(vec!["curl".to_owned()]);
+        let probe = |is_task| {
+            check_of(&Spec { is_task, ..Spec::default() }, Some((of_image.clone(), CheckTimes::default()))).probe
+        };
+        assert_eq!([probe(false), probe(true)], [of_image, Probe::Running]);
     }
 
     #[test]
