@@ -275,7 +275,9 @@ impl Round<'_> {
         let allowed = missing.min(gaps.max(turns)).min(RECORDS_MAX.saturating_sub(self.service.replicas.len()));
         let taken: Vec<NodeId> = present.iter().map(|index| self.service.replicas[*index].node).collect();
         let search = (allowed > 0).then(|| Search::new(self.service, &spec, &nodes, self.state, self.world, usage))?;
-        let mut search = search.returning_to(self.vacancies(version, &spec), missing);
+        // An empty replica must not become the only one, which a smaller number would then keep.
+        let free = if nodes.is_empty() { 0 } else { missing };
+        let mut search = search.returning_to(self.vacancies(version, &spec), free);
         for number in 0..allowed {
             let must_be_empty = spec.placement.is_global && number < gaps;
             let found = search.take(|node| !must_be_empty || !taken.contains(&node));

@@ -3,7 +3,7 @@
 //! A place has the anonymous volumes of one replica. Its successor takes the place over, and so gets the data.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Mutex;
@@ -28,8 +28,8 @@ pub(crate) type Volumes = BTreeMap<String, String>;
 pub(crate) struct Memory {
     /// The engine of each volume, by its name there.
     pub(crate) engines: BTreeMap<String, String>,
-    /// The [service](Order::service_key) that has last used each named volume.
-    pub(crate) users: BTreeMap<String, String>,
+    /// The [services](Order::service_key) that have used each named volume.
+    pub(crate) users: BTreeMap<String, BTreeSet<String>>,
     /// The places, by the replica that had them last.
     pub(crate) places: BTreeMap<ReplicaId, Place>,
 }

@@ -66,8 +66,9 @@ pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<
 
     let memory = Memory::read(&context.directory)?;
     // The site does not know on which nodes a global service has had data.
-    let was_used =
-        |volume: &str| memory.users.get(&engine_name(order, volume)).is_some_and(|user| user == order.service_key());
+    let was_used = |volume: &str| {
+        memory.users.get(&engine_name(order, volume)).is_some_and(|users| users.contains(order.service_key()))
+    };
     let is_filled =
         |volume: &&str| order.storage.filled.contains(*volume) || order.spec.placement.is_global && was_used(volume);
     let filled: Vec<&str> = order.spec.volumes().filter(is_filled).collect();
@@ -90,7 +91,11 @@ async fn engine_with_data(
     let filled = filled.iter().map(|volume| engine_name(order, volume));
     let anonymous = memory.places_of(order).flat_map(|(_, place)| place.volumes.values().cloned());
     let remembered = filled.chain(anonymous).find_map(|name| memory.engines.get(&name));
-    if let Some(name) = remembered {
+    // A global service may get the volumes of one that was removed.
+    let of_global = order.spec.volumes().filter(|_| order.spec.placement.is_global);
+    let mut earlier = of_global.filter_map(|volume| memory.engines.get(&engine_name(order, volume)));
+    let installed = context.supervisor.engines();
+    if let Some(name) = remembered.or_else(|| earlier.find(|name| installed.contains(&name.as_str()))) {
         let engine = context.with_engine(name);
         engine
             .engine(&["version"])
@@ -158,7 +163,9 @@ pub(crate) async fn provide(
     }
     let engine = context.engine_name().await?;
     Memory::change(&context.directory, |memory| {
-        memory.users.extend(named.iter().map(|name| (name.clone(), order.service_key().to_owned())));
+        for name in &named {
+            memory.users.entry(name.clone()).or_default().insert(order.service_key().to_owned());
+        }
         memory.engines.extend(named.into_iter().chain(used.values().cloned()).map(|name| (name, engine.clone())));
         if !place.volumes.is_empty() {
             memory.places.insert(replica, place);

@@ -199,3 +199,13 @@ fn lost_replica_without_a_replacement_keeps_its_traffic() {
     });
     assert_eq!(site.get("db").replicas[0].health, Health::Lost);
 }
+
+#[test]
+fn scaling_does_not_replace_the_only_replica_with_data() {
+    let mut site = running(&with_folder("one", 1));
+    site.machine(node(0)).is_cut_off = true;
+    for replicas in [1, 2, 1] {
+        site.deploy(&[with_folder("one", replicas)]).unwrap();
+        run_at(&mut site, &[node(0)]);
+    }
+}
