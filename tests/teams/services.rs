@@ -43,7 +43,9 @@ async fn policies_and_queues_apply_to_services() {
     teams.admin.must(&words("policy set * --capability shell --deny")).await;
     teams.admin.must(&words("policy set alpha --capability shell --allow")).await;
     assert!(deploy(&teams.beta, "beta", port, json!({})).await.unwrap_err().contains("denies `shell`"));
-    for line in ["service restart web", "service scale web=2"] {
+    let policies = teams.cluster.root().join("policies.yaml");
+    std::fs::write(&policies, "web: {min: 2, max: 2, cpu: 70}").unwrap();
+    for line in ["service restart web", "service scale web=2", &format!("service autoscale {}", policies.display())] {
         refused(&teams.beta, line, "denies `shell`").await;
     }
     teams.beta.must(&words("service scale web=0")).await;
@@ -64,7 +66,8 @@ async fn team_cannot_take_the_requests_of_another() {
     }
 
     // A name that an administrator has given stays through updates, but a rollback does not bring it back.
-    deploy(&teams.admin, "beta", port, named("pay.alpha.test")).await.unwrap();
+    deploy(&teams.admin, "beta", port, named("*.pay.alpha.test")).await.unwrap();
+    deploy(&teams.beta, "beta", port, named("eu.pay.alpha.test")).await.unwrap();
     teams.beta.must(&words("service restart web")).await;
     deploy(&teams.beta, "beta", port, named("beta.test")).await.unwrap();
     refused(&teams.beta, "service rollback web", "outside your scope receives the requests").await;

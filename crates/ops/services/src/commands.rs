@@ -10,7 +10,7 @@ use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, ServiceName};
 use fleet_site_access::nodes;
 use fleet_trust::sender::Sender;
 
-use crate::permissions::check_hosts;
+use crate::permissions::Receivers;
 use crate::questions::{Live, Question};
 use crate::{Shared, stored, view};
 
@@ -127,16 +127,11 @@ impl Shared {
         let sizes = if has_reservations { self.sizes(&snapshot.state).await? } else { Vec::new() };
         let deploy = |state: &mut State, world: &World| {
             let (services, notices) = declare(&asked, state)?;
+            let receivers = Receivers::of(state, &asked.within);
             let mut checked = Vec::new();
             for service in services {
                 self.check(&service, &asked.within, &sender)?;
-                let known = state.services.get(&service.name).filter(|known| !known.is_removed);
-                check_hosts(
-                    state,
-                    &known.map(|known| state.current_spec(known)).unwrap_or_default(),
-                    &service.spec,
-                    &asked.within,
-                )?;
+                receivers.check(&service.spec)?;
                 let digest = stored::digest_of(&service)?;
                 checked.push((service, digest));
             }
@@ -194,7 +189,7 @@ impl Shared {
             let before = find(state, &asked.service, &asked.within)?;
             let name = before.name.clone();
             let count_before = before.count;
-            let spec_before = state.current_spec(before);
+            let receivers = Receivers::of(state, &asked.within);
             let (request, last_note) =
                 (request(&asked.request_id, &sender, world.now, false)?, last_note(state, &name));
             let (change, deployment) = match (asked.action.as_str(), asked.replicas) {
@@ -209,7 +204,7 @@ impl Shared {
             let service = state.find(name.as_str())?;
             if change == "update" || service.count > count_before {
                 self.check_start(&name, &state.current_spec(service))?;
-                check_hosts(state, &spec_before, &state.current_spec(service), &asked.within)?;
+                receivers.check(&state.current_spec(service))?;
             }
             let details = match change {
                 "scale" => vec![format!("replicas: {}", service.count)],
@@ -245,7 +240,11 @@ impl Shared {
             let (request, mut names) = (request("", &sender, world.now, false)?, Vec::new());
             let all = policies.into_iter().map(|(name, scaling)| (name, Some(scaling)));
             for (wanted, scaling) in all.chain(asked.off.iter().map(|name| (name.clone(), None))) {
-                let name = find(state, &wanted, &asked.within)?.name.clone();
+                let service = find(state, &wanted, &asked.within)?;
+                let name = service.name.clone();
+                if scaling.as_ref().is_some_and(|scaling| scaling.max > service.count) {
+                    self.check_start(&name, &state.current_spec(service))?;
+                }
                 scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(&name, scaling, &asked.within))?;
                 state.set_policy(&name, scaling, &request)?;
                 names.push(name);

@@ -57,27 +57,45 @@ impl Shared {
     }
 }
 
-/// Whether `other` receives the requests for `host`, which may be a pattern, as long as nobody has that very name.
-fn receives(other: &Port, host: &str) -> bool {
-    other.hosts.is_empty()
-        || other.hosts.iter().filter_map(|pattern| pattern.strip_prefix('*')).any(|end| host.ends_with(end))
+/// The ports of a site's services, as one caller sees them.
+pub(crate) struct Receivers {
+    own: Vec<Port>,
+    /// Those outside its scope.
+    foreign: Vec<Port>,
 }
 
-/// Refuses a host name that `spec` has and `before` has not, if a service outside `within` receives its requests now.
-pub(crate) fn check_hosts(state: &State, before: &Spec, spec: &Spec, within: &[String]) -> Result<(), Error> {
-    let others = state.services.values().filter(|other| !other.is_removed && !reaches(within, &other.name));
-    let theirs: Vec<Port> = others.flat_map(|other| state.ports_in_use(other)).collect();
-    for port in &spec.ports {
-        let Some(number) = port.published else { continue };
-        let is_here = |other: &&Port| other.published == port.published;
-        let is_new = |host: &&String| !before.ports.iter().filter(is_here).any(|own| own.hosts.contains(host));
-        let is_taken = |host: &&String| theirs.iter().filter(is_here).any(|other| receives(other, host));
+/// How closely the best of `ports` matches `host` at the port `number`, in the order of the balancer. `host` may be a pattern.
+fn closeness(ports: &[Port], number: u16, host: &str) -> Option<usize> {
+    let of_name = |name: &String| match name.strip_prefix('*') {
+        _ if name == host => Some(usize::MAX),
+        end => end.filter(|end| host.ends_with(end)).map(str::len),
+    };
+    let of_port = |port: &Port| port.hosts.iter().filter_map(of_name).max().or(port.hosts.is_empty().then_some(0));
+    ports.iter().filter(|port| port.published == Some(number)).filter_map(of_port).max()
+}
 
-        if let Some(host) = port.hosts.iter().filter(is_new).find(is_taken) {
-            let message = format!("a service outside your scope receives the requests for {host} at port {number}");
-            return Err(Error::new(ErrorKind::PermissionDenied, message)
-                .with_next_step("Choose another name or port, or ask an administrator to deploy this name."));
-        }
+impl Receivers {
+    /// Those in `state`, for a caller that reaches only the namespaces `within`.
+    pub(crate) fn of(state: &State, within: &[String]) -> Self {
+        let ports = |is_own: bool| {
+            let services =
+                state.services.values().filter(|one| !one.is_removed && reaches(within, &one.name) == is_own);
+            services.flat_map(|service| state.ports_in_use(service)).collect()
+        };
+        Self { own: ports(true), foreign: ports(false) }
     }
-    Ok(())
+
+    /// Refuses a host name of `spec` whose requests a service outside the scope receives.
+    pub(crate) fn check(&self, spec: &Spec) -> Result<(), Error> {
+        for port in &spec.ports {
+            let Some(number) = port.published else { continue };
+            let is_taken = |host: &&String| closeness(&self.foreign, number, host) > closeness(&self.own, number, host);
+            if let Some(host) = port.hosts.iter().find(is_taken) {
+                let message = format!("a service outside your scope receives the requests for {host} at port {number}");
+                return Err(Error::new(ErrorKind::PermissionDenied, message)
+                    .with_next_step("Choose another name or port, or ask an administrator to deploy this name."));
+            }
+        }
+        Ok(())
+    }
 }
