@@ -256,12 +256,8 @@ impl State {
             let is_other = |version: &u32| {
                 *version != service.current && (is_moving(&current) || self.spec(service, *version) != current)
             };
-            let previous = service
-                .stable
-                .into_iter()
-                .chain(completed())
-                .filter(is_other)
-                .find(|version| !self.is_withdrawn(service, *version));
+            let earlier = completed().filter(|version| !self.is_withdrawn(service, *version));
+            let previous = service.stable.into_iter().chain(earlier).find(is_other);
             return previous
                 .ok_or_else(|| missing(format!("service {} has no earlier version that worked", service.name)));
         }

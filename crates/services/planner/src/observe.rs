@@ -8,12 +8,13 @@ use fleet_service_spec::{Protocol, ServiceName, Spec};
 use crate::contacts::LEASE;
 use crate::{DRAIN_MAX, Phase, Replica, Service, State, World};
 
-/// The default drain of a replica that stops first, and whose traffic is balanced by connection.
+/// The default drain of the only replica of a service that stops first, and whose traffic is balanced by connection.
 const DRAIN_BEFORE_GAP: Duration = Duration::from_secs(2);
 
 /// Updates the replicas of `service`.
 pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
     let mut notes = Vec::new();
+    let is_unavailable = service.healthy() == 0;
     for mut replica in std::mem::take(&mut service.replicas) {
         let spec = state.spec(service, replica.version);
         let health = replica.health;
@@ -24,7 +25,9 @@ pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
         if replica.is_active() && replica.health != Health::Exited && !world.nodes.contains_key(&replica.node) {
             replica.enter(Phase::Stop, state.ledger.revision, world.now);
         }
-        if replica.phase == Phase::Drain && is_drained(&replica, drain_time(service, &spec), world) {
+        if replica.phase == Phase::Drain
+            && is_drained(&replica, drain_time(service, &spec, is_unavailable, state), world)
+        {
             replica.enter(Phase::Stop, state.ledger.revision, world.now);
         }
         if replica.phase != Phase::Stop || !has_ended(&replica, &spec, world) {
@@ -71,10 +74,12 @@ fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, worl
 }
 
 /// The longest drain of a replica of `service` with `spec`.
-fn drain_time(service: &Service, spec: &Spec) -> Duration {
+fn drain_time(service: &Service, spec: &Spec, is_unavailable: bool, state: &State) -> Duration {
     // An idle connection of a pool looks like a busy one, and new connections fail until the successor has started.
-    let is_hurried = service.stops_first(spec) && spec.ports.iter().all(|port| port.protocol != Protocol::Http);
-    spec.update.drain_ms.map_or(if is_hurried { DRAIN_BEFORE_GAP } else { DRAIN_MAX }, Duration::from_millis)
+    let is_tcp = spec.ports.iter().all(|port| port.protocol != Protocol::Http);
+    let default = if is_unavailable && is_tcp && service.stops_first(spec) { DRAIN_BEFORE_GAP } else { DRAIN_MAX };
+    let declared = state.current_spec(service).update.drain_ms.or(spec.update.drain_ms);
+    declared.map_or(default, Duration::from_millis)
 }
 
 /// Whether no balancer can have a request for `replica` any more, or its time is over.
