@@ -214,6 +214,14 @@ async fn name_means_the_first_version_for_a_repeat_and_never_a_deleted_one() {
     cluster.start_node(away);
     assert_eq!(answer(&[]).await, 1);
 
+    deploy(&client, "3.0.0", 3).await.expect("it is deployed");
+    assert_eq!(answer(&[]).await, 3);
+    cluster.nodes[away].kill();
+    delete(&client, "3.0.0").await;
+    cluster.start_node(away);
+    let created = operator.json(&words("schedule create yearly shop/count --cron @yearly")).await;
+    assert_eq!(created["schedule"]["workflow"], "shop/count:1.0.0");
+
     delete(&client, "1.0.0").await;
     assert_eq!(answer(&["--idempotency-key", "first"]).await, 1);
     assert_eq!(operator.run(&words("submit shop/count")).await.code, Some(3));

@@ -173,10 +173,10 @@ pub(crate) async fn deployed_file(session: &Session, name: &str) -> Result<Vec<u
 pub(crate) async fn source_of(session: &Session, given: Option<&str>, site: Option<&str>) -> Result<Source, Error> {
     let Some(given) = given else { return Ok(Source::default()) };
     let source = file_or_name(session, given).await?;
-    match source.name().filter(|_| site.is_some()) {
-        Some(name) => Ok(Source { bytes: Some(deployed_file(session, name).await?), ..Source::default() }),
-        None => Ok(source),
-    }
+    let Some(name) = source.name() else { return Ok(source) };
+    // This also waits for a node that restarts, which not every operation does.
+    let file = deployed_file(session, name).await?;
+    Ok(if site.is_some() { Source { bytes: Some(file), ..Source::default() } } else { source })
 }
 
 impl Start {
