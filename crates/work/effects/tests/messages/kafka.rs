@@ -43,7 +43,11 @@ async fn kafka_redelivers_only_unacknowledged_messages() {
     channel.send(&second, json!("too large".repeat(85_000))).await;
     channel.send(&second, json!({"n": 4})).await;
     let third = robot(&["127.0.0.1"]);
-    assert_eq!(channel.receive(&third, 9, None).await, [json!({"n": 4})]);
+    let mut later = Vec::new();
+    while later.len() < 2 {
+        later.extend(channel.receive(&third, 9, None).await);
+    }
+    assert_eq!(later, [json!(null), json!({"n": 4})], "a message that is too large arrives without its payload");
     assert!(channel.acknowledge(&third, true).await);
     // The subscription has ended, so the next message is not received.
     channel.send(&third, json!({"n": 5})).await;
