@@ -128,6 +128,8 @@ struct Serving {
     routes: Routes,
     /// Why the addresses of services in containers are not on this machine.
     network_problem: Option<String>,
+    /// Why the record of the volumes does not match the orders.
+    storage_problem: Option<String>,
     changed: Arc<Notify>,
     replies: watch::Sender<Reply>,
     /// The first processes of the replicas, and their latest samples.
@@ -157,6 +159,7 @@ impl Serving {
             logs: BTreeMap::new(),
             routes: Routes::default(),
             network_problem: None,
+            storage_problem: None,
             changed,
             replies,
             roots,
@@ -180,10 +183,14 @@ impl Serving {
         if has_containers(&orders) && !has_containers(&self.orders) {
             self.network_problem = self.add_network().await.err();
         }
-        // After a failure, a successor may take no place, and says so.
-        let _ = Memory::change(&self.context.directory, |memory| memory.follow(&orders));
         self.is_untidy |= orders.kept_images != self.orders.kept_images;
         self.orders = orders;
+        self.note_left_places();
+    }
+
+    /// Records which anonymous volumes are free. Without that record, a successor would begin with empty ones.
+    fn note_left_places(&mut self) {
+        self.storage_problem = Memory::change(&self.context.directory, |memory| memory.follow(&self.orders)).err();
     }
 
     /// Makes the addresses of services in containers local addresses of this machine.
@@ -264,6 +271,9 @@ impl Serving {
             // The leader has forgotten a replica on a node that was lost, but that replica may still have the volume.
             order.may_start &=
                 !((order.storage.stops_first || order.spec.stops_first()) && leaving.contains(&order.service));
+            if order.storage.stops_first && order.spec.container().is_some() {
+                order.obstacle = order.obstacle.or_else(|| self.storage_problem.clone());
+            }
             let names = Arc::new(self.orders.names.get(order.service.namespace()).cloned().unwrap_or_default());
             running.duty.send_if_modified(|duty| replace(duty, Some((order, names))));
         }
@@ -301,6 +311,9 @@ impl Serving {
 
     /// Retries the addresses that were taken, and removes what no service needs any more.
     fn tick(&mut self, is_due: bool) {
+        if self.storage_problem.is_some() && !self.is_stopping {
+            self.note_left_places();
+        }
         if !self.balancer.state().unbound.is_empty() {
             self.balancer.set(&self.routes);
         }
