@@ -5,7 +5,12 @@ use std::sync::Arc;
 use fleet_schedule::{Recurrence, quartz_note};
 use fleet_workflow::dsl::schedule::Schedule;
 use fleet_workflow::machine::{CompiledWorkflow, on_big_stack};
-use fleet_workflow::{Problem, Severity, Workflow, source};
+use fleet_workflow::source::{self, Position};
+use fleet_workflow::{Problem, Severity, Workflow};
+
+use crate::finding;
+
+const START: Position = Position { line: 1, column: 1 };
 
 /// The problems of `file`, which include those of its cron expression and those that only the compiler finds.
 pub fn problems(file: &[u8]) -> Vec<Problem> {
@@ -18,26 +23,21 @@ pub fn problems(file: &[u8]) -> Vec<Problem> {
     }
 }
 
-/// Why `workflow` does not compile. The tasks of a converted workflow are not in `file`, so their problems are at its start.
+/// Why `workflow` does not compile.
 fn compile_problems(file: &[u8], workflow: Workflow) -> Vec<Problem> {
     // The compiler would only repeat the warnings about these features.
     if !fleet_workflow::unsupported(&workflow).is_empty() {
         return Vec::new();
     }
 
-    let start = source::Position { line: 1, column: 1 };
     let errors = match on_big_stack(|| CompiledWorkflow::compile(Arc::new(workflow)).err()) {
         Ok(None) => return Vec::new(),
         Ok(Some(errors)) => errors,
-        Err(error) => return vec![crate::finding::error("", start, format!("cannot start the compiler: {error}"))],
+        Err(error) => return vec![finding::error("", START, format!("cannot start the compiler: {error}"))],
     };
 
-    let tree = source::parse(file).ok();
-    let problems = errors.iter().map(|error| {
-        let node = tree.as_ref().and_then(|tree| tree.root.at(&error.pointer));
-        crate::finding::error(&error.pointer, node.map_or(start, |node| node.position), &error.message)
-    });
-    problems.collect()
+    let position_of = position_lookup(file);
+    errors.iter().map(|error| finding::error(&error.pointer, position_of(&error.pointer), &error.message)).collect()
 }
 
 /// The problem of the `schedule` in `file`, which has the valid `workflow`.
@@ -48,15 +48,15 @@ pub fn schedule_problem(file: &[u8], workflow: &Workflow) -> Option<Problem> {
         Ok(_) => (Severity::Warning, quartz_note(expression)?),
         Err(error) => (Severity::Error, error.to_string()),
     };
-    let tree = source::parse(file).ok()?;
-    let position = tree.root.get("schedule")?.get("cron")?.position;
-    Some(Problem {
-        pointer: "/schedule/cron".to_owned(),
-        line: position.line,
-        column: position.column,
-        message,
-        severity,
-    })
+    let pointer = "/schedule/cron";
+    let position_of = position_lookup(file);
+    Some(Problem { severity, ..finding::error(pointer, position_of(pointer), message) })
+}
+
+/// Finds pointers in `file`. The parts of a converted workflow are not in it, so they get its start.
+fn position_lookup(file: &[u8]) -> impl Fn(&str) -> Position {
+    let tree = source::parse(file).ok();
+    move |pointer| tree.as_ref().and_then(|tree| tree.root.at(pointer)).map_or(START, |node| node.position)
 }
 
 #[cfg(test)]
@@ -83,6 +83,17 @@ mod tests {
         let problem = found("0 25 * * *").expect("an hour has a limit");
         assert_eq!((problem.line, problem.column, problem.pointer.as_str()), (4, 9, "/schedule/cron"));
         assert!(problem.message.contains("`25` in the hour field"), "{}", problem.message);
+    }
+
+    #[test]
+    fn schedule_outside_the_file_keeps_its_problem() {
+        let converted = "document: {dsl: 1.0.3, namespace: a, name: b, version: 1.0.0}\ndo: [{s: {set: {x: 1}}}]\n\
+                         schedule: {cron: '0 25 * * *'}";
+        let workflow = crate::parse(converted.as_bytes()).unwrap().workflow;
+        for original in ["nodes: {}", "{"] {
+            let problem = schedule_problem(original.as_bytes(), &workflow).expect("an hour has a limit");
+            assert_eq!((problem.severity, problem.line, problem.column), (Severity::Error, 1, 1));
+        }
     }
 
     #[test]
