@@ -28,8 +28,13 @@ class Processes(Case):
 
     def test_cmd_gets_each_argument_unchanged(self):
         self.save(PRINT_ARGUMENTS, "print.py")
-        arguments = ["a b", "a=b, c; d", "C:\\Program Files (x86)", "C:\\in\\", "Größe 5 €"]
+        arguments = ["a b", "a=b, c; d", "C:\\Program Files (x86)", "C:\\in\\.", "Größe 5 €"]
         self.assertEqual(json.loads(self.result(shell("cmd", "python print.py %*", arguments=arguments))), arguments)
+
+    def test_batch_file_never_gets_a_doubled_backslash(self):
+        self.save("@echo %~1\r\n", "show.bat")
+        self.assertIn("final backslash", self.refusal(shell("cmd", "call show %1", arguments=["C:\\in\\"])))
+        self.assertEqual(self.result(shell("cmd", "call show %IN%", environment={"IN": "C:\\in\\"})), "C:\\in\\\n")
 
     def test_data_never_becomes_a_command_of_cmd(self):
         self.save("@echo %~1\r\n", "show.bat")

@@ -135,6 +135,12 @@ fn check_for_cmd(command: &str, arguments: &[String], variables: &[(String, Stri
         };
         check_value(value, uses.iter().filter(is_own), &format!("argument {number}"))?;
 
+        // The standard library doubles it. A program halves it again, but any word may name a batch file, which does not.
+        if value.ends_with('\\') {
+            let problem = "a final backslash, which `cmd` would get twice: remove it, add a dot, or use `environment`";
+            return Err(wrong("unsafe for cmd", format!("argument {number} has {problem}")));
+        }
+
         // The standard library does not quote an argument because of a space outside of ASCII.
         if value.contains(is_separator) && !value.contains(|sign: char| sign.is_ascii() && is_separator(sign)) {
             let problem = "a special space, at which `cmd` would split it: pass it in `environment`";
@@ -171,8 +177,6 @@ fn check_value<'a>(
         "a character such as `&`, `%` or `\"`, which `cmd` could read as a command: use `stdin`, a script or an `.exe`"
     } else if value.contains(is_separator) && uses.clone().any(|found| !found.is_one_word) {
         "several words, but the command uses it without quotes: write %1, \"%~1\" or \"%NAME%\""
-    } else if value.ends_with('\\') && uses.clone().any(|found| found.doubles_backslash) {
-        "a final backslash, which the command would get twice: remove the backslash, or use `environment`"
     } else if value.ends_with('\\') && uses.any(|found| found.precedes_quote) {
         "a final backslash, which would hide the quote after it from a program: remove the backslash"
     } else {
@@ -191,8 +195,6 @@ struct Use<'a> {
     is_one_word: bool,
     /// Whether a program gets a quote directly after the value.
     precedes_quote: bool,
-    /// Whether a final backslash may stay doubled. Only a program that reads the quoted argument halves it again.
-    doubles_backslash: bool,
 }
 
 fn uses(command: &str) -> Vec<Use<'_>> {
@@ -205,23 +207,16 @@ fn uses(command: &str) -> Vec<Use<'_>> {
             let is_in_quotes = line[..at].replace("^\"", "").matches('"').count() % 2 == 1;
             let rest = &line[at + 1..];
 
-            // An argument has its own quotes, unless `~` removes them. Its final backslashes are doubled.
+            // An argument has its own quotes, unless `~` removes them.
             let has_own_quotes = !rest.starts_with('~');
             let bare = if has_own_quotes { rest } else { rest.trim_start_matches(|sign: char| !sign.is_ascii_digit()) };
             if bare.starts_with(|first: char| first == '*' || first.is_ascii_digit()) {
                 let is_one_word = is_only("echo ") || has_own_quotes != is_in_quotes;
-                let doubles_backslash = !has_own_quotes || start.starts_with("echo ");
-                found.push(Use {
-                    name: &bare[..1],
-                    is_argument: true,
-                    is_one_word,
-                    precedes_quote: false,
-                    doubles_backslash,
-                });
+                found.push(Use { name: &bare[..1], is_argument: true, is_one_word, precedes_quote: false });
             } else if let Some((name, after)) = rest.split_once(['%', ':']) {
                 let is_one_word = is_only("echo ") || is_in_quotes;
                 let precedes_quote = after.starts_with('"') && !is_only("echo ") && !is_only("cd ");
-                found.push(Use { name, is_argument: false, is_one_word, precedes_quote, doubles_backslash: false });
+                found.push(Use { name, is_argument: false, is_one_word, precedes_quote });
             }
         }
     }
@@ -291,7 +286,11 @@ mod tests {
 
     #[test]
     fn final_backslash_is_never_doubled() {
-        let commands = ["echo %~1", "echo %1", r#"set "folder=%~1""#, "tool %1", "echo %NAME%"];
-        assert_eq!(commands.map(|command| is_accepted(command, r"C:\dir\")), [false, false, false, true, true]);
+        for command in ["echo %~1", "echo %1", "call other.bat %1", "other %*"] {
+            assert!(!is_accepted(command, r"C:\dir\"), "{command}");
+            assert!(is_accepted(command, r"C:\dir\."), "{command}");
+        }
+        assert!(is_accepted("echo %NAME%", r"C:\dir\"));
+        assert!(check_batch_file(Path::new("server.cmd"), &[r"C:\dir\".to_owned()], &[]).is_err());
     }
 }
