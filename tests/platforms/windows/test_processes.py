@@ -1,9 +1,8 @@
 """The processes of tasks, with `fleetctl run`. Python judges which arguments arrive."""
 
 import json
-import unittest
 
-from support import HAS_WINE, Case, holder, native, run, script, shell, until, windows
+from support import Case, holder, native, run, script, shell, until, windows
 
 PRINT_ARGUMENTS = "import json, sys; print(json.dumps(sys.argv[1:]))"
 HOSTILE = [
@@ -55,8 +54,15 @@ class Processes(Case):
     def test_cmd_continues_after_a_failed_program(self):
         self.assertEqual(self.result(shell("cmd", 'python -c "raise SystemExit(3)"\npython -c "print(1)"')), "1\n")
 
-    @unittest.skipIf(HAS_WINE, "the cmd of Wine does not read a batch file as UTF-8")
     def test_command_for_cmd_keeps_its_characters(self):
+        self.save(PRINT_ARGUMENTS, "print.py")
+        command = 'md Größe€日本\nchcp 850 >nul\nfor %%i in (é) do python print.py "5 € 😀" %1ä%WORD%ö %%iü'
+        printed = self.result(shell("cmd", command, arguments=["a"], environment={"WORD": "b"}))
+        self.assertEqual(json.loads(printed), ["5 € 😀", "aäbö", "éü"])
+        self.assertTrue((self.folder / "Größe€日本").is_dir())
+        self.assertIn("not ASCII", self.refusal(shell("cmd", "echo %Größe%")))
+
+    def test_echo_keeps_its_characters(self):
         self.assertEqual(self.result(shell("cmd", "echo Größe 5 € 日本")), "Größe 5 € 日本\n")
 
     def test_command_for_sh_is_refused(self):

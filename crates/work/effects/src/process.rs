@@ -4,6 +4,7 @@
 //! `file` URI may name almost any file that the user of jobs can read: the script runs as that user and could read the file
 //! itself.
 
+mod batch_file;
 mod captured;
 mod code_process;
 mod container;

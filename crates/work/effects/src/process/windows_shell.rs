@@ -11,6 +11,7 @@ use fleet_tool_api::reserved;
 use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::platform::WindowsShell;
 
+use super::batch_file;
 use super::plan::wrong;
 use crate::BrowserDefaults;
 use crate::guard::protocol::{Script, ScriptStart};
@@ -76,9 +77,7 @@ pub(super) fn script(
     match shell {
         WindowsShell::Cmd => {
             check_for_cmd(command, arguments, variables)?;
-            // With other line ends, `cmd` misses labels.
-            let lines: String = command.lines().flat_map(|line| [line, "\r\n"]).collect();
-            let code = format!("@echo off\r\n{lines}");
+            let code = batch_file::content(command, variables)?;
             Ok(("cmd", Script { suffix: ".cmd".to_owned(), code, start: ScriptStart::AsProgram }))
         }
         WindowsShell::PowerShell => {
