@@ -55,6 +55,11 @@ class Files(Case):
         for path, reason in [("r 10:30.txt", "colon"), ("%TEMP%\\a.txt", "not expanded"), ("con.txt", "devices")]:
             self.assertIn(reason, self.refusal(tool("files.write", path=path, content="1")))
 
+    def test_variable_within_a_name_is_refused(self):
+        self.assertIn("not expanded", self.refusal(tool("files.write", path="report_%DATE%.txt", content="1")))
+        self.save("text", "10%off%.txt")
+        self.result(tool("files.move", **{"from": "10%off%.txt", "to": "caf%C3%A9.txt"}))
+
     def test_rewritten_file_keeps_its_access_list(self):
         file = self.save("old", "private.txt")
         if HAS_WINE:

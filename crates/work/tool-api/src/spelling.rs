@@ -16,7 +16,7 @@ pub fn check(path: &Path, folder: &Path) -> io::Result<()> {
         // Windows would look for a path such as `/mnt/share` on the current drive.
         Some("on Windows, this path needs a drive; add one, or set `platform: linux` in `metadata.fleet`")
     } else if cfg!(windows) {
-        mistake_on_windows(&text)
+        mistake_on_windows(&text).or_else(|| unexpanded_variable(path, folder))
     } else {
         mistake_on_linux(&text, folder)
     };
@@ -48,13 +48,36 @@ fn mistake_in_name(name: &str) -> Option<&'static str> {
         Some("on Windows, a colon in a name selects a hidden stream of another file; use a name without a colon")
     } else if name.ends_with([' ', '.']) {
         Some("Windows ignores a final space or dot in a name; remove it")
-    } else if name.len() > 2 && name.starts_with('%') && name.ends_with('%') {
-        Some("variables such as `%TEMP%` are not expanded in a path; give the folder itself")
     } else if is_device(name) {
         Some("Windows reserves names such as `NUL`, `CON` and `COM1` for devices, with any extension; use another name")
     } else {
         None
     }
+}
+
+/// An existing entry whose name looks like a variable stays usable.
+fn unexpanded_variable(path: &Path, folder: &Path) -> Option<&'static str> {
+    let is_verbatim = path.to_string_lossy().starts_with(r"\\?\");
+    let is_mistake = |entry: &Path| {
+        let name = entry.file_name().unwrap_or(entry.as_os_str());
+        has_variable(&name.to_string_lossy()) && folder.join(entry).symlink_metadata().is_err()
+    };
+    (!is_verbatim && path.ancestors().any(is_mistake)).then_some(
+        "variables such as `%TEMP%` or `%DATE%` are not expanded in a path; give the value, or use an expression",
+    )
+}
+
+/// Whether `name` has a `%NAME%`, other than the escapes of a URL in `caf%C3%A9`.
+fn has_variable(name: &str) -> bool {
+    let after_percents: Vec<&str> = name.split('%').skip(1).collect();
+    let is_escape =
+        |text: &&str| text.bytes().take_while(u8::is_ascii_hexdigit).count() >= 2 && !text.eq_ignore_ascii_case("date");
+    let is_variable = |text: &&str| {
+        text.starts_with(|first: char| first.is_alphabetic() || first == '_')
+            && text.contains(char::is_alphabetic)
+            && text.chars().all(|sign| sign.is_alphanumeric() || "_-()".contains(sign))
+    };
+    !after_percents.iter().all(is_escape) && after_percents.iter().rev().skip(1).any(is_variable)
 }
 
 fn is_device(name: &str) -> bool {
@@ -85,20 +108,33 @@ mod tests {
     }
 
     #[test]
+    fn variable_is_refused_unless_the_entry_exists() {
+        let folder = tempfile::tempdir().expect("a directory");
+        let is_refused = |path: &str| unexpanded_variable(Path::new(path), folder.path()).is_some();
+        for path in ["%TEMP%/a.txt", "report_%DATE%.txt", "%date%01", "%CD%", "5% %ProgramFiles(x86)%"] {
+            assert!(is_refused(path), "{path}");
+            std::fs::create_dir_all(folder.path().join(path)).expect("it is created");
+            assert!(!is_refused(path), "{path}");
+        }
+        for path in ["a%20b%20c", "Gr%C3%B6%C3%9Fe", "5% or 7%", "5%_7%", "5%off", "%TEMP%/new.txt"] {
+            assert!(!is_refused(path), "{path}");
+        }
+    }
+
+    #[test]
     fn names_that_windows_misreads_are_refused() {
         for (path, expected) in [
             ("Case 12: x.txt", "colon"),
             (r"C:\in\r 10:30.xlsx", "colon"),
             ("dot.", "final space or dot"),
             ("space /a.txt", "final space or dot"),
-            (r"%TEMP%\a.txt", "not expanded"),
             ("NUL", "devices"),
             ("in/con.txt", "devices"),
             (r"\\.\COM1", "devices"),
         ] {
             assert!(mistake_on_windows(path).is_some_and(|reason| reason.contains(expected)), "{path}");
         }
-        for path in [".", r"..\a", "C:/a/", r"\\?\C:\dot.", r"\\server.\c$\a", "a%20b%20c", "contract.txt", "COM10"] {
+        for path in [".", r"..\a", "C:/a/", r"\\?\C:\dot.", r"\\server.\c$\a", "contract.txt", "COM10"] {
             assert_eq!(mistake_on_windows(path), None, "{path}");
         }
     }
