@@ -69,6 +69,15 @@ class Scenarios:
     def test_library_is_installed(self):
         self.assertEqual(self.json_of(self.run_program(self.with_library())), 19)
 
+    def test_code_with_a_library_waits_until_it_names_windows(self):
+        self.start_node()
+        files = self.with_library()
+        job = self.json_of(self.submit(files))["jobId"]
+        until("the job names its reason", lambda: "libraries may need" in self.node.control("job", "get", job).stdout)
+
+        files[self.main] = files[self.main].replace(*self.for_windows)
+        self.assertEqual(self.json_of(self.submit(files, "--wait")), 19)
+
     def test_names_that_windows_would_change_are_refused(self):
         for names, cause in [
             (["a.txt", "A.txt"], "are the same name on Windows"),
@@ -127,6 +136,7 @@ class Python(Scenarios, Case):
     interpreter = "python"
     main = "main.py"
     module = "shop/order.py"
+    for_windows = ('"test/it"', '"test/it", version="2.0.0", settings={"platform": "windows"}')
     header = 'from fleet_workflows import workflow\n@workflow("test/it")\n'
     shop = {
         main: "from shop import Order\n"
@@ -221,6 +231,7 @@ class TypeScript(Scenarios, Case):
     interpreter = "node"
     main = "main.ts"
     module = "shop/order.ts"
+    for_windows = ("'1.0.0'", "{ version: '2.0.0', settings: { platform: 'windows' } }")
     header = "import { workflow } from 'fleet-workflows';\nworkflow('test/it', '1.0.0', async (job, input: any) => "
     shop = {
         main: "import { book } from './shop/order.ts';\n"

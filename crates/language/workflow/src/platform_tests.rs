@@ -59,6 +59,24 @@ fn code_that_uses_the_shell_stays_on_linux() {
 }
 
 #[test]
+fn code_with_libraries_stays_on_linux() {
+    for (language, file, text, is_free) in [
+        ("python", "main", "# /// script\n# dependencies = [\n#   'invoke',\n# ]\n# ///", false),
+        ("python", "main", "# /// script\n# [tool.fleet]\n# lock = 'locked.txt'\n# ///", false),
+        ("python", "main", "# /// script\n# dependencies = []\n# ///\ndependencies = [1]", true),
+        ("python", "main", "# /// script\n# dependencies = ['fleet-workflows']\n# ///", true),
+        ("typescript", "package-lock.json", "{}", false),
+        ("typescript", "package.json", "{}", true),
+    ] {
+        let mut with = serde_json::json!({"language": language, "main": "main", "files": {"main": ""}});
+        with["files"][file] = text.into();
+        let task = format!("{{call: code, with: {with}}}");
+        assert_eq!(is_free_of_sh(&needs(&workflow("", &[task.as_str()]))), is_free, "{task}");
+        assert!(is_free_of_sh(&needs(&workflow("platform: windows", &[task.as_str()]))), "{task}");
+    }
+}
+
+#[test]
 fn earlier_releases_get_no_job_with_a_platform() {
     let versions = [workflow("", &[CMD]), workflow("platform: linux", &[SH])].map(|workflow| workflow.interpreter);
     assert_eq!(versions, [10, 10]);

@@ -135,7 +135,10 @@ impl fmt::Display for UnplacedReason {
                     write!(f, "no node has the tool server `{name}`; add it to `robot.tools` {IN_SETTINGS}")
                 }
                 Some(("platform", name)) => write!(f, "no node has the platform `{name}`; add such a node"),
-                Some(("program", "sh")) => f.write_str("no node runs on Linux, which the commands for `sh` need"),
+                Some(("program", "sh")) => f.write_str(
+                    "no node runs on Linux, and the job's commands, code or libraries may need `sh`; if they work on \
+                     Windows, set `platform: windows` in `metadata.fleet`, or in the `settings` of code",
+                ),
                 Some(("program", name)) => write!(f, "no node has `{name}` in its PATH; install it on a node"),
                 Some((key, value)) => {
                     write!(f, "no node may run a {key} in {value}; add `{value}` to `robot.allow.{key}` {IN_SETTINGS}")
