@@ -80,6 +80,22 @@ class Commands(CasareCase):
         for error in errors:
             self.assertIn("could read a value", error)
 
+    def test_computed_program_is_checked(self):
+        (self.folder / "tool.bat").write_text("@echo ran> ran.txt")
+        refused = {
+            "found": "& (Get-Item tool.*).FullName '{{text}}'; 'after'",
+            "alias": "Set-Alias other (Get-Item tool.*).FullName; other '{{text}}'",
+            "started": "start -Wait (Get-Item tool.*).FullName '{{text}}'",
+        }
+        safe = "start -Wait python -Args '-V'; & ('pyt' + 'hon') -c 'import sys; print(sys.argv[1])' '{{text}}'"
+        nodes = [(key, "RunPowerShell", {"script": script}) for key, script in {**refused, "safe": safe}.items()]
+        ports = keep("safe.stdout", "found.success", *(f"{key}.stderr" for key in refused))
+        printed, has_succeeded, *errors = self.outcome(casare(*nodes, ports, text="a&ver"))
+        self.assertEqual((printed, has_succeeded), ("a&ver\n", False))
+        for error in errors:
+            self.assertIn("could read a value", error)
+        self.assertFalse((self.folder / "ran.txt").exists())
+
     def test_last_statement_of_powershell_decides(self):
         file = casare(
             ("early", "RunPowerShell", {"script": "Get-Item absent.txt; 'after' # comment"}),
