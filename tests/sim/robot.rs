@@ -259,7 +259,17 @@ impl Robot {
             }
             None => {
                 let (stdout_tail, stderr_tail, session, files) = Default::default();
-                Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
+                Event::EffectEnded {
+                    path,
+                    started_ms,
+                    at_ms,
+                    outcome,
+                    stdout_tail,
+                    stderr_tail,
+                    is_encoding_guessed: false,
+                    session,
+                    files,
+                }
             }
         };
         self.think(step, held_job.job, vec![event], approval.map(JournalMark::ApprovalAsked));

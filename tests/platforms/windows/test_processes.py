@@ -2,7 +2,7 @@
 
 import json
 
-from support import Case, holder, native, run, script, shell, until, windows
+from support import Case, Node, holder, native, run, script, shell, until, windows, workflow
 
 PRINT_ARGUMENTS = "import json, sys; print(json.dumps(sys.argv[1:]))"
 HOSTILE = [
@@ -19,7 +19,17 @@ HOSTILE = [
 ]
 
 
+def writing(text, encoding, stream="stdout"):
+    return script("python", f"import sys; sys.{stream}.buffer.write({text!r}.encode({encoding!r}))")
+
+
 class Processes(Case):
+    def warns(self, *tasks):
+        """For each task, whether the run warns about its encoding."""
+        ended = self.attempt(*tasks)
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        return [f"task{number}: the output fits several encodings" in ended.stderr for number in range(len(tasks))]
+
     def test_script_gets_each_argument_unchanged(self):
         node = "console.log(JSON.stringify(process.argv.slice(2)))"
         for language, code in [("python", PRINT_ARGUMENTS), ("js", node)]:
@@ -74,6 +84,19 @@ class Processes(Case):
             code = f"import sys; sys.stdout.buffer.write('Größe\\r\\n'.encode('{encoding}'))"
             self.assertEqual(self.result(script("python", code)), "Größe\n", encoding)
         self.assertEqual(self.result(script("python", "print('5 € 日本')")), "5 € 日本\n")
+
+    def test_only_a_guessed_code_page_gets_a_warning(self):
+        certain = [writing("Größe\r\n", encoding) for encoding in ["utf-8", "oem", "ansi"]]
+        outside_result = writing("5 €\r\n", "ansi", "stderr")
+        self.assertEqual(self.warns(writing("5 €\r\n", "ansi"), outside_result, *certain), [True] + [False] * 4)
+
+    def test_job_shows_the_warning_about_its_encoding(self):
+        node = Node(self, "desk", "start")
+        until("the node is ready", lambda: node.control("status").returncode == 0)
+        self.json_of(node.control("workflow", "deploy", native(self.save(workflow(writing("5 €\r\n", "ansi"))))))
+        job = self.json_of(node.control("submit", "test/it"))["jobId"]
+        self.assertEqual(node.control("job", "watch", job).returncode, 0)
+        self.assertIn("write UTF-8 (ambiguous)", node.control("job", "get", job).stdout)
 
     def test_large_input_and_output_arrive_whole(self):
         text = "".join(f"line {number} ä\n" for number in range(30_000))

@@ -51,6 +51,9 @@ pub enum Event {
         /// Last bytes of its standard error, empty if it has none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         stderr_tail: String,
+        /// Whether the result has output of a process that could also be read in another encoding.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_encoding_guessed: bool,
         /// The session of a tool server after this call, if the server has responded.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<ToolSession>,
@@ -194,7 +197,17 @@ impl Event {
     /// The end of an effect that took no time and has only an outcome.
     pub fn effect_ended(path: EffectPath, at_ms: u64, outcome: Outcome) -> Self {
         let (stdout_tail, stderr_tail, session, files) = Default::default();
-        Self::EffectEnded { path, started_ms: at_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
+        Self::EffectEnded {
+            path,
+            started_ms: at_ms,
+            at_ms,
+            outcome,
+            stdout_tail,
+            stderr_tail,
+            is_encoding_guessed: false,
+            session,
+            files,
+        }
     }
 
     /// The time of the event, milliseconds since the epoch.

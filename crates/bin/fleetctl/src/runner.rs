@@ -94,6 +94,7 @@ impl Runner {
         }
         while self.running.join_next().await.is_some() {}
         self.effects.end_all().await;
+        self.show_warnings();
         ended
     }
 
@@ -231,6 +232,14 @@ impl Runner {
         });
     }
 
+    fn show_warnings(&self) {
+        for task in self.machine.tasks() {
+            if let Some(warning) = &task.warning {
+                say(&format!("Warning for {}: {warning}", task.name));
+            }
+        }
+    }
+
     /// Prints the tasks that changed.
     fn show_tasks(&mut self) {
         let Some(shown) = &mut self.shown else { return };
@@ -294,7 +303,7 @@ async fn next_event(
 
 /// The event for the end of an effect; `None` if the effect was cancelled, because nobody waits for its result.
 fn effect_ended(finished: Finished) -> Option<Event> {
-    let EffectReport { outcome, stdout_tail, stderr_tail, session, files, .. } = finished.report;
+    let EffectReport { outcome, stdout_tail, stderr_tail, is_encoding_guessed, session, files, .. } = finished.report;
     Some(Event::EffectEnded {
         path: finished.path,
         started_ms: finished.started.0,
@@ -302,6 +311,7 @@ fn effect_ended(finished: Finished) -> Option<Event> {
         outcome: outcome.ok()?,
         stdout_tail,
         stderr_tail,
+        is_encoding_guessed,
         session,
         files: files.into_iter().map(|(file, _)| file).collect(),
     })

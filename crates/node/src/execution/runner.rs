@@ -598,7 +598,7 @@ impl Execution<'_> {
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
-        let EffectReport { outcome, stdout_tail, stderr_tail, session, files, .. } = ended.report;
+        let EffectReport { outcome, stdout_tail, stderr_tail, is_encoding_guessed, session, files, .. } = ended.report;
         let Ok(outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
@@ -617,7 +617,17 @@ impl Execution<'_> {
             (_, outcome) => {
                 let started_ms = ended.started.0;
                 let files = files.into_iter().map(|(file, _)| file).collect();
-                Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
+                Event::EffectEnded {
+                    path,
+                    started_ms,
+                    at_ms,
+                    outcome,
+                    stdout_tail,
+                    stderr_tail,
+                    is_encoding_guessed,
+                    session,
+                    files,
+                }
             }
         };
         self.apply_events(vec![event]).await

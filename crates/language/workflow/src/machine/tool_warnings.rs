@@ -61,6 +61,14 @@ fn summary(warnings: &[&ToolWarning]) -> String {
     }
 }
 
+impl ToolWarning {
+    /// The warning for a process. Its result is plain text, so the journal records the doubt beside it.
+    pub(super) fn guessed_encoding() -> Self {
+        let text = "the output fits several encodings, so characters may be wrong; make the program write UTF-8";
+        Self { kind: Some("ambiguous".to_owned()), text: text.to_owned(), place: None }
+    }
+}
+
 impl Warned {
     /// Adds a run with these `warnings` to the `earlier` ones.
     pub(super) fn add(earlier: &mut Option<Self>, warnings: &[ToolWarning]) {

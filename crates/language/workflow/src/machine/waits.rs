@@ -8,6 +8,7 @@ use super::event::{ErrorObject, Event, Outcome};
 use super::report::TaskState;
 use super::state::{ActivationId, Purpose, Waiting};
 use super::tasks::Kind;
+use super::tool_warnings::{ToolWarning, Warned};
 use super::trace::Traced;
 use super::{Machine, fault};
 use crate::expr::{VALUE_DEPTH_MAX, Val};
@@ -22,9 +23,12 @@ impl Machine {
                     waiting.started = true;
                 }
             }
-            Event::EffectEnded { path, outcome, session, .. } => {
+            Event::EffectEnded { path, outcome, is_encoding_guessed, session, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
                 self.note_session(&waiting.command, outcome, session.as_ref());
+                if let Some(id) = waiting.activation.filter(|_| *is_encoding_guessed) {
+                    self.report(id, |report| Warned::add(&mut report.warned, &[ToolWarning::guessed_encoding()]));
+                }
                 match (waiting.activation, waiting.purpose, outcome) {
                     (None, ..) => {
                         let begun = self.schema_read(path, outcome);

@@ -132,6 +132,8 @@ pub(crate) enum FromGuard {
     /// Output of the child. Not sent as JSON.
     #[serde(skip)]
     Output(Stream, Vec<u8>),
+    /// The encoding of a stream that is the child's result was a guess.
+    EncodingGuessed,
     /// The child and its descendants have exited. The last message, sent once.
     Ended(Ending),
 }

@@ -161,6 +161,10 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     // received a pipe and keep it open, so do not wait for its end.
     stdout.drain(&mut state, reports);
     stderr.drain(&mut state, reports);
+    if launch.results.iter().any(|stream| tree.is_encoding_guessed(*stream)) {
+        reports.queue(&FromGuard::EncodingGuessed);
+    }
+
     let exited_by_itself = matches!(state.ending(), Some(Ending::Exited(_)));
     if let Some(removal) = launch.removal {
         let due = SystemClock.now().saturating_add(Duration::from_millis(removal.after_ms.unwrap_or_default()));

@@ -36,6 +36,8 @@ pub(crate) struct Guarded {
     pub(crate) stdout: Captured,
     /// The child's standard error so far.
     pub(crate) stderr: Captured,
+    /// Whether the encoding of the child's result was a guess. Known at its end.
+    pub(crate) is_encoding_guessed: bool,
 }
 
 /// An event that the guard reported.
@@ -69,6 +71,7 @@ impl Guarded {
             live: None,
             stdout: Captured::default(),
             stderr: Captured::default(),
+            is_encoding_guessed: false,
         };
         match guarded.receive().await? {
             Some(FromGuard::Ready) => {}
@@ -132,6 +135,7 @@ impl Guarded {
                     self.removal = None;
                     return Ok(ChildEvent::Ended(ending));
                 }
+                Ok(Some(FromGuard::EncodingGuessed)) => self.is_encoding_guessed = true,
                 Ok(Some(FromGuard::Ready)) => {}
                 Ok(None) => {
                     self.end_orphans().await;

@@ -19,6 +19,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::cgroup::Cgroups;
 use super::{launch, pipe};
+use crate::guard::protocol::Stream;
 use crate::kernel::Process;
 use crate::platform::{ExitStatus, Limits, Streams, Terms};
 
@@ -83,6 +84,11 @@ impl Tree {
     /// The id of the child and of its process group.
     pub(crate) fn process_id(&self) -> i32 {
         self.child.as_raw_nonzero().get()
+    }
+
+    /// False, because the guard does not convert output here.
+    pub(crate) fn is_encoding_guessed(&self, _: Stream) -> bool {
+        false
     }
 
     /// Sends the signal called `name` to the child's process group. An unknown name means `SIGTERM`.

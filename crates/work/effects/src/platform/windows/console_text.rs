@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use encoding_rs::{Decoder, UTF_16LE};
 use fleet_windows::console;
@@ -26,6 +28,8 @@ pub(super) struct ConsoleText<R> {
     /// Bytes whose meaning depends on the next ones.
     held: Vec<u8>,
     converted: VecDeque<u8>,
+    /// Set when a line fits several encodings.
+    is_guessed: Arc<AtomicBool>,
 }
 
 enum Encoding {
@@ -34,8 +38,8 @@ enum Encoding {
 }
 
 impl<R: Read> ConsoleText<R> {
-    pub(super) fn new(output: R) -> Self {
-        Self { output, encoding: None, held: Vec::new(), converted: VecDeque::new() }
+    pub(super) fn new(output: R, is_guessed: Arc<AtomicBool>) -> Self {
+        Self { output, encoding: None, held: Vec::new(), converted: VecDeque::new(), is_guessed }
     }
 
     fn hold(&mut self, bytes: &[u8]) {
@@ -59,7 +63,9 @@ impl<R: Read> ConsoleText<R> {
             match str::from_utf8(line) {
                 Ok(_) => self.converted.extend(line),
                 Err(_) => {
-                    self.converted.extend(more_plausible(console::decode(line), console::decode_ansi(line)).bytes())
+                    let reading = more_plausible(console::decode(line), console::decode_ansi(line));
+                    self.is_guessed.fetch_or(reading.is_guess, Ordering::Release);
+                    self.converted.extend(reading.text.bytes());
                 }
             }
             self.converted.extend(end.bytes());
@@ -135,7 +141,7 @@ mod tests {
             (long.as_bytes(), &long),
         ] {
             for size in [2, 3, 7, READ_BYTES].into_iter().filter(|size| output.len() / size < 100) {
-                let text = io::read_to_string(ConsoleText::new(Parts(output.chunks(size)))).unwrap();
+                let text = io::read_to_string(ConsoleText::new(Parts(output.chunks(size)), Arc::default())).unwrap();
                 assert!(text == expected, "{text:.40} in parts of {size}");
             }
         }

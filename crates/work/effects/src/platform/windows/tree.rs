@@ -4,6 +4,8 @@ use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fleet_windows::job::{BELOW_NORMAL_PRIORITY_CLASS, Job};
@@ -11,6 +13,7 @@ use tokio::sync::oneshot;
 
 use super::console_text::ConsoleText;
 use super::pipe::{Receiver, Sender};
+use crate::guard::protocol::Stream;
 use crate::platform::{ExitStatus, Limits, Streams, Terms};
 
 /// First and longest pause between two looks for remaining processes.
@@ -23,6 +26,8 @@ pub(crate) struct Tree {
     process_id: u32,
     /// The result of the thread that waits for the child.
     exit: oneshot::Receiver<io::Result<std::process::ExitStatus>>,
+    is_stdout_guessed: Arc<AtomicBool>,
+    is_stderr_guessed: Arc<AtomicBool>,
 }
 
 impl Tree {
@@ -48,21 +53,33 @@ impl Tree {
 
         let job = job_with(limits)?;
         let mut child = job.start(&mut command, if is_background { BELOW_NORMAL_PRIORITY_CLASS } else { 0 })?;
+        let is_stdout_guessed = Arc::default();
+        let is_stderr_guessed = Arc::default();
+        let stdout = child.stdout.take().map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stdout_guessed)));
+        let stderr = child.stderr.take().map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stderr_guessed)));
         let streams = Streams {
             stdin: child.stdin.take().map(Sender::of).transpose()?,
-            stdout: child.stdout.take().map(ConsoleText::new).map(Receiver::of).transpose()?,
-            stderr: child.stderr.take().map(ConsoleText::new).map(Receiver::of).transpose()?,
+            stdout: stdout.map(Receiver::of).transpose()?,
+            stderr: stderr.map(Receiver::of).transpose()?,
         };
 
         let process_id = child.id();
         let (exited, exit) = oneshot::channel();
         std::thread::Builder::new().name("child".to_owned()).spawn(move || exited.send(child.wait()).is_ok())?;
-        Ok((Self { job, process_id, exit }, streams))
+        Ok((Self { job, process_id, exit, is_stdout_guessed, is_stderr_guessed }, streams))
     }
 
     /// The id of the child.
     pub(crate) fn process_id(&self) -> i32 {
         self.process_id.cast_signed()
+    }
+
+    /// Whether the text that was read from `stream` could also have another encoding.
+    pub(crate) fn is_encoding_guessed(&self, stream: Stream) -> bool {
+        match stream {
+            Stream::Stdout => self.is_stdout_guessed.load(Ordering::Acquire),
+            Stream::Stderr => self.is_stderr_guessed.load(Ordering::Acquire),
+        }
     }
 
     /// Kills all processes, because Windows has no signals.
