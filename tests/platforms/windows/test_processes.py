@@ -90,6 +90,11 @@ class Processes(Case):
         outside_result = writing("5 €\r\n", "ansi", "stderr")
         self.assertEqual(self.warns(writing("5 €\r\n", "ansi"), outside_result, *certain), [True] + [False] * 4)
 
+    def test_utf16_that_may_be_missed_gets_a_warning(self):
+        missed = [writing(text, "utf-16-le") for text in ["Привет", "日本"]]
+        certain = [writing("Привет\r\n", "utf-16-le"), writing("日本", "utf-16"), writing("日本", "utf-8")]
+        self.assertEqual(self.warns(*missed, *certain), [True, True, False, False, False])
+
     def test_job_shows_the_warning_about_its_encoding(self):
         node = Node(self, "desk", "start")
         until("the node is ready", lambda: node.control("status").returncode == 0)

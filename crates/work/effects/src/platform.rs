@@ -6,6 +6,8 @@
 mod code_page;
 #[cfg(unix)]
 mod unix;
+#[cfg(any(windows, test))]
+mod wide_traces;
 #[cfg(windows)]
 mod windows;
 

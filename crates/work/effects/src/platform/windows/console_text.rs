@@ -14,6 +14,7 @@ use fleet_windows::console;
 
 use super::wide_lines::WideLines;
 use crate::platform::code_page::more_plausible;
+use crate::platform::wide_traces::WideTraces;
 
 const READ_BYTES: usize = 16 * 1024;
 /// The most bytes that wait for the end of their line.
@@ -28,6 +29,7 @@ pub(super) struct ConsoleText<R> {
     /// Bytes whose meaning depends on the next ones.
     held: Vec<u8>,
     converted: VecDeque<u8>,
+    wide_traces: WideTraces,
     /// Set when a line fits several encodings.
     is_guessed: Arc<AtomicBool>,
 }
@@ -39,7 +41,14 @@ enum Encoding {
 
 impl<R: Read> ConsoleText<R> {
     pub(super) fn new(output: R, is_guessed: Arc<AtomicBool>) -> Self {
-        Self { output, encoding: None, held: Vec::new(), converted: VecDeque::new(), is_guessed }
+        Self {
+            output,
+            encoding: None,
+            held: Vec::new(),
+            converted: VecDeque::new(),
+            wide_traces: WideTraces::default(),
+            is_guessed,
+        }
     }
 
     fn hold(&mut self, bytes: &[u8]) {
@@ -59,6 +68,7 @@ impl<R: Read> ConsoleText<R> {
 
     fn convert(&mut self, count: usize) {
         for line in self.held[..count].split_inclusive(|byte| *byte == b'\n') {
+            self.wide_traces.add(line);
             let (line, end) = line.strip_suffix(b"\r\n").map_or((line, ""), |line| (line, "\n"));
             match str::from_utf8(line) {
                 Ok(_) => self.converted.extend(line),
@@ -82,6 +92,7 @@ impl<R: Read> Read for ConsoleText<R> {
             self.hold(&bytes[..count]);
             if count == 0 {
                 self.convert(self.held.len());
+                self.is_guessed.fetch_or(self.wide_traces.are_found(), Ordering::Release);
                 break;
             }
             self.convert(certain_bytes(&self.held));
