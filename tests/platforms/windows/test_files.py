@@ -1,6 +1,7 @@
 """Paths and open files, with `fleetctl run`."""
 
 import subprocess
+import zipfile
 from pathlib import Path
 
 from support import HAS_WINE, PREFIX, PYTHON, WINE, Case, native, run, until
@@ -88,6 +89,20 @@ class Files(Case):
         self.result(tool("files.move", **{"from": "one", "to": "two"}))
         self.assertEqual(sorted(file.name for file in self.folder.glob("*/*")), ["one.txt", "two.txt"])
         self.assertFalse((self.folder / "one").exists())
+
+    def unpacking_refusal(self, *names):
+        with zipfile.ZipFile(self.folder / "in.zip", "w") as archive:
+            for name in names:
+                archive.writestr(name, name)
+        refusal = self.refusal(tool("files.unpack", path="in.zip", to="out"))
+        self.assertFalse((self.folder / "out").exists())
+        return refusal
+
+    def test_archive_may_not_have_a_name_in_two_cases(self):
+        self.assertIn("same name on Windows", self.unpacking_refusal("Ä.txt", "ä.txt"))
+        (self.folder / "inner").mkdir()
+        sources = [native(self.save("text", name)) for name in ["A.txt", "inner/a.txt"]]
+        self.assertIn("same name on Windows", self.refusal(tool("files.pack", path="new.zip", **{"from": sources})))
 
     def test_workbook_is_written_and_read(self):
         rows = [{"name": "Größe", "count": 2}]

@@ -14,6 +14,7 @@ use zip::write::SimpleFileOptions;
 use super::disk::{self, ENTRIES_MAX, Entry, cannot, refuse};
 use super::folders::Filter;
 use super::reserved::{self, Extent};
+use super::unpack::require_distinct_names;
 use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
@@ -40,6 +41,7 @@ pub(super) fn pack(arguments: Pack) -> Result<Value, Failure> {
         _ => return Err(refuse("create", path, "its name must end with .zip, .tar, .tar.gz or .tgz")),
     };
     let entries = collect(&arguments)?;
+    require_distinct_names("create", path, entries.iter().map(|entry| &entry.relative))?;
     let size = disk::replace(path, |file| {
         write(file, &entries)
             .and_then(|()| file.metadata())

@@ -1,5 +1,6 @@
 //! The tool `unpack`. It reads an archive twice: it writes nothing until all names, sizes and checksums have passed.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
@@ -76,6 +77,7 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
         }
         Ok(())
     })?;
+    require_distinct_names("unpack", &path, &files)?;
     let result = json!({"path": to, "files": files, "count": files.len(), "size": size, "skipped": skipped});
     let result = bounded(result, "the archive has too many names; split it")?;
     disk::make_folder(&to)?;
@@ -89,6 +91,29 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
         }
     })?;
     Ok(result)
+}
+
+/// On Windows, refuses an `archive` in which one file would replace another, because their `names` differ only in case.
+pub(super) fn require_distinct_names<'a>(
+    verb: &str,
+    archive: &Path,
+    names: impl IntoIterator<Item = &'a String>,
+) -> Result<(), Failure> {
+    if !cfg!(windows) {
+        return Ok(());
+    }
+    let mut seen = BTreeMap::new();
+    for name in names {
+        if let Some(other) = seen.insert(name.to_lowercase(), name).filter(|other| *other != name) {
+            let advice = "rename one, or set `platform: linux` in `metadata.fleet`";
+            return Err(refuse(
+                verb,
+                archive,
+                format!("`{other}` and `{name}` are the same name on Windows; {advice}"),
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The path for the entry `name`, if it stays inside `folder`. Archives from Windows may separate with `\`.
