@@ -104,6 +104,9 @@ class Files(Case):
         sources = [native(self.save("text", name)) for name in ["A.txt", "inner/a.txt"]]
         self.assertIn("same name on Windows", self.refusal(tool("files.pack", path="new.zip", **{"from": sources})))
 
+    def test_archive_with_a_forbidden_character_writes_nothing(self):
+        self.assertIn("Windows allows none of", self.unpacking_refusal("ok", "a?b"))
+
     def test_workbook_is_written_and_read(self):
         rows = [{"name": "Größe", "count": 2}]
         read = self.result(tool("sheet.write", path="a b.xlsx", rows=rows), tool("sheet.read", path="A B.XLSX"))

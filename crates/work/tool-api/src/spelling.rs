@@ -48,6 +48,8 @@ fn mistake_in_name(name: &str) -> Option<&'static str> {
         Some("on Windows, a colon in a name selects a hidden stream of another file; use a name without a colon")
     } else if name.ends_with([' ', '.']) {
         Some("Windows ignores a final space or dot in a name; remove it")
+    } else if name.contains(['<', '>', '"', '|', '?', '*']) {
+        Some("Windows allows none of `<>\"|?*` in a name; use another name")
     } else if is_device(name) {
         Some("Windows reserves names such as `NUL`, `CON` and `COM1` for devices, with any extension; use another name")
     } else {
