@@ -107,6 +107,17 @@ class Files(Case):
     def test_archive_with_a_forbidden_character_writes_nothing(self):
         self.assertIn("Windows allows none of", self.unpacking_refusal("ok", "a?b"))
 
+    def test_missing_drive_is_not_a_missing_file(self):
+        self.save("old", "old.txt")
+        for task in [
+            tool("files.move", to="old.txt", overwrite=True, **{"from": "Q:\\a.txt"}),
+            tool("files.delete", path="Q:\\a.txt"),
+            tool("files.info", path="\\\\localhost\\absent\\a.txt"),
+        ]:
+            self.assertIn("reach the drive or share", self.refusal(task))
+        for folder in [native(self.folder), "\\\\?\\" + native(self.folder), self.share()]:
+            self.assertFalse(self.result(tool("files.info", path=folder + "\\absent\\a.txt"))["exists"])
+
     def test_workbook_is_written_and_read(self):
         rows = [{"name": "Größe", "count": 2}]
         read = self.result(tool("sheet.write", path="a b.xlsx", rows=rows), tool("sheet.read", path="A B.XLSX"))

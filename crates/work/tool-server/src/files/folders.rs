@@ -3,7 +3,7 @@
 use std::fs::{self, Metadata};
 use std::io::{self, BufRead, BufReader, ErrorKind};
 use std::iter::once;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use globset::{GlobBuilder, GlobMatcher};
 use schemars::JsonSchema;
@@ -101,6 +101,7 @@ pub(super) fn info(OnePath { path }: OnePath) -> Result<Value, Failure> {
     reserved::check("read", &path, Extent::Entry)?;
     let mut result = match fs::metadata(&path) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            require_drive(&path)?;
             return Ok(json!({"path": path, "exists": false}));
         }
         metadata => describe(&path, &metadata.map_err(cannot("read", &path))?),
@@ -141,6 +142,7 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let metadata = match fs::symlink_metadata(from) {
         // An existing folder is no sign of an earlier run, so `target` has put the source's name into it.
         Err(error) if error.kind() == ErrorKind::NotFound && to.exists() => {
+            require_drive(from)?;
             return Ok(json!({"path": to, "moved": false}));
         }
         other => other.map_err(failed)?,
@@ -175,12 +177,21 @@ pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failur
     reserved::check("delete", &path, Extent::Tree)?;
     match remove(&path, recursive) {
         Ok(()) => Ok(json!({"path": path, "deleted": true})),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(json!({"path": path, "deleted": false})),
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            require_drive(&path).map(|()| json!({"path": path, "deleted": false}))
+        }
         Err(error) if error.kind() == ErrorKind::DirectoryNotEmpty => {
             Err(refuse("delete", &path, "the folder is not empty; set `recursive: true`"))
         }
         Err(error) => Err(cannot("delete", &path)(error)),
     }
+}
+
+/// Fails if the drive or share of `path` is missing. Windows reports that like a missing file, although the file may exist.
+fn require_drive(path: &Path) -> Result<(), Failure> {
+    let Some(Component::Prefix(_)) = path.components().next() else { return Ok(()) };
+    let root = path.ancestors().last().unwrap_or(path);
+    fs::metadata(root).map(drop).map_err(cannot("reach the drive or share", root))
 }
 
 /// Removes a file, a link or a folder.
