@@ -51,6 +51,13 @@ class PowerShell(Case):
     def test_no_argument_and_one_empty_argument_differ(self):
         self.assertEqual([self.output("$args.Count", arguments=given) for given in ([], [""])], ["0\n", "1\n"])
 
+    def test_numbers_and_booleans_keep_their_type(self):
+        values = [False, 20, -1.5, None, "false", "20"]
+        arguments = ["${ " + json.dumps(value) + " }" for value in values]
+        self.assertEqual(json.loads(self.output("ConvertTo-Json $args", arguments=arguments)), values)
+        command = "param([bool]$Delete, $Amount) $Delete; $Amount -gt 100; $Amount * 2"
+        self.assertEqual(self.output(command, arguments=arguments[:2]), "False\nFalse\n40\n")
+
     def test_input_is_utf8(self):
         for command, expected in [
             ("[Console]::In.ReadToEnd().Split([char]10) -join '|'", f"{TEXT}|b\n"),

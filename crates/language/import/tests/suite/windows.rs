@@ -17,7 +17,7 @@ fn process(node: &Value) -> (String, String, Vec<String>, Vec<(String, String)>)
     let input = json!({"x": "a\" b\\", "list": ["", 5, r#"c\"d"#, r"e\f"]});
     let run = driver::run_with(&beside_windows(node), &input, &[], |_| Some(Outcome::Ok(json!({}))));
     let Some(Effect::Process(request)) = run.effects.first() else { panic!("{run:?}") };
-    let Program::WindowsShell { shell, command } = &request.program else { panic!("{request:?}") };
+    let Program::WindowsShell { shell, command, .. } = &request.program else { panic!("{request:?}") };
     (format!("{shell:?}"), command.clone(), request.arguments.public().clone(), request.environment.public().clone())
 }
 

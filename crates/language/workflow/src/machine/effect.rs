@@ -289,6 +289,8 @@ pub enum Program {
         shell: crate::platform::WindowsShell,
         /// The command, which has no data.
         command: String,
+        /// The positions of the arguments that are a number, a boolean or null, from 0. Their text is JSON.
+        typed_arguments: Vec<usize>,
     },
     /// A script, run by an interpreter of the robot's machine.
     Script {

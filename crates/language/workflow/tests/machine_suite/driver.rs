@@ -318,7 +318,7 @@ pub(crate) fn web(effect: &Effect, path: &str) -> Outcome {
             Program::Shell { command } => {
                 Outcome::Ok(json!(format!("{command} {}", request.arguments.public().join(" "))))
             }
-            Program::WindowsShell { shell, command } => Outcome::Ok(json!([shell, command])),
+            Program::WindowsShell { shell, command, .. } => Outcome::Ok(json!([shell, command])),
             Program::Script { .. } => Outcome::Ok(json!("script")),
             Program::Container(container) => Outcome::Ok(json!(container)),
         },

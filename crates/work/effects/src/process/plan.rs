@@ -87,8 +87,9 @@ pub(crate) fn launch(
             arguments.splice(..0, ["-c".to_owned(), command.clone(), "sh".to_owned()]);
             ("/bin/sh", None)
         }
-        Program::WindowsShell { shell, command } => {
-            let (program, script) = windows_shell::script(*shell, command, &mut arguments, &mut variables)?;
+        Program::WindowsShell { shell, command, typed_arguments } => {
+            let (program, script) =
+                windows_shell::script(*shell, command, typed_arguments, &mut arguments, &mut variables)?;
             (program, Some(script))
         }
         Program::Container(container) => {

@@ -1,6 +1,6 @@
 //! Commands for `cmd` and PowerShell, and how data reaches them without becoming a command. Pure.
 //!
-//! PowerShell gets its arguments in variables, which it never reads as code. `cmd` pastes arguments and variables into a line
+//! PowerShell gets texts in variables, which it never reads as code. `cmd` pastes arguments and variables into a line
 //! before it reads that line, and has no quoting that is always safe. So data that it would misread is refused.
 
 use std::path::Path;
@@ -10,6 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use fleet_tool_api::reserved;
 use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::platform::WindowsShell;
+use serde_json::Value;
 
 use super::batch_file;
 use super::plan::wrong;
@@ -71,6 +72,7 @@ trap {
 pub(super) fn script(
     shell: WindowsShell,
     command: &str,
+    typed_arguments: &[usize],
     arguments: &mut Vec<String>,
     variables: &mut Vec<(String, String)>,
 ) -> Result<(&'static str, Script), ErrorObject> {
@@ -81,7 +83,7 @@ pub(super) fn script(
             Ok(("cmd", Script { suffix: ".cmd".to_owned(), code, start: ScriptStart::AsProgram }))
         }
         WindowsShell::PowerShell => {
-            let code = powershell_file(command, arguments.len());
+            let code = powershell_file(command, arguments, typed_arguments);
             let named =
                 arguments.drain(..).zip(1..).map(|(value, number)| (format!("{ARGUMENT_VARIABLE}{number}"), value));
             variables.extend(named);
@@ -91,11 +93,16 @@ pub(super) fn script(
     }
 }
 
-/// A file in ASCII that calls `command` with `count` arguments. An error ends it, and the last program gives its exit code.
-fn powershell_file(command: &str, count: usize) -> String {
+/// A file in ASCII that calls `command` with its `arguments`. An error ends it, and the last program gives its exit code.
+fn powershell_file(command: &str, arguments: &[String], typed_arguments: &[usize]) -> String {
     let encoded = BASE64_STANDARD.encode(command);
-    let arguments: Vec<String> =
-        (1..=count).map(|number| format!("[string]$env:{ARGUMENT_VARIABLE}{number}")).collect();
+    let expression =
+        |(position, text): (usize, &String)| match typed_arguments.contains(&position).then(|| text.parse::<Value>()) {
+            Some(Ok(Value::Number(number))) => format!("({number})"),
+            Some(Ok(constant @ (Value::Bool(_) | Value::Null))) => format!("${constant}"),
+            _ => format!("[string]$env:{ARGUMENT_VARIABLE}{}", position + 1),
+        };
+    let arguments: Vec<String> = arguments.iter().enumerate().map(expression).collect();
     let arguments = arguments.join(", ");
 
     // The trap would also end a command that has chosen to continue after errors.

@@ -63,6 +63,7 @@ impl Part for u16 {}
 impl Part for u32 {}
 impl Part for u64 {}
 impl Part for String {}
+impl Part for Vec<usize> {}
 impl Part for Pairs {}
 impl Part for Value {}
 impl Part for ApprovalQuestion {}
@@ -131,7 +132,10 @@ enums! {
     }
     Authentication { Basic { username, password }, Bearer { token }, Digest { username, password }, Token(request) }
     TokenSource { Endpoint(uri), Authority(uri), Settings { settings, is_discovered } }
-    Program { Shell { command }, WindowsShell { shell, command }, Script { language, source }, Container(request) }
+    Program {
+        Shell { command }, WindowsShell { shell, command, typed_arguments }, Script { language, source },
+        Container(request)
+    }
     ScriptSource { Code(code), Uri { uri, authentication } }
     McpTransport { Http { endpoint, headers }, Stdio { command, arguments, environment } }
     Agent { Card(address), Server(address) }

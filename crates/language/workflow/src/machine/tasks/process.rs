@@ -10,8 +10,8 @@ use super::container::Container;
 use super::http::{Endpoint, Pairs, compile_endpoint};
 use super::{Kind, child, container};
 use crate::dsl::run::{Run, RunTarget, Script, ScriptCode, Shell};
-use crate::expr::Template;
 use crate::expr::template::to_text;
+use crate::expr::{Template, Val};
 use crate::platform::{Platform, WindowsShell, is_for_sh};
 
 /// A process.
@@ -113,9 +113,11 @@ impl Machine {
 
     fn process_request(&self, id: ActivationId, plan: &Process) -> Result<ProcessRequest, ErrorObject> {
         let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
-        let program = match &plan.program {
+        let mut program = match &plan.program {
             Source::Shell(command) => Program::Shell { command: text(command)? },
-            Source::WindowsShell(shell, command) => Program::WindowsShell { shell: *shell, command: command.clone() },
+            Source::WindowsShell(shell, command) => {
+                Program::WindowsShell { shell: *shell, command: command.clone(), typed_arguments: Vec::new() }
+            }
             Source::Code(language, code) => {
                 Program::Script { language: *language, source: ScriptSource::Code(text(code)?) }
             }
@@ -125,9 +127,16 @@ impl Machine {
             }
             Source::Container(plan) => Program::Container(Box::new(self.container_request(id, plan)?)),
         };
+
+        let arguments: Vec<Val> =
+            plan.arguments.iter().map(|template| self.evaluate_body(id, template)).collect::<Result<_, _>>()?;
+        if let Program::WindowsShell { typed_arguments, .. } = &mut program {
+            let is_typed = |position: &usize| !matches!(arguments[*position], Val::Str(_) | Val::Arr(_) | Val::Obj(_));
+            typed_arguments.extend((0..arguments.len()).filter(is_typed));
+        }
         Ok(ProcessRequest {
             program,
-            arguments: plan.arguments.iter().map(text).collect::<Result<Vec<_>, _>>()?.into(),
+            arguments: arguments.iter().map(to_text).collect::<Vec<_>>().into(),
             stdin: plan.stdin.as_ref().map(text).transpose()?.into(),
             environment: self.evaluate_pairs(id, Some(&plan.environment), "environment")?.into(),
             returns: plan.returns,
