@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::dsl::Workflow;
 use crate::dsl::call::Call;
-use crate::dsl::call::code::CodeLanguage;
+use crate::dsl::call::code::{CodeCall, CodeLanguage};
 use crate::dsl::run::{Run, RunTarget};
 use crate::dsl::task::{Task, TaskKind};
 
@@ -130,10 +130,23 @@ pub(crate) fn is_for_sh(task: &Task) -> bool {
 
 /// Whether `task` calls a tool of the robot that exists only on Windows.
 pub(crate) fn calls_windows_tool(workflow: &Workflow, task: &Task) -> bool {
-    let TaskKind::Call(Call::Tool(call)) = &task.kind else { return false };
-    call.server == "desktop"
-        && CONTROL_TOOLS.contains(&call.tool.as_str())
-        && workflow.document.fleet.tool_server(&call.server).transport.is_none()
+    let settings = &workflow.document.fleet;
+    let uses_controls = match &task.kind {
+        TaskKind::Call(Call::Tool(call)) => call.server == "desktop" && CONTROL_TOOLS.contains(&call.tool.as_str()),
+        // Code may name a tool without calling it, so its own platform or image decides first.
+        TaskKind::Call(Call::Code(call)) => {
+            settings.platform.is_none() && call.image.is_none() && names_control_tool(call)
+        }
+        _ => false,
+    };
+    uses_controls && settings.tool_server("desktop").transport.is_none()
+}
+
+/// Whether the code may use the standard server, and has a name such as `"desktop.readControl"` in quotes.
+fn names_control_tool(call: &CodeCall) -> bool {
+    let texts = call.files.values().flat_map(|source| source.split(['"', '\'', '`']));
+    call.tools.iter().any(|server| server == "desktop")
+        && texts.filter_map(|text| text.strip_prefix("desktop.")).any(|tool| CONTROL_TOOLS.contains(&tool))
 }
 
 /// The first call of a tool for Windows in a workflow that also needs Linux, and the message for it.

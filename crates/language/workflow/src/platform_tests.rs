@@ -128,6 +128,18 @@ fn parameter_name_among_arguments_gets_a_warning() {
 }
 
 #[test]
+fn code_that_names_a_control_tool_needs_windows() {
+    for (settings, tool, expected) in
+        [("", "readControl", true), ("", "type", false), ("platform: linux", "readControl", false)]
+    {
+        let files = serde_json::json!({"a.py": format!("job.call('one', 'desktop.{tool}')")});
+        let task = format!("{{call: code, with: {{language: python, main: a.py, tools: [desktop], files: {files}}}}}");
+        let needs = needs(&workflow(settings, &[task.as_str()]));
+        assert_eq!(needs.iter().any(|need| need == "platform:windows"), expected, "{settings} {tool}");
+    }
+}
+
+#[test]
 fn tools_for_windows_imply_their_platform() {
     for tool in crate::dsl::tools::standard().iter().filter(|tool| tool.server == "desktop") {
         let task = format!("{{call: {}}}", tool.call());
