@@ -204,6 +204,17 @@ class MouseAndScreen(DesktopCase):
         until("it is copied", lambda: self.tools.readClipboard()["text"] == TEXT[1:])
         self.tools.fails("writeClipboard", "NUL", text="a\0b")
 
+    def test_job_takes_only_its_own_text_off_the_clipboard(self):
+        earlier = Tools(self)
+        earlier.writeClipboard(text="earlier")
+        self.tools.writeClipboard(text="later")
+        earlier.close()
+        self.assertEqual(self.tools.readClipboard()["text"], "later")
+
+        write = {"call": "desktop.writeClipboard", "with": {"text": "top\nsecret"}}
+        self.assertEqual(self.result(write, {"call": "desktop.readClipboard"}), {"text": "top\nsecret"})
+        self.assertEqual(self.tools.readClipboard()["text"], "")
+
 
 class ControlTests:
     """What both implementations must do."""

@@ -42,14 +42,24 @@ const NOTIFICATION_BYTES_MAX: usize = 4_000;
 
 #[derive(Default)]
 struct Desktop {
-    has_copied: bool,
+    /// The text that this session has last put on the clipboard.
+    copied: String,
     session: Session,
 }
 
 impl State for Desktop {
     /// With X11 and Wayland, a child of this process holds the copied text.
     fn is_in_use(&self) -> bool {
-        self.has_copied || self.session.has_display()
+        !self.copied.is_empty() || self.session.has_display()
+    }
+}
+
+impl Drop for Desktop {
+    /// The copied text may be a secret, which later jobs must not read.
+    fn drop(&mut self) {
+        if !self.copied.is_empty() {
+            platform::clipboard::withdraw(&self.copied);
+        }
     }
 }
 
@@ -207,7 +217,7 @@ fn read_clipboard(_: &mut Desktop, _: ReadClipboard, _: &Call) -> Result<Value, 
 fn write_clipboard(state: &mut Desktop, WriteClipboard { text }: WriteClipboard, _: &Call) -> Result<Value, Failure> {
     check_size("`text`", &text, CLIPBOARD_BYTES_MAX)?;
     platform::clipboard::write(&text)?;
-    state.has_copied = !text.is_empty() && !cfg!(windows);
+    state.copied = text;
     Ok(json!({}))
 }
 

@@ -14,6 +14,9 @@ pub(crate) fn write(text: &str) -> Result<(), Failure> {
     run(&writer(), text).map(drop)
 }
 
+/// Does nothing: with X11 and Wayland, the text disappears with the child that holds it.
+pub(crate) fn withdraw(_: &str) {}
+
 /// Prints the text of the clipboard as UTF-8.
 fn reader() -> Invocation {
     match system() {

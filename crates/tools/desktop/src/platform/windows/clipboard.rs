@@ -20,6 +20,16 @@ pub(crate) fn write(text: &str) -> Result<(), Failure> {
     written.map_err(|problem| problem.into_failure("write the clipboard"))
 }
 
+/// Clears the clipboard if it still has `text`.
+pub(crate) fn withdraw(text: &str) {
+    if let Ok(clipboard) = open()
+        && clipboard.text().is_ok_and(|current| current == text)
+    {
+        // The session has ended, so no call could report a failure.
+        let _ = clipboard.set_text("");
+    }
+}
+
 fn open() -> Step<Clipboard> {
     poll(Deadline::after(TIME_LIMIT), || {
         check_desktop()?;
