@@ -8,7 +8,7 @@ import unittest
 import zlib
 from pathlib import Path
 
-from support import HAS_WINE, PATIENCE, WINE, Case, native, run, until, windows
+from support import HAS_WINE, PATIENCE, WINE, Case, native, run, script, until, windows
 
 HERE = Path(__file__).resolve().parent
 TEXT = "Zoë has paid 120 € in 東京 😀"
@@ -214,6 +214,19 @@ class MouseAndScreen(DesktopCase):
         write = {"call": "desktop.writeClipboard", "with": {"text": "top\nsecret"}}
         self.assertEqual(self.result(write, {"call": "desktop.readClipboard"}), {"text": "top\nsecret"})
         self.assertEqual(self.tools.readClipboard()["text"], "")
+
+    def test_clipboard_has_the_line_ends_of_windows(self):
+        self.tools.writeClipboard(text="a\nb\r\nc")
+        code = """if True:
+            from ctypes import c_void_p, c_wchar_p, windll
+            windll.user32.GetClipboardData.restype = c_void_p
+            windll.kernel32.GlobalLock.restype = c_wchar_p
+            while not windll.user32.OpenClipboard(None): pass
+            print(repr(windll.kernel32.GlobalLock(c_void_p(windll.user32.GetClipboardData(13)))))
+            windll.user32.CloseClipboard()
+        """
+        self.assertEqual(self.result(script("python", code)).strip(), repr("a\r\nb\r\nc"))
+        self.assertEqual(self.tools.readClipboard()["text"], "a\nb\nc")
 
 
 class ControlTests:

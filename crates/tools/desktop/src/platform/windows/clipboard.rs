@@ -1,4 +1,4 @@
-//! The text of the clipboard.
+//! The text of the clipboard. Its lines end with `\r\n` for programs, and with `\n` for workflows.
 
 use fleet_tool_server::Failure;
 use fleet_tool_support::deadline::Deadline;
@@ -9,25 +9,31 @@ use crate::TIME_LIMIT;
 use crate::seat::problem::{Problem, Step, poll};
 
 pub(crate) fn read() -> Result<String, Failure> {
-    open().and_then(|clipboard| Ok(clipboard.text()?)).map_err(|problem| problem.into_failure("read the clipboard"))
+    open()
+        .and_then(|clipboard| Ok(clipboard.text()?.replace("\r\n", "\n")))
+        .map_err(|problem| problem.into_failure("read the clipboard"))
 }
 
 pub(crate) fn write(text: &str) -> Result<(), Failure> {
     if text.contains('\0') {
         return Err(Failure::invalid("`text` has a NUL character, which the clipboard of Windows cannot hold"));
     }
-    let written = open().and_then(|clipboard| Ok(clipboard.set_text(text)?));
+    let written = open().and_then(|clipboard| Ok(clipboard.set_text(&with_windows_breaks(text))?));
     written.map_err(|problem| problem.into_failure("write the clipboard"))
 }
 
 /// Clears the clipboard if it still has `text`.
 pub(crate) fn withdraw(text: &str) {
     if let Ok(clipboard) = open()
-        && clipboard.text().is_ok_and(|current| current == text)
+        && clipboard.text().is_ok_and(|current| current == with_windows_breaks(text))
     {
         // The session has ended, so no call could report a failure.
         let _ = clipboard.set_text("");
     }
+}
+
+fn with_windows_breaks(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\n', "\r\n")
 }
 
 fn open() -> Step<Clipboard> {
