@@ -12,6 +12,7 @@ from support import HAS_WINE, PATIENCE, WINE, Case, native, run, script, until, 
 
 HERE = Path(__file__).resolve().parent
 TEXT = "Zoë has paid 120 € in 東京 😀"
+COMPILERS = "x86_64-w64-mingw32-" if HAS_WINE else ""
 ORDERS = None
 only_under_wine = unittest.skipUnless(HAS_WINE, "the Notepad of Windows has other controls in each version")
 only_on_windows = unittest.skipIf(HAS_WINE, "Wine has almost no UI Automation")
@@ -21,10 +22,9 @@ def setUpModule():
     global ORDERS
     folder = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
     ORDERS = folder / "orders.exe"
-    prefix = "x86_64-w64-mingw32-" if HAS_WINE else ""
-    subprocess.run([f"{prefix}windres", HERE / "orders.rc", folder / "dialogs.o"], check=True)
+    subprocess.run([f"{COMPILERS}windres", HERE / "orders.rc", folder / "dialogs.o"], check=True)
     flags = ["-municode", "-mwindows", "-Wall", "-Werror", "-lcomctl32", "-o", ORDERS]
-    subprocess.run([f"{prefix}gcc", HERE / "orders.c", folder / "dialogs.o", *flags], check=True)
+    subprocess.run([f"{COMPILERS}gcc", HERE / "orders.c", folder / "dialogs.o", *flags], check=True)
 
 
 class Tools:
@@ -280,6 +280,15 @@ class ControlTests:
         page = self.tools.snapshot(window="Add order", api=self.api, offset=1, limit=2)
         self.assertEqual((len(page["controls"]), page["more"]), (2, True))
 
+    def test_option_is_added_to_a_selection(self):
+        program = self.folder / "list.exe"
+        subprocess.run([f"{COMPILERS}gcc", HERE / "list.c", "-mwindows", "-o", program], check=True)
+        self.tools.start(program=native(program))
+        at = {"window": "Units", "type": "list", "api": self.api}
+        for option, add, expected in [("kW", True, ["kW"]), ("MW", True, ["kW", "MW"]), ("MW", False, ["MW"])]:
+            self.tools.selectInControl(**at, option=option, add=add)
+            self.assertEqual(self.tools.readControl(**at)["selected"], expected)
+
     def test_selection_reaches_the_program(self):
         self.start_orders()
         self.open_dialog(api=self.api)
@@ -313,6 +322,7 @@ class Win32Controls(ControlTests, DesktopCase):
         self.assertNotIn("xyz", fails("typeInControl", "another text", id=201, text="xyz", timeoutSeconds=5).lower())
         fails("selectInControl", "give `position`", id=202, option="Congo")
         fails("selectInControl", "`France`, `Österreich`", id=202, option="Fran", timeoutSeconds=1)
+        fails("selectInControl", "remove `add`", id=202, position=0, add=True)
         fails("selectInControl", "tells no options", id=200, position=0)
         fails("checkControl", "no check box", name="OK")
         fails("checkControl", "cannot be cleared", name="Post", checked=False)

@@ -60,6 +60,8 @@ pub enum Change {
     SelectComboItem(usize),
     /// Selects only this item of a list box.
     SelectListItem(usize),
+    /// Also selects this item of a list box that allows several.
+    AddToSelection(usize),
     /// Selects this tab.
     SelectTab(usize),
 }
@@ -114,7 +116,7 @@ impl Window {
                 self.notify_parent(CBN_SELCHANGE)
             }
             Change::SelectListItem(position) => {
-                if self.style().cast_signed() & (LBS_MULTIPLESEL | LBS_EXTENDEDSEL) == 0 {
+                if !self.selects_several() {
                     self.send_numbers(LB_SETCURSEL, position, 0)?;
                 } else {
                     self.send_numbers(LB_SETSEL, 0, -1)?;
@@ -122,8 +124,17 @@ impl Window {
                 }
                 self.notify_parent(LBN_SELCHANGE)
             }
+            Change::AddToSelection(position) => {
+                self.send_numbers(LB_SETSEL, 1, position.cast_signed())?;
+                self.notify_parent(LBN_SELCHANGE)
+            }
             Change::SelectTab(position) => self.notify(TCM_SETCURFOCUS, position, 0),
         }
+    }
+
+    /// Whether this list box allows several selected items.
+    pub fn selects_several(self) -> bool {
+        self.style().cast_signed() & (LBS_MULTIPLESEL | LBS_EXTENDEDSEL) != 0
     }
 
     /// The label of a control, or the content of a field.

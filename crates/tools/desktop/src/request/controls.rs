@@ -89,6 +89,8 @@ pub(crate) struct SelectInControl {
     pub(crate) option: Option<Text>,
     /// The position of the option, from 0.
     pub(crate) position: Option<usize>,
+    /// Whether a list keeps its other selected options. Default: false.
+    pub(crate) add: Option<bool>,
 }
 
 #[derive(Deserialize, JsonSchema)]

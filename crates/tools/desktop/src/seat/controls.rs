@@ -35,6 +35,8 @@ pub(crate) trait Controls {
         Ok(false)
     }
     fn select(&self, position: usize, item: usize) -> Step<()>;
+    /// Fails if the control has only one selected option at a time.
+    fn add_to_selection(&self, position: usize, item: usize) -> Step<()>;
     /// Moves a check box to its next state, or checks a radio button.
     fn toggle(&self, position: usize) -> Step<()>;
     fn focus(&self, position: usize) -> Step<()>;

@@ -209,11 +209,15 @@ impl Controls for Automation {
             return list.select(0, item);
         }
 
-        self.with_items(position, |items| {
-            let item = items.get(item).ok_or_else(|| Problem::failed("the option has disappeared"))?;
-            optional(item.get_pattern::<UIScrollItemPattern>())?.map(|item| item.scroll_into_view()).transpose()?;
-            Ok(item.get_pattern::<UISelectionItemPattern>()?.select()?)
-        })
+        self.with_items(position, |items| Ok(selectable(items, item)?.select()?))
+    }
+
+    fn add_to_selection(&self, position: usize, item: usize) -> Step<()> {
+        if let Some(list) = self.classic_list(position)? {
+            return list.add_to_selection(0, item);
+        }
+
+        self.with_items(position, |items| Ok(selectable(items, item)?.add_to_selection()?))
     }
 
     fn toggle(&self, position: usize) -> Step<()> {
@@ -339,6 +343,13 @@ fn selected_name(element: &UIElement) -> Step<Option<String>> {
     let Some(selection) = optional(element.get_pattern::<UISelectionPattern>())? else { return Ok(None) };
     let items = optional(selection.get_selection())?.unwrap_or_default();
     Ok(items.first().map(UIElement::get_name).transpose()?)
+}
+
+/// Scrolls to an option, and returns the pattern that selects it.
+fn selectable(items: &[UIElement], item: usize) -> Step<UISelectionItemPattern> {
+    let item = items.get(item).ok_or_else(|| Problem::failed("the option has disappeared"))?;
+    optional(item.get_pattern::<UIScrollItemPattern>())?.map(|item| item.scroll_into_view()).transpose()?;
+    Ok(item.get_pattern()?)
 }
 
 fn kind(element: &UIElement) -> &'static str {

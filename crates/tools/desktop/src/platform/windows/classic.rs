@@ -137,6 +137,16 @@ impl Controls for Classic {
         Ok(())
     }
 
+    fn add_to_selection(&self, position: usize, item: usize) -> Step<()> {
+        let handle = self.handles[position];
+        if base_class(handle) != "listbox" || !handle.selects_several() {
+            return Err(Problem::invalid("the control selects only one option at a time; remove `add`"));
+        }
+        handle.change(Change::AddToSelection(item))?;
+        settle(handle);
+        Ok(())
+    }
+
     fn toggle(&self, position: usize) -> Step<()> {
         self.handles[position].change(Change::Click)?;
         settle(self.handles[position]);

@@ -109,7 +109,7 @@ fn await_text(tree: &Tree, position: usize, expected: &str, deadline: Deadline) 
 
 pub(super) fn select(
     seat: &mut Seat,
-    Joined(target, Joined(SelectInControl { option, position: wanted }, scope)): &AtControl<SelectInControl>,
+    Joined(target, Joined(SelectInControl { option, position: wanted, add }, scope)): &AtControl<SelectInControl>,
 ) -> Step<Value> {
     if option.is_some() == wanted.is_some() {
         return Err(Problem::invalid("give either `option` or `position`"));
@@ -124,7 +124,10 @@ pub(super) fn select(
         Ok((item, items.swap_remove(item).text))
     })?;
 
-    tree.source.select(position, item)?;
+    match add {
+        Some(true) => tree.source.add_to_selection(position, item)?,
+        _ => tree.source.select(position, item)?,
+    }
     poll(soon(deadline), || match tree.source.items(position)?.unwrap_or_default().get(item) {
         Some(now) if now.is_selected && now.text == text => Ok(()),
         _ => Err(Problem::Pending(format!("{} does not keep `{text:.100}` selected", tree.name(position)))),
