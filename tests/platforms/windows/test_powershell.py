@@ -58,6 +58,10 @@ class PowerShell(Case):
         command = "param([bool]$Delete, $Amount) $Delete; $Amount -gt 100; $Amount * 2"
         self.assertEqual(self.output(command, arguments=arguments[:2]), "False\nFalse\n40\n")
 
+    def test_shell_starts_with_any_path(self):
+        for name, command in [("cmd", "echo %PATH%"), ("powershell", "$env:PATH.Split(';')[-1]")]:
+            self.assertEqual(self.result(shell(name, command, environment={"PATH": "C:\\x"})), "C:\\x\n")
+
     def test_input_is_utf8(self):
         for command, expected in [
             ("[Console]::In.ReadToEnd().Split([char]10) -join '|'", f"{TEXT}|b\n"),

@@ -85,12 +85,14 @@ pub(crate) fn launch(
         Program::Shell { command } => {
             require_linux("commands for `sh`")?;
             arguments.splice(..0, ["-c".to_owned(), command.clone(), "sh".to_owned()]);
-            ("/bin/sh", None)
+            ("/bin/sh".to_owned(), None)
         }
         Program::WindowsShell { shell, command, typed_arguments } => {
             let (program, script) =
                 windows_shell::script(*shell, command, typed_arguments, &mut arguments, &mut variables)?;
-            (program, Some(script))
+            // The task's own `PATH` is for the programs of its command, and may lack the shell.
+            let path = options.environment.find(program).unwrap_or_else(|| program.into());
+            (path.to_string_lossy().into_owned(), Some(script))
         }
         Program::Container(container) => {
             let engine = found.unwrap_or_default();
@@ -103,7 +105,7 @@ pub(crate) fn launch(
             };
             let start = ScriptStart::AfterOptions(Vec::new());
             (
-                program_of(interpreter),
+                program_of(interpreter).to_owned(),
                 Some(Script { suffix: suffix.to_owned(), code: found.unwrap_or_default(), start }),
             )
         }
@@ -111,7 +113,7 @@ pub(crate) fn launch(
     check(&arguments)?;
 
     Ok(Launch {
-        program: program.to_owned(),
+        program,
         script,
         arguments,
         environment: environment(options, identity, &variables)?,
