@@ -266,7 +266,7 @@ impl Robot {
                     outcome,
                     stdout_tail,
                     stderr_tail,
-                    is_encoding_guessed: false,
+                    warnings: Vec::new(),
                     session,
                     files,
                 }

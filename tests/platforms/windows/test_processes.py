@@ -117,6 +117,14 @@ class Processes(Case):
         self.result(script("python", code))
         until("the grandchild has ended", lambda: not self.witness.holders)
 
+    def test_only_a_killed_background_program_gets_a_warning(self):
+        self.use_powershell()
+        self.save("import time; time.sleep(600)", "late.py")
+        finished = [shell("cmd", 'start /wait "" python -V'), shell("powershell", "python -V"), script("js", "1")]
+        ended = self.attempt(shell("cmd", 'start "" python late.py'), *finished)
+        self.assertEqual((ended.returncode, ended.stderr.count("Warning for")), (0, 1), ended.stderr)
+        self.assertIn("task0: a background program was killed", ended.stderr)
+
     def test_tools_list_their_servers(self):
         servers = self.json_of(run([*windows("fleet-tools"), "list", "-o", "json"]))["servers"]
         self.assertLessEqual({"files", "sheet", "pdf", "sql"}, {each["name"] for each in servers if each["available"]})

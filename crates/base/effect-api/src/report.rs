@@ -1,6 +1,6 @@
 //! The report of a run of an effect.
 
-use fleet_journal::event::{JobFile, Outcome, ToolSession};
+use fleet_journal::event::{JobFile, Outcome, ProcessWarning, ToolSession};
 
 /// How one run of an effect ended.
 #[derive(Clone, Debug, PartialEq)]
@@ -15,8 +15,8 @@ pub struct EffectReport {
     pub stdout: Vec<u8>,
     /// Standard error up to the limit of a process.
     pub stderr: Vec<u8>,
-    /// Whether the result has output of a process that could also be read in another encoding.
-    pub is_encoding_guessed: bool,
+    /// The doubts about the result of a process.
+    pub warnings: Vec<ProcessWarning>,
     /// The session of a tool server after this call, if the server has responded.
     pub session: Option<ToolSession>,
     /// The files that the effect produced, each with its content.
@@ -51,7 +51,7 @@ impl EffectReport {
             stderr_tail,
             stdout: Vec::new(),
             stderr: Vec::new(),
-            is_encoding_guessed: false,
+            warnings: Vec::new(),
             session: None,
             files: Vec::new(),
         }

@@ -16,6 +16,16 @@ const RETRIED: &[u8] = br#"{"event":"retried","#;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct EffectPath(pub String);
 
+/// Why the result of a process may be wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum ProcessWarning {
+    /// The output in it could also be read in another encoding.
+    GuessedEncoding,
+    /// Programs that the process had started were still running, and were killed.
+    KilledDescendants,
+}
+
 /// An event in a job's history. Every event carries its wall time, the only time that the interpreter knows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "camelCase", rename_all_fields = "camelCase")]
@@ -51,9 +61,9 @@ pub enum Event {
         /// Last bytes of its standard error, empty if it has none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         stderr_tail: String,
-        /// Whether the result has output of a process that could also be read in another encoding.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        is_encoding_guessed: bool,
+        /// The doubts about the result of a process.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        warnings: Vec<ProcessWarning>,
         /// The session of a tool server after this call, if the server has responded.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<ToolSession>,
@@ -204,7 +214,7 @@ impl Event {
             outcome,
             stdout_tail,
             stderr_tail,
-            is_encoding_guessed: false,
+            warnings: Vec::new(),
             session,
             files,
         }

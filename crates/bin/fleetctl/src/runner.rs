@@ -303,7 +303,7 @@ async fn next_event(
 
 /// The event for the end of an effect; `None` if the effect was cancelled, because nobody waits for its result.
 fn effect_ended(finished: Finished) -> Option<Event> {
-    let EffectReport { outcome, stdout_tail, stderr_tail, is_encoding_guessed, session, files, .. } = finished.report;
+    let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, .. } = finished.report;
     Some(Event::EffectEnded {
         path: finished.path,
         started_ms: finished.started.0,
@@ -311,7 +311,7 @@ fn effect_ended(finished: Finished) -> Option<Event> {
         outcome: outcome.ok()?,
         stdout_tail,
         stderr_tail,
-        is_encoding_guessed,
+        warnings,
         session,
         files: files.into_iter().map(|(file, _)| file).collect(),
     })

@@ -598,7 +598,7 @@ impl Execution<'_> {
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
-        let EffectReport { outcome, stdout_tail, stderr_tail, is_encoding_guessed, session, files, .. } = ended.report;
+        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, .. } = ended.report;
         let Ok(outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
@@ -624,7 +624,7 @@ impl Execution<'_> {
                     outcome,
                     stdout_tail,
                     stderr_tail,
-                    is_encoding_guessed,
+                    warnings,
                     session,
                     files,
                 }

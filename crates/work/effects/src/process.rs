@@ -216,7 +216,9 @@ impl Processes {
             }
             (None, Err(error)) => EffectReport::of(Outcome::Err(guard_error(&error))),
         };
-        report.is_encoding_guessed = guarded.is_encoding_guessed && matches!(report.outcome, Ok(Outcome::Ok(_)));
+        if matches!(report.outcome, Ok(Outcome::Ok(_))) {
+            report.warnings = std::mem::take(&mut guarded.warnings);
+        }
         (report.stdout_tail, report.stderr_tail) = (stdout.log_tail(), stderr.log_tail());
         (report.stdout, report.stderr) = (stdout.into_log(), stderr.into_log());
         report

@@ -1,9 +1,10 @@
 //! The warnings in the result of a tool. They fail the task if it asks for that, and otherwise go into its report.
+//! Those of a process always go into the report.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::event::ErrorObject;
+use super::event::{ErrorObject, ProcessWarning};
 use crate::dsl::call::tool::FailOnWarnings;
 
 /// The longest text of warnings in a report or an error. The result has all of them.
@@ -61,11 +62,19 @@ fn summary(warnings: &[&ToolWarning]) -> String {
     }
 }
 
-impl ToolWarning {
-    /// The warning for a process. Its result is plain text, so the journal records the doubt beside it.
-    pub(super) fn guessed_encoding() -> Self {
-        let text = "the output fits several encodings, so characters may be wrong; make the program write UTF-8";
-        Self { kind: Some("ambiguous".to_owned()), text: text.to_owned(), place: None }
+impl From<ProcessWarning> for ToolWarning {
+    fn from(warning: ProcessWarning) -> Self {
+        let (kind, text) = match warning {
+            ProcessWarning::GuessedEncoding => (
+                "ambiguous",
+                "the output fits several encodings, so characters may be wrong; make the program write UTF-8",
+            ),
+            ProcessWarning::KilledDescendants => (
+                "incomplete",
+                "a background program was killed when the task ended; wait for it, or run it with `await: false`",
+            ),
+        };
+        Self { kind: Some(kind.to_owned()), text: text.to_owned(), place: None }
     }
 }
 

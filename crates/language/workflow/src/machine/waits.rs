@@ -23,11 +23,12 @@ impl Machine {
                     waiting.started = true;
                 }
             }
-            Event::EffectEnded { path, outcome, is_encoding_guessed, session, .. } => {
+            Event::EffectEnded { path, outcome, warnings, session, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
                 self.note_session(&waiting.command, outcome, session.as_ref());
-                if let Some(id) = waiting.activation.filter(|_| *is_encoding_guessed) {
-                    self.report(id, |report| Warned::add(&mut report.warned, &[ToolWarning::guessed_encoding()]));
+                if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
+                    let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
+                    self.report(id, |report| Warned::add(&mut report.warned, &warnings));
                 }
                 match (waiting.activation, waiting.purpose, outcome) {
                     (None, ..) => {

@@ -196,7 +196,7 @@ pub(crate) fn ended(path: &EffectPath, at_ms: u64, outcome: Outcome) -> Event {
         outcome,
         stdout_tail: String::new(),
         stderr_tail: String::new(),
-        is_encoding_guessed: false,
+        warnings: Vec::new(),
         session: None,
         files: Vec::new(),
     }

@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 
 use fleet_core::BootInstant;
+use fleet_workflow::machine::event::ProcessWarning;
 use serde::{Deserialize, Serialize};
 
 use crate::platform::{Account, Limits};
@@ -132,8 +133,8 @@ pub(crate) enum FromGuard {
     /// Output of the child. Not sent as JSON.
     #[serde(skip)]
     Output(Stream, Vec<u8>),
-    /// The encoding of a stream that is the child's result was a guess.
-    EncodingGuessed,
+    /// A doubt about the child's result.
+    Warning(ProcessWarning),
     /// The child and its descendants have exited. The last message, sent once.
     Ended(Ending),
 }

@@ -161,8 +161,8 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     // received a pipe and keep it open, so do not wait for its end.
     stdout.drain(&mut state, reports);
     stderr.drain(&mut state, reports);
-    if launch.results.iter().any(|stream| tree.is_encoding_guessed(*stream)) {
-        reports.queue(&FromGuard::EncodingGuessed);
+    for warning in tree.warnings(&launch.results) {
+        reports.queue(&FromGuard::Warning(warning));
     }
 
     let exited_by_itself = matches!(state.ending(), Some(Ending::Exited(_)));

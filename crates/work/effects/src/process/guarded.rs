@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use fleet_core::BootInstant;
+use fleet_workflow::machine::event::ProcessWarning;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 
@@ -36,8 +37,8 @@ pub(crate) struct Guarded {
     pub(crate) stdout: Captured,
     /// The child's standard error so far.
     pub(crate) stderr: Captured,
-    /// Whether the encoding of the child's result was a guess. Known at its end.
-    pub(crate) is_encoding_guessed: bool,
+    /// The doubts about the child's result. Known at its end.
+    pub(crate) warnings: Vec<ProcessWarning>,
 }
 
 /// An event that the guard reported.
@@ -71,7 +72,7 @@ impl Guarded {
             live: None,
             stdout: Captured::default(),
             stderr: Captured::default(),
-            is_encoding_guessed: false,
+            warnings: Vec::new(),
         };
         match guarded.receive().await? {
             Some(FromGuard::Ready) => {}
@@ -135,7 +136,7 @@ impl Guarded {
                     self.removal = None;
                     return Ok(ChildEvent::Ended(ending));
                 }
-                Ok(Some(FromGuard::EncodingGuessed)) => self.is_encoding_guessed = true,
+                Ok(Some(FromGuard::Warning(warning))) => self.warnings.push(warning),
                 Ok(Some(FromGuard::Ready)) => {}
                 Ok(None) => {
                     self.end_orphans().await;

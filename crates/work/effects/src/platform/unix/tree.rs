@@ -13,6 +13,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use fleet_workflow::machine::event::ProcessWarning;
 use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, kill_process_group, set_child_subreaper, wait};
 use tokio::signal::unix::{SignalKind, signal};
@@ -86,9 +87,9 @@ impl Tree {
         self.child.as_raw_nonzero().get()
     }
 
-    /// False, because the guard does not convert output here.
-    pub(crate) fn is_encoding_guessed(&self, _: Stream) -> bool {
-        false
+    /// Empty, because only Windows reports any.
+    pub(crate) fn warnings(&self, _: &[Stream]) -> Vec<ProcessWarning> {
+        Vec::new()
     }
 
     /// Sends the signal called `name` to the child's process group. An unknown name means `SIGTERM`.

@@ -3,12 +3,13 @@
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use fleet_windows::job::{BELOW_NORMAL_PRIORITY_CLASS, Job};
+use fleet_workflow::machine::event::ProcessWarning;
 use tokio::sync::oneshot;
 
 use super::console_text::ConsoleText;
@@ -18,16 +19,27 @@ use crate::platform::{ExitStatus, Limits, Streams, Terms};
 
 /// First and longest pause between two looks for remaining processes.
 const KILL_PAUSE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(500));
+/// How often and at which interval to look whether descendants exit together with the child.
+const EXIT_CHECKS_MAX: usize = 50;
+const EXIT_CHECK_PAUSE: Duration = Duration::from_millis(10);
 
 /// The child and its descendants.
 #[derive(Debug)]
 pub(crate) struct Tree {
-    job: Job,
+    job: Arc<Job>,
     process_id: u32,
     /// The result of the thread that waits for the child.
-    exit: oneshot::Receiver<io::Result<std::process::ExitStatus>>,
+    exit: oneshot::Receiver<io::Result<Exit>>,
+    has_left_descendants: bool,
     is_stdout_guessed: Arc<AtomicBool>,
     is_stderr_guessed: Arc<AtomicBool>,
+}
+
+/// The end of the child itself.
+#[derive(Debug)]
+struct Exit {
+    code: Option<i32>,
+    has_left_descendants: bool,
 }
 
 impl Tree {
@@ -51,7 +63,7 @@ impl Tree {
             command.current_dir(work_dir);
         }
 
-        let job = job_with(limits)?;
+        let job = Arc::new(job_with(limits)?);
         let mut child = job.start(&mut command, if is_background { BELOW_NORMAL_PRIORITY_CLASS } else { 0 })?;
         let is_stdout_guessed = Arc::default();
         let is_stderr_guessed = Arc::default();
@@ -65,8 +77,12 @@ impl Tree {
 
         let process_id = child.id();
         let (exited, exit) = oneshot::channel();
-        std::thread::Builder::new().name("child".to_owned()).spawn(move || exited.send(child.wait()).is_ok())?;
-        Ok((Self { job, process_id, exit, is_stdout_guessed, is_stderr_guessed }, streams))
+        // Dropping the tree must still close the job, which kills its processes.
+        let watched_job = Arc::downgrade(&job);
+        std::thread::Builder::new()
+            .name("child".to_owned())
+            .spawn(move || exited.send(wait(child, &watched_job)).is_ok())?;
+        Ok((Self { job, process_id, exit, has_left_descendants: false, is_stdout_guessed, is_stderr_guessed }, streams))
     }
 
     /// The id of the child.
@@ -74,8 +90,17 @@ impl Tree {
         self.process_id.cast_signed()
     }
 
-    /// Whether the text that was read from `stream` could also have another encoding.
-    pub(crate) fn is_encoding_guessed(&self, stream: Stream) -> bool {
+    /// The doubts about the result of a child that has ended, and whose `results` were read.
+    pub(crate) fn warnings(&self, results: &[Stream]) -> Vec<ProcessWarning> {
+        let is_guessed = results.iter().any(|stream| self.is_encoding_guessed(*stream));
+        let warnings = [
+            is_guessed.then_some(ProcessWarning::GuessedEncoding),
+            self.has_left_descendants.then_some(ProcessWarning::KilledDescendants),
+        ];
+        warnings.into_iter().flatten().collect()
+    }
+
+    fn is_encoding_guessed(&self, stream: Stream) -> bool {
         match stream {
             Stream::Stdout => self.is_stdout_guessed.load(Ordering::Acquire),
             Stream::Stderr => self.is_stderr_guessed.load(Ordering::Acquire),
@@ -90,8 +115,9 @@ impl Tree {
 
     /// Completes once, when the child itself has exited.
     pub(crate) async fn exited(&mut self) -> io::Result<ExitStatus> {
-        let status = (&mut self.exit).await.map_err(io::Error::other)??;
-        status.code().map(ExitStatus::Exited).ok_or_else(|| io::Error::other("the process has no exit code"))
+        let exit = (&mut self.exit).await.map_err(io::Error::other)??;
+        self.has_left_descendants = exit.has_left_descendants;
+        exit.code.map(ExitStatus::Exited).ok_or_else(|| io::Error::other("the process has no exit code"))
     }
 
     /// Kills all remaining processes and completes when they have exited.
@@ -104,6 +130,18 @@ impl Tree {
         }
         Ok(())
     }
+}
+
+/// Blocks until `child` has exited, and briefly for the rest of its `job`.
+fn wait(mut child: Child, job: &Weak<Job>) -> io::Result<Exit> {
+    let code = child.wait()?.code();
+    for _ in 0..EXIT_CHECKS_MAX {
+        if job.upgrade().map_or(Ok(true), |job| job.is_empty())? {
+            return Ok(Exit { code, has_left_descendants: false });
+        }
+        std::thread::sleep(EXIT_CHECK_PAUSE);
+    }
+    Ok(Exit { code, has_left_descendants: true })
 }
 
 fn job_with(Limits { millicores, memory_bytes }: Limits) -> io::Result<Job> {
