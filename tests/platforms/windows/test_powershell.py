@@ -1,9 +1,10 @@
 """Commands for `shell: powershell`. Windows has PowerShell 5.1, and Wine gets PowerShell 7 under that name."""
 
 import json
-import re
+import os
+from unittest import mock
 
-from support import Case, shell
+from support import Case, native, run, shell, windows, workflow
 
 HOSTILE = [
     "-second",
@@ -29,11 +30,11 @@ class PowerShell(Case):
         self.use_powershell()
 
     def ending(self, command, **fields):
-        """The exit code and both streams, without the colours of PowerShell 7."""
+        """The exit code and both streams."""
         task = shell("powershell", command, **fields)
         task["run"]["return"] = "all"
         ending = self.result(task)
-        return ending["code"], *(re.sub(r"\x1b\[[\d;]*m", "", ending[stream]) for stream in ("stdout", "stderr"))
+        return ending["code"], ending["stdout"], ending["stderr"]
 
     def output(self, command, **fields):
         code, output, errors = self.ending(command, **fields)
@@ -107,6 +108,18 @@ class PowerShell(Case):
     def test_program_may_warn_or_fail_before_a_success(self):
         warn = "python -c 'import sys; print(7, file=sys.stderr)'"
         self.assertEqual(self.ending(f"python -c 'raise SystemExit(4)'\n{warn}\n'after'"), (0, "after\n", "7\n"))
+
+    def test_error_is_one_plain_line(self):
+        self.assertEqual(self.ending("\nthrow 'word ' * 40"), (1, "", "word " * 40 + " (line 2)\n"))
+
+    def test_error_shows_no_part_of_a_secret(self):
+        self.enterContext(mock.patch.dict(os.environ, FLEET_SECRET_PHRASE=" ".join(["horse"] * 30)))
+        for command in ["param([int]$n) $n", "Get-Item $args[0] -ErrorAction Continue; exit 1"]:
+            task = shell("powershell", command, arguments=["${ $secrets.phrase }"])
+            file = self.save(workflow(task) | {"use": {"secrets": ["phrase"]}})
+            errors = run([*windows("fleetctl"), "run", native(file)]).stderr
+            self.assertNotIn("horse", errors)
+            self.assertIn("***", errors)
 
     def test_table_has_no_colours(self):
         self.assertNotIn("\x1b", self.result(shell("powershell", "[pscustomobject]@{ Name = 'Ada' }")))

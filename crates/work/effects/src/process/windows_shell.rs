@@ -25,6 +25,7 @@ const SEPARATORS: [char; 5] = [' ', '\t', '=', ',', ';'];
 const POWERSHELL_OPTIONS: [&str; 6] =
     ["-NoLogo", "-NoProfile", "-NonInteractive", "-ExecutionPolicy", "Bypass", "-File"];
 const ARGUMENT_VARIABLE: &str = "FLEET_ARGUMENT_";
+const POWERSHELL_ERROR_VIEW: &str = include_str!("error_view.ps1");
 
 /// Calls the command in `$fleetCode` with `$fleetArguments`.
 ///
@@ -109,7 +110,9 @@ fn powershell_file(command: &str, arguments: &[String], typed_arguments: &[usize
     let redirects = command.contains("2>") || command.contains("*>");
     let needs_advice = redirects && !command.to_lowercase().contains("erroractionpreference");
     let advice = if needs_advice { POWERSHELL_ADVICE } else { "" };
-    format!("$fleetCode = '{encoded}'\n$fleetArguments = @({arguments})\n{advice}{POWERSHELL_CALL}")
+    format!(
+        "$fleetCode = '{encoded}'\n$fleetArguments = @({arguments})\n{POWERSHELL_ERROR_VIEW}{advice}{POWERSHELL_CALL}"
+    )
 }
 
 /// Refuses `arguments` and `variables` that `cmd` could misread, if `program` is a batch file.
