@@ -382,7 +382,7 @@ class Win32Controls(ControlTests, DesktopCase):
         tools.typeInControl(window="Save As", type="edit", name="File name", text="other")
         tools.typeInControl(window="Save As", type="comboBox", name="File name", text=native(file))
         tools.clickControl(window="Save As", name="Save")
-        tools.waitForWindow(**editor, window="note")
+        tools.waitForWindow(**editor, window="note.txt")
         self.assertEqual(file.read_text("utf-8-sig"), expected)
 
 
