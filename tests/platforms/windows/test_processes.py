@@ -86,9 +86,9 @@ class Processes(Case):
         self.assertEqual(self.result(script("python", "print('5 € 日本')")), "5 € 日本\n")
 
     def test_only_a_guessed_code_page_gets_a_warning(self):
-        certain = [writing("Größe\r\n", encoding) for encoding in ["utf-8", "oem", "ansi"]]
+        guessed = [writing("5 €\r\n", "ansi"), writing("a\u2013b\r\n", "ansi"), writing("Größe\r\n", "oem")]
         outside_result = writing("5 €\r\n", "ansi", "stderr")
-        self.assertEqual(self.warns(writing("5 €\r\n", "ansi"), outside_result, *certain), [True] + [False] * 4)
+        self.assertEqual(self.warns(*guessed, outside_result, writing("Größe\r\n", "utf-8")), [True] * 3 + [False] * 2)
 
     def test_utf16_that_may_be_missed_gets_a_warning(self):
         missed = [writing(text, "utf-16-le") for text in ["Привет", "日本"]]

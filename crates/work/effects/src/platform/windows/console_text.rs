@@ -73,9 +73,10 @@ impl<R: Read> ConsoleText<R> {
             match str::from_utf8(line) {
                 Ok(_) => self.converted.extend(line),
                 Err(_) => {
-                    let reading = more_plausible(console::decode(line), console::decode_ansi(line));
-                    self.is_guessed.fetch_or(reading.is_guess, Ordering::Release);
-                    self.converted.extend(reading.text.bytes());
+                    let oem = console::decode(line);
+                    let ansi = console::decode_ansi(line);
+                    self.is_guessed.fetch_or(oem != ansi, Ordering::Release);
+                    self.converted.extend(more_plausible(oem, ansi).bytes());
                 }
             }
             self.converted.extend(end.bytes());
