@@ -215,6 +215,15 @@ class MouseAndScreen(DesktopCase):
         self.assertEqual(self.result(write, {"call": "desktop.readClipboard"}), {"text": "top\nsecret"})
         self.assertEqual(self.tools.readClipboard()["text"], "")
 
+    def test_text_of_a_killed_server_reaches_no_later_job(self):
+        killed = Tools(self)
+        killed.writeClipboard(text="secret")
+        read = {"call": "desktop.readClipboard"}
+        self.assertEqual(self.result(read), {"text": "secret"})
+        killed.process.kill()
+        killed.process.wait(PATIENCE)
+        self.assertEqual(self.result(read), {"text": ""})
+
     def test_clipboard_has_the_line_ends_of_windows(self):
         self.tools.writeClipboard(text="a\nb\r\nc")
         code = """if True:

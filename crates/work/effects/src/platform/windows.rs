@@ -115,6 +115,8 @@ pub(crate) fn prepare_guard() -> io::Result<()> {
     console::keep_streams_from_children()?;
     // Without a console, programs write in the code page of the machine, which is decoded too.
     let _ = console::use_utf8();
+    // If this process cannot open the clipboard, its child cannot either.
+    let _ = fleet_windows::desktop::clipboard::clear_abandoned();
     // This covers the moment between the creation of the child and its entry into its own job.
     Job::new()?.enter()
 }

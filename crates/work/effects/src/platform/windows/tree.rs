@@ -42,6 +42,14 @@ struct Exit {
     has_left_descendants: bool,
 }
 
+impl Drop for Tree {
+    /// A killed tool server cannot take its text off the clipboard.
+    fn drop(&mut self) {
+        // That fails while the desktop is locked. The next guard tries again, before it starts its child.
+        let _ = fleet_windows::desktop::clipboard::clear_abandoned();
+    }
+}
+
 impl Tree {
     /// Starts `program`.
     pub(crate) fn start(
