@@ -53,11 +53,17 @@ class PowerShell(Case):
         self.assertEqual([self.output("$args.Count", arguments=given) for given in ([], [""])], ["0\n", "1\n"])
 
     def test_numbers_and_booleans_keep_their_type(self):
-        values = [False, 20, -1.5, None, "false", "20"]
+        values = [False, 20, -1.5, "false", "20"]
         arguments = ["${ " + json.dumps(value) + " }" for value in values]
         self.assertEqual(json.loads(self.output("ConvertTo-Json $args", arguments=arguments)), values)
         command = "param([bool]$Delete, $Amount) $Delete; $Amount -gt 100; $Amount * 2"
         self.assertEqual(self.output(command, arguments=arguments[:2]), "False\nFalse\n40\n")
+
+    def test_null_is_refused_and_a_quoted_false_gets_a_warning(self):
+        task = shell("powershell", "$args", arguments=["false", "${ null }"])
+        self.assertIn("argument 2 is null", self.refusal(task))
+        checked = run([*windows("fleetctl"), "validate", native(self.save(workflow(task)))])
+        self.assertIn("${ false }", checked.stdout + checked.stderr)
 
     def test_shell_starts_with_any_path(self):
         for name, command in [("cmd", "echo %PATH%"), ("powershell", "$env:PATH.Split(';')[-1]")]:

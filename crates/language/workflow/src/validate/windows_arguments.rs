@@ -27,6 +27,9 @@ fn mistake(shell: &Shell) -> Option<String> {
     match shell.windows_shell.filter(|_| !shell.arguments.is_empty())? {
         WindowsShell::Cmd => (!cmd_uses_arguments(&shell.command)).then(|| unused("`%1` or `%*`")),
         WindowsShell::PowerShell if !powershell_uses_arguments(&shell.command) => Some(unused("`$args[0]` or `@args`")),
+        WindowsShell::PowerShell if shell.arguments.iter().any(|argument| argument.eq_ignore_ascii_case("false")) => {
+            Some("PowerShell gets `false` as a text, which counts as true; write `'${ false }'`".to_owned())
+        }
         WindowsShell::PowerShell => {
             let argument = shell.arguments.iter().find(|argument| looks_like_parameter(argument))?;
             let name = argument.split(':').next()?;

@@ -84,6 +84,13 @@ pub(super) fn script(
             Ok(("cmd", Script { suffix: ".cmd".to_owned(), code, start: ScriptStart::AsProgram }))
         }
         WindowsShell::PowerShell => {
+            if let Some(position) = typed_arguments.iter().find(|position| arguments[**position] == "null") {
+                let problem = "PowerShell would leave it out of paths and command lines: give a default with `// \"\"`";
+                return Err(wrong(
+                    "unsafe for PowerShell",
+                    format!("argument {} is null, and {problem}", position + 1),
+                ));
+            }
             let code = powershell_file(command, arguments, typed_arguments);
             let named =
                 arguments.drain(..).zip(1..).map(|(value, number)| (format!("{ARGUMENT_VARIABLE}{number}"), value));
@@ -100,7 +107,7 @@ fn powershell_file(command: &str, arguments: &[String], typed_arguments: &[usize
     let expression =
         |(position, text): (usize, &String)| match typed_arguments.contains(&position).then(|| text.parse::<Value>()) {
             Some(Ok(Value::Number(number))) => format!("({number})"),
-            Some(Ok(constant @ (Value::Bool(_) | Value::Null))) => format!("${constant}"),
+            Some(Ok(Value::Bool(constant))) => format!("${constant}"),
             _ => format!("[string]$env:{ARGUMENT_VARIABLE}{}", position + 1),
         };
     let arguments: Vec<String> = arguments.iter().enumerate().map(expression).collect();
