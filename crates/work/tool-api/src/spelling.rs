@@ -72,8 +72,10 @@ fn unexpanded_variable(path: &Path, folder: &Path) -> Option<&'static str> {
 /// Whether `name` has a `%NAME%`, other than the escapes of a URL in `caf%C3%A9`.
 fn has_variable(name: &str) -> bool {
     let after_percents: Vec<&str> = name.split('%').skip(1).collect();
-    let is_escape =
-        |text: &&str| text.bytes().take_while(u8::is_ascii_hexdigit).count() >= 2 && !text.eq_ignore_ascii_case("date");
+    let is_escape = |text: &&str| {
+        text.bytes().take_while(u8::is_ascii_hexdigit).count() >= 2
+            && !["date", "day"].iter().any(|name| text.eq_ignore_ascii_case(name))
+    };
     let is_variable = |text: &&str| {
         text.starts_with(|first: char| first.is_alphabetic() || first == '_')
             && text.contains(char::is_alphabetic)
@@ -113,7 +115,7 @@ mod tests {
     fn variable_is_refused_unless_the_entry_exists() {
         let folder = tempfile::tempdir().expect("a directory");
         let is_refused = |path: &str| unexpanded_variable(Path::new(path), folder.path()).is_some();
-        for path in ["%TEMP%/a.txt", "report_%DATE%.txt", "%date%01", "%CD%", "5% %ProgramFiles(x86)%"] {
+        for path in ["%TEMP%/a.txt", "report_%DATE%.txt", "%date%01", "%DAY%20", "%CD%", "5% %ProgramFiles(x86)%"] {
             assert!(is_refused(path), "{path}");
             std::fs::create_dir_all(folder.path().join(path)).expect("it is created");
             assert!(!is_refused(path), "{path}");

@@ -71,7 +71,8 @@ impl From<ProcessWarning> for ToolWarning {
             ),
             ProcessWarning::KilledDescendants => (
                 "incomplete",
-                "a background program was killed when the task ended; wait for it, or run it with `await: false`",
+                "a background program was killed when the task ended; wait for it, or give it a task of its own \
+                 with `await: false`, without `start`",
             ),
         };
         Self { kind: Some(kind.to_owned()), text: text.to_owned(), place: None }

@@ -15,7 +15,7 @@ pub(super) fn content(command: &str, variables: &mut Vec<(String, String)>) -> R
     let mut content = "@echo off\r\n".to_owned();
     for (line, number) in command.lines().zip(1..) {
         if !has_ascii_names(line) {
-            let problem = "a label or a `%NAME%` that is not ASCII: rename it, or write a percent sign as `%%`";
+            let problem = "a label or a `%NAME%` that is not ASCII: rename it, write `%` as `%%`, or use PowerShell";
             return Err(wrong("unsafe for cmd", format!("line {number} of the command has {problem}")));
         }
 
