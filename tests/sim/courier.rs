@@ -152,8 +152,14 @@ pub(crate) struct Courier {
 
 impl Courier {
     pub(crate) fn start(group: &GroupPart, own: PeerSite, peer: PeerSite, offers: Vec<RobotOffer>) -> Self {
-        let known =
-            KnownSite { group: peer.group, is_linked: true, is_leaderless: false, heard_at: None, robots: Vec::new() };
+        let known = KnownSite {
+            group: peer.group,
+            is_linked: true,
+            through: None,
+            is_leaderless: false,
+            heard_at: None,
+            robots: Vec::new(),
+        };
         let port = Arc::new(Port {
             store: group.store.clone(),
             group: group.id,
@@ -222,7 +228,14 @@ impl Courier {
             return;
         }
         let robots = std::mem::take(&mut self.offers);
-        let known = KnownSite { group: self.peer.group, is_linked: true, is_leaderless: false, heard_at: None, robots };
+        let known = KnownSite {
+            group: self.peer.group,
+            is_linked: true,
+            through: None,
+            is_leaderless: false,
+            heard_at: None,
+            robots,
+        };
         self.port.known.send_replace(Arc::new(KnownSites::from([(self.peer.site.clone(), known)])));
         self.look.restart();
     }

@@ -140,6 +140,7 @@ impl Interpreter {
         while let Some(command) = (!commands.is_empty()).then(|| commands.remove(0)) {
             let event = match command {
                 Command::Start { path, effect, .. } => Event::EffectEnded {
+                    warnings: Vec::new(),
                     path,
                     started_ms: 0,
                     at_ms: 0,
