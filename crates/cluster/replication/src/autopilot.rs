@@ -5,7 +5,7 @@
 //! two live learners that have caught up. A voter that was down for long is replaced by one learner; without a
 //! replacement it keeps its seat. The same holds for an isolated voter. The number of voters is always odd.
 //!
-//! The voters and some spare learners have a copy, [`COPIES`] in all. A copy that was down for long or is isolated no longer
+//! The voters and some spare learners have a copy, [`COPIES`] in all. A copy that is isolated, or was down or stuck for long, no longer
 //! counts, so another node gets one. A node that declines to vote gets none.
 //!
 //! Invariant: a live voter loses its vote only if it was removed or isolated, or if the number would be even otherwise and
@@ -37,6 +37,8 @@ pub struct Candidate {
     pub down_for: Duration,
     /// Whether its log is close enough to the leader's log to vote immediately.
     pub is_caught_up: bool,
+    /// How long it has been a learner that has not caught up.
+    pub stuck_for: Duration,
     /// Whether an operator removed it from the fleet.
     pub is_removed: bool,
     /// Whether an operator isolated it.
@@ -146,7 +148,9 @@ impl Picture {
 
     /// Whether another node should get the copy of `member`, because it can take no seat.
     fn is_useless(&self, member: &Candidate) -> bool {
-        member.is_dead() || (member.is_isolated && self.learners.contains(&member.node))
+        // If all transfers are slow, further ones would only make them slower.
+        let is_stuck = member.stuck_for >= DEAD_VOTER_AFTER && self.learners.len() < COPIES;
+        member.is_dead() || is_stuck || (member.is_isolated && self.learners.contains(&member.node))
     }
 
     /// The copies on which the site can count.
@@ -275,6 +279,7 @@ mod tests {
             is_alive: true,
             down_for: Duration::ZERO,
             is_caught_up: true,
+            stuck_for: Duration::ZERO,
             is_removed: false,
             is_isolated: false,
             declines_vote: false,
@@ -308,6 +313,17 @@ mod tests {
         let upgrading = Picture { limits_copies: false, ..of_ten(&[6, 7, 8]) };
         assert_eq!(decide(&upgrading), Some(Change::AddLearner(node(9))));
         assert_eq!(without_copy(&upgrading), set(&[]));
+    }
+
+    #[test]
+    fn spare_copy_that_never_catches_up_is_replaced() {
+        let next = |learners: &[u8], stuck_for| {
+            let last = [Candidate { is_caught_up: false, stuck_for, ..alive(7) }, alive(8)];
+            decide(&picture(&[1, 2, 3, 4, 5], learners, (1..=6).map(alive).chain(last).collect()))
+        };
+        assert_eq!(next(&[6, 7], DEAD_VOTER_AFTER / 2), None);
+        assert_eq!(next(&[6, 7], DEAD_VOTER_AFTER), Some(Change::AddLearner(node(8))));
+        assert_eq!(next(&[6, 7, 8], DEAD_VOTER_AFTER), Some(Change::RemoveLearner(node(7))));
     }
 
     #[test]
@@ -438,6 +454,7 @@ mod tests {
                     is_alive: is_alive || number == 0,
                     down_for: if is_alive || number == 0 { Duration::ZERO } else { Duration::from_secs(down_s) },
                     is_caught_up: is_caught_up || number == 0,
+                    stuck_for: Duration::ZERO,
                     is_removed: is_removed && number != 0,
                     declines_vote: false,
                     is_isolated: down_s % 4 == 0,

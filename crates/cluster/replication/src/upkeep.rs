@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{Clock, Digest, NodeId};
+use fleet_core::{BootInstant, Clock, Digest, NodeId};
 use fleet_store::Store;
 use fleet_store::record::NodeStanding;
 use fleet_store::state::{jobs, members};
@@ -56,6 +56,9 @@ struct Stated {
     unawaited: Option<NodeId>,
 }
 
+/// Since when each learner has been behind, as this leader has seen it.
+type Behind = BTreeMap<NodeId, BootInstant>;
+
 /// The task.
 pub(crate) struct Upkeep {
     pub(crate) member: Arc<Member>,
@@ -72,6 +75,7 @@ impl Upkeep {
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut promotion = None;
         let mut stated = Remembered::default();
+        let mut behind = Behind::new();
         let mut swept_at = self.member.clock.boot_now();
         loop {
             tick.tick().await;
@@ -89,8 +93,9 @@ impl Upkeep {
                 self.sweep_blobs().await;
             }
             if self.member.serving_term(&self.status).is_some() {
-                self.lead(&mut promotion, &mut stated).await;
+                self.lead(&mut promotion, &mut stated, &mut behind).await;
             } else {
+                behind.clear();
                 self.abandon(&mut promotion);
             }
             // A node without a copy only sweeps.
@@ -99,7 +104,7 @@ impl Upkeep {
     }
 
     /// The tasks of a leader.
-    async fn lead(&self, promotion: &mut Option<Promotion>, stated: &mut Remembered<Stated>) {
+    async fn lead(&self, promotion: &mut Option<Promotion>, stated: &mut Remembered<Stated>, behind: &mut Behind) {
         let applied = applied_index(&self.raft);
         let stated = match stated.get(applied, || self.stated()) {
             Ok(stated) => stated,
@@ -109,7 +114,7 @@ impl Upkeep {
             }
         };
 
-        let picture = self.picture(stated.gate);
+        let picture = self.picture(stated.gate, behind);
         if let Some(picture) = &picture {
             self.member.audience.lock().without_copy = autopilot::without_copy(picture);
         }
@@ -246,7 +251,7 @@ impl Upkeep {
     }
 
     /// The input of the autopilot; `None` without data from gossip.
-    fn picture(&self, gate: u32) -> Option<Picture> {
+    fn picture(&self, gate: u32, behind: &mut Behind) -> Option<Picture> {
         let metrics = self.raft.metrics().borrow().clone();
         let (replication, last_log) = (metrics.replication?, metrics.last_log_index?);
         let now = self.member.clock.boot_now();
@@ -254,21 +259,28 @@ impl Upkeep {
         let site = self.site.borrow().clone()?;
         let candidates = site.nodes.iter().map(|node| {
             let matched = replication.get(&VoterId(node.node)).copied().flatten().map(|id| id.index);
+            let is_caught_up =
+                node.node == self.member.node || matched.is_some_and(|index| index + CAUGHT_UP_ENTRIES_MAX >= last_log);
+            if is_caught_up || !status.learners.contains(&node.node) {
+                behind.remove(&node.node);
+            } else {
+                behind.entry(node.node).or_insert(now);
+            }
             Candidate {
                 node: node.node,
                 is_alive: node.down_since.is_none() || node.node == self.member.node,
                 down_for: node.down_for(now),
-                is_caught_up: node.node == self.member.node
-                    || matched.is_some_and(|index| index + CAUGHT_UP_ENTRIES_MAX >= last_log),
+                is_caught_up,
+                stuck_for: behind.get(&node.node).map_or(Duration::ZERO, |since| now.saturating_since(*since)),
                 is_removed: node.is_removed,
                 is_isolated: node.is_isolated,
                 declines_vote: node.declines_vote,
             }
         });
         Some(Picture {
+            candidates: candidates.collect(),
             voters: status.voter_sets,
             learners: status.learners,
-            candidates: candidates.collect(),
             leader: self.member.node,
             limits_copies: gate >= TIME_VERSION,
         })
