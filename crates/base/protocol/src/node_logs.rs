@@ -6,10 +6,13 @@ use std::collections::HashMap;
 
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
-use futures_util::future::join_all;
+use futures_util::stream::{self, StreamExt};
 use prost::Message;
 
 use crate::pb::v1::{self, ListNodeLogsRequest, ListNodeLogsResponse};
+
+/// Most sites that are read at the same time. Each may need a new link.
+const SITES_AT_ONCE: usize = 16;
 
 /// The highest limit of a search.
 pub const LINES_MAX: u32 = 5_000;
@@ -110,7 +113,7 @@ impl Search {
                 is_linked.then(|| ask(site.name.clone(), ListNodeLogsRequest { after, ..self.request.clone() }));
             calls.push(async { reply.ok_or_else(|| Error::new(ErrorKind::Unavailable, "it is disconnected"))?.await });
         }
-        let mut results = join_all(calls).await;
+        let mut results: Vec<_> = stream::iter(calls).buffered(SITES_AT_ONCE).collect().await;
         if !results.is_empty() && results.iter().all(Result::is_err) {
             return results.swap_remove(0);
         }
