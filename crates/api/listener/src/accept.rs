@@ -27,6 +27,8 @@ pub(super) struct Takers {
     pub(super) client: mpsc::Sender<io::Result<AdmittedStream>>,
     pub(super) http: mpsc::Sender<AdmittedStream>,
     pub(super) peer: mpsc::Sender<io::Result<AdmittedStream>>,
+    /// Peers of other sites, whose connections are rarely probed.
+    pub(super) sites: mpsc::Sender<io::Result<AdmittedStream>>,
     pub(super) actors: mpsc::Sender<ActorLink>,
 }
 

@@ -8,15 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::connect::{SILENCE_MAX, SILENCE_WITHIN_SITE_MAX, tune_socket};
+use fleet_protocol::connect::{SILENCE_MAX, SILENCE_WITHIN_SITE_MAX, stop_probes, tune_socket};
 use fleet_protocol::cut::CutStream;
-use fleet_protocol::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_HTTP, ALPN_PEER, provider};
-use fleet_protocol::{CertificateFacts, Chain};
+use fleet_protocol::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_HTTP, ALPN_PEER};
 use fleet_trust::access::Protocol;
 use fleet_trust::caller::{LatestKey, Origin, PeerIdentity, Remote};
-use fleet_trust::verification::{ClientVerifier, Demand};
+use fleet_trust::verification::Demand;
 use rustls::ServerConfig;
-use rustls::server::{Accepted, Acceptor, NoServerSessionStorage};
+use rustls::server::{Accepted, Acceptor};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tokio_rustls::{LazyConfigAcceptor, StartHandshake};
@@ -41,11 +40,12 @@ pub(super) struct Configurations {
 
 impl Configurations {
     pub(super) fn new(options: &ListenerOptions) -> Result<Self, Error> {
+        let configuration = |demand, alpn| options.trust.server_config(&options.certificate, demand, alpn);
         Ok(Self {
-            client: configuration(options, Demand::Optional, ALPN_CLIENT)?,
-            http: configuration(options, Demand::Optional, ALPN_HTTP)?,
-            peer: configuration(options, Demand::Node, ALPN_PEER)?,
-            actors: configuration(options, Demand::Node, ALPN_ACTORS)?,
+            client: configuration(Demand::Optional, ALPN_CLIENT)?,
+            http: configuration(Demand::Optional, ALPN_HTTP)?,
+            peer: configuration(Demand::Node, ALPN_PEER)?,
+            actors: configuration(Demand::Node, ALPN_ACTORS)?,
         })
     }
 
@@ -57,19 +57,6 @@ impl Configurations {
             Protocol::Actors => &self.actors,
         })
     }
-}
-
-fn configuration(options: &ListenerOptions, demand: Demand, alpn: &[u8]) -> Result<Arc<ServerConfig>, Error> {
-    let verifier = Arc::new(ClientVerifier::new(options.trust.clone(), demand)?);
-    let mut configuration = ServerConfig::builder_with_provider(provider())
-        .with_protocol_versions(&[&rustls::version::TLS13])
-        .map_err(|source| Error::new(ErrorKind::Internal, "set up TLS").with_source(source))?
-        .with_client_cert_verifier(verifier)
-        .with_cert_resolver(Arc::new(options.certificate.clone()));
-    configuration.alpn_protocols = vec![alpn.to_vec()];
-    configuration.session_storage = Arc::new(NoServerSessionStorage {});
-    configuration.send_tls13_tickets = 0;
-    Ok(Arc::new(configuration))
 }
 
 /// The protocol for a client that offers these, in its order of preference. If it offers only unknown ones, the result is the
@@ -148,17 +135,15 @@ fn admit(
     remote: SocketAddr,
 ) -> Result<(AdmittedStream, PeerIdentity), Error> {
     let trust = &shared.options.trust;
-    let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.split_first());
-    let read = shown.map(|(leaf, shown)| {
-        let voucher = Chain::read(leaf, shown, &trust.root)?.voucher;
-        Ok::<_, Error>((CertificateFacts::read(leaf)?, voucher.clone(), trust.site_of(voucher.issuer)?))
-    });
-    let read = read.transpose()?;
+    let read = trust.read_client(stream.get_ref().1)?;
     let certificate = read.as_ref().map(|(facts, _, site)| (facts, site.clone()));
     let identity = PeerIdentity::of(certificate, &trust.own_site, shared.options.policy, trust.validity.now())?;
     let shown = read.map(|(facts, voucher, _)| (facts, voucher));
     let failed = |source| Error::new(ErrorKind::Internal, "cannot set the options of a socket").with_source(source);
     tune_socket(stream.get_ref().0, silence_max(protocol, &identity)).map_err(failed)?;
+    if matches!((protocol, &identity), (Protocol::Peer, PeerIdentity::OtherSite(..))) {
+        stop_probes(stream.get_ref().0).map_err(failed)?;
+    }
     let Some(place) = shared.place(protocol) else {
         return Err(Error::new(ErrorKind::ResourceExhausted, format!("connection limit reached for {remote}")));
     };
@@ -232,6 +217,7 @@ async fn hand_over(
     let taken = match (protocol, &identity) {
         (Protocol::Client, _) => shared.takers.client.send(Ok(stream)).await.is_ok(),
         (Protocol::Http, _) => shared.takers.http.send(stream).await.is_ok(),
+        (Protocol::Peer, PeerIdentity::OtherSite(..)) => shared.takers.sites.send(Ok(stream)).await.is_ok(),
         (Protocol::Peer, _) => shared.takers.peer.send(Ok(stream)).await.is_ok(),
         (Protocol::Actors, PeerIdentity::Node(node)) => {
             shared.takers.actors.try_send(ActorLink { node: *node, remote, stream: Box::new(stream) }).is_ok()

@@ -21,8 +21,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::limits::{CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_PENDING_MAX};
+use fleet_core::limits::{CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_PENDING_MAX};
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::connect::{KEEPALIVE_BETWEEN_SITES, KEEPALIVE_INTERVAL};
 use fleet_trust::access::AccessLayer;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::audit::AuditLog;
@@ -47,7 +48,7 @@ const HANDOVER_QUEUE: usize = 64;
 /// The time for the servers to end after all connections were closed.
 const CUT_GRACE: Duration = Duration::from_secs(2);
 /// The number of connections that are reserved for nodes.
-pub const NODE_CONNECTIONS_RESERVED: usize = CONNECTIONS_MAX / 4;
+pub const NODE_CONNECTIONS_RESERVED: usize = CONNECTIONS_MAX - CLIENT_CONNECTIONS_MAX;
 
 /// The bounds of a listener. The defaults are those of `fleet_core::limits`.
 #[derive(Clone, Copy, Debug)]
@@ -161,15 +162,39 @@ impl Listener {
         let (phase, phases) = watch::channel(Phase::Serving);
         let (client_sender, client_incoming) = mpsc::channel(HANDOVER_QUEUE);
         let (peer_sender, peer_incoming) = mpsc::channel(HANDOVER_QUEUE);
+        let (sites_sender, sites_incoming) = mpsc::channel(HANDOVER_QUEUE);
         let (http_sender, http_incoming) = mpsc::channel(HANDOVER_QUEUE);
         let keys = services.keys;
         let access = |protocol| AccessLayer::new(protocol, Some(keys.clone()));
         let for_clients = access(Protocol::Client).with_audit(services.audit);
-        let client = server::serve(Protocol::Client, services.client, client_incoming, for_clients, phases.clone());
-        let for_nodes = access(Protocol::Peer);
-        let peer = server::serve(Protocol::Peer, services.peer, peer_incoming, for_nodes, phases.clone());
+        let client = server::serve(
+            Protocol::Client,
+            services.client,
+            client_incoming,
+            for_clients,
+            KEEPALIVE_INTERVAL,
+            phases.clone(),
+        );
+        let for_nodes = |incoming, probe_every| {
+            server::serve(
+                Protocol::Peer,
+                services.peer.clone(),
+                incoming,
+                access(Protocol::Peer),
+                probe_every,
+                phases.clone(),
+            )
+        };
+        let peer = for_nodes(peer_incoming, KEEPALIVE_INTERVAL);
+        let sites = for_nodes(sites_incoming, KEEPALIVE_BETWEEN_SITES);
         let http = server::serve_http(services.http, http_incoming, keys.clone(), phases.clone());
-        let takers = Takers { client: client_sender, http: http_sender, peer: peer_sender, actors: services.actors };
+        let takers = Takers {
+            client: client_sender,
+            http: http_sender,
+            peer: peer_sender,
+            sites: sites_sender,
+            actors: services.actors,
+        };
         let shared = Shared::new(self.options, runtimes.clone(), takers, keys, phases)?;
         let socket = {
             let _context = runtimes.peer.enter();
@@ -183,6 +208,7 @@ impl Listener {
             runtimes.client.spawn(client),
             runtimes.client.spawn(http),
             runtimes.peer.spawn(peer),
+            runtimes.peer.spawn(sites),
         ];
         Ok(RunningListener { local_address: self.local_address, phase, tasks })
     }

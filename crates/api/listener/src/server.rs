@@ -1,14 +1,15 @@
-//! The two gRPC servers and the HTTP server, for connections that the listener has admitted.
+//! The gRPC servers and the HTTP server, for connections that the listener has admitted.
 
 use std::future::Future;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Request;
 use fleet_http_server::hooks::Stranger;
 use fleet_http_server::{Base, Bounds};
-use fleet_protocol::connect::{KEEPALIVE_INTERVAL, SILENCE_MAX};
+use fleet_protocol::connect::SILENCE_MAX;
 use fleet_trust::access::{self, AccessLayer, Protocol};
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::{PeerIdentity, Remote};
@@ -41,12 +42,13 @@ pub(super) fn serve(
     routes: Routes,
     incoming: Incoming,
     access: AccessLayer,
+    probe_every: Duration,
     phases: watch::Receiver<Phase>,
 ) -> impl Future<Output = ()> + Send + 'static {
     let streams_max = if protocol == Protocol::Peer { PEER_STREAMS_MAX } else { CLIENT_STREAMS_MAX };
     async move {
         let served = Server::builder()
-            .http2_keepalive_interval(Some(KEEPALIVE_INTERVAL))
+            .http2_keepalive_interval(Some(probe_every))
             .http2_keepalive_timeout(Some(SILENCE_MAX))
             .max_concurrent_streams(Some(streams_max))
             // After a network failure, the resets of abandoned calls arrive together. They must not close the connection.

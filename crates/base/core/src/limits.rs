@@ -101,8 +101,10 @@ pub const CHUNK_BYTES: usize = 128 * KIB;
 pub const GRPC_MESSAGE_BYTES_MAX: usize = 4 * MIB;
 /// Largest message between two nodes of a site, bytes: one record with the largest result, beside the content of other messages.
 pub const PEER_MESSAGE_BYTES_MAX: usize = EFFECT_RESULT_BYTES_MAX + GRPC_MESSAGE_BYTES_MAX;
-/// Most client and peer connections of one node.
-pub const CONNECTIONS_MAX: usize = 1_024;
+/// Most client and peer connections of one node. A leader has several for each node of its site, and a hub one for each site.
+pub const CONNECTIONS_MAX: usize = 16_384;
+/// How many of these may belong to clients.
+pub const CLIENT_CONNECTIONS_MAX: usize = 768;
 /// Most connections of the HTTP listener, including those of live clients; further ones wait until one closes.
 pub const HTTP_CONNECTIONS_MAX: usize = 6_000;
 /// Requests to the HTTP API per minute for each caller with a credential, unless the settings say otherwise.

@@ -17,7 +17,7 @@ use fleet_core::{Error, ErrorKind};
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls_pki_types::ServerName;
-use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout_at;
 use tokio_rustls::TlsConnector;
@@ -33,6 +33,8 @@ use crate::tls::{ALPN_HTTP, ClientTls, Trust, error_of_tls, is_revoked_here};
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval of HTTP/2 keep-alive probes.
 pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
+/// The same between sites. Their links have keep-alives of their own, and their traffic may be expensive.
+pub const KEEPALIVE_BETWEEN_SITES: Duration = Duration::from_secs(120);
 /// Timeout for replies to probes and for acknowledgements of sent bytes.
 pub const SILENCE_MAX: Duration = Duration::from_secs(10);
 /// Timeout for acknowledgements between nodes of a site. TCP repeats lost packets after 0.2, 0.6, 1.4, 3 and 6.2 s, so
@@ -43,7 +45,7 @@ pub const SILENCE_WITHIN_SITE_MAX: Duration = Duration::from_secs(2);
 const HEADER_LIST_BYTES_MAX: u32 = 128 * 1024;
 
 /// A TLS connection to a node. It closes when the node's certificate is revoked.
-pub type NodeStream = CutStream<BufReader<TlsStream<TcpStream>>>;
+pub type NodeStream<Transport = TcpStream> = CutStream<BufReader<TlsStream<Transport>>>;
 
 /// The condition for an established connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +61,11 @@ pub fn tune_socket(stream: &TcpStream, silence_max: Duration) -> io::Result<()> 
     platform::tune(stream, silence_max)
 }
 
+/// Ends the system's probes of a connection between sites. See [`KEEPALIVE_BETWEEN_SITES`].
+pub fn stop_probes(stream: &TcpStream) -> io::Result<()> {
+    socket2::SockRef::from(stream).set_keepalive(false)
+}
+
 /// Connects to nodes with one protocol and one TLS configuration.
 #[derive(Clone, Debug)]
 pub struct Connector {
@@ -67,13 +74,21 @@ pub struct Connector {
     established: Established,
     timeout: Duration,
     silence_max: Duration,
+    is_between_sites: bool,
 }
 
 impl Connector {
     /// A connector for the protocol `alpn`.
     pub fn new(tls: ClientTls, alpn: &[u8], established: Established) -> Result<Self, Error> {
         let config = Arc::new(tls.config(alpn)?);
-        Ok(Self { tls, config, established, timeout: CONNECT_TIMEOUT, silence_max: SILENCE_MAX })
+        Ok(Self {
+            tls,
+            config,
+            established,
+            timeout: CONNECT_TIMEOUT,
+            silence_max: SILENCE_MAX,
+            is_between_sites: false,
+        })
     }
 
     /// A connector with the same credential, for HTTP.
@@ -95,6 +110,13 @@ impl Connector {
         self
     }
 
+    /// The same connector with rare probes.
+    #[must_use]
+    pub(crate) fn between_sites(mut self) -> Self {
+        self.is_between_sites = true;
+        self
+    }
+
     /// Connects to `address`, `host:port`. If only the handshake is too slow, the cause of the error is `TimedOut`.
     pub async fn dial(&self, address: &str) -> Result<NodeStream, Error> {
         let deadline = tokio::time::Instant::now() + self.timeout;
@@ -105,7 +127,8 @@ impl Connector {
         let slow = || io::Error::new(io::ErrorKind::TimedOut, "the node has accepted the connection, but is silent");
 
         let tcp = timeout_at(deadline, self.open_socket(address)).await.map_err(|_| timed_out())??;
-        timeout_at(deadline, self.shake_hands(address, tcp)).await.map_err(|_| timed_out().with_source(slow()))?
+        let name = ServerName::from(tcp.peer_addr().map_err(|source| not_connected(address, source))?.ip());
+        timeout_at(deadline, self.shake_hands(address, name, tcp)).await.map_err(|_| timed_out().with_source(slow()))?
     }
 
     async fn open_socket(&self, address: &str) -> Result<TcpStream, Error> {
@@ -116,14 +139,21 @@ impl Connector {
         }
         let tcp = first_to_finish(|| TcpStream::connect(&resolved[..])).await.map_err(unreachable)?;
         tune_socket(&tcp, self.silence_max).map_err(unreachable)?;
+        if self.is_between_sites {
+            stop_probes(&tcp).map_err(unreachable)?;
+        }
         Ok(tcp)
     }
 
-    async fn shake_hands(&self, address: &str, tcp: TcpStream) -> Result<NodeStream, Error> {
-        let name = ServerName::from(tcp.peer_addr().map_err(|source| not_connected(address, source))?.ip());
+    pub(crate) async fn shake_hands<Transport: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        address: &str,
+        name: ServerName<'static>,
+        transport: Transport,
+    ) -> Result<NodeStream<Transport>, Error> {
         let broken = |source: io::Error| broken_tls(address, source);
         let unproven = |source: io::Error| without_revocation(address, broken_tls(address, source));
-        let stream = TlsConnector::from(Arc::clone(&self.config)).connect(name, tcp).await.map_err(unproven)?;
+        let stream = TlsConnector::from(Arc::clone(&self.config)).connect(name, transport).await.map_err(unproven)?;
         let (facts, voucher) = self.tls.read(stream.get_ref().1.peer_certificates().unwrap_or_default())?;
         if stream.get_ref().1.alpn_protocol() != self.config.alpn_protocols.first().map(Vec::as_slice) {
             let message = format!("the server at {address} does not speak this protocol");
@@ -142,7 +172,7 @@ impl Connector {
 
     /// A connected gRPC channel to `address`.
     pub async fn channel(&self, address: &str) -> Result<Channel, Error> {
-        let endpoint = endpoint(address)?;
+        let endpoint = endpoint(address, self.is_between_sites)?;
         let connector = self.service(address);
         endpoint
             .connect_with_connector(connector)
@@ -152,7 +182,7 @@ impl Connector {
 
     /// A gRPC channel to `address` that connects on use, and again after a failure. Needs a tokio runtime.
     pub fn channel_lazy(&self, address: &str) -> Result<Channel, Error> {
-        Ok(endpoint(address)?.connect_with_connector_lazy(self.service(address)))
+        Ok(endpoint(address, self.is_between_sites)?.connect_with_connector_lazy(self.service(address)))
     }
 
     fn service(&self, address: &str) -> Dialling {
@@ -196,7 +226,7 @@ pub(crate) fn needs_credential(address: &str) -> Error {
     )
 }
 
-fn endpoint(address: &str) -> Result<Endpoint, Error> {
+fn endpoint(address: &str, is_between_sites: bool) -> Result<Endpoint, Error> {
     let refused = |source: tonic::transport::Error| {
         Error::new(ErrorKind::InvalidInput, format!("`{address}` is not an address of the form host:port"))
             .with_source(source)
@@ -204,7 +234,7 @@ fn endpoint(address: &str) -> Result<Endpoint, Error> {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(refused)?;
     // Only the connector has a timeout. A timeout of the endpoint would expire while no call waits, and fail the next call.
     Ok(endpoint
-        .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
+        .http2_keep_alive_interval(if is_between_sites { KEEPALIVE_BETWEEN_SITES } else { KEEPALIVE_INTERVAL })
         .keep_alive_timeout(SILENCE_MAX)
         .keep_alive_while_idle(true)
         .http2_max_header_list_size(HEADER_LIST_BYTES_MAX))

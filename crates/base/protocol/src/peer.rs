@@ -6,13 +6,14 @@
 
 use fleet_core::{Error, NodeId};
 use rustls_pki_types::CertificateDer;
+use tokio::io::DuplexStream;
 use tokio::runtime::Handle;
 use tonic::transport::Channel;
 
 use crate::chain::Issuer;
 use crate::connect::{Connector, Established, NodeStream, SILENCE_WITHIN_SITE_MAX};
 use crate::revocation::Revocations;
-use crate::tls::{ALPN_ACTORS, ALPN_PEER, CertificateCell, ClientTls, Trust};
+use crate::tls::{ALPN_ACTORS, ALPN_PEER, ALPN_TUNNEL, CertificateCell, ClientTls, Trust};
 use crate::validity::ValidityClock;
 
 /// Opens connections to other nodes of the fleet. A cheap handle.
@@ -65,7 +66,15 @@ impl PeerDialer {
     pub fn channel_to_site(&self, runtime: &Handle, address: &str, issuer: Issuer) -> Result<Channel, Error> {
         let _context = runtime.enter();
         let tls = ClientTls { issuer: Some(issuer), ..self.tls.clone() };
-        Connector::new(tls, ALPN_PEER, Established::FirstByte)?.channel_lazy(address)
+        Connector::new(tls, ALPN_PEER, Established::FirstByte)?.between_sites().channel_lazy(address)
+    }
+
+    /// Starts TLS in a `tunnel` to any node of the site of `issuer`. The caller limits the time.
+    pub async fn secure_tunnel(&self, tunnel: DuplexStream, issuer: Issuer) -> Result<NodeStream<DuplexStream>, Error> {
+        let tls = ClientTls { issuer: Some(issuer), ..self.tls.clone() };
+        // The certificate is judged by its issuer, not by this name.
+        let name = std::net::Ipv4Addr::UNSPECIFIED.into();
+        Connector::new(tls, ALPN_TUNNEL, Established::FirstByte)?.shake_hands("the end of a tunnel", name, tunnel).await
     }
 
     /// An actor link to `node` at `address`.

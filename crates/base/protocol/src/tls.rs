@@ -32,6 +32,8 @@ pub const ALPN_HTTP: &[u8] = b"http/1.1";
 pub const ALPN_PEER: &[u8] = b"fleet-peer/1";
 /// Actor links between nodes.
 pub const ALPN_ACTORS: &[u8] = b"fleet-actors/1";
+/// The frames of a link between sites, in a tunnel through a hub.
+pub const ALPN_TUNNEL: &[u8] = b"fleet-tunnel/1";
 
 const NODE_EXPIRED_ADVICE: &str = "Check the clocks of both machines. A node renews its certificate within a minute after its start. \
                                    If it was off for more than a year, run `fleetd revive` on a voter of its site.";

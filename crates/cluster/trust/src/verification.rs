@@ -8,14 +8,14 @@
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, FleetId, SiteName};
-use fleet_protocol::chain::{Chain, Issuer};
+use fleet_protocol::chain::{Chain, Issuer, Voucher};
 use fleet_protocol::identity::{CertificateFacts, RootFacts, Subject};
-use fleet_protocol::tls::provider;
+use fleet_protocol::tls::{CertificateCell, provider};
 use fleet_protocol::validity::unix_time;
 use fleet_protocol::{Revocations, ValidityClock};
 use rustls::client::danger::HandshakeSignatureValid;
-use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{NoServerSessionStorage, ServerConfig, ServerConnection, WebPkiClientVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 use rustls_pki_types::{CertificateDer, UnixTime};
 
@@ -64,6 +64,36 @@ impl FleetTrust {
     /// The issuer of the certificates of nodes of `site`.
     pub fn issuer_of(&self, site: &SiteName) -> Issuer {
         if *site == self.first_site { Issuer::Root } else { Issuer::Site(site.clone()) }
+    }
+
+    /// The TLS of a server for the protocol `alpn`: only version 1.3, without resumption.
+    pub fn server_config(
+        &self,
+        certificate: &CertificateCell,
+        demand: Demand,
+        alpn: &[u8],
+    ) -> Result<Arc<ServerConfig>, Error> {
+        let verifier = Arc::new(ClientVerifier::new(self.clone(), demand)?);
+        let mut configuration = ServerConfig::builder_with_provider(provider())
+            .with_protocol_versions(&[&rustls::version::TLS13])
+            .map_err(|source| Error::new(ErrorKind::Internal, "set up TLS").with_source(source))?
+            .with_client_cert_verifier(verifier)
+            .with_cert_resolver(Arc::new(certificate.clone()));
+        configuration.alpn_protocols = vec![alpn.to_vec()];
+        configuration.session_storage = Arc::new(NoServerSessionStorage {});
+        configuration.send_tls13_tickets = 0;
+        Ok(Arc::new(configuration))
+    }
+
+    /// The certificate that the client of a verified `connection` has shown, with its signer and its site.
+    pub fn read_client(
+        &self,
+        connection: &ServerConnection,
+    ) -> Result<Option<(CertificateFacts, Voucher, SiteName)>, Error> {
+        let Some([leaf, shown @ ..]) = connection.peer_certificates() else { return Ok(None) };
+        let voucher = Chain::read(leaf, shown, &self.root)?.voucher;
+        let site = self.site_of(voucher.issuer.clone())?;
+        Ok(Some((CertificateFacts::read(leaf)?, voucher, site)))
     }
 }
 
