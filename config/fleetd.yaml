@@ -54,6 +54,8 @@ sites:
   trusted: null
   # Other sites that may send jobs here, and whose clients may read and change this site (`--site`), or ["*"] for all.
   admitted: ["*"]
+  # Let other sites use this one as a hub, and send their jobs through it. Turn it off behind a slow or metered line.
+  hub: true
 
 health:
   # A second address with only /health, /ready and /metrics, such as 0.0.0.0:8001. (--robot-http, FLEET_ROBOT_HTTP)

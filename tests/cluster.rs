@@ -11,6 +11,7 @@ mod copies;
 mod cut_off;
 mod events;
 mod frozen;
+mod hubs;
 mod job_files;
 mod job_search;
 mod jobs;

@@ -73,6 +73,19 @@ pub(crate) async fn output_of(client: &FleetConnection, job: impl Display) -> Va
     serde_json::from_slice(&job.output).expect("the output is JSON")
 }
 
+/// Runs `workflow` at `site` once that is known, and returns the output that comes back.
+pub(crate) async fn output_at(client: &FleetConnection, site: &str, workflow: Vec<u8>) -> Value {
+    let job = fleet_core::JobId::generate();
+    let job_id = job.as_bytes().to_vec();
+    let request = v1::SubmitRequest { job_id, workflow, site: site.to_owned(), ..v1::SubmitRequest::default() };
+    until(&format!("a job for {site}"), JOB_BOUND, || async {
+        client.submit(request.clone()).await.map_err(|error| error.to_string())
+    })
+    .await;
+    assert_eq!(until_state(client, job, "completed").await.site, site);
+    output_of(client, job).await
+}
+
 /// Waits until `job` is on a node and returns the node's name.
 pub(crate) async fn until_assigned(client: &FleetConnection, job: impl Display) -> String {
     until_job(client, job, "on a node", |job| !job.node.is_empty()).await.node

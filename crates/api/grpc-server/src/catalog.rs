@@ -190,7 +190,10 @@ impl CatalogService {
 
     fn node_name(&self, node: NodeId) -> String {
         let elsewhere = self.membership.wan_view().borrow().clone();
-        name_of(node, &self.membership.current_view(), &elsewhere)
+        let view = self.membership.current_view();
+        // A large fleet has no gossip between sites.
+        let reported = view.get(node).is_none().then(|| self.fleet.other_sites.name_of(node)).flatten();
+        reported.unwrap_or_else(|| name_of(node, &view, &elsewhere))
     }
 }
 

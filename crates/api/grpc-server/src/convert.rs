@@ -114,6 +114,7 @@ pub(super) fn site(name: &str, group: &fleet_replication::Group, nodes: &[NodeRe
         state: if status.leader.is_some() { "alive" } else { "leaderless" }.to_owned(),
         nodes: u32::try_from(nodes.len()).ok(),
         heard_ms: 0,
+        through: String::new(),
         own: true,
         contacts: nodes.iter().map(|node| node.profile.address.clone()).take(limits::SITE_CONTACTS_MAX).collect(),
     }
@@ -134,6 +135,7 @@ pub(super) fn other_site(name: &SiteName, record: &SiteRecord, heard: Option<&Kn
         state: state.to_owned(),
         heard_ms: heard_at.map_or(0, |at| at.0),
         contacts: record.contacts.clone(),
+        through: heard.and_then(|heard| heard.through.as_ref()).map(ToString::to_string).unwrap_or_default(),
         ..v1::Site::default()
     }
 }

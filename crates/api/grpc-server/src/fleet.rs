@@ -96,7 +96,7 @@ pub(crate) struct Shared {
     reserve_bytes: u64,
     events: Events,
     health: Arc<dyn FactsSource>,
-    other_sites: SiteLinks,
+    pub(crate) other_sites: SiteLinks,
     catalogs: SiteCatalogSync,
     pub(crate) workflows: Workflows,
     others: OtherSites,

@@ -143,7 +143,7 @@ async fn run_on(
     let effects = start::parts::open_effects(settings, directory, &site, &trust, &workflows, services.clone()).await?;
     started.effects = Some(effects.port.clone());
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
-    let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
+    let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls, settings, seeds);
     started.sites = Some(sites.clone());
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
     let other_sites = Arc::new(sites.clone());

@@ -23,6 +23,7 @@ use super::replica::{Admission, Claim, EntryId, EntrySummary, Kind, Merge, Repli
 use super::row::{self, FILES_BYTES_MAX, Row, SignatureVerifier};
 use super::trust::CatalogTrust;
 use super::version;
+use crate::decisions::site_rules::SiteSet;
 use crate::ports::CatalogRows;
 
 /// Most bytes of this node's new entries sent at once; other nodes get the rest by comparison.
@@ -55,6 +56,8 @@ struct OpenCatalog {
     deferred: parking_lot::Mutex<BTreeMap<(EntryId, Option<SiteName>), Timestamp>>,
     /// Entries that this node wrote and has not sent yet.
     unsent: parking_lot::Mutex<BTreeSet<CatalogKey>>,
+    /// The sites that may confirm a deletion that an untrusted site has passed on.
+    witnesses: parking_lot::Mutex<BTreeSet<SiteName>>,
     /// Limits concurrent checks of received rows.
     checks: Arc<Semaphore>,
     /// Held during a change.
@@ -123,6 +126,7 @@ impl Catalog {
             files: Cache::bounded(CACHED_DEFINITIONS_BYTES_MAX),
             deferred: parking_lot::Mutex::default(),
             unsent: parking_lot::Mutex::default(),
+            witnesses: parking_lot::Mutex::default(),
             checks: Arc::new(Semaphore::new(CHECKS_MAX)),
             turn: Mutex::new(()),
             revision: watch::Sender::new(0),
@@ -141,6 +145,22 @@ impl Catalog {
     /// The handle for an exchange with `site`.
     pub(super) fn facing(&self, site: SiteName) -> Self {
         Self { source: Some(site), ..self.clone() }
+    }
+
+    /// Whether `site` may have entries that this site accepts only from there, and not from a hub.
+    pub(super) fn needs_word_of(&self, site: &SiteName) -> bool {
+        let trusted = self.trust.as_ref().map(|trust| &trust.rules.trusted);
+        matches!(trusted, Some(SiteSet::Only(named)) if named.contains(site)) || self.is_witness(site)
+    }
+
+    /// Whether `site` may confirm a deletion, and was not asked yet.
+    pub(super) fn is_witness(&self, site: &SiteName) -> bool {
+        self.shared.witnesses.lock().contains(site)
+    }
+
+    /// Notes that a sync with `site` has succeeded.
+    pub(super) fn heard_from(&self, site: &SiteName) {
+        self.shared.witnesses.lock().remove(site);
     }
 
     /// The node that owns the replica.
@@ -398,6 +418,7 @@ impl Catalog {
         let later = self.shared.clock.now().saturating_add(CATALOG_CLOCK_AHEAD_MAX);
         self.defer(None, merge.deferred.iter().copied().chain(invalid_ids.iter().map(|id| (*id, later))));
         self.defer(self.source.as_ref(), admission.refused.iter().map(|id| (*id, later)));
+        self.shared.witnesses.lock().extend(admission.witnesses);
         let refused = invalid_ids.len() + merge.implausible;
         merge.rejected.extend(invalid_ids.into_iter().chain(admission.refused));
         if let (Some(site), Some(first)) = (&self.source, admission.names.first()) {

@@ -336,6 +336,7 @@ fn linked_to(site: &SiteName) -> watch::Sender<Arc<KnownSites>> {
     let known = KnownSite {
         group: fleet_core::GroupId::generate(),
         is_linked: true,
+        through: None,
         is_leaderless: false,
         heard_at: None,
         robots: Vec::new(),

@@ -21,11 +21,12 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::driver::{SyncPolicy, sync};
 use super::handle::Catalog;
 use crate::ports::{KnownSites, SiteServer, SiteTopic, Sites};
+use crate::site_link::is_large;
 
 /// Interval between checks for due syncs.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// Most concurrent syncs.
-const SYNCS_MAX: usize = 4;
+const SYNCS_MAX: usize = 16;
 
 /// Intervals between two idle sites, and the share of the link that a sync may use.
 const POLICY: SyncPolicy = SyncPolicy {
@@ -36,6 +37,8 @@ const POLICY: SyncPolicy = SyncPolicy {
     room_bytes: CATALOG_FRAME_BYTES,
     rest_percent: 12,
 };
+/// The interval between two idle sites of a large fleet. It only repairs faults, because changes are sent at once.
+const EVERY_IN_LARGE_FLEET: Duration = Duration::from_secs(300);
 /// Delay between a contact and a sync of new entries.
 const CHANGES_AFTER: Duration = Duration::from_secs(2);
 /// How long after its last request the other side counts as syncing; a slow link may delay the next one by that long.
@@ -58,8 +61,8 @@ struct PeerSyncState {
 
 impl PeerSyncState {
     /// Whether a sync is due at `now`, with this replica at `revision`.
-    fn is_due(&self, now: Instant, revision: u64) -> bool {
-        let pause = if self.revision == Some(revision) { POLICY.every } else { CHANGES_AFTER };
+    fn is_due(&self, now: Instant, revision: u64, idle_pause: Duration) -> bool {
+        let pause = if self.revision == Some(revision) { idle_pause } else { CHANGES_AFTER };
         self.request_at.max(self.sync_at).is_none_or(|last| now.saturating_duration_since(last) >= pause)
     }
 
@@ -87,12 +90,18 @@ impl SiteCatalogSync {
         Self { shared: Arc::new(SiteSyncState { catalog, own, peers: Mutex::default() }) }
     }
 
+    /// The interval between syncs of unchanged catalogs, for a site that knows this many `others`.
+    pub fn idle_pause(others: usize) -> Duration {
+        if is_large(others) { EVERY_IN_LARGE_FLEET } else { POLICY.every }
+    }
+
     /// The catalog of this node.
     pub fn catalog(&self) -> &Catalog {
         &self.shared.catalog
     }
 
-    /// Syncs with every linked site of `sites` while `leads` returns true, until the future is dropped.
+    /// Syncs with the direct neighbours in `sites`, and with those whose own word is needed,
+    /// while `leads` returns true, until the future is dropped.
     pub async fn run(self, sites: Arc<dyn Sites>, leads: impl Fn() -> bool + Send) {
         let mut ticks = tokio::time::interval(CHECK_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -103,17 +112,17 @@ impl SiteCatalogSync {
             tokio::select! {
                 Some(()) = running.next() => {}
                 changed = known.changed(), if is_alone => if changed.is_err() { return },
-                _ = ticks.tick(), if !is_alone => {
-                    if !leads() {
-                        // The new leader continues from the current state.
-                        running.clear();
-                        continue;
-                    }
-                    let now_known = known.borrow().clone();
-                    for site in self.due(&now_known, SYNCS_MAX.saturating_sub(running.len())) {
-                        running.push(self.clone().sync_with(Arc::clone(&sites), RunningSync::begin(&self, site)));
-                    }
-                }
+                _ = ticks.tick(), if !is_alone => {}
+            }
+            if !leads() {
+                // The new leader continues from the current state.
+                running.clear();
+                continue;
+            }
+
+            let now_known = known.borrow().clone();
+            for site in self.due(&now_known, SYNCS_MAX.saturating_sub(running.len())) {
+                running.push(self.clone().sync_with(Arc::clone(&sites), RunningSync::begin(&self, site)));
             }
         }
     }
@@ -125,14 +134,28 @@ impl SiteCatalogSync {
         peer.synced_at.max(peer.request_at).map(|at| Instant::now().saturating_duration_since(at))
     }
 
-    /// At most `count_max` sites with a due sync.
+    /// At most `count_max` sites with a due sync, those with the oldest one first.
     fn due(&self, known: &KnownSites, count_max: usize) -> Vec<SiteName> {
-        let (now, revision) = (Instant::now(), *self.shared.catalog.changes().borrow());
-        let is_due = |site: &&SiteName| {
-            self.peer(site, |peer| !peer.is_running && peer.is_due(now, revision) && !self.defers_to(site, peer, now))
-        };
-        let linked = known.iter().filter(|(_, known)| known.is_linked).map(|(site, _)| site);
-        linked.filter(is_due).take(count_max).cloned().collect()
+        let now = Instant::now();
+        let revision = *self.shared.catalog.changes().borrow();
+        let idle_pause = Self::idle_pause(known.len());
+
+        let mut peers = self.shared.peers.lock();
+        let mut due = Vec::new();
+        for (site, known) in known {
+            if known.is_neighbour() || (known.is_linked && self.shared.catalog.needs_word_of(site)) {
+                let idle_pause = if self.shared.catalog.is_witness(site) { CHANGES_AFTER } else { idle_pause };
+                let peer = peers.get(site).copied().unwrap_or_default();
+                if !peer.is_running && peer.is_due(now, revision, idle_pause) && !self.defers_to(site, &peer, now) {
+                    due.push((peer.sync_at, site));
+                }
+            } else if let Some(peer) = peers.get_mut(site) {
+                // The site may return with another copy.
+                peer.revision = None;
+            }
+        }
+        due.sort_unstable();
+        due.into_iter().take(count_max).map(|(_, site)| site.clone()).collect()
     }
 
     /// Syncs with the site of `running`.
@@ -148,6 +171,9 @@ impl SiteCatalogSync {
             Err(error) if error.kind == ErrorKind::Conflict => ("left", true),
             Err(_) => ("failed", false),
         };
+        if is_synced {
+            self.shared.catalog.heard_from(site);
+        }
         counter!("fleet_catalog_site_syncs_total", "result" => result).increment(1);
         self.peer(site, |peer| {
             peer.sync_at = Some(Instant::now());
@@ -234,14 +260,14 @@ mod tests {
         let begin = Instant::now();
         let at = |seconds| begin + Duration::from_secs(seconds);
         let mut peer = PeerSyncState::default();
-        assert!(peer.is_due(begin, 0), "no contact yet");
+        assert!(peer.is_due(begin, 0, POLICY.every), "no contact yet");
         peer.sync_at = Some(begin);
-        assert!(peer.is_due(at(2), 0) && !peer.is_due(at(1), 0), "after a failed sync");
+        assert!(peer.is_due(at(2), 0, POLICY.every) && !peer.is_due(at(1), 0, POLICY.every), "after a failed sync");
         peer.revision = Some(7);
-        assert!(!peer.is_due(at(9), 7) && peer.is_due(at(10), 7), "without new entries");
-        assert!(peer.is_due(at(2), 8), "with new entries");
+        assert!(!peer.is_due(at(9), 7, POLICY.every) && peer.is_due(at(10), 7, POLICY.every), "without new entries");
+        assert!(peer.is_due(at(2), 8, POLICY.every), "with new entries");
         peer.request_at = Some(at(100));
-        assert!(peer.is_syncing(at(101)) && !peer.is_due(at(101), 8), "the other site is syncing");
-        assert!(peer.is_syncing(at(104)) && !peer.is_syncing(at(105)) && peer.is_due(at(102), 8));
+        assert!(peer.is_syncing(at(101)) && !peer.is_due(at(101), 8, POLICY.every), "the other site is syncing");
+        assert!(peer.is_syncing(at(104)) && !peer.is_syncing(at(105)) && peer.is_due(at(102), 8, POLICY.every));
     }
 }

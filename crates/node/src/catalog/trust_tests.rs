@@ -162,3 +162,19 @@ async fn earlier_release_forwards_signatures_and_gains_nothing() {
     plant.sync(&hq).await;
     assert!(plant.1.version(&name("bank 1.0.0")).unwrap().is_trusted, "the refusal held only for the untrusted site");
 }
+
+#[tokio::test]
+async fn deletion_through_an_untrusted_hub_is_checked_with_the_signer() {
+    let [edge, hub, plant] = ["edge", "hub", "plant"].map(Site::new);
+    edge.deploy("own 1.0.0").await;
+    hub.sync(&edge).await;
+    plant.sync(&hub).await;
+    assert!(!plant.1.needs_word_of(&edge.0));
+
+    edge.1.delete(name("own 1.0.0")).await.unwrap();
+    hub.sync(&edge).await;
+    plant.sync(&hub).await;
+    assert!(plant.runs("own").is_some() && plant.1.needs_word_of(&edge.0));
+    plant.sync(&edge).await;
+    assert_eq!(plant.runs("own"), None);
+}

@@ -150,6 +150,7 @@ mod tests {
         let known = KnownSite {
             group: GroupId::from_bytes([number; 16]),
             is_linked,
+            through: None,
             is_leaderless: false,
             heard_at: None,
             robots: vec![offer],

@@ -3,7 +3,7 @@
 //! There may be no link between two sites for days. Callers then get `Unavailable` and retry later. Messages are not
 //! durable, and all are safe to repeat.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -24,6 +24,10 @@ pub enum SiteTopic {
     Client,
     /// The fleet's sites and the addresses of their nodes; handled by the site's leader.
     Registry,
+    /// News about the other site's links, and bytes of tunnels that it should forward; handled by any node.
+    Hub,
+    /// Bytes of a tunnel that ends at the other site; handled by the site's leader.
+    Tunnel,
 }
 
 /// Calls other sites. A call consists of one message and one response.
@@ -36,6 +40,9 @@ pub trait Sites: Send + Sync + 'static {
 
     /// The known state of the other sites, with updates.
     fn known(&self) -> watch::Receiver<Arc<KnownSites>>;
+
+    /// Names all unreachable sites for which work waits. This matters only if not all sites are dialled anyway.
+    fn wait_for(&self, _sites: BTreeSet<SiteName>) {}
 }
 
 /// Handles the messages of other sites for one topic.
@@ -52,14 +59,23 @@ pub type KnownSites = BTreeMap<SiteName, KnownSite>;
 pub struct KnownSite {
     /// Its group.
     pub group: GroupId,
-    /// Whether there is a link to it.
+    /// Whether there is a link to it, from this site or from a hub.
     pub is_linked: bool,
+    /// That hub, if this site has no direct link.
+    pub through: Option<SiteName>,
     /// Whether it last reported that it has no leader.
     pub is_leaderless: bool,
     /// Time of the last contact by this node's wall clock; `None` if there was none.
     pub heard_at: Option<Timestamp>,
     /// The robots in its last report.
     pub robots: Vec<RobotOffer>,
+}
+
+impl KnownSite {
+    /// Whether this site has a direct link to it.
+    pub fn is_neighbour(&self) -> bool {
+        self.is_linked && self.through.is_none()
+    }
 }
 
 /// A robot of another site.

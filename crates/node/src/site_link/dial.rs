@@ -1,4 +1,4 @@
-//! Decides which sites to dial and which links to close. Pure: its inputs are the known state, results and the time.
+//! Decides when to dial the wanted sites, and which links to close. Pure: its inputs are the known state, results and the time.
 //!
 //! Both sites compute the same rank of a link, so they keep the same one of two simultaneous links. Invariants: only
 //! the leader dials; there is at most one dial per site at a time, and none while this site has a link to it; a dialled
@@ -12,14 +12,18 @@ use fleet_core::SiteName;
 use fleet_core::timing::doubled;
 
 use super::frame::Hello;
+use super::hubs::LinkChoice;
 
 /// First delay after a failed dial; doubles up to a limit.
 const DELAY_MIN: Duration = Duration::from_millis(500);
-/// Longest delay for a site that was contacted before. This limits how long a link stays closed after a disconnect.
-const DELAY_MAX: Duration = Duration::from_secs(2);
-/// Longest delay for a site without any earlier contact, such as one that can only dial out and probably cannot be
-/// dialled.
-const DELAY_NO_CONTACT_MAX: Duration = Duration::from_secs(15);
+/// Most dials at the same time.
+const DIALS_MAX: usize = 32;
+/// The longest pause between two dials of random sites, for a site without any hub.
+const EXPLORE_ALONE_MAX: Duration = Duration::from_secs(5);
+/// The same for a site with a hub.
+const EXPLORE_MAX: Duration = Duration::from_secs(120);
+/// How long a link stays after it was last wanted. Its successor may fail, and the other end may still need it.
+const UNWANTED_MAX: Duration = Duration::from_secs(20);
 /// Most addresses of a site that are tried.
 const ADDRESSES_MAX: usize = 32;
 
@@ -65,8 +69,10 @@ pub struct DialContext<'a> {
     pub is_leading: bool,
     /// The other sites with the addresses of their nodes, the most likely first.
     pub sites: &'a BTreeMap<SiteName, Vec<String>>,
-    /// Sites that were contacted before.
-    pub heard: &'a BTreeSet<SiteName>,
+    /// The links that this site wants.
+    pub choice: &'a LinkChoice,
+    /// A random number, which picks a site to explore.
+    pub random: u32,
     /// The links of this node.
     pub links: &'a [LinkInfo],
     /// Sites linked to another live node of this site.
@@ -96,9 +102,25 @@ pub enum DialAction {
 struct Target {
     next_address: usize,
     failures: u32,
-    retry_at: Duration,
-    is_dialling: bool,
-    was_contacted: bool,
+    /// When the last dial or link ended, and the jitter of the delay after it.
+    ended: Option<(Duration, f64)>,
+    was_seen: bool,
+}
+
+impl Target {
+    fn retry_at(&self, delay_max: Duration) -> Duration {
+        let Some((ended_at, jitter)) = self.ended else { return Duration::ZERO };
+        let delay = doubled(DELAY_MIN, self.failures.saturating_sub(1), delay_max);
+        ended_at + delay.mul_f64(jitter.clamp(0.5, 1.5)).min(delay_max)
+    }
+}
+
+/// The dials of random sites, which become rarer while no hub is lost.
+#[derive(Debug, Default)]
+struct Exploring {
+    dialled_at: Duration,
+    dials: u32,
+    hubs: usize,
 }
 
 /// The dial plan of a node.
@@ -106,69 +128,123 @@ struct Target {
 pub struct DialPlan {
     own: SiteName,
     targets: BTreeMap<SiteName, Target>,
+    dialling: BTreeSet<SiteName>,
+    exploring: Exploring,
+    /// Since when each link that this node has dialled is not wanted.
+    unwanted: BTreeMap<u64, Duration>,
 }
 
 impl DialPlan {
     /// The plan of a node of site `own`.
     pub fn new(own: SiteName) -> Self {
-        Self { own, targets: BTreeMap::new() }
+        let exploring = Exploring::default();
+        Self { own, targets: BTreeMap::new(), dialling: BTreeSet::new(), exploring, unwanted: BTreeMap::new() }
     }
 
     /// The actions at `now`.
     pub fn next(&mut self, now: Duration, context: &DialContext<'_>) -> Vec<DialAction> {
-        self.targets.retain(|site, target| target.is_dialling || context.sites.contains_key(site));
-        let mut dials = self.links_to_close(context);
-        if !context.is_leading {
-            return dials;
-        }
-        for (site, addresses) in context.sites {
-            let is_linked = self.is_linked(site, context);
-            let target = self.targets.entry(site.clone()).or_default();
-            target.was_contacted = context.heard.contains(site);
-            if is_linked || target.is_dialling || addresses.is_empty() || now < target.retry_at {
-                continue;
+        self.follow(now, context);
+        let mut actions = self.links_to_close(now, context);
+        let mut due = self.waiting(context);
+        due.retain(|(at, _)| *at <= now);
+        due.sort_unstable();
+
+        for (_, site) in due.into_iter().take(DIALS_MAX - self.dialling.len()) {
+            if !context.choice.wanted.contains_key(site) {
+                self.exploring.dialled_at = now;
+                self.exploring.dials = self.exploring.dials.saturating_add(1);
             }
-            let address = addresses[target.next_address % addresses.len().min(ADDRESSES_MAX)].clone();
-            target.is_dialling = true;
-            dials.push(DialAction::Dial { site: site.clone(), address });
+            let Some(addresses) = context.sites.get(site).filter(|addresses| !addresses.is_empty()) else { continue };
+            let next_address = self.targets.entry(site.clone()).or_default().next_address;
+            let address = addresses[next_address % addresses.len().min(ADDRESSES_MAX)].clone();
+            if self.dialling.insert(site.clone()) {
+                actions.push(DialAction::Dial { site: site.clone(), address });
+            }
         }
-        dials
+        actions
     }
 
-    /// When [`Self::next`] will dial without another event; `None` if it will not.
+    /// When [`Self::next`] will act without another event; `None` if it will not.
     pub fn due(&self, context: &DialContext<'_>) -> Option<Duration> {
-        let waits = |(site, target): (&SiteName, &Target)| {
-            let has_address = context.sites.get(site).is_some_and(|addresses| !addresses.is_empty());
-            let is_wanted = has_address && !target.is_dialling && !self.is_linked(site, context);
-            is_wanted.then_some(target.retry_at)
-        };
-        self.targets.iter().filter(|_| context.is_leading).filter_map(waits).min()
+        let dials = self.waiting(context).into_iter().map(|(at, _)| at);
+        dials.chain(self.unwanted.values().map(|since| *since + UNWANTED_MAX)).min()
     }
 
-    fn is_linked(&self, site: &SiteName, context: &DialContext<'_>) -> bool {
-        context.links.iter().any(|link| link.site == *site)
-            || context.held_elsewhere.contains(site)
-            || *site == self.own
+    /// Whether the latest dials of `site` have failed at all of its `addresses`.
+    pub fn is_failing(&self, site: &SiteName, addresses: usize) -> bool {
+        self.targets.get(site).map_or(0, |target| target.failures as usize) >= addresses
     }
 
-    fn links_to_close(&self, context: &DialContext<'_>) -> Vec<DialAction> {
+    /// Notes what has changed in `context`.
+    fn follow(&mut self, now: Duration, context: &DialContext<'_>) {
+        self.targets.retain(|site, _| context.sites.contains_key(site));
+        for (site, wanted) in &context.choice.wanted {
+            let target = self.targets.entry(site.clone()).or_default();
+            if wanted.is_seen && !target.was_seen {
+                // The site is back, or this one is.
+                target.failures = 0;
+            }
+            target.was_seen = wanted.is_seen;
+        }
+
+        let hubs = context.choice.hubs.len();
+        if hubs < self.exploring.hubs {
+            self.exploring = Exploring { dialled_at: now, dials: 0, hubs };
+        }
+        self.exploring.hubs = hubs;
+
+        let is_unwanted = |link: &&LinkInfo| link.is_dialled && !context.choice.wanted.contains_key(&link.site);
+        let since = |link: &LinkInfo| (link.number, self.unwanted.get(&link.number).copied().unwrap_or(now));
+        self.unwanted = context.links.iter().filter(is_unwanted).map(since).collect();
+    }
+
+    /// The sites to dial next, each with its time.
+    fn waiting<'a>(&self, context: &DialContext<'a>) -> Vec<(Duration, &'a SiteName)> {
+        if !context.is_leading || self.dialling.len() >= DIALS_MAX {
+            return Vec::new();
+        }
+        let linked: BTreeSet<_> = context.links.iter().map(|link| &link.site).chain(context.held_elsewhere).collect();
+        let has_address = |site| context.sites.get(site).is_some_and(|addresses: &Vec<_>| !addresses.is_empty());
+        let wanted = context.choice.wanted.iter();
+        let missing: Vec<_> = wanted.filter(|(site, _)| !linked.contains(site) && has_address(*site)).collect();
+
+        // However many sites of one urgency are missing, they get about two dials per second.
+        let mut round_by_urgency = BTreeMap::<Duration, Duration>::new();
+        for (_, wanted) in &missing {
+            *round_by_urgency.entry(wanted.delay_max).or_default() += DELAY_MIN;
+        }
+        let retries = missing.into_iter().filter(|(site, _)| !self.dialling.contains(*site)).map(|(site, wanted)| {
+            let delay_max = wanted.delay_max.max(round_by_urgency[&wanted.delay_max]);
+            (self.targets.get(site).map_or(Duration::ZERO, |target| target.retry_at(delay_max)), site)
+        });
+
+        let unexplored = &context.choice.unexplored;
+        let pause_max = if context.choice.hubs.is_empty() { EXPLORE_ALONE_MAX } else { EXPLORE_MAX };
+        let explore_at = self.exploring.dialled_at + doubled(4 * DELAY_MIN, self.exploring.dials, pause_max);
+        let explored = (context.random as usize).checked_rem(unexplored.len()).map(|at| (explore_at, &unexplored[at]));
+        retries.chain(explored).collect()
+    }
+
+    fn links_to_close(&mut self, now: Duration, context: &DialContext<'_>) -> Vec<DialAction> {
+        let mut ranked: Vec<_> = context.links.iter().collect();
+        ranked.sort_unstable_by_key(|link| (&link.rank, link.number));
+        let mut served = BTreeSet::new();
         let mut links_to_close = Vec::new();
-        for link in context.links {
-            let better = context
-                .links
-                .iter()
-                .any(|other| other.site == link.site && (&other.rank, other.number) < (&link.rank, link.number));
+        for link in ranked {
             // The other site keeps the link it dialled if its name sorts first, and so does this one.
             let yields = context.held_elsewhere.contains(&link.site) && link.site < self.own;
-            let reason = if better {
+            let reason = if !served.insert(&link.site) {
                 "replaced by another link to the same site"
             } else if link.is_dialled && !context.is_leading {
                 "this node no longer leads its site"
             } else if link.is_dialled && yields {
                 "another node of this site holds a link"
+            } else if self.unwanted.get(&link.number).is_some_and(|since| now >= *since + UNWANTED_MAX) {
+                "it is idle, and a hub links both sites"
             } else {
                 continue;
             };
+            self.unwanted.remove(&link.number);
             links_to_close.push(DialAction::Close { number: link.number, reason });
         }
         links_to_close
@@ -176,24 +252,23 @@ impl DialPlan {
 
     /// Records the result of dialling `site` at `now`. `jitter`, from 0.5 to 1.5, spreads the delays of many nodes.
     pub fn dialled(&mut self, now: Duration, site: &SiteName, made: bool, jitter: f64) {
+        self.dialling.remove(site);
         let target = self.targets.entry(site.clone()).or_default();
-        target.is_dialling = false;
+        target.ended = Some((now, jitter));
         if made {
             target.failures = 0;
-            return;
+        } else {
+            target.failures = target.failures.saturating_add(1);
+            target.next_address = target.next_address.wrapping_add(1);
         }
-        let longest = if target.was_contacted { DELAY_MAX } else { DELAY_NO_CONTACT_MAX };
-        let delay = doubled(DELAY_MIN, target.failures.min(6), longest);
-        target.retry_at = now + delay.mul_f64(jitter.clamp(0.5, 1.5)).clamp(DELAY_MIN, longest);
-        target.failures = target.failures.saturating_add(1);
-        target.next_address = target.next_address.wrapping_add(1);
     }
 
     /// Records that a link to `site` ended at `now`. It is dialled again after a short delay, so that the other side
     /// can notice the end too.
     pub fn ended(&mut self, now: Duration, site: &SiteName, jitter: f64) {
         let target = self.targets.entry(site.clone()).or_default();
-        target.retry_at = target.retry_at.max(now + DELAY_MIN.mul_f64(jitter.clamp(0.5, 1.5)));
+        target.ended = Some((now, jitter));
+        target.failures = 0;
     }
 }
 
@@ -202,6 +277,7 @@ mod tests {
     use fleet_core::{GroupId, NodeId, Timestamp};
 
     use super::*;
+    use crate::site_link::{FleetMap, SiteFacts};
 
     fn site(name: &str) -> SiteName {
         name.parse().unwrap()
@@ -227,14 +303,21 @@ mod tests {
         BTreeMap::from([(site("south"), vec!["a:1".to_owned(), "b:1".to_owned()])])
     }
 
-    static NOBODY: BTreeSet<SiteName> = BTreeSet::new();
+    /// The choice of a site whose only other one is `south`.
+    fn choice(was_heard: bool) -> LinkChoice {
+        let facts = SiteFacts { was_heard, ..SiteFacts::default() };
+        let sites = BTreeMap::from([(site("north"), facts.clone()), (site("south"), facts)]);
+        FleetMap { own: &site("north"), first: &site("north"), sites: &sites }.choose()
+    }
+
+    static UNHEARD: std::sync::LazyLock<LinkChoice> = std::sync::LazyLock::new(|| choice(false));
 
     fn context<'a>(
         sites: &'a BTreeMap<SiteName, Vec<String>>,
         links: &'a [LinkInfo],
         held_elsewhere: &'a BTreeSet<SiteName>,
     ) -> DialContext<'a> {
-        DialContext { is_leading: true, sites, heard: &NOBODY, links, held_elsewhere }
+        DialContext { is_leading: true, sites, choice: &UNHEARD, random: 0, links, held_elsewhere }
     }
 
     const fn millis(value: u64) -> Duration {
@@ -254,8 +337,8 @@ mod tests {
 
     #[test]
     fn contacted_site_is_dialled_every_two_seconds() {
-        let (sites, nobody, heard) = (sites(), BTreeSet::new(), BTreeSet::from([site("south")]));
-        let leader = DialContext { heard: &heard, ..context(&sites, &[], &nobody) };
+        let (sites, nobody, heard) = (sites(), BTreeSet::new(), choice(true));
+        let leader = DialContext { choice: &heard, ..context(&sites, &[], &nobody) };
         let (_, delays) = failing_dials(&mut DialPlan::new(site("north")), &leader);
         assert_eq!(delays, [0, 500, 1_000, 2_000, 2_000, 2_000, 2_000, 2_000]);
     }
@@ -305,7 +388,8 @@ mod tests {
             let of =
                 |number, dialler: &Hello| LinkInfo { site: site(other), ..link(number, is_ours(dialler), dialler) };
             let links = [of(numbers[0], &ours), of(numbers[1], &theirs)];
-            let actions = plan.next(millis(0), &context(&sites, &links, &nobody));
+            let choice = LinkChoice::default();
+            let actions = plan.next(millis(0), &DialContext { choice: &choice, ..context(&sites, &links, &nobody) });
             let reason = "replaced by another link to the same site";
             assert_eq!(actions, [DialAction::Close { number: numbers[1], reason }], "{own}");
         }

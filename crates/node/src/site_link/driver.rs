@@ -40,6 +40,8 @@ pub trait LinkEvents: Send + 'static {
     fn packet(&mut self, packet: GossipPacket);
     /// A frame arrived, so the other site is alive.
     fn heard(&mut self);
+    /// Whether an idle link may notice its loss later, to save traffic.
+    fn may_rest(&self) -> bool;
 }
 
 enum Request {
@@ -164,6 +166,7 @@ impl<Events: LinkEvents> Running<Events> {
         mut requests: mpsc::Receiver<Request>,
     ) -> &'static str {
         loop {
+            self.protocol.allow_rest(self.events.may_rest());
             if let Err(reason) = self.send(&outgoing) {
                 return reason;
             }

@@ -13,6 +13,7 @@ use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
 use fleet_store::record::Payload;
 
+use super::hubs::HubOffer;
 use crate::ports::{RobotOffer, SiteTopic};
 
 /// The only version of the frames so far.
@@ -50,6 +51,8 @@ pub enum Frame {
     Packet(GossipPacket),
     /// Shows that the link is alive.
     KeepAlive,
+    /// Shows that the link is alive, and that the next frame may take long. From version 2.
+    Resting,
 }
 
 /// Identifies one end of a link.
@@ -82,6 +85,25 @@ pub struct SiteReport {
     pub nodes: Vec<WanNode>,
     /// Its robots; at most `ROBOTS_MAX`.
     pub robots: Vec<RobotOffer>,
+    /// Whether it can be a hub. This follows the frame, where earlier releases ignore it.
+    #[serde(skip)]
+    pub hub: HubOffer,
+    /// The names of `nodes`. They follow the frame too.
+    #[serde(skip)]
+    pub names: Vec<(NodeId, String)>,
+}
+
+impl SiteReport {
+    /// The report in an encoded frame.
+    ///
+    /// # Errors
+    /// `InvalidInput` for other bytes.
+    pub fn decode(frame: &[u8]) -> Result<Self, Error> {
+        match Frame::decode(frame)? {
+            Frame::Report(report) => Ok(report),
+            _ => Err(Error::new(ErrorKind::InvalidInput, "decode the report of another site")),
+        }
+    }
 }
 
 /// A node in the ring between sites.
@@ -181,7 +203,10 @@ impl Frame {
     /// `Internal` if it is longer than [`FRAME_BYTES_MAX`].
     pub fn encode(&self) -> Result<Bytes, Error> {
         let failed = || Error::new(ErrorKind::Internal, "encode a frame for another site");
-        let bytes = FORMAT.encode(self)?;
+        let bytes = match self {
+            Self::Report(report) => FORMAT.encode(&(self, report.hub, &report.names))?,
+            _ => FORMAT.encode(self)?,
+        };
         if bytes.len() > FRAME_BYTES_MAX {
             return Err(failed().with_source(format!("{} bytes, at most {FRAME_BYTES_MAX}", bytes.len())));
         }
@@ -197,13 +222,26 @@ impl Frame {
         if bytes.len() > FRAME_BYTES_MAX {
             return Err(invalid().with_source(format!("{} bytes, at most {FRAME_BYTES_MAX}", bytes.len())));
         }
-        Ok(FORMAT.decode(bytes)?)
+        let mut frame = FORMAT.decode(bytes)?;
+        if let Self::Report(report) = &mut frame {
+            let appended = FORMAT.decode::<(Self, _, _)>(bytes).map(|(_, hub, names)| (hub, names));
+            (report.hub, report.names) = appended.unwrap_or((HubOffer::Unsupported, Vec::new()));
+        }
+        Ok(frame)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn report_without_an_offer_comes_from_an_earlier_release() {
+        let report = SiteReport { hub: HubOffer::Declined, ..SiteReport::default() };
+        assert_eq!(*Frame::Report(report.clone()).encode().unwrap(), [1, 1, 0, 0, 0, 0, 2, 0]);
+        assert_eq!(SiteReport::decode(&[1, 1, 0, 0, 0, 0, 2, 0]).unwrap(), report);
+        assert_eq!(SiteReport::decode(&[1, 1, 0, 0, 0, 0]).unwrap().hub, HubOffer::Unsupported);
+    }
 
     #[test]
     fn version_is_1_and_further_bytes_are_ignored() {

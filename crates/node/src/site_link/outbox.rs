@@ -2,7 +2,8 @@
 //! Messages of a topic take turns, as far as the window allows.
 //!
 //! The order is strict: a topic is served only if no more urgent one has anything to send. The catalog is last, so it
-//! only uses the remaining bandwidth of a slow link.
+//! only uses the remaining bandwidth of a slow link. Only the topics of tunnels get a turn in any case, because they carry the
+//! keep-alives of other links.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -17,14 +18,17 @@ use crate::ports::SiteTopic;
 /// Most queued gossip packets; beyond it the oldest is dropped, like in a full socket buffer.
 const PACKETS_MAX: usize = 64;
 /// Topics by urgency.
-const TOPICS: [SiteTopic; 4] = [SiteTopic::Courier, SiteTopic::Client, SiteTopic::Registry, SiteTopic::Catalog];
+const TOPICS: [SiteTopic; 6] =
+    [SiteTopic::Courier, SiteTopic::Client, SiteTopic::Tunnel, SiteTopic::Hub, SiteTopic::Registry, SiteTopic::Catalog];
 
 fn queue_of(topic: SiteTopic) -> usize {
     match topic {
         SiteTopic::Courier => 0,
         SiteTopic::Client => 1,
-        SiteTopic::Registry => 2,
-        SiteTopic::Catalog => 3,
+        SiteTopic::Tunnel => 2,
+        SiteTopic::Hub => 3,
+        SiteTopic::Registry => 4,
+        SiteTopic::Catalog => 5,
     }
 }
 
@@ -46,6 +50,8 @@ pub(super) struct Outbox {
     packets: VecDeque<GossipPacket>,
     queues: [VecDeque<Outgoing>; TOPICS.len()],
     window: Window,
+    /// The topics that go first for one piece, in turn.
+    turns: [SiteTopic; 3],
     packets_dropped: u64,
 }
 
@@ -58,6 +64,7 @@ impl Outbox {
             packets: VecDeque::new(),
             queues: Default::default(),
             window: Window::new(),
+            turns: [SiteTopic::Courier, SiteTopic::Tunnel, SiteTopic::Hub],
             packets_dropped: 0,
         }
     }
@@ -143,10 +150,14 @@ impl Outbox {
         if let Some(report) = self.report.take() {
             return Some(Frame::Report(report));
         }
-        let queue = self.queues.iter_mut().find(|queue| !queue.is_empty())?;
+        let mut order = [self.turns[0]].into_iter().chain(TOPICS).map(queue_of);
+        let next = order.find(|queue| !self.queues[*queue].is_empty())?;
         if !self.window.has_space() {
             return None;
         }
+
+        self.turns.rotate_left(1);
+        let queue = &mut self.queues[next];
         let mut message = queue.pop_front()?;
         let end = message.bytes.0.len().min(message.sent + PIECE_BYTES_MAX);
         let bytes = Payload(message.bytes.0.slice(message.sent..end));

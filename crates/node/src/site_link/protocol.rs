@@ -1,6 +1,9 @@
 //! One end of a link as a pure state machine. Its inputs are frames, calls, responses and the time; its outputs are
 //! commands and frames. Both ends are equal, whichever dialled.
 //!
+//! An end without calls may *rest*: it announces that its keep-alives are rare now. A caller expects frequent frames all the same,
+//! so it notices a dead link as quickly as without the rest.
+//!
 //! Invariants: no frame is processed before the other side's hello; each call ends exactly once, at the latest with the
 //! link; at most [`CALLS_MAX`] calls per topic are pending in each direction.
 
@@ -17,7 +20,9 @@ use super::stats::{LinkStats, Traffic};
 use crate::ports::SiteTopic;
 
 /// The newest version of the protocol.
-pub const LINK_VERSION: u16 = 1;
+pub const LINK_VERSION: u16 = 2;
+/// The first version with hubs and rests.
+const HUBS_VERSION: u16 = 2;
 /// Largest message, bytes.
 pub(super) const MESSAGE_BYTES_MAX: usize = fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 /// Most pending calls per topic and direction.
@@ -28,6 +33,8 @@ const REFUSALS_MAX: usize = 4 * CALLS_MAX;
 pub(super) const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// A link without received frames for this long is closed.
 pub(super) const SILENCE_MAX: Duration = KEEP_ALIVE.saturating_mul(3);
+/// How much later than a keep-alive a resting side sends its next frame. Some routers forget a connection after 30 s.
+pub(super) const REST: Duration = Duration::from_secs(23);
 /// A link that accepts no frame for this long is closed; even a slow link accepts one earlier.
 pub(super) const STALLED_MAX: Duration = SILENCE_MAX.saturating_mul(2);
 
@@ -35,7 +42,7 @@ pub(super) const STALLED_MAX: Duration = SILENCE_MAX.saturating_mul(2);
 const fn timeouts(topic: SiteTopic) -> (Duration, Duration) {
     match topic {
         SiteTopic::Client => (Duration::from_secs(10), Duration::from_secs(30)),
-        SiteTopic::Courier | SiteTopic::Registry | SiteTopic::Catalog => {
+        SiteTopic::Courier | SiteTopic::Tunnel | SiteTopic::Hub | SiteTopic::Registry | SiteTopic::Catalog => {
             (Duration::from_secs(30), Duration::from_secs(300))
         }
     }
@@ -95,8 +102,12 @@ pub struct Protocol {
     last_call: CallNumber,
     inbox: Inbox,
     outbox: Outbox,
-    last_received: Duration,
-    last_sent: Duration,
+    /// When the other side counts as silent.
+    silent_at: Duration,
+    /// When this side sends a keep-alive.
+    keep_alive_at: Duration,
+    may_rest: bool,
+    silence_max: Duration,
     is_closed: bool,
     stats: LinkStats,
 }
@@ -116,23 +127,44 @@ impl Protocol {
             last_call: 0,
             inbox: Inbox::default(),
             outbox,
-            last_received: now,
-            last_sent: now,
+            silent_at: now + SILENCE_MAX,
+            keep_alive_at: now + KEEP_ALIVE,
+            may_rest: false,
+            silence_max: SILENCE_MAX,
             is_closed: false,
             stats: LinkStats::default(),
         }
+    }
+
+    /// The same end in a tunnel, whose frames wait for two other links, and for the next hub if one of them is lost.
+    #[must_use]
+    pub fn in_tunnel(self) -> Self {
+        let longer = SILENCE_MAX * 3;
+        Self { silence_max: self.silence_max + longer, silent_at: self.silent_at + longer, ..self }
+    }
+
+    /// Sets whether this side rests while there are no calls.
+    pub fn allow_rest(&mut self, may_rest: bool) {
+        self.may_rest = may_rest;
+    }
+
+    fn peer_knows_hubs(&self) -> bool {
+        self.peer.as_ref().is_some_and(|peer| peer.version >= HUBS_VERSION)
     }
 
     /// Calls the other side. The result follows as [`Command::Answered`] with the returned number.
     ///
     /// # Errors
     /// `Unavailable` before the other side's hello, `InvalidInput` for a message that is too large, `ResourceExhausted`
-    /// for too many pending calls of the topic.
+    /// for too many pending calls of the topic, `Unsupported` for a topic that the other side does not know.
     pub fn ask(&mut self, now: Duration, topic: SiteTopic, message: Payload) -> Result<u64, Error> {
         let site = match &self.peer {
             Some(peer) if !self.is_closed => &peer.site,
             _ => return Err(Error::new(ErrorKind::Unavailable, "call another site: the link is not open")),
         };
+        if matches!(topic, SiteTopic::Hub | SiteTopic::Tunnel) && !self.peer_knows_hubs() {
+            return Err(Error::new(ErrorKind::Unsupported, format!("call site {site}: its release knows no hubs")));
+        }
         if message.as_slice().len() > MESSAGE_BYTES_MAX {
             let (bytes, max) = (message.as_slice().len(), MESSAGE_BYTES_MAX);
             return Err(Error::new(
@@ -147,6 +179,8 @@ impl Protocol {
             )
             .with_retry_after(Duration::from_secs(1)));
         }
+
+        self.silent_at = self.silent_at.min(now + self.silence_max);
         self.last_call += 1;
         self.pending.insert(self.last_call, Pending { topic, began: now, progress: now });
         self.outbox.push_message(topic, self.last_call, Part::Ask(topic), message);
@@ -222,7 +256,8 @@ impl Protocol {
         if self.is_closed {
             return Vec::new();
         }
-        self.last_received = now;
+        let is_resting = frame == Frame::Resting && self.pending.is_empty();
+        self.silent_at = now + self.silence_max + if is_resting { REST } else { Duration::ZERO };
         if let Some((traffic, bytes)) = self.traffic(&frame, false) {
             self.stats.flow_mut(traffic).received_bytes += bytes;
         }
@@ -246,7 +281,7 @@ impl Protocol {
                 }
             }
             (Some(_), Frame::Packet(packet)) => commands.push(Command::Packet(packet)),
-            (Some(_), Frame::KeepAlive) => {}
+            (Some(_), Frame::KeepAlive | Frame::Resting) => {}
         }
         commands
     }
@@ -312,11 +347,11 @@ impl Protocol {
         if self.is_closed {
             return commands;
         }
-        if now.saturating_sub(self.last_received) >= SILENCE_MAX {
+        if now >= self.silent_at {
             self.close("the other side is silent", &mut commands);
             return commands;
         }
-        if now.saturating_sub(self.last_sent) >= STALLED_MAX {
+        if now >= self.stalled_at() {
             self.close("the other side accepts no frames", &mut commands);
             return commands;
         }
@@ -331,9 +366,11 @@ impl Protocol {
 
     /// The next frame to send at `now`, if any.
     pub fn next_frame(&mut self, now: Duration) -> Option<Frame> {
-        let is_due = now.saturating_sub(self.last_sent) >= KEEP_ALIVE;
-        let frame = self.outbox.pop(now).or(is_due.then_some(Frame::KeepAlive))?;
-        self.last_sent = now;
+        let rests = self.may_rest && self.peer_knows_hubs() && self.pending.is_empty() && self.serving.is_empty();
+        let keep_alive = if rests { Frame::Resting } else { Frame::KeepAlive };
+        let frame = self.outbox.pop(now).or((now >= self.keep_alive_at).then_some(keep_alive))?;
+        self.keep_alive_at = now + KEEP_ALIVE + if frame == Frame::Resting { REST } else { Duration::ZERO };
+
         if let Some((traffic, bytes)) = self.traffic(&frame, true) {
             self.stats.flow_mut(traffic).sent_bytes += bytes;
         }
@@ -353,9 +390,13 @@ impl Protocol {
 
     /// When to call [`Self::tick`] next without another event. With `can_send`, also [`Self::next_frame`].
     pub fn next_due(&self, can_send: bool) -> Duration {
-        let silent = (self.last_received + SILENCE_MAX).min(self.last_sent + STALLED_MAX);
+        let silent = self.silent_at.min(self.stalled_at());
         let ends = self.pending.values().map(due).fold(silent, Duration::min);
-        if can_send { ends.min(self.last_sent + KEEP_ALIVE) } else { ends }
+        if can_send { ends.min(self.keep_alive_at) } else { ends }
+    }
+
+    fn stalled_at(&self) -> Duration {
+        self.keep_alive_at + STALLED_MAX.saturating_sub(KEEP_ALIVE)
     }
 
     /// Ends all calls of this side, because the link has ended.

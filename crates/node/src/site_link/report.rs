@@ -18,6 +18,7 @@ const REPORT_BYTES_MAX: usize = FRAME_BYTES_MAX - 16;
 /// a job may then arrive for which no host is allowed, and returns. Finally, robots with the fewest slots are omitted.
 pub fn bounded(mut report: SiteReport) -> SiteReport {
     report.nodes.truncate(NODES_MAX);
+    report.names.truncate(NODES_MAX);
     if report.robots.len() > ROBOTS_MAX || length(&report) > REPORT_BYTES_MAX {
         report.robots = combined(report.robots);
     }
@@ -48,7 +49,7 @@ fn combined(robots: Vec<RobotOffer>) -> Vec<RobotOffer> {
 }
 
 fn length(report: &SiteReport) -> usize {
-    postcard::to_allocvec(&Frame::Report(report.clone())).map_or(usize::MAX, |bytes| bytes.len())
+    postcard::to_allocvec(&(Frame::Report(report.clone()), &report.names)).map_or(usize::MAX, |bytes| bytes.len())
 }
 
 #[cfg(test)]

@@ -15,10 +15,12 @@ pub enum Traffic {
 
 impl Traffic {
     /// All kinds, the most urgent first; same order as [`LinkStats::flows`].
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 7] = [
         Self::Gossip,
         Self::Topic(SiteTopic::Courier),
         Self::Topic(SiteTopic::Client),
+        Self::Topic(SiteTopic::Tunnel),
+        Self::Topic(SiteTopic::Hub),
         Self::Topic(SiteTopic::Registry),
         Self::Topic(SiteTopic::Catalog),
     ];
@@ -29,6 +31,8 @@ impl Traffic {
             Self::Gossip => "gossip",
             Self::Topic(SiteTopic::Courier) => "courier",
             Self::Topic(SiteTopic::Client) => "client",
+            Self::Topic(SiteTopic::Tunnel) => "tunnel",
+            Self::Topic(SiteTopic::Hub) => "hub",
             Self::Topic(SiteTopic::Registry) => "registry",
             Self::Topic(SiteTopic::Catalog) => "catalog",
         }
@@ -39,8 +43,10 @@ impl Traffic {
             Self::Gossip => 0,
             Self::Topic(SiteTopic::Courier) => 1,
             Self::Topic(SiteTopic::Client) => 2,
-            Self::Topic(SiteTopic::Registry) => 3,
-            Self::Topic(SiteTopic::Catalog) => 4,
+            Self::Topic(SiteTopic::Tunnel) => 3,
+            Self::Topic(SiteTopic::Hub) => 4,
+            Self::Topic(SiteTopic::Registry) => 5,
+            Self::Topic(SiteTopic::Catalog) => 6,
         }
     }
 }

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::driver::{LinkEvents, SiteLink, serve};
 use super::frame::{FRAME_BYTES_MAX, Frame, GossipPacket, Hello, Part, SiteReport};
-use super::protocol::{CALLS_MAX, Command, KEEP_ALIVE, MESSAGE_BYTES_MAX, Protocol, SILENCE_MAX, STALLED_MAX};
+use super::protocol::{CALLS_MAX, Command, KEEP_ALIVE, MESSAGE_BYTES_MAX, Protocol, REST, SILENCE_MAX, STALLED_MAX};
 use super::window::{WINDOW_BYTES_MAX, WINDOW_BYTES_MIN};
 use crate::ports::SiteTopic;
 
@@ -86,6 +86,37 @@ fn closed(commands: &[Command]) -> Option<&'static str> {
         Command::Close(reason) => Some(*reason),
         _ => None,
     })
+}
+
+#[test]
+fn resting_link_sends_little_and_a_call_finds_its_loss_quickly() {
+    let (mut north, mut south) = opened(millis(0));
+    north.allow_rest(true);
+    south.allow_rest(true);
+    let mut now = millis(0);
+    for _ in 0..11 {
+        now = north.next_due(true);
+        assert_eq!(closed(&north.tick(now)).or(closed(&south.tick(now))), None);
+        settle(now, &mut north, &mut south);
+    }
+    assert_eq!(now, millis(252_000));
+
+    north.ask(now, SiteTopic::Courier, Payload::from("a job")).unwrap();
+    assert_eq!(closed(&north.tick(now + SILENCE_MAX)), Some("the other side is silent"));
+    assert_eq!(closed(&south.tick(now + SILENCE_MAX)), None);
+    assert_eq!(closed(&south.tick(now + REST + SILENCE_MAX)), Some("the other side is silent"));
+}
+
+#[test]
+fn earlier_release_gets_no_frame_that_it_does_not_know() {
+    let mut north = Protocol::new(millis(0), hello("north"), site("south"));
+    north.allow_rest(true);
+    north.next_frame(millis(0));
+    north.take(millis(0), Frame::Hello(Hello { version: 1, ..hello("south") }));
+    for topic in [SiteTopic::Hub, SiteTopic::Tunnel] {
+        assert_eq!(north.ask(millis(0), topic, Payload::default()).unwrap_err().kind, ErrorKind::Unsupported);
+    }
+    assert_eq!(north.next_frame(KEEP_ALIVE), Some(Frame::KeepAlive));
 }
 
 #[test]
@@ -322,6 +353,10 @@ impl LinkEvents for Echo {
     }
 
     fn heard(&mut self) {}
+
+    fn may_rest(&self) -> bool {
+        false
+    }
 }
 
 struct End {

@@ -110,7 +110,14 @@ impl Pair {
                 slots: 2,
             };
             let group = self.sites[1 - site].log.group;
-            let other = KnownSite { group, is_linked, is_leaderless: false, heard_at: None, robots: vec![robot] };
+            let other = KnownSite {
+                group,
+                is_linked,
+                through: None,
+                is_leaderless: false,
+                heard_at: None,
+                robots: vec![robot],
+            };
             let known = Arc::new(KnownSites::from([(name(1 - site), other)]));
             let mut senders = self.way.known.lock().unwrap();
             senders.entry(name(site)).or_insert_with(|| watch::channel(Arc::default()).0).send_replace(known);

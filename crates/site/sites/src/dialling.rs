@@ -1,11 +1,13 @@
 //! Executes the dial plan, reports on this site to linked sites, and collects the reports that other nodes of this site
 //! have.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_node::site_link::{DialAction, DialContext, DialPlan, SiteReport, bounded};
+use fleet_node::site_link::{
+    DialAction, DialContext, DialPlan, FleetMap, INFORMANTS, LinkChoice, SiteFacts, SiteReport, reading_pause,
+};
 use fleet_site_access::Peers;
 use futures_util::future::join_all;
 use futures_util::stream::{BoxStream, StreamExt};
@@ -13,13 +15,19 @@ use rand::RngExt;
 use tokio::task::{self, JoinError, JoinSet};
 use tokio::time::{Instant, sleep_until};
 
-use super::hub::SiteLinks;
+use super::links::SiteLinks;
 use super::stream::dial;
 
 /// The shortest time between two checks for changes in this site: running jobs cause many changes.
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
-/// The interval of reports to linked sites if nothing has changed.
-const REPORT_EVERY: Duration = Duration::from_secs(5);
+/// The pause after any check, for each known site.
+const PAUSE_PER_SITE: Duration = Duration::from_micros(200);
+/// The longest time between two checks while this node has links. In a small fleet, reports are repeated as often.
+const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// The interval of unchanged reports in a large fleet, which only compare the clocks.
+const REPORT_IN_LARGE_FLEET_EVERY: Duration = Duration::from_secs(300);
+/// How long a link stays after the start of its last call with work. That is longer than any call.
+const IDLE_MAX: Duration = Duration::from_secs(310);
 /// The interval of requests to other nodes of this site for their reports.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 /// The interval at which the times of last contact are stored.
@@ -31,6 +39,7 @@ type Dialled = Result<(task::Id, Result<(), Error>), JoinError>;
 /// Dials and reports until it is dropped.
 pub async fn run(links: SiteLinks, peers: Peers) {
     let asking = ask_within(links.clone(), links.home().changes());
+    let reading = super::reading::run(links.clone());
     let dialling = Dialling {
         plan: DialPlan::new(links.own().clone()),
         began: Instant::now(),
@@ -43,7 +52,7 @@ pub async fn run(links: SiteLinks, peers: Peers) {
         links,
         peers,
     };
-    tokio::join!(asking, dialling.run());
+    tokio::join!(asking, reading, dialling.run());
 }
 
 struct Dialling {
@@ -65,12 +74,18 @@ impl Dialling {
         loop {
             let looked_at = self.began.elapsed();
             let mut due = self.look().await;
+            // A check reads all sites, so a hub handles many events in one.
+            let sites = self.links.shared.known.borrow().len();
+            tokio::time::sleep(PAUSE_PER_SITE * sites as u32).await;
             loop {
                 let at = due.map(|due| self.began + due);
                 tokio::select! {
                     () = self.links.changed() => break,
                     Some(dialled) = self.dials.join_next_with_id() => {
                         self.dialled(dialled);
+                        while let Some(dialled) = self.dials.try_join_next_with_id() {
+                            self.dialled(dialled);
+                        }
                         break;
                     }
                     Some(()) = self.changes.next() => {
@@ -91,14 +106,21 @@ impl Dialling {
         for site in self.linked.difference(&linked) {
             self.plan.ended(now, site, jitter());
         }
+        if !self.linked.is_subset(&linked) {
+            self.links.save();
+        }
         self.linked = linked;
-        let (sites, heard) = (self.links.addresses(), self.links.heard());
-        let home = self.links.home();
-        let held_elsewhere = sites.keys().filter(|site| !home.holders(site).is_empty()).cloned().collect();
+        self.links.tell_known();
+        self.close_idle_tunnels().await;
+
+        let sites = self.links.addresses();
+        let choice = self.choose(&sites);
+        let held_elsewhere = self.links.table().held_elsewhere.clone();
         let situation = DialContext {
-            is_leading: home.is_leading(),
+            is_leading: self.links.home().is_leading(),
             sites: &sites,
-            heard: &heard,
+            choice: &choice,
+            random: rand::random(),
             links: &self.links.facts(),
             held_elsewhere: &held_elsewhere,
         };
@@ -114,20 +136,78 @@ impl Dialling {
                 }
             }
         }
-        let reports_at = self.report(now);
-        self.links.tell_known();
-        if now.saturating_sub(self.saved_at) >= SAVE_EVERY && !self.linked.is_empty() {
+
+        self.links.tell_news();
+        self.links.shared.events.send_replace(());
+        if self.links.table().links.is_empty() {
+            self.reported = None;
+            return dials_at;
+        }
+        self.report(now);
+        if now.saturating_sub(self.saved_at) >= SAVE_EVERY {
             self.saved_at = now;
             self.links.save();
         }
-        dials_at.into_iter().chain(reports_at).min()
+        dials_at.into_iter().chain([now + LOOK_EVERY]).min()
+    }
+
+    /// Forgets old work, and closes the tunnels that nobody needs.
+    async fn close_idle_tunnels(&mut self) {
+        let is_leading = self.links.home().is_leading();
+        let idle: Vec<_> = {
+            let mut table = self.links.table();
+            table.used_at.retain(|_, at| at.elapsed() < IDLE_MAX);
+            self.links
+                .tunnels()
+                .problems
+                .retain(|site, _| table.used_at.contains_key(site) && table.routes.contains_key(site));
+            let tunnels = table.links.values().filter(|held| held.through.is_some());
+            let idle = tunnels.filter(|held| !is_leading || !table.used_at.contains_key(&held.site));
+            idle.map(|held| held.link.clone()).collect()
+        };
+        for link in idle {
+            link.end("the tunnel is no longer needed").await;
+        }
+    }
+
+    /// Decides which links this site wants, and whose news this node reads.
+    fn choose(&self, addresses: &BTreeMap<SiteName, Vec<String>>) -> LinkChoice {
+        let settings = &self.links.shared.settings;
+        let first = &settings.trust.first_site;
+        let known = self.links.shared.known.borrow().clone();
+        let group = self.links.home().hello().group;
+        let own = SiteFacts { group, offer: self.links.own_offer(), ..SiteFacts::default() };
+
+        let mut table = self.links.table();
+        let tunnels: BTreeSet<_> =
+            table.links.values().filter(|held| held.through.is_some()).map(|held| &held.site).collect();
+        let others = known.iter().map(|(site, known)| {
+            let facts = SiteFacts {
+                group: known.group,
+                offer: table.offer(site),
+                was_heard: known.heard_at.is_some(),
+                is_neighbour: known.is_neighbour(),
+                has_tunnel: tunnels.contains(site),
+                is_failing: self.plan.is_failing(site, addresses.get(site).map_or(0, Vec::len)),
+                has_work: table.used_at.contains_key(site) || table.awaited.contains(site),
+                is_authority: site == first || settings.trusted.contains(site),
+                seen_by: table.routes.get(site).and_then(|hubs| hubs.first().cloned()),
+            };
+            (site.clone(), facts)
+        });
+        let sites = others.chain([(self.links.own().clone(), own)]).collect();
+        let choice = FleetMap { own: self.links.own(), first, sites: &sites }.choose();
+
+        let held_here = choice.informants.iter().filter(|site| self.linked.contains(*site));
+        table.informants = held_here.take(INFORMANTS).cloned().collect();
+        choice
     }
 
     fn dial(&mut self, site: SiteName, address: String) {
         let (links, peers) = (self.links.clone(), self.peers.clone());
         let target = (site.clone(), address.clone());
         let task = self.dials.spawn(async move {
-            let issuer = links.home().issuer(&site);
+            let issuer = links.shared.settings.trust.issuer_of(&site);
             let channel = peers.dialer().channel_to_site(peers.runtime(), &address, issuer)?;
             dial(links, site, channel).await
         });
@@ -150,20 +230,16 @@ impl Dialling {
         self.plan.dialled(self.began.elapsed(), &site, outcome.is_ok(), jitter());
     }
 
-    /// Reports on this site to linked sites if the report has changed or is old. Returns when the next report is due.
-    fn report(&mut self, now: Duration) -> Option<Duration> {
-        if self.linked.is_empty() {
-            return None;
-        }
-        let report = bounded(self.links.home().report());
+    /// Reports on this site to linked sites if the report has changed or is old.
+    fn report(&mut self, now: Duration) {
+        let report = self.links.own_report();
+        let every = if self.links.is_large() { REPORT_IN_LARGE_FLEET_EVERY } else { LOOK_EVERY };
         let is_due = self.reported.as_ref().is_none_or(|(at, last)| {
-            now.saturating_sub(*at) >= REPORT_EVERY || SiteReport { at: report.at, ..last.clone() } != report
+            now.saturating_sub(*at) >= every || SiteReport { at: report.at, ..last.clone() } != report
         });
         if is_due {
-            self.links.report(&report);
-            self.reported = Some((now, report));
+            self.reported = self.links.report(&report).then_some((now, report));
         }
-        self.reported.as_ref().map(|(at, _)| *at + REPORT_EVERY)
     }
 }
 
@@ -178,19 +254,16 @@ async fn ask_within(links: SiteLinks, mut changes: BoxStream<'static, ()>) {
                 None => return,
             }
         }
-        let asked = holders.into_iter().map(|holder| links.within().known(holder));
-        for told in join_all(asked).await {
+        let asked = join_all(holders.iter().map(|holder| links.within().known(*holder))).await;
+        for (node, told) in holders.iter().zip(asked) {
             match told {
-                Ok(told) => {
-                    for (site, group, heard_at, report) in told {
-                        links.note(&site, group, heard_at, Some(report));
-                    }
-                }
+                Ok(told) => links.table().take(links.own(), *node, told),
                 Err(error) => tracing::debug!(%error, "a node of the site did not report its known sites"),
             }
         }
-        links.tell_known();
-        tokio::time::sleep(ASK_EVERY).await;
+        links.plan_again();
+        let sites = if links.home().is_leading() { 0 } else { links.shared.known.borrow().len() };
+        tokio::time::sleep(ASK_EVERY.max(reading_pause(sites))).await;
     }
 }
 

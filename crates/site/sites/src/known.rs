@@ -2,7 +2,7 @@
 //!
 //! It may be old: each report has its time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::encoding::Format;
@@ -11,6 +11,8 @@ use fleet_node::ports::{KnownSite, KnownSites};
 use fleet_node::site_link::SiteReport;
 use fleet_store::Store;
 use serde::{Deserialize, Serialize};
+
+use super::table::Table;
 
 const FORMAT: Format = Format::extensible("the last contact with other sites", 1);
 /// Name of the row.
@@ -39,28 +41,28 @@ pub(super) struct HeardSite {
 pub(super) struct Heard(pub(super) BTreeMap<SiteName, HeardSite>);
 
 impl Heard {
-    /// The stored sites. An unreadable row is ignored, because it has only old data.
-    pub(super) fn load(store: &Store) -> Self {
+    /// The stored sites, and those that can be dialled. An unreadable row is ignored, because it has only old data.
+    pub(super) fn load(store: &Store) -> (Self, BTreeSet<SiteName>) {
         let row = store.meta(ROW);
         match row.map_err(|error| error.to_string()).and_then(|row| decode(row.as_deref())) {
             Ok(heard) => heard,
             Err(error) => {
                 tracing::warn!(error, "cannot read the last contact with other sites");
-                Self::default()
+                Default::default()
             }
         }
     }
 
     /// Writes the sites to the store, without waiting.
-    pub(super) fn save(&self, store: &Store) -> Result<(), Error> {
-        let row = FORMAT.encode(&self.0)?;
+    pub(super) fn save(&self, reachable: &BTreeSet<SiteName>, store: &Store) -> Result<(), Error> {
+        let row = FORMAT.encode(&(&self.0, reachable))?;
         // A crash loses at most the last half minute.
         drop(store.put_meta(ROW, row));
         Ok(())
     }
 
     /// Records contact with `site` at `at`, and its report if it sent one.
-    pub(super) fn note(&mut self, site: &SiteName, group: GroupId, at: Timestamp, report: Option<SiteReport>) {
+    pub(super) fn note(&mut self, site: &SiteName, group: GroupId, at: Timestamp, report: Option<Arc<SiteReport>>) {
         if !self.0.contains_key(site) && self.0.len() >= SITES_MAX {
             return;
         }
@@ -77,45 +79,48 @@ impl Heard {
                 heard.addresses = said;
                 heard.addresses.truncate(ADDRESSES_MAX);
             }
-            heard.report = Arc::new(report);
+            heard.report = report;
         }
     }
 }
 
-fn decode(row: Option<&[u8]>) -> Result<Heard, String> {
-    match row {
-        None | Some([]) => Ok(Heard::default()),
-        Some(row) => FORMAT.decode(row).map(Heard).map_err(|error| error.to_string()),
-    }
+fn decode(row: Option<&[u8]>) -> Result<(Heard, BTreeSet<SiteName>), String> {
+    let Some(row) = row.filter(|row| !row.is_empty()) else { return Ok(Default::default()) };
+    // The rows of earlier releases end after the first part.
+    let both = FORMAT.decode(row).or_else(|_| FORMAT.decode(row).map(|heard| (heard, BTreeSet::new())));
+    both.map(|(heard, reachable)| (Heard(heard), reachable)).map_err(|error| error.to_string())
 }
 
 /// The known data of each registered site and each site that had contact.
-pub(super) fn known(
-    registered: &BTreeMap<SiteName, GroupId>,
-    heard: &Heard,
-    is_linked: impl Fn(&SiteName) -> bool,
-) -> KnownSites {
-    let mut known: KnownSites =
-        heard.0.iter().map(|(site, heard)| (site.clone(), told(heard, is_linked(site)))).collect();
+pub(super) fn known(registered: &BTreeMap<SiteName, GroupId>, table: &Table) -> KnownSites {
+    let mut known: KnownSites = table.heard.0.iter().map(|(site, heard)| (site.clone(), told(heard))).collect();
     for (site, group) in registered {
-        let unheard = || KnownSite {
-            group: *group,
-            is_linked: is_linked(site),
-            is_leaderless: false,
-            heard_at: None,
-            robots: Vec::new(),
-        };
-        known.entry(site.clone()).or_insert_with(unheard);
+        known.entry(site.clone()).or_insert_with(|| unheard(*group));
+    }
+
+    let neighbours = table.neighbours();
+    let tunnels: BTreeMap<_, _> =
+        table.links.values().filter_map(|held| Some((&held.site, held.through.as_ref()?))).collect();
+    for (name, site) in &mut known {
+        let reported = table.routes.get(name).and_then(|hubs| hubs.first());
+        // A hub may report a site only long after a tunnel from there has arrived.
+        let hub = reported.or(tunnels.get(name).copied().filter(|hub| neighbours.contains(*hub)));
+        site.through = hub.filter(|_| !neighbours.contains(name)).cloned();
+        site.is_linked = hub.is_some() || neighbours.contains(name);
     }
     known
 }
 
-fn told(heard: &HeardSite, is_linked: bool) -> KnownSite {
+fn unheard(group: GroupId) -> KnownSite {
+    KnownSite { group, is_linked: false, through: None, is_leaderless: false, heard_at: None, robots: Vec::new() }
+}
+
+fn told(heard: &HeardSite) -> KnownSite {
     let report = &heard.report;
     // A report without a time means that there was none since this node started.
     let is_leaderless = report.at != Timestamp::default() && report.leader.is_none();
     let robots = report.robots.clone();
-    KnownSite { group: heard.group, is_linked, is_leaderless, heard_at: Some(heard.heard_at), robots }
+    KnownSite { is_leaderless, heard_at: Some(heard.heard_at), robots, ..unheard(heard.group) }
 }
 
 #[cfg(test)]
@@ -139,14 +144,17 @@ mod tests {
     #[test]
     fn last_contact_and_addresses_survive_a_restart() {
         let store = Store::in_memory().unwrap();
-        assert_eq!(Heard::load(&store), Heard::default());
+        assert_eq!(Heard::load(&store), Default::default());
         let (south, group) = ("south".parse::<SiteName>().unwrap(), GroupId::from_bytes([3; 16]));
         let mut heard = Heard::default();
-        heard.note(&south, group, Timestamp(5_000), Some(report()));
+        heard.note(&south, group, Timestamp(5_000), Some(report().into()));
         heard.note(&south, group, Timestamp(4_000), None);
-        heard.save(&store).unwrap();
+        heard.save(&[south.clone()].into(), &store).unwrap();
         store.put_meta("after", Vec::new()).wait().unwrap();
-        let remembered = Heard::load(&store);
+        let (remembered, reachable) = Heard::load(&store);
+        assert_eq!(reachable, [south.clone()].into());
+        let of_a_release = FORMAT.encode(&heard.0).unwrap();
+        assert_eq!(decode(Some(&of_a_release)), Ok((remembered.clone(), BTreeSet::new())));
         let south_heard = &remembered.0[&south];
         assert_eq!(
             (south_heard.heard_at, south_heard.addresses.as_slice()),
@@ -154,7 +162,7 @@ mod tests {
         );
 
         let registered = BTreeMap::from([(south.clone(), group), ("west".parse().unwrap(), group)]);
-        let known = known(&registered, &heard, |site| *site == south);
+        let known = known(&registered, &Table { heard, held_elsewhere: [south].into(), ..Table::default() });
         let facts: Vec<_> = known.values().map(|site| (site.is_linked, site.heard_at, site.robots.len())).collect();
         assert_eq!(facts, [(true, Some(Timestamp(5_000)), 1), (false, None, 0)]);
     }
@@ -163,12 +171,12 @@ mod tests {
     fn row_of_a_later_version_is_not_changed() {
         assert!(decode(Some(&[9, 1])).is_err());
         assert!(decode(Some(&[1, 200])).is_err());
-        assert_eq!(decode(Some(&[])), Ok(Heard::default()));
+        assert_eq!(decode(Some(&[])), Ok(Default::default()));
     }
 
     #[test]
     fn version_is_1_and_further_bytes_are_ignored() {
         assert_eq!(FORMAT.encode(&Heard::default().0).unwrap(), [1, 0]);
-        assert_eq!(decode(Some(&[1, 0, 7])), Ok(Heard::default()));
+        assert_eq!(decode(Some(&[1, 0, 7])), Ok(Default::default()));
     }
 }

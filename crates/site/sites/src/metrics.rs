@@ -4,7 +4,7 @@ use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_node::site_link::Traffic;
 use metrics::{counter, describe_counter, describe_gauge, gauge};
 
-use super::hub::SiteLinks;
+use super::links::SiteLinks;
 use super::standing::SiteStanding;
 
 const UP: &str = "fleet_site_link_up";
@@ -18,7 +18,7 @@ const DIALS: &str = "fleet_site_dials_total";
 
 /// Registers the descriptions.
 fn describe() {
-    describe_gauge!(UP, "1 if this node knows of a link from its site to the other site, else 0");
+    describe_gauge!(UP, "1 if this node knows of a link from its site to the other site, also through a hub, else 0");
     describe_gauge!(HELD, "1 if this node has a link to the other site, else 0");
     describe_gauge!(SILENT, "Seconds since the last contact with the other site; absent if there was none");
     describe_gauge!(ROUND_TRIP, "Last round trip over this node's link");
@@ -40,7 +40,7 @@ fn set(standings: Vec<SiteStanding>, now: Timestamp) {
     describe();
     for standing in standings {
         let site = standing.site.to_string();
-        let is_up = standing.link.is_some() || standing.is_held_elsewhere;
+        let is_up = standing.is_up();
         gauge!(UP, "site" => site.clone()).set(f64::from(u8::from(is_up)));
         gauge!(HELD, "site" => site.clone()).set(f64::from(u8::from(standing.link.is_some())));
         if let Some(heard_at) = standing.heard_at {
@@ -48,6 +48,10 @@ fn set(standings: Vec<SiteStanding>, now: Timestamp) {
         }
         for (outcome, count) in standing.dials.counts {
             counter!(DIALS, "site" => site.clone(), "outcome" => outcome).absolute(count);
+        }
+        // A thousand distant sites would add tens of thousands of empty series.
+        if standing.through.is_some() && standing.bytes.iter().all(|bytes| *bytes == (0, 0)) {
+            continue;
         }
         let figures = standing.link.map(|link| link.figures).unwrap_or_default();
         if let Some(round_trip) = figures.round_trip {

@@ -4,12 +4,14 @@
 //! Invariant: data about a site is accepted only from that site and from the registry. No other site can add a site or
 //! change its addresses.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::encoding::Format;
 use fleet_core::{Clock, Digest, Error, ErrorKind, SiteName, SystemClock, Timestamp, limits};
-use fleet_node::ports::{SiteServer, SiteTopic, Sites};
+use fleet_node::ports::{KnownSites, SiteServer, SiteTopic, Sites};
+use fleet_node::site_link::is_large;
 use fleet_replication::command::{Action, SiteNote};
 use fleet_site_access::keeper::site_certificate;
 use fleet_site_access::{Site, read_failed};
@@ -20,6 +22,8 @@ use fleet_trust::identity::{is_host_port, is_plain};
 use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::time::Instant;
 
 const FORMAT: Format = Format::extensible("a site directory", 1);
 /// Sites per command: a log entry has a size limit.
@@ -28,6 +32,13 @@ const NOTES_AT_ONCE: usize = 8;
 const CLOCK_AHEAD_MAX: Duration = Duration::from_secs(600);
 /// The interval of requests to a linked site.
 const ASK_EVERY: Duration = Duration::from_secs(30);
+/// The same in a large fleet, whose hubs tell when there is a new site.
+const ASK_IN_LARGE_FLEET_EVERY: Duration = Duration::from_secs(600);
+/// The number of parts of the directory. Only those that differ are sent.
+const PARTS: usize = 32;
+
+/// A short digest of each part. They follow a [`Question`], where earlier releases ignore them.
+type PartDigests = [u32; PARTS];
 
 /// A request to another site.
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,45 +62,93 @@ impl Notes {
         Self { site, first_site }
     }
 
-    /// Calls every linked site at intervals, for as long as the node runs. Only the leader does this.
-    pub async fn run(self, others: Arc<dyn Sites>) {
+    /// Calls other sites for as long as the node runs: at intervals, after a new link, and after this site's addresses or the
+    /// `unregistered` sites have changed. Only the leader does this.
+    pub async fn run(self, others: Arc<dyn Sites>, mut unregistered: watch::Receiver<BTreeSet<SiteName>>) {
         let mut known = others.known();
+        let mut due_at = BTreeMap::<SiteName, Instant>::new();
+        let mut told_contacts = None;
         loop {
-            if self.site.group().serving_term().is_some() {
-                let linked = known.borrow_and_update().clone();
-                for name in linked.iter().filter(|(_, site)| site.is_linked).map(|(name, _)| name) {
-                    if let Err(error) = self.ask(others.as_ref(), name).await {
-                        tracing::debug!(site = %name, %error, "no site directory from another site");
-                    }
+            let sites = known.borrow_and_update().clone();
+            let partners = self.partners(&sites);
+            due_at.retain(|site, _| partners.contains(site));
+            if !partners.is_empty() {
+                // A failure shows when a site is called.
+                let contacts = self.own_note().ok().map(|note| note.record.contacts);
+                if contacts != told_contacts {
+                    told_contacts = contacts;
+                    due_at.clear();
                 }
             }
-            // A newly linked site is called at once.
-            let _changed = tokio::time::timeout(ASK_EVERY, wait_for_link(&mut known)).await;
+
+            for site in &partners {
+                if due_at.get(site).is_some_and(|due| Instant::now() < *due) {
+                    continue;
+                }
+                let asked = self.ask(others.as_ref(), site).await;
+                let asked =
+                    asked.inspect_err(|error| tracing::debug!(%site, %error, "no site directory from another site"));
+                let pause = if asked.is_ok() && is_large(sites.len()) { ASK_IN_LARGE_FLEET_EVERY } else { ASK_EVERY };
+                due_at.insert(site.clone(), Instant::now() + pause);
+            }
+
+            tokio::select! {
+                true = async { known.wait_for(|sites| self.partners(sites) != partners).await.is_ok() } => {}
+                Ok(()) = unregistered.changed() => {
+                    if !unregistered.borrow().is_empty() {
+                        due_at.remove(&self.first_site);
+                    }
+                }
+                () = tokio::time::sleep(ASK_EVERY) => {}
+            }
         }
+    }
+
+    /// The sites to call: the first one, and in a small fleet all with a direct link.
+    fn partners(&self, sites: &KnownSites) -> Vec<SiteName> {
+        if self.site.group().serving_term().is_none() {
+            return Vec::new();
+        }
+        let partners = sites.iter().filter(|(name, site)| {
+            if **name == self.first_site { site.is_linked } else { site.is_neighbour() && !is_large(sites.len()) }
+        });
+        partners.map(|(name, _)| name.clone()).collect()
     }
 
     /// Exchanges data with the site named `name`.
     pub async fn ask(&self, others: &dyn Sites, name: &SiteName) -> Result<(), Error> {
-        let state = self.site.reader()?;
-        let own = SiteNote { site: self.name()?, record: own_record(&self.site, &state)? };
-        let known = sites::sites(&state).map_err(read_failed)?;
+        let known = sites::sites(&self.site.reader()?).map_err(read_failed)?;
         let told = known.iter().filter(|(site, _)| *name == self.first_site || site == name);
-        let seen = digest(told.map(|(site, record)| (site, record)));
-        let answer = others.ask(name.clone(), SiteTopic::Registry, encode(&Question { own, seen })?).await?;
+        let told = told.map(|(site, record)| (site, record));
+        let question = (Question { own: self.own_note()?, seen: digest(told.clone()) }, part_digests(told));
+        let answer = others.ask(name.clone(), SiteTopic::Registry, encode(&question)?).await?;
         self.take(name, decode(&answer)?).await
     }
 
-    /// The data for `from`, which already has data with the digest `seen`. Empty if nothing has changed.
-    fn told(&self, from: &SiteName, seen: Digest) -> Result<Vec<SiteNote>, Error> {
+    /// The data for `from`, which already has data with the digests `seen` and `seen_parts`. Empty if nothing has changed.
+    fn told(&self, from: &SiteName, seen: Digest, seen_parts: Option<PartDigests>) -> Result<Vec<SiteNote>, Error> {
         let state = self.site.reader()?;
-        let own = SiteNote { site: self.name()?, record: own_record(&self.site, &state)? };
+        let own = self.own_note()?;
         let noted = if own.site == self.first_site { sites::sites(&state).map_err(read_failed)? } else { Vec::new() };
         let others = noted.into_iter().filter(|(site, _)| site != from);
         let others = others.map(|(site, record)| SiteNote { site, record: public(record) });
         let mut told: Vec<SiteNote> = std::iter::once(own).chain(others).collect();
         told.sort_by(|one, other| one.site.cmp(&other.site));
-        let is_seen = digest(told.iter().map(|note| (&note.site, &note.record))) == seen;
-        Ok(if is_seen { Vec::new() } else { told })
+
+        let entries = told.iter().map(|note| (&note.site, &note.record));
+        if digest(entries.clone()) == seen {
+            return Ok(Vec::new());
+        }
+        let parts = part_digests(entries);
+        // Short digests can be equal by chance.
+        if let Some(seen_parts) = seen_parts.filter(|seen_parts| *seen_parts != parts) {
+            told.retain(|note| parts[part_of(&note.site)] != seen_parts[part_of(&note.site)]);
+        }
+        Ok(told)
+    }
+
+    fn own_note(&self) -> Result<SiteNote, Error> {
+        Ok(SiteNote { site: self.name()?, record: own_record(&self.site, &self.site.reader()?)? })
     }
 
     fn name(&self) -> Result<SiteName, Error> {
@@ -114,19 +173,9 @@ impl SiteServer for Notes {
         Box::pin(async move {
             let question: Question = decode(&message)?;
             notes.take(&from, vec![question.own]).await?;
-            encode(&notes.told(&from, question.seen)?)
+            let seen_parts = decode::<(Question, PartDigests)>(&message).ok().map(|(_, parts)| parts);
+            encode(&notes.told(&from, question.seen, seen_parts)?)
         })
-    }
-}
-
-/// Waits until there is a link to another site than before.
-async fn wait_for_link(known: &mut tokio::sync::watch::Receiver<Arc<fleet_node::ports::KnownSites>>) {
-    let linked = |known: &fleet_node::ports::KnownSites| {
-        known.iter().filter(|(_, site)| site.is_linked).map(|(name, _)| name.clone()).collect::<Vec<_>>()
-    };
-    let before = linked(&known.borrow());
-    if known.wait_for(|known| linked(known) != before).await.is_err() {
-        std::future::pending::<()>().await;
     }
 }
 
@@ -179,6 +228,19 @@ fn digest<'a>(told: impl Iterator<Item = (&'a SiteName, &'a SiteRecord)>) -> Dig
         text.push_str(&format!("{site} {} {}\n", record.group, record.contacts.join(" ")));
     }
     Digest::of(text.as_bytes())
+}
+
+fn part_of(site: &SiteName) -> usize {
+    usize::from(Digest::of(site.as_str().as_bytes()).0[0]) % PARTS
+}
+
+fn part_digests<'a>(told: impl Iterator<Item = (&'a SiteName, &'a SiteRecord)>) -> PartDigests {
+    let mut parts = PartDigests::default();
+    for entry in told {
+        let head = digest(std::iter::once(entry)).0.first_chunk().copied().unwrap_or_default();
+        parts[part_of(entry.0)] ^= u32::from_be_bytes(head);
+    }
+    parts
 }
 
 fn encode(message: &impl Serialize) -> Result<Payload, Error> {

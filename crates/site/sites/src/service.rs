@@ -11,6 +11,7 @@ use fleet_store::record::Payload;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::relay::KNOWN_BYTES_MAX;
 use crate::{Home, SiteLinks, accept, known_of, message_of, topic_of};
 
 /// Size limit of a gRPC message that contains a message between sites. Frames of a link are shorter, and their decoder
@@ -32,7 +33,7 @@ impl SitesService {
 
     /// The service with its bounds.
     pub fn server(self) -> SitesServer {
-        SitesServer::new(self).messages_up_to(MESSAGE_BYTES_MAX)
+        SitesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(KNOWN_BYTES_MAX)
     }
 
     /// The caller, if it is a node of this site. Others are refused.

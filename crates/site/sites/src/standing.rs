@@ -5,17 +5,22 @@ use std::collections::BTreeMap;
 use fleet_core::{Error, NodeId, SiteName, Timestamp};
 use fleet_node::site_link::{LinkStats, Traffic};
 
-use super::hub::{Held, SiteLinks};
+use super::links::SiteLinks;
+use super::table::Held;
 
 /// The status of another site.
 #[derive(Clone, Debug)]
 pub struct SiteStanding {
     /// The site.
     pub site: SiteName,
-    /// This node's link to it.
+    /// This node's direct link to it.
     pub link: Option<LinkStanding>,
     /// Whether another node of this site reports a link to it.
     pub is_held_elsewhere: bool,
+    /// The hub that links to it, if this site has no direct link.
+    pub through: Option<SiteName>,
+    /// Why the last tunnel to it did not open, if that was a short time ago.
+    pub tunnel_problem: Option<String>,
     /// The time of the last contact, with this node or with one that reported it.
     pub heard_at: Option<Timestamp>,
     /// Possible addresses of its nodes, the most likely first.
@@ -24,6 +29,13 @@ pub struct SiteStanding {
     pub dials: Dials,
     /// Bytes sent and received over this node's links since it started, in the order of [`Traffic::ALL`].
     pub bytes: [(u64, u64); Traffic::ALL.len()],
+}
+
+impl SiteStanding {
+    /// Whether this site can reach it, directly or through a hub.
+    pub fn is_up(&self) -> bool {
+        self.link.is_some() || self.is_held_elsewhere || (self.through.is_some() && self.tunnel_problem.is_none())
+    }
 }
 
 /// The status of a link.
@@ -50,6 +62,10 @@ pub struct Dials {
 }
 
 impl Dials {
+    pub(super) fn failures(&self) -> u64 {
+        self.counts.iter().filter(|(result, _)| **result != "made").map(|(_, count)| count).sum()
+    }
+
     /// Records the result of a dial of `address`.
     pub(super) fn note(&mut self, address: String, outcome: &Result<(), Error>) {
         let ended = outcome.as_ref().map_or_else(|error| error.kind.as_str(), |()| "made");
@@ -102,16 +118,21 @@ impl SiteLinks {
     /// The status of every other known site, by name.
     pub fn standings(&self) -> Vec<SiteStanding> {
         let mut addresses = self.addresses();
-        let home = self.home();
+        let known = self.shared.known.borrow().clone();
+        let mut tunnel_problems = self.tunnels().problems.clone();
         let table = self.table();
+        let mut links = BTreeMap::<&SiteName, Vec<&Held>>::new();
+        for held in table.links.values() {
+            links.entry(&held.site).or_default().push(held);
+        }
         for site in table.heard.0.keys() {
             addresses.entry(site.clone()).or_default();
         }
         let standing = |(site, addresses): (SiteName, Vec<String>)| {
-            let held = || table.links.values().filter(|held| held.site == site);
+            let held = || links.get(&site).into_iter().flatten();
             let mut bytes = table.ended.0.get(&site).copied().unwrap_or_default();
             held().for_each(|held| add(&mut bytes, &held.link.stats()));
-            let best = held().min_by_key(|held| held.rank.clone());
+            let best = held().filter(|held| held.through.is_none()).min_by_key(|held| held.rank.clone());
             SiteStanding {
                 link: best.map(|held| LinkStanding {
                     node: held.node,
@@ -119,7 +140,9 @@ impl SiteLinks {
                     figures: held.link.stats(),
                     clock_offset_ms: held.clock_offset_ms,
                 }),
-                is_held_elsewhere: !home.holders(&site).is_empty(),
+                is_held_elsewhere: table.held_elsewhere.contains(&site),
+                through: known.get(&site).and_then(|known| known.through.clone()),
+                tunnel_problem: tunnel_problems.remove(&site),
                 heard_at: table.heard.0.get(&site).map(|heard| heard.heard_at),
                 addresses,
                 dials: table.dials.get(&site).cloned().unwrap_or_default(),

@@ -23,11 +23,12 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 
 use super::home::SiteContact;
-use super::hub::{Held, SiteLinks};
+use super::links::SiteLinks;
+use super::table::Held;
 
 /// Frames in the queues between the link's task and the transport. The queues are short, because urgent frames cannot
 /// overtake them.
-const FRAMES_WAITING_MAX: usize = 4;
+pub(super) const FRAMES_WAITING_MAX: usize = 4;
 /// Bytes of a gRPC message around a frame.
 const MESSAGE_BYTES_MAX: usize = FRAME_BYTES_MAX + 64;
 /// The deadline for opening a link, including the first message.
@@ -49,9 +50,9 @@ pub fn accept(
 ) -> Result<OutgoingFrames, Error> {
     let (node, site) = identity.require_other_site()?;
     let (outgoing, answers) = mpsc::channel(FRAMES_WAITING_MAX);
-    let end = LinkEnd { links: links.clone(), node: Some(node), is_dialled: false, site, opened: None };
+    let end = LinkEnd { links: links.clone(), node: Some(node), site, through: None, opened: None };
     // The task ends with its connection, which the listener owns.
-    tokio::spawn(run(end, frames, outgoing));
+    tokio::spawn(end.run(payloads(frames), outgoing));
     Ok(Box::pin(ReceiverStream::new(answers).map(|bytes: Bytes| Ok(SiteFrame { payload: bytes.into() }))))
 }
 
@@ -69,61 +70,71 @@ pub(super) async fn dial(links: SiteLinks, site: SiteName, channel: Channel) -> 
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let frames = client.link(Request::new(sent)).await.map_err(|status| error_of(&status))?.into_inner();
         let (opened, is_open) = oneshot::channel();
-        let end = LinkEnd { links, node: None, is_dialled: true, site: site.clone(), opened: Some(opened) };
-        // The task ends with its stream, or when the hub closes its links.
-        tokio::spawn(run(end, frames, outgoing));
+        let end = LinkEnd { links, node: None, site: site.clone(), through: None, opened: Some(opened) };
+        // The task ends with its stream, or when the node closes its links.
+        tokio::spawn(end.run(payloads(frames), outgoing));
         is_open.await.map_err(|_| refused("the other side sent no identity, or a different one"))
     };
     tokio::time::timeout(OPEN_TIMEOUT, opening).await.unwrap_or_else(|_| Err(refused("timed out")))
 }
 
-/// This node's end of a link before it runs.
-struct LinkEnd {
-    links: SiteLinks,
-    /// The node at the other end, from its certificate. `None` if this side dialled: then TLS has verified the site.
-    node: Option<NodeId>,
-    is_dialled: bool,
-    /// The site at the other end, by its certificate.
-    site: SiteName,
-    opened: Option<oneshot::Sender<()>>,
+/// The payloads of `frames`, up to the first error.
+fn payloads(
+    frames: impl Stream<Item = Result<SiteFrame, Status>> + Send + Unpin,
+) -> impl Stream<Item = Bytes> + Send + Unpin {
+    tokio_stream::StreamExt::map_while(frames, |frame| Some(Bytes::from(frame.ok()?.payload)))
 }
 
-async fn run(
-    end: LinkEnd,
-    frames: impl Stream<Item = Result<SiteFrame, Status>> + Send + Unpin,
-    outgoing: mpsc::Sender<Bytes>,
-) {
-    let LinkEnd { links, node, is_dialled, site, opened } = end;
-    let (link, requests): (SiteLink, LinkRequests) = SiteLink::channel();
-    let own = links.home().hello();
-    let protocol = Protocol::new(Duration::ZERO, own.clone(), site);
-    let number = Arc::new(std::sync::OnceLock::new());
-    let events = Events {
-        links: links.clone(),
-        own,
-        node,
-        is_dialled,
-        link,
-        number: Arc::clone(&number),
-        opened,
-        peer: None,
-        noted_at: Timestamp(0),
-    };
-    let (incoming_sender, incoming) = mpsc::channel(FRAMES_WAITING_MAX);
-    let reason = tokio::select! {
-        reason = serve(protocol, Instant::now(), incoming, outgoing, requests, events) => reason,
-        () = pump(frames, incoming_sender) => "the connection broke",
-    };
-    match number.get() {
-        Some(number) => links.let_go(*number, reason),
-        None => tracing::debug!(reason, is_dialled, "cannot open a link to another site"),
+/// This node's end of a link before it runs.
+pub(super) struct LinkEnd {
+    pub(super) links: SiteLinks,
+    /// The node at the other end, from its certificate. `None` if this side dialled: then TLS has verified the site.
+    pub(super) node: Option<NodeId>,
+    /// The site at the other end, by its certificate.
+    pub(super) site: SiteName,
+    /// The hub, if the link is in a tunnel.
+    pub(super) through: Option<SiteName>,
+    pub(super) opened: Option<oneshot::Sender<()>>,
+}
+
+impl LinkEnd {
+    /// Runs the link until it ends.
+    pub(super) async fn run(self, frames: impl Stream<Item = Bytes> + Send + Unpin, outgoing: mpsc::Sender<Bytes>) {
+        let Self { links, node, site, through, opened } = self;
+        let is_dialled = node.is_none();
+        let (link, requests): (SiteLink, LinkRequests) = SiteLink::channel();
+        let own = links.home().hello();
+        let protocol = Protocol::new(Duration::ZERO, own.clone(), site);
+        let protocol = if through.is_some() { protocol.in_tunnel() } else { protocol };
+        let number = Arc::new(std::sync::OnceLock::new());
+        let events = Events {
+            links: links.clone(),
+            own,
+            node,
+            is_dialled,
+            through,
+            link,
+            number: Arc::clone(&number),
+            opened,
+            peer: None,
+            noted_at: Timestamp(0),
+        };
+        let (incoming_sender, incoming) = mpsc::channel(FRAMES_WAITING_MAX);
+        let reason = tokio::select! {
+            reason = serve(protocol, Instant::now(), incoming, outgoing, requests, events) => reason,
+            () = pump(frames, incoming_sender) => "the connection broke",
+        };
+        match number.get() {
+            Some(number) => links.let_go(*number, reason),
+            None => tracing::debug!(reason, is_dialled, "cannot open a link to another site"),
+        }
     }
 }
 
 /// Passes frames from the transport to the link. It returns only after the link knows that the frames have ended.
-async fn pump(mut frames: impl Stream<Item = Result<SiteFrame, Status>> + Unpin, incoming: mpsc::Sender<Bytes>) {
-    while let Some(Ok(frame)) = frames.next().await {
-        if incoming.send(Bytes::from(frame.payload)).await.is_err() {
+async fn pump(mut frames: impl Stream<Item = Bytes> + Unpin, incoming: mpsc::Sender<Bytes>) {
+    while let Some(frame) = frames.next().await {
+        if incoming.send(frame).await.is_err() {
             break;
         }
     }
@@ -136,6 +147,7 @@ struct Events {
     own: Hello,
     node: Option<NodeId>,
     is_dialled: bool,
+    through: Option<SiteName>,
     link: SiteLink,
     number: Arc<std::sync::OnceLock<u64>>,
     opened: Option<oneshot::Sender<()>>,
@@ -162,6 +174,7 @@ impl LinkEvents for Events {
             group: peer.group,
             node: peer.node,
             is_dialled: self.is_dialled,
+            through: self.through.take(),
             rank,
             link: self.link.clone(),
             clock_offset_ms: None,
@@ -189,12 +202,16 @@ impl LinkEvents for Events {
                 self.links.note_clock(*number, report.at, now);
             }
             self.links.note(site, *group, now, Some(report));
-            self.links.tell_known();
+            self.links.plan_again();
         }
     }
 
     fn packet(&mut self, packet: GossipPacket) {
         self.links.packet(packet);
+    }
+
+    fn may_rest(&self) -> bool {
+        self.links.is_large()
     }
 
     fn heard(&mut self) {

@@ -1,6 +1,8 @@
 //! Links over real TLS on loopback, with certificates of one fleet: sites of one node and of two, of which only one side
 //! can dial.
 
+mod hubs;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -34,8 +36,8 @@ use tokio::task::JoinHandle;
 use tokio_stream::wrappers::WatchStream;
 use tonic::service::Routes;
 
-use super::home::{Home, SiteContact};
-use super::hub::SiteLinks;
+use super::home::{Home, LinkSettings, SiteContact};
+use super::links::SiteLinks;
 use crate::SitesService;
 
 fn name(text: &str) -> SiteName {
@@ -79,6 +81,10 @@ impl Home for FakeHome {
         self.is_leading.load(Ordering::SeqCst)
     }
 
+    fn knows_hubs(&self) -> bool {
+        true
+    }
+
     fn other_leader(&self) -> Option<NodeId> {
         *self.leader.lock().unwrap()
     }
@@ -103,10 +109,6 @@ impl Home for FakeHome {
             slots: 4,
         };
         SiteReport { leader: Some(self.node), robots: vec![robot], ..SiteReport::default() }
-    }
-
-    fn issuer(&self, site: &SiteName) -> Issuer {
-        if site.as_str() == FIRST { Issuer::Root } else { Issuer::Site(site.clone()) }
     }
 
     fn removed(&self) -> BTreeSet<GroupId> {
@@ -183,6 +185,17 @@ fn trust(fleet: &Fleet, own: &SiteName) -> FleetTrust {
     }
 }
 
+/// Sites whose names begin with `thin` decline to be hubs.
+fn settings(fleet: &Fleet, site: &str, certificate: &CertificateCell) -> LinkSettings {
+    let trust = trust(fleet, &name(site));
+    LinkSettings {
+        trust,
+        certificate: certificate.clone(),
+        trusted: BTreeSet::new(),
+        may_be_hub: !site.starts_with("thin"),
+    }
+}
+
 fn listen(
     fleet: &Fleet,
     certificate: &CertificateCell,
@@ -228,7 +241,12 @@ fn start(fleet: &Fleet, site: &str) -> Node {
         reads: AtomicUsize::new(0),
     });
     let shown = Arc::clone(&home) as Arc<dyn Home>;
-    let links = SiteLinks::new(shown, Arc::new(peers.clone()), Store::in_memory().unwrap());
+    let links = SiteLinks::new(
+        shown,
+        Arc::new(peers.clone()),
+        Store::in_memory().unwrap(),
+        settings(fleet, site, &certificate),
+    );
     for (topic, word) in [(SiteTopic::Courier, "courier"), (SiteTopic::Catalog, "catalog")] {
         links.serve(topic, Arc::new(Echo(format!("{word} of {site}"))));
     }
@@ -318,7 +336,7 @@ async fn removed_site_is_disconnected_and_not_dialled_again() {
     south.home.contacts.lock().unwrap().clear();
     south.until_known("nothing of it", KnownSites::is_empty).await;
     north.until_known("the loss", |known| known.values().all(|site| !site.is_linked)).await;
-    assert!(south.links.heard().is_empty(), "no site is left to dial");
+    assert!(south.links.addresses().is_empty(), "no site is left to dial");
     let asked = south.ask("north", SiteTopic::Courier, "x").await.unwrap_err();
     assert_eq!(asked.kind, ErrorKind::NotFound);
 }
@@ -409,7 +427,7 @@ async fn site_with_unexpected_identity_is_not_linked() {
     south.home.contacts.lock().unwrap().insert(name("north"), wrong);
     south.home.changed.send_replace(());
     for (node, site, target) in [(&north, "east", &south), (&south, "north", &north)] {
-        let issuer = node.home.issuer(&name(site));
+        let issuer = trust(&fleet, &node.home.site).issuer_of(&name(site));
         let address = target.address.to_string();
         let channel = node.peers.dialer().channel_to_site(node.peers.runtime(), &address, issuer).unwrap();
         let refusal = soon(super::stream::dial(node.links.clone(), name(site), channel)).await.unwrap_err();
@@ -525,12 +543,11 @@ async fn metrics_cover_every_other_site_only() {
 async fn node_of_the_only_site_reads_only_after_changes() {
     let fleet = Fleet::found();
     let (_, certificate) = issued(&fleet, "south");
-    let dialer =
-        PeerDialer::new(fleet.authority.root().clone(), certificate, Revocations::new(), ValidityClock::system());
-    let peers = Peers::new(dialer, Handle::current());
+    let settings = settings(&fleet, "south", &certificate);
+    let peers = Peers::new(settings.dialer(), Handle::current());
     let home = Arc::new(FakeHome { is_leading: AtomicBool::new(true), ..fake() });
     let shown = Arc::clone(&home) as Arc<dyn Home>;
-    let links = SiteLinks::new(shown, Arc::new(peers.clone()), Store::in_memory().unwrap());
+    let links = SiteLinks::new(shown, Arc::new(peers.clone()), Store::in_memory().unwrap(), settings);
     let dialling = tokio::spawn(super::run(links, peers));
     let rest = || tokio::time::sleep(Duration::from_secs(3_600));
     rest().await;

@@ -31,6 +31,8 @@ pub struct Site {
     /// Whether the site starts no jobs after a recovery.
     pub held: bool,
     pub contacts: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub through: Option<String>,
 }
 
 impl From<&v1::Site> for Site {
@@ -49,6 +51,7 @@ impl From<&v1::Site> for Site {
             learners: site.learners.clone(),
             held: site.held,
             contacts: site.contacts.clone(),
+            through: text(&site.through),
         }
     }
 }

@@ -129,7 +129,7 @@ fn situation(visit: &Visit, site: &Site) -> Markup {
         ),
         SiteState::Unheard => (
             html! { "This site has never had a link to it" },
-            "That is normal between two sites that can both only dial out. The site works on its own.",
+            "No hub reports a link to it either. The site works on its own.",
         ),
         SiteState::Leaderless => (
             html! { "The site has no leader" },
@@ -151,6 +151,7 @@ fn details(visit: &Visit, site: &Site) -> Markup {
     parts::facts([
         ("Name", html! { (member(json!(site.name))) @if site.own { " (the site of this node)" } }),
         ("Last contact", time::relative(site.heard_ms, visit.now_ms())),
+        ("Through the hub", member(json!(site.through))),
         ("Nodes", member(json!(site.nodes))),
         ("Leader", member(json!(site.leader))),
         ("Voters", member(json!(site.voters))),

@@ -177,6 +177,7 @@ fn details(site: &Site) -> String {
             ("held", site.held.to_string()),
         ]);
     }
+    lines.extend(site.through.clone().map(|hub| ("through", hub)));
     lines.push(("contacts", site.contacts.join(", ")));
     render::list(&lines)
 }

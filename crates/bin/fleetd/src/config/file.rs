@@ -61,6 +61,8 @@ pub struct FileConfig {
     pub trusted_sites: Option<Vec<String>>,
     /// `sites.admitted`
     pub admitted_sites: Option<Vec<String>>,
+    /// `sites.hub`
+    pub may_be_hub: Option<bool>,
     /// `oidc`
     pub provider: Option<ProviderSettings>,
     /// `access`, `schedules` and `workflows`
@@ -156,6 +158,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     node.finish();
     let mut sites = top.section("sites");
     (config.trusted_sites, config.admitted_sites) = (sites.list("trusted"), sites.list("admitted"));
+    config.may_be_hub = sites.boolean("hub");
     sites.finish();
     config.provider = oidc::read(top.section("oidc"));
     config.preferences = preferences::read(&mut top);

@@ -263,6 +263,8 @@ pub struct Settings {
     pub trusted_sites: Option<SiteSet>,
     /// The other sites that may send jobs and calls.
     pub admitted_sites: SiteSet,
+    /// Whether other sites may use this one as a hub.
+    pub may_be_hub: bool,
     /// The OpenID provider.
     pub provider: Option<ProviderSettings>,
     /// Limits and defaults of requests.
@@ -372,6 +374,7 @@ impl Settings {
             http_rate: file.http_rate.unwrap_or(limits::HTTP_REQUESTS_PER_MINUTE),
             trusts_sites: file.trusts_sites.unwrap_or(true),
             trusted_sites: parse_sites("sites.trusted", file.trusted_sites, &mut problems),
+            may_be_hub: file.may_be_hub.unwrap_or(true),
             admitted_sites: parse_sites("sites.admitted", file.admitted_sites, &mut problems).unwrap_or_default(),
             provider: file.provider.clone(),
             health: HealthSettings { listen: flags.robot_http.or(file.health.listen), ..file.health },

@@ -77,7 +77,7 @@ mod tests {
             ("info,fleetd=debug,fleet_http=warn", "fleet_grpc_server::jobs", true),
             ("info,fleetd=debug,fleet_http=warn", "fleet_http_server::hooks", false),
             ("fleet_http=warn,fleetd=debug", "fleet_http_server::hooks", false),
-            ("fleetd::sites::hub=trace", "fleet_sites::hub", true),
+            ("fleetd::sites::hub=trace", "fleet_sites::links", true),
             ("fleetd::sites::hub=trace", "fleet_sites::relay", false),
             ("fleetd::daemon::custody=debug", "fleet_site_access::custody", true),
             ("fleet_services::jobs=debug", "fleet_grpc_server::jobs", true),

@@ -87,6 +87,7 @@ pub(super) const SECOND: &[(&str, &str)] = &[
 
 /// Modules of release `f3bf53e3`, and their current names.
 pub(super) const THIRD: &[(&str, &str)] = &[
+    ("fleet_sites::hub", "fleet_sites::links"),
     ("fleet_grpc_server::access", "fleet_accounts"),
     ("fleet_grpc_server::hooks", "fleet_triggers"),
     ("fleetd::daemon::tasks::file_triggers", "fleet_watchers::file_triggers"),

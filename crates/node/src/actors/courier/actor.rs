@@ -1,6 +1,6 @@
 //! The courier's actor. It connects the applied state, the known sites and the batches in flight.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::FutureExt;
@@ -15,6 +15,7 @@ use fleet_replication::AppliedEntry;
 use fleet_replication::command::{Outcome, Refusal};
 use fleet_replication::fsm::Event;
 use fleet_replication::outgoing::Lane;
+use fleet_store::StateReader;
 use fleet_store::record::{PeerSite, Serial};
 use fleet_store::state::{jobs, moves};
 use uuid::Uuid;
@@ -196,6 +197,7 @@ impl CourierState {
         }
         self.scan(myself)?;
         self.send(myself);
+        self.request_links()?;
         self.set_timer(myself);
         Ok(())
     }
@@ -261,6 +263,21 @@ impl CourierState {
                 leader_state.background.begin(myself, ended((BatchResult::Failed, watermark)), task);
             }
         }
+    }
+
+    /// Asks for links to the unreachable sites for which jobs, requests or results wait.
+    fn request_links(&self) -> Result<(), Error> {
+        let schedule = |group| Some(&self.leader_state.as_ref()?.peers.get(&group)?.0);
+        let mut awaited = BTreeSet::new();
+        for (name, site) in self.known.iter().filter(|(_, site)| !site.is_linked) {
+            if schedule(site.group).is_some_and(PeerSchedule::has_work) {
+                let reader = self.arguments.group.reader()?;
+                let has_rows = has_rows(&reader, site.group).map_err(Error::store("read the outbox"))?;
+                awaited.extend(has_rows.then(|| name.clone()));
+            }
+        }
+        self.arguments.sites.wait_for(awaited);
+        Ok(())
     }
 
     /// Sets the timer to the earliest due time.
@@ -330,6 +347,12 @@ impl LeaderState {
         lanes.ended(lane, now, result, jitter);
         *known = watermark.max(*known);
     }
+}
+
+fn has_rows(state: &StateReader, peer: GroupId) -> Result<bool, fleet_store::Error> {
+    Ok(!moves::outbox(state, peer, None, 1)?.is_empty()
+        || !moves::wishes(state, peer, None, 1)?.is_empty()
+        || !moves::reports(state, peer, None, 1)?.is_empty())
 }
 
 fn robot_offers(known: &KnownSites) -> Vec<(&SiteName, GroupId, &[RobotOffer])> {

@@ -94,7 +94,7 @@ impl LaneSchedule {
     }
 
     /// Whether a batch would be due without a delay.
-    fn is_wanted(&self) -> bool {
+    pub(super) fn is_wanted(&self) -> bool {
         match self.in_flight {
             0 => self.has_more || self.has_pending,
             // After a failure the link may be too slow for two batches.

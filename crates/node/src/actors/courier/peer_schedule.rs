@@ -64,6 +64,11 @@ impl PeerSchedule {
         self.of_lane(lane).ended(now, result, jitter);
     }
 
+    /// Whether a batch may be waiting.
+    pub fn has_work(&self) -> bool {
+        [&self.wishes, &self.reports, &self.jobs].into_iter().any(LaneSchedule::is_wanted)
+    }
+
     /// When to call [`Self::begin`] again without another event.
     pub fn due(&self) -> Option<BootInstant> {
         [&self.wishes, &self.reports, &self.jobs].into_iter().filter_map(LaneSchedule::due).min()

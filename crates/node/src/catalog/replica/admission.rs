@@ -38,6 +38,8 @@ pub(in super::super) struct Admission {
     pub(in super::super) refused: Vec<EntryId>,
     /// The refused versions that an operator should know about.
     pub(in super::super) names: Vec<WorkflowName>,
+    /// The signers of the versions whose deletion was refused. They may confirm it.
+    pub(in super::super) witnesses: Vec<SiteName>,
 }
 
 impl EntrySummary {
@@ -95,6 +97,8 @@ impl Replica {
                 admission.admitted.push(row);
             } else {
                 admission.refused.push((hash_of(&row.0), short(head.digest)));
+                let deleted = known.filter(|_| new == Regard::Deleted);
+                admission.witnesses.extend(deleted.iter().flat_map(|known| known.signers.iter().cloned()));
                 admission.names.extend((here.is_some() || new != Regard::Deleted).then(|| name.clone()));
             }
         }

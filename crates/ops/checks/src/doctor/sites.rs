@@ -15,8 +15,8 @@ use super::pairs::{SYNCHRONIZE, offset_verdict};
 
 /// A job that waits longer for a linked site causes a warning.
 const WAITING_WARN: Duration = Duration::from_secs(600);
-/// A linked site whose catalog was not compared for longer causes a warning. The interval is ten seconds.
-const CATALOG_WARN: Duration = Duration::from_secs(120);
+/// A linked site whose catalog is not compared for this long after it is due causes a warning.
+const CATALOG_WARN: Duration = Duration::from_secs(110);
 
 /// The known state of another site.
 #[derive(Clone, Debug)]
@@ -33,14 +33,21 @@ struct Led {
     oldest: Option<Timestamp>,
     /// The time since the last comparison of the catalogs.
     compared: Option<Duration>,
+    /// The interval of these comparisons.
+    compare_every: Duration,
 }
 
 /// Checks every other site that this node must report on. `own_address` is this node's address for others.
 pub(super) fn run(site: &Site, links: &SiteLinks, catalogs: &SiteCatalogSync, own_address: &str) -> Vec<Check> {
     let leads = site.group().serving_term().is_some();
-    let found = links.standings().into_iter().map(|standing| Found {
-        led: leads
-            .then(|| Led { oldest: oldest_waiting(site, &standing.site), compared: catalogs.compared(&standing.site) }),
+    let standings = links.standings();
+    let compare_every = SiteCatalogSync::idle_pause(standings.len());
+    let found = standings.into_iter().map(|standing| Found {
+        led: leads.then(|| Led {
+            oldest: oldest_waiting(site, &standing.site),
+            compared: catalogs.compared(&standing.site),
+            compare_every,
+        }),
         standing,
     });
     let now = SystemClock.now();
@@ -65,11 +72,18 @@ fn judge(found: &Found, own_address: &str, now: Timestamp) -> Option<Check> {
             (verdict, next_step) = (to, step);
         }
     };
-    match (&standing.link, led) {
+    match (&standing.link, &standing.through) {
         (Some(link), _) => linked(link, standing.heard_at, now, &mut details, &mut raise),
-        (None, None) => return None,
-        (None, Some(_)) if standing.is_held_elsewhere => details.push("held by another node of this site".to_owned()),
-        (None, Some(_)) => {
+        (None, _) if led.is_none() => return None,
+        (None, _) if standing.is_held_elsewhere => details.push("held by another node of this site".to_owned()),
+        (None, Some(hub)) => {
+            details.push(format!("through the hub {hub}"));
+            if let Some(problem) = &standing.tunnel_problem {
+                details.push(format!("the last tunnel failed: {problem}"));
+                raise(Verdict::Warn, how_to_open(standing, own_address));
+            }
+        }
+        (None, None) => {
             details.push(not_linked(standing, now));
             raise(Verdict::Warn, how_to_open(standing, own_address));
         }
@@ -78,13 +92,13 @@ fn judge(found: &Found, own_address: &str, now: Timestamp) -> Option<Check> {
     if let Some(oldest) = led.and_then(|led| led.oldest) {
         let waits = now.saturating_since(oldest);
         details.push(format!("oldest job waiting for {}", age(waits)));
-        if is_linked && waits >= WAITING_WARN {
+        if standing.is_up() && waits >= WAITING_WARN {
             raise(Verdict::Warn, format!("Run `fleetctl outbox list --site {}`.", standing.site));
         }
     }
-    if let Some(compared) = led.and_then(|led| led.compared).filter(|_| is_linked) {
+    if let Some(Led { compared: Some(compared), compare_every, .. }) = led.filter(|_| is_linked) {
         details.push(format!("catalogs compared {} ago", age(compared)));
-        if compared >= CATALOG_WARN {
+        if compared >= compare_every + CATALOG_WARN {
             raise(Verdict::Warn, "The link may be too slow; see the leader's log.".to_owned());
         }
     }
@@ -154,6 +168,8 @@ mod tests {
             site: "plant-07".parse().unwrap(),
             link: None,
             is_held_elsewhere: false,
+            through: None,
+            tunnel_problem: None,
             heard_at: None,
             addresses: vec!["10.7.0.11:7000".to_owned()],
             dials: Dials::default(),
@@ -215,7 +231,7 @@ mod tests {
     #[test]
     fn only_leader_and_link_holder_report_on_a_site() {
         let mut found = with_link(0);
-        let waiting = |seconds: u64| Led { oldest: Some(Timestamp(NOW.0 - seconds * 1_000)), compared: None };
+        let waiting = |seconds: u64| Led { oldest: Some(Timestamp(NOW.0 - seconds * 1_000)), ..Led::default() };
         found.led = Some(waiting(60));
         assert!(
             said(&found).0 == "ok" && said(&found).1.contains("oldest job waiting for 1 min"),

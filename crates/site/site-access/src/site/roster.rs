@@ -6,7 +6,7 @@ use fleet_core::{Error, GroupId, SiteName};
 use fleet_protocol::revocation::Revocation;
 use fleet_store::StateReader;
 use fleet_store::record::{Keyring, NodeRecord, SiteRecord, Subscription};
-use fleet_store::state::{events, members, sites};
+use fleet_store::state::{events, jobs, members, sites};
 
 use super::read_failed;
 use crate::revoked;
@@ -26,6 +26,8 @@ pub struct Roster {
     pub revoked: Vec<Revocation>,
     /// The gossip keys.
     pub keyring: Keyring,
+    /// The latest version of commands that all nodes know.
+    pub gate: u32,
 }
 
 impl Roster {
@@ -37,6 +39,7 @@ impl Roster {
             sites::all_removed(state).map_err(read_failed)?.into_iter().map(|(group, _)| group).collect();
         let subscriptions = events::subscriptions(state).map_err(read_failed)?;
         let keyring = members::keyring(state).map_err(read_failed)?;
-        Ok(Self { nodes, other_sites, removed_sites, subscriptions, revoked, keyring })
+        let gate = jobs::site(state).map_err(read_failed)?.gate;
+        Ok(Self { nodes, other_sites, removed_sites, subscriptions, revoked, keyring, gate })
     }
 }

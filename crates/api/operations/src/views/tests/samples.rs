@@ -121,6 +121,7 @@ pub(super) fn site(own: bool) -> v1::Site {
         state: text("alive"),
         nodes: Some(2),
         heard_ms: 1_000,
+        through: String::new(),
         own,
         contacts: vec![text("10.0.0.7:7000")],
     }

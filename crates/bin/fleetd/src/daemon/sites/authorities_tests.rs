@@ -191,7 +191,14 @@ async fn unknown_group_is_forgotten_when_registry_reports_removal() {
     let removal = SiteRemoval { site: peer, authority: Digest::of(certificate.as_slice()), serial: "0a".to_owned() };
     first.site.propose(Action::RemoveSite(Box::new(removal))).await.unwrap();
     let link_to = |group| {
-        let known = KnownSite { group, is_linked: true, is_leaderless: false, heard_at: None, robots: Vec::new() };
+        let known = KnownSite {
+            group,
+            is_linked: true,
+            through: None,
+            is_leaderless: false,
+            heard_at: None,
+            robots: Vec::new(),
+        };
         KnownSites::from([(plant_name(), known)])
     };
     of(&shop).ask(&FromShop(of(&first), link_to(group))).await.unwrap();

@@ -1,5 +1,5 @@
 //! This node's site as seen by its links to others, and gossip between sites: whether this node takes part, the routes
-//! of its packets, and the nodes to contact when a link returns.
+//! of its packets, and the nodes to contact when a link returns. A large fleet has no such gossip: its hubs tell who is alive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,17 +10,20 @@ use fleet_core::{BootInstant, Clock, GroupId, NodeId, SiteName, SystemClock};
 use fleet_membership::{
     Member, Membership, PacketRoute, View, WAN_NODES_MAX, WanPacket, WanTransport, site_hash, wan_nodes,
 };
+use fleet_node::decisions::site_rules::SiteSet;
 use fleet_node::ports::{KnownSites, RobotOffer, Sites};
-use fleet_node::site_link::{GossipPacket, Hello, LINK_VERSION, SiteReport, WanNode};
-use fleet_protocol::Issuer;
+use fleet_node::site_link::{GossipPacket, Hello, LINK_VERSION, SiteReport, WanNode, is_large};
+use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::{Peers, Roster, Site};
-use fleet_sites::{Home, SiteContact, SiteLinks};
+use fleet_sites::{Home, LinkSettings, SiteContact, SiteLinks};
 use fleet_store::record::{NodeRecord, NodeStanding, Payload, SiteRecord};
 use fleet_store::state::sites::SITES_MAX;
 use fleet_trust::identity::Identity;
-use fleet_trust::verification::FleetTrust;
 use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio_stream::wrappers::WatchStream;
+
+use crate::config::Settings;
+use crate::daemon::start::parts::Tls;
 
 /// Retry interval for changing this node's participation in gossip after its queue was full.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -36,7 +39,6 @@ pub(crate) struct OwnSite {
     site: Site,
     membership: Membership,
     identity: Identity,
-    trust: FleetTrust,
     /// Configured nodes, `host:port`, which may belong to any site.
     seeds: Vec<String>,
 }
@@ -46,19 +48,23 @@ pub(crate) fn links(
     site: &Site,
     membership: &Membership,
     identity: &Identity,
-    trust: &FleetTrust,
+    tls: &Tls,
+    settings: &Settings,
     seeds: Vec<String>,
 ) -> (SiteLinks, Arc<dyn Home>) {
-    let own = OwnSite {
-        site: site.clone(),
-        membership: membership.clone(),
-        identity: identity.clone(),
-        trust: trust.clone(),
-        seeds,
-    };
+    let own = OwnSite { site: site.clone(), membership: membership.clone(), identity: identity.clone(), seeds };
     let home: Arc<dyn Home> = Arc::new(own);
     let within: Arc<Peers> = Arc::new(site.peers().clone());
-    let links = SiteLinks::new(Arc::clone(&home), within, site.store().clone());
+    let settings = LinkSettings {
+        trust: tls.trust.clone(),
+        certificate: tls.certificate.clone(),
+        trusted: match &settings.trusted_sites {
+            Some(SiteSet::Only(named)) => named.clone(),
+            Some(SiteSet::All) | None => BTreeSet::new(),
+        },
+        may_be_hub: settings.may_be_hub,
+    };
+    let links = SiteLinks::new(Arc::clone(&home), within, site.store().clone(), settings);
     let inlet = membership.clone();
     links.set_inlet(move |packet: GossipPacket| {
         inlet.arrived(WanPacket { from: packet.from, to: packet.to, sealed: packet.sealed.as_slice() });
@@ -101,6 +107,10 @@ impl Home for OwnSite {
         self.site.group().serving_term().is_some()
     }
 
+    fn knows_hubs(&self) -> bool {
+        self.roster().is_some_and(|roster| roster.gate >= TIME_VERSION)
+    }
+
     fn other_leader(&self) -> Option<NodeId> {
         self.site.other_leader()
     }
@@ -131,6 +141,10 @@ impl Home for OwnSite {
         SiteReport {
             leader: status.leader,
             at: SystemClock.now(),
+            names: speakers
+                .iter()
+                .filter_map(|node| Some((*node, view.get(*node)?.metadata.as_ref()?.name.clone())))
+                .collect(),
             nodes: speakers.into_iter().filter_map(|node| wan_node(&view, node)).collect(),
             robots: self
                 .roster()
@@ -138,11 +152,8 @@ impl Home for OwnSite {
                 .flat_map(|roster| &roster.nodes)
                 .filter_map(|node| offer(&view, node))
                 .collect(),
+            ..SiteReport::default()
         }
-    }
-
-    fn issuer(&self, site: &SiteName) -> Issuer {
-        self.trust.issuer_of(site)
     }
 
     fn removed(&self) -> BTreeSet<GroupId> {
@@ -272,7 +283,9 @@ pub(crate) async fn gossip(site: Site, membership: Membership, links: SiteLinks,
         let others = known.borrow_and_update().clone();
         let (status, view) = (site.group().status().borrow().clone(), membership.current_view());
         let speakers = wan_nodes(status.leader, &status.voters(), |node| view.is_active(node));
-        let should = !others.is_empty() && speakers.contains(&own);
+        // Sites that only gossip knows do not count, or leaving it would make the fleet small again.
+        let has_hubs = site.roster().is_ok_and(|roster| is_large(roster.other_sites.len()));
+        let should = !others.is_empty() && !has_hubs && speakers.contains(&own);
         if should != takes_part && membership.set_wan_participation(should).is_ok() {
             takes_part = should;
             calls = Calls::default();
@@ -310,7 +323,7 @@ impl Calls {
         let mut called = Vec::new();
         self.called_at.retain(|name, _| others.contains_key(name) && !heard.contains(name));
         for (name, other) in others {
-            let is_back = other.is_linked && !self.linked.contains(name);
+            let is_back = other.is_neighbour() && !self.linked.contains(name);
             let is_silent = !heard.contains(name);
             let rested = self.called_at.get(name).is_none_or(|at| now.saturating_since(*at) >= CALL_EVERY);
             if is_back || (is_silent && rested) {
@@ -320,7 +333,7 @@ impl Calls {
                 }
             }
         }
-        self.linked = others.iter().filter(|(_, other)| other.is_linked).map(|(name, _)| name.clone()).collect();
+        self.linked = others.iter().filter(|(_, other)| other.is_neighbour()).map(|(name, _)| name.clone()).collect();
         called
     }
 
@@ -442,7 +455,7 @@ mod tests {
             let group = GroupId::from_bytes([9; 16]);
             KnownSites::from([(
                 site("south"),
-                KnownSite { group, is_linked, is_leaderless: false, heard_at: None, robots: Vec::new() },
+                KnownSite { group, is_linked, through: None, is_leaderless: false, heard_at: None, robots: Vec::new() },
             )])
         };
         let (nobody, heard) = (BTreeSet::new(), BTreeSet::from([site("south")]));

@@ -40,7 +40,8 @@ impl Sites for Direct {
 
 fn linked(site: &str, alone: &Alone) -> watch::Sender<Arc<KnownSites>> {
     let group = alone.site.group().id();
-    let known = KnownSite { group, is_linked: true, is_leaderless: false, heard_at: None, robots: Vec::new() };
+    let known =
+        KnownSite { group, is_linked: true, through: None, is_leaderless: false, heard_at: None, robots: Vec::new() };
     watch::Sender::new(Arc::new([(name(site), known)].into()))
 }
 
@@ -89,7 +90,7 @@ async fn sites_learn_of_each_other_but_change_no_third_site() {
 
     let notes = |alone: &Alone| Notes::new(alone.site.clone(), SiteName::default());
     let towards_first = Direct { from: name("plant"), to: notes(&first), known: linked("default", &first) };
-    let asking = tokio::spawn(notes(&plant).run(Arc::new(towards_first)));
+    let asking = tokio::spawn(notes(&plant).run(Arc::new(towards_first), watch::channel(Default::default()).1));
     contacts_become(&plant, &[("default", "alone:7000"), ("shop", "shop:1")]).await;
     contacts_become(&first, &[("plant", "alone:7000"), ("shop", "shop:1")]).await;
     asking.abort();

@@ -33,7 +33,7 @@ pub(crate) fn start(parts: &Parts, runtime: &Handle) -> [JoinHandle<()>; 4] {
         runtime.spawn(catalog.run(Arc::clone(&links), leads)),
         runtime.spawn(authorities.run(Arc::clone(&links))),
         runtime.spawn(strangers.run(Arc::clone(&links))),
-        runtime.spawn(notes.run(links)),
+        runtime.spawn(notes.run(links, parts.sites.unregistered())),
     ]
 }
 

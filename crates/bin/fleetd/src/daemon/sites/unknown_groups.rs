@@ -71,7 +71,7 @@ impl Strangers {
         let removed = decode(&links.ask(self.first_site.clone(), SiteTopic::Registry, question).await?)?;
         let known = links.known().borrow().clone();
         let is_linked = |stranger: &PeerSite| {
-            known.get(&stranger.site).is_some_and(|known| known.is_linked && known.group == stranger.group)
+            known.get(&stranger.site).is_some_and(|known| known.is_neighbour() && known.group == stranger.group)
         };
         for stranger in strangers.iter().filter(|other| removed.contains(&other.group) && !is_linked(other)) {
             expel(&self.site, stranger).await?;
