@@ -3,17 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use fleet_protocol::pb::v1;
+use fleet_replication::autopilot::COPIES;
 use fleet_store::{SCHEMA_VERSION, Store};
 
-use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::cluster::{Cluster, START_BOUND, voter_count};
 use crate::harness::history::History;
-use crate::harness::jobs::JOB_BOUND;
+use crate::harness::jobs::{JOB_BOUND, output_at};
 use crate::harness::judge::finish_and_judge;
 use crate::harness::node::{TestNode, binary};
 use crate::harness::recorder::Recorder;
 use crate::harness::seed::sized;
 use crate::harness::tool::Operator;
 use crate::harness::wait::until;
+use crate::harness::workflows::set_only;
 
 /// Names the `fleetd` of an earlier release. `tests/releases/build.sh` builds one.
 const EARLIER: &str = "FLEET_EARLIER_FLEETD";
@@ -27,17 +30,17 @@ struct Run {
 }
 
 impl Run {
-    /// Three nodes with tokens and certificates that run `program`.
-    async fn start(program: &Path) -> Self {
+    /// `count` nodes with tokens and certificates that run `program`.
+    async fn start(program: &Path, count: usize) -> Self {
         let mut cluster = Cluster::new_secured("upgrade", 4);
-        for index in NODES {
+        for index in 0..count {
             let token = if index == 0 { None } else { Some(cluster.token(1).await) };
             cluster.prepare_node(token);
             cluster.nodes[index].program = program.to_owned();
             cluster.start_node(index);
             cluster.wait_until_serving(index).await;
         }
-        cluster.wait_for_voters(NODES.len()).await;
+        cluster.wait_for_voters(voter_count(count)).await;
         Self { cluster, recorder: Recorder::start().await, history: History::default() }
     }
 
@@ -74,6 +77,10 @@ impl Run {
     }
 }
 
+fn earlier_program() -> PathBuf {
+    PathBuf::from(std::env::var_os(EARLIER).expect("it names the fleetd of an earlier release"))
+}
+
 async fn until_marked(node: &TestNode) {
     until("the schema to be raised", START_BOUND, || async {
         node.log().contains("older programs now refuse").then_some(()).ok_or_else(|| node.log_tail())
@@ -84,8 +91,8 @@ async fn until_marked(node: &TestNode) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs FLEET_EARLIER_FLEETD"]
 async fn rolling_upgrade_under_load_loses_nothing() {
-    let earlier = PathBuf::from(std::env::var_os(EARLIER).expect("it names the fleetd of an earlier release"));
-    let mut run = Run::start(&earlier).await;
+    let earlier = earlier_program();
+    let mut run = Run::start(&earlier, NODES.len()).await;
     run.replace(1, binary("fleetd"), false).await;
     // A node can go back until the last one is upgraded.
     run.replace(1, earlier.clone(), false).await;
@@ -110,6 +117,61 @@ async fn rolling_upgrade_under_load_loses_nothing() {
     let node = &mut run.cluster.nodes[0];
     assert_ne!(node.exit_code(STOP_BOUND).await, Some(0));
     assert!(node.log().contains(&format!("its schema is {SCHEMA_VERSION}, this version knows")), "{}", node.log());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs FLEET_EARLIER_FLEETD"]
+async fn ten_nodes_keep_all_copies_until_the_last_is_upgraded() {
+    const COUNT: usize = 10;
+    let mut run = Run::start(&earlier_program(), COUNT).await;
+    let client = run.cluster.client_of(&[0]);
+    let until_copies = async |expected: usize| {
+        until(&format!("{expected} copies"), JOB_BOUND, || async {
+            let nodes = client.list_nodes(v1::ListNodesRequest {}).await.map_err(|error| error.to_string())?.nodes;
+            let copies = nodes.iter().filter(|node| !node.without_copy).count();
+            if copies == expected { Ok(()) } else { Err(format!("{nodes:?}")) }
+        })
+        .await;
+    };
+
+    for index in 0..COUNT {
+        until_copies(COUNT).await;
+        run.replace(index, binary("fleetd"), index % 3 == 1).await;
+    }
+    until_copies(COPIES).await;
+    run.load().await;
+    finish_and_judge(&run.cluster, &run.history, &run.recorder, JOB_BOUND).await;
+    assert!(run.history.accepted() * 10 >= run.history.submits.len() * 9);
+}
+
+/// Upgrades sites of one node, the first site in the middle. After each, jobs travel once around all sites.
+async fn upgrade_sites(sites: &[&str]) {
+    let mut cluster = Cluster::new_secured("upgrade-sites", 2);
+    for (index, site) in sites.iter().enumerate() {
+        let token = if index == 0 { None } else { Some(cluster.token_for(site, 1).await) };
+        cluster.prepare_node(token);
+        cluster.nodes[index].program = earlier_program();
+        cluster.nodes[index].extra_arguments = vec!["--site".to_owned(), (*site).to_owned()];
+        cluster.start_node(index);
+        cluster.wait_until_serving(index).await;
+    }
+
+    for upgraded in (0..sites.len()).map(|turn| (turn + sites.len().div_ceil(2)) % sites.len()) {
+        assert_eq!(cluster.nodes[upgraded].terminate(STOP_BOUND).await, Some(0));
+        cluster.nodes[upgraded].program = binary("fleetd");
+        cluster.start_node(upgraded);
+        cluster.wait_until_serving(upgraded).await;
+        for from in 0..sites.len() {
+            output_at(&cluster.client_of(&[from]), sites[(from + 1) % sites.len()], set_only()).await;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs FLEET_EARLIER_FLEETD"]
+async fn sites_of_two_releases_exchange_jobs() {
+    upgrade_sites(&["default", "mill", "mine"]).await;
+    upgrade_sites(&["default", "mill", "mine", "port", "east", "west"]).await;
 }
 
 #[tokio::test]
