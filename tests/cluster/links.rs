@@ -24,7 +24,7 @@ fn found(checks: &[v1::Check], name: &str) -> Vec<(String, String, String)> {
 }
 
 async fn wait_until_found(cluster: &Cluster, index: usize, name: &str, expected: &[(&str, &str, &str)]) {
-    let client = cluster.client_of(&[index]);
+    let client = cluster.patient_client_of(index);
     let expected: Vec<_> = expected
         .iter()
         .map(|(node, result, detail)| (node.to_string(), result.to_string(), detail.to_string()))
@@ -56,7 +56,7 @@ async fn each_node_links_to_all_live_peers() {
     }
     assert!(taken >= 3.0, "three pairs have a link: {taken}");
 
-    let local = cluster.client_of(&[1]).run_doctor(v1::RunDoctorRequest { local_only: true }).await;
+    let local = cluster.patient_client_of(1).run_doctor(v1::RunDoctorRequest { local_only: true }).await;
     let local = local.expect("it responds").checks;
     assert!(local.iter().all(|check| check.node == "node-2"), "only its own: {local:?}");
 

@@ -274,7 +274,7 @@ impl Cluster {
         self.client_with(indices, Duration::from_secs(20), Duration::from_secs(3))
     }
 
-    /// A client of one node for a recovery, which waits for the lost voters and then for the audit log.
+    /// A client of one node for calls that wait for others themselves, such as a recovery and `doctor`.
     pub(crate) fn patient_client_of(&self, index: usize) -> FleetConnection {
         self.client_with(&[index], Duration::from_secs(20), Duration::from_secs(10))
     }
