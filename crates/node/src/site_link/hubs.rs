@@ -121,7 +121,9 @@ impl FleetMap<'_> {
 
         let is_large = is_large(self.sites.len().saturating_sub(1));
         let candidates = if is_large { self.find_hubs(&ranked, &mut choice.hubs) } else { Vec::new() };
-        let is_hub = choice.hubs.contains(self.own);
+        // A new site takes itself for a hub until it has heard of the older ones.
+        let knows_most = 2 * self.sites.values().filter(|facts| facts.was_heard).count() >= self.sites.len();
+        let is_hub = choice.hubs.contains(self.own) && (knows_most || self.own == self.first);
         let is_upgrading = self.sites.get(self.own).is_some_and(|own| own.offer == HubOffer::Unsupported);
         let lacks_hubs = choice.hubs.len() < HUBS;
 
@@ -188,5 +190,22 @@ impl FleetMap<'_> {
         let rank_of = |site: &SiteName| Some(self.rank(site, self.sites.get(site)?));
         let third = facts.seen_by.as_ref().and_then(rank_of);
         third.is_some() && third < rank_of(site) && third < rank_of(self.own)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_site_dials_all_others_only_after_it_has_heard_that_it_is_a_hub() {
+        let names: Vec<SiteName> = (0..20).map(|number| format!("site-{number}").parse().unwrap()).collect();
+        for (was_heard, wanted) in [(false, 2), (true, 19)] {
+            let facts = SiteFacts { was_heard, ..SiteFacts::default() };
+            let mut sites: BTreeMap<_, _> = names.iter().map(|name| (name.clone(), facts.clone())).collect();
+            sites.insert(names[0].clone(), SiteFacts { is_neighbour: true, ..facts.clone() });
+            sites.insert(names[19].clone(), SiteFacts { offer: HubOffer::Reachable, ..facts });
+            assert_eq!(FleetMap { own: &names[19], first: &names[0], sites: &sites }.choose().wanted.len(), wanted);
+        }
     }
 }

@@ -256,6 +256,7 @@ impl Site {
             facts.is_neighbour = report.is_some();
             facts.offer = report.map_or(facts.offer, |report| report.hub);
             facts.is_failing = self.plan.is_failing(name, 1);
+            facts.was_heard |= facts.is_neighbour;
             facts.seen_by = None;
         }
         self.facts.get_mut(&names[own]).unwrap().offer = self.report.hub;
@@ -266,6 +267,7 @@ impl Site {
             for (name, report) in self.readings.get(informant).iter().flat_map(|(hearsay, ..)| hearsay.linked()) {
                 let (_, facts) = all.find(|(other, _)| *other == name).unwrap();
                 facts.offer = facts.offer.min(report.hub);
+                facts.was_heard = true;
                 facts.seen_by.get_or_insert_with(|| names[*informant].clone());
             }
         }

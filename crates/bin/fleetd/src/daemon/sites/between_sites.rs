@@ -108,7 +108,9 @@ impl Home for OwnSite {
     }
 
     fn knows_hubs(&self) -> bool {
-        self.roster().is_some_and(|roster| roster.gate >= TIME_VERSION)
+        // A founder has its first link before it has raised the gate.
+        let is_own = |node: &NodeRecord| node.id == self.identity.node_id;
+        self.roster().is_some_and(|roster| roster.gate >= TIME_VERSION || roster.nodes.iter().all(is_own))
     }
 
     fn other_leader(&self) -> Option<NodeId> {
