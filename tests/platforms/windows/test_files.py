@@ -24,6 +24,11 @@ class Files(Case):
         for spelling in [*spellings, self.share() + "\\My File.txt"]:
             self.assertEqual(self.result(tool("files.read", path=spelling))["content"], "text", spelling)
 
+    def test_pattern_with_two_meanings_is_refused(self):
+        ended = self.attempt(tool("files.list", path=".", pattern="*.*"))
+        self.assertNotEqual(ended.returncode, 0)
+        self.assertIn("write `*` for all names", ended.stderr)
+
     def share(self):
         """The name of the test's folder as a network share."""
         if not HAS_WINE:

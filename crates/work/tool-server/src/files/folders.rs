@@ -78,6 +78,11 @@ pub(super) struct Delete {
 /// # Errors
 /// If the pattern is wrong.
 pub fn matcher(pattern: &str) -> Result<GlobMatcher, Failure> {
+    if cfg!(windows) && pattern.rsplit('/').next() == Some("*.*") {
+        let advice = "write `*` for all names, or `*.?*` for those with an extension";
+        return Err(Failure::invalid(format!("`*.*` has different meanings on Windows and Linux; {advice}")));
+    }
+
     let anywhere = if pattern.contains('/') { pattern.to_owned() } else { format!("**/{pattern}") };
     let glob = GlobBuilder::new(&anywhere).case_insensitive(true).literal_separator(true).build();
     let glob = glob.map_err(|error| Failure::invalid(format!("wrong pattern `{pattern}`: {}", error.kind())))?;
