@@ -221,6 +221,10 @@ impl Processes {
         }
         (report.stdout_tail, report.stderr_tail) = (stdout.log_tail(), stderr.log_tail());
         (report.stdout, report.stderr) = (stdout.into_log(), stderr.into_log());
+        // PowerShell wraps lists and messages at the width of its console.
+        if matches!(request.program, Program::WindowsShell { .. }) {
+            mask.warn_of_wrapped(&mut report);
+        }
         report
     }
 

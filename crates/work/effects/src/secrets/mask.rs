@@ -28,6 +28,24 @@ pub(super) const MASKED: &str = "***";
 /// The last line of standard error of a task in which a secret was replaced.
 const NOTICE: &str = "[Fleet replaced a secret with *** in the result or output of this task]\n";
 
+/// A shorter secret could appear by chance in output without its spaces.
+const WRAPPED_BYTES_MIN: usize = 8;
+const WRAPPED_WARNING: &str =
+    "warning: this output shows a secret, split by line breaks or spaces; stop printing it, and change the secret\n";
+
+/// Appends `line` to the standard error of a task.
+fn add_line(report: &mut EffectReport, line: &str) {
+    let is_in_line = report.stderr.last().is_some_and(|byte| *byte != b'\n');
+    let notice = if is_in_line { format!("\n{line}") } else { line.to_owned() };
+    report.stderr.extend_from_slice(notice.as_bytes());
+
+    let tail = &mut report.stderr_tail;
+    tail.push_str(&notice);
+    let excess = tail.len().saturating_sub(LOG_TAIL_BYTES_MAX);
+    let cut = (excess..tail.len()).find(|position| tail.is_char_boundary(*position)).unwrap_or(excess);
+    tail.drain(..cut);
+}
+
 /// A text of several lines as programs print it: with other line breaks, in one line as by `echo $KEY`, and line by line.
 fn line_forms(text: &str) -> Vec<String> {
     let lines: Vec<&str> = text.lines().collect();
@@ -172,17 +190,24 @@ impl Mask {
 
     /// Adds the notice to `report` if a secret was replaced. It is part of the task's output, so every view of a job shows it.
     pub(crate) fn add_notice(&self, report: &mut EffectReport) {
-        if !self.take_replacement() {
-            return;
+        if self.take_replacement() {
+            add_line(report, NOTICE);
         }
-        let is_in_line = report.stderr.last().is_some_and(|byte| *byte != b'\n');
-        let notice = if is_in_line { format!("\n{NOTICE}") } else { NOTICE.to_owned() };
-        report.stderr.extend_from_slice(notice.as_bytes());
-        let tail = &mut report.stderr_tail;
-        tail.push_str(&notice);
-        let excess = tail.len().saturating_sub(LOG_TAIL_BYTES_MAX);
-        let cut = (excess..tail.len()).find(|position| tail.is_char_boundary(*position)).unwrap_or(excess);
-        tail.drain(..cut);
+    }
+
+    /// Warns if the masked output in `report` still has a secret, with line breaks and indentation in it. It is too late to
+    /// remove that, because the live log has shown it.
+    pub(crate) fn warn_of_wrapped(&self, report: &mut EffectReport) {
+        let packed = |text: &str| text.split_ascii_whitespace().collect::<String>();
+        let secrets: Vec<String> =
+            self.texts.iter().map(|text| packed(text)).filter(|text| text.len() >= WRAPPED_BYTES_MIN).collect();
+        let has_secret = |output: &[u8]| {
+            let output = packed(&String::from_utf8_lossy(output));
+            secrets.iter().any(|secret| output.contains(secret))
+        };
+        if !secrets.is_empty() && (has_secret(&report.stdout) || has_secret(&report.stderr)) {
+            add_line(report, WRAPPED_WARNING);
+        }
     }
 
     /// The length of the longest secret, bytes.
@@ -281,6 +306,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn secret_that_a_console_has_wrapped_gets_a_warning() {
+        let mask = Mask::of([Value::from("correct horse"), Value::from("1234")].iter());
+        for (output, warning) in [("Key : correct ho\r\n      rse", WRAPPED_WARNING), ("*** 1\n2\n3\n4\n", "")] {
+            let mut report = EffectReport::of(Outcome::Ok(Value::Null));
+            report.stdout = output.into();
+            mask.warn_of_wrapped(&mut report);
+            assert_eq!(report.stderr_tail, warning);
+        }
+    }
 
     #[test]
     fn mask_removes_secrets_from_values_and_bytes() {
