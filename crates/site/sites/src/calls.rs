@@ -47,6 +47,9 @@ impl SiteLinks {
     }
 
     fn note_use(&self, site: &SiteName, topic: SiteTopic) {
+        if opens_links(topic) {
+            self.table().needed_at.insert(site.clone(), Instant::now());
+        }
         // The directory and the catalog are worth a tunnel, but no reason to dial more often or to keep a link.
         if matches!(topic, SiteTopic::Courier | SiteTopic::Client)
             && self.table().used_at.insert(site.clone(), Instant::now()).is_none()

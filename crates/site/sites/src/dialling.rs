@@ -157,12 +157,18 @@ impl Dialling {
         let idle: Vec<_> = {
             let mut table = self.links.table();
             table.used_at.retain(|_, at| at.elapsed() < IDLE_MAX);
+            table.needed_at.retain(|_, at| at.elapsed() < IDLE_MAX);
             self.links
                 .tunnels()
                 .problems
-                .retain(|site, _| table.used_at.contains_key(site) && table.routes.contains_key(site));
+                .retain(|site, _| table.needed_at.contains_key(site) && table.routes.contains_key(site));
             let tunnels = table.links.values().filter(|held| held.through.is_some());
-            let idle = tunnels.filter(|held| !is_leading || !table.used_at.contains_key(&held.site));
+            let is_needed = |site: &SiteName| {
+                // Beside a direct link, a tunnel stays only for work that may have begun in it.
+                let calls = if self.linked.contains(site) { &table.used_at } else { &table.needed_at };
+                is_leading && calls.contains_key(site)
+            };
+            let idle = tunnels.filter(|held| !is_needed(&held.site));
             idle.map(|held| held.link.clone()).collect()
         };
         for link in idle {

@@ -163,6 +163,7 @@ impl SiteLinks {
             }
             if held.through.is_some() {
                 table.used_at.insert(held.site.clone(), Instant::now());
+                table.needed_at.insert(held.site.clone(), Instant::now());
             } else if let Some(dials) = table.dials.get_mut(&held.site) {
                 dials.failed = None;
             }

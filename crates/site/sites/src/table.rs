@@ -70,6 +70,8 @@ pub(super) struct Table {
     pub(super) routes: Routes,
     /// When this node last had a call with work from or for each site.
     pub(super) used_at: BTreeMap<SiteName, Instant>,
+    /// When this node last needed any way to each site, which may be a tunnel.
+    pub(super) needed_at: BTreeMap<SiteName, Instant>,
     /// The unreachable sites for which jobs or results wait.
     pub(super) awaited: BTreeSet<SiteName>,
 }

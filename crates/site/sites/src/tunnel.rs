@@ -5,7 +5,7 @@
 
 mod segments;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use fleet_trust::caller::{PeerIdentity, Policy};
 use fleet_trust::verification::Demand;
 use futures_util::stream::{self, StreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
@@ -36,7 +36,8 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
 #[derive(Default)]
 pub(super) struct Tunnels {
     inlets: Inlets,
-    opening: BTreeSet<SiteName>,
+    /// Each channel closes at the end of its attempt, and then has the reason of a failure.
+    opening: BTreeMap<SiteName, watch::Receiver<Option<String>>>,
     /// Why the last tunnel to a site did not open.
     pub(super) problems: BTreeMap<SiteName, String>,
 }
@@ -46,24 +47,29 @@ pub(super) struct Tunnels {
 /// # Errors
 /// `Unavailable` with the reason.
 pub(super) async fn open(links: &SiteLinks, site: &SiteName, hub: SiteName) -> Result<(), Error> {
-    if links.tunnels().opening.insert(site.clone()) {
+    let begin = || {
+        let (failure, attempt) = watch::channel(None);
         // The task ends at the deadline of the handshake, or when the link is open.
-        tokio::spawn(open_and_record(links.clone(), site.clone(), hub));
-    }
-    links.until(|| !links.tunnels().opening.contains(site)).await;
+        tokio::spawn(open_and_record(links.clone(), site.clone(), hub, failure));
+        attempt
+    };
+    let mut attempt = links.tunnels().opening.entry(site.clone()).or_insert_with(begin).clone();
+    while attempt.changed().await.is_ok() {}
 
-    let Some(problem) = links.tunnels().problems.get(site).cloned() else { return Ok(()) };
+    let Some(problem) = attempt.borrow().clone() else { return Ok(()) };
     Err(Error::new(ErrorKind::Unavailable, format!("reach site {site} through a hub: {problem}"))
         .with_next_step("Run `fleetctl doctor`."))
 }
 
-async fn open_and_record(links: SiteLinks, site: SiteName, hub: SiteName) {
-    let outcome = dial(&links, &site, hub).await;
+async fn open_and_record(links: SiteLinks, site: SiteName, hub: SiteName, failure: watch::Sender<Option<String>>) {
+    let problem = dial(&links, &site, hub).await.err().map(|error| fleet_core::error::chain(&error));
+    failure.send_replace(problem.clone());
+
     let mut tunnels = links.tunnels();
     tunnels.opening.remove(&site);
-    match outcome {
-        Ok(()) => tunnels.problems.remove(&site),
-        Err(error) => tunnels.problems.insert(site, fleet_core::error::chain(&error)),
+    match problem {
+        None => tunnels.problems.remove(&site),
+        Some(problem) => tunnels.problems.insert(site, problem),
     };
     links.shared.events.send_replace(());
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_fixtures::{Fleet, soon};
+use fleet_fixtures::{Fleet, PATIENCE, soon};
 use fleet_node::ports::{SiteServer, SiteTopic, Sites};
 use fleet_store::record::Payload;
 use futures_util::future::BoxFuture;
@@ -71,9 +71,14 @@ async fn hub_cannot_lead_a_tunnel_to_another_site() {
         held.site = name(if held.site == name("shop-2") { "shop-3" } else { "shop-2" });
     }
 
-    let error = one.ask("shop-2", SiteTopic::Courier, "a secret").await.unwrap_err();
+    let error = one.ask("shop-2", SiteTopic::Catalog, "a secret").await.unwrap_err();
     assert!(error.message.contains("through a hub"), "{error}");
     assert!(three.links.table().best(&name("shop-1")).is_none());
+
+    // The next plan must not forget the failure, although the call was no work.
+    let mut plans = one.links.shared.events.subscribe();
+    one.links.plan_again();
+    soon(plans.changed()).await.unwrap();
     assert!(one.links.standings().iter().any(|standing| standing.site == name("shop-2") && !standing.is_up()));
 }
 
@@ -91,7 +96,9 @@ async fn large_fleet_dials_an_ordinary_site_only_for_work() {
     let [north, east, south, one, two, three] = sites(["north", "east", "south", "thin-1", "thin-2", "thin-3"]);
     one.until_known("all sites", |known| known.len() == 5 && known.values().all(|site| site.is_linked)).await;
     let hubs = ["east", "north", "south"].map(name);
-    soon(one.links.until(|| one.links.linked() == hubs)).await;
+    // After a slow start, the site has explored another one, and keeps that link for 20 s.
+    let settled = one.links.until(|| one.links.linked() == hubs);
+    tokio::time::timeout(PATIENCE * 4, settled).await.expect("only the links to the hubs stay");
     assert!(one.ask("thin-2", SiteTopic::Courier, "x").await.is_ok());
     one.until_known("a direct link", |known| known[&name("thin-2")].is_neighbour()).await;
 
