@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::limits::CATALOG_FRAME_BYTES;
+use fleet_core::timing::doubled;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_store::record::Payload;
 use futures_util::future::BoxFuture;
@@ -57,12 +58,20 @@ struct PeerSyncState {
     revision: Option<u64>,
     /// Time of the last successful sync.
     synced_at: Option<Instant>,
+    /// The number of syncs that have failed since then.
+    failures: u32,
 }
 
 impl PeerSyncState {
     /// Whether a sync is due at `now`, with this replica at `revision`.
     fn is_due(&self, now: Instant, revision: u64, idle_pause: Duration) -> bool {
-        let pause = if self.revision == Some(revision) { idle_pause } else { CHANGES_AFTER };
+        let pause = if self.revision != Some(revision) {
+            CHANGES_AFTER
+        } else if self.failures > 0 {
+            doubled(CHANGES_AFTER, self.failures - 1, idle_pause)
+        } else {
+            idle_pause
+        };
         self.request_at.max(self.sync_at).is_none_or(|last| now.saturating_duration_since(last) >= pause)
     }
 
@@ -182,6 +191,9 @@ impl SiteCatalogSync {
             }
             if is_synced {
                 peer.synced_at = peer.sync_at;
+                peer.failures = 0;
+            } else {
+                peer.failures = peer.failures.saturating_add(1);
             }
         });
         if let Err(error) = outcome {
@@ -254,6 +266,16 @@ impl SiteServer for SiteCatalogSync {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn failed_sync_of_an_unchanged_catalog_is_repeated_soon() {
+        let begin = Instant::now();
+        for (failures, pause) in [(0, 300), (1, 2), (3, 8), (40, 300)] {
+            let peer = PeerSyncState { sync_at: Some(begin), revision: Some(7), failures, ..PeerSyncState::default() };
+            let is_due = |seconds| peer.is_due(begin + Duration::from_secs(seconds), 7, EVERY_IN_LARGE_FLEET);
+            assert!(is_due(pause) && !is_due(pause - 1), "after {failures} failures");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn sync_is_soon_after_changes_and_rare_without() {
