@@ -188,24 +188,17 @@ impl CatalogService {
         }
     }
 
+    /// The name of `node`, after that of its site if that is another one, or else its id. Gossip between sites and their reports
+    /// cover only the leader and up to two more voters, and a large fleet has only the reports.
     fn node_name(&self, node: NodeId) -> String {
-        let elsewhere = self.membership.wan_view().borrow().clone();
-        let view = self.membership.current_view();
-        // A large fleet has no gossip between sites.
-        let reported = view.get(node).is_none().then(|| self.fleet.other_sites.name_of(node)).flatten();
-        reported.unwrap_or_else(|| name_of(node, &view, &elsewhere))
+        let metadata_in = |view: &View| view.get(node)?.metadata.clone();
+        let own = metadata_in(&self.membership.current_view()).map(|metadata| metadata.name.clone());
+        let gossiped = || {
+            let metadata = metadata_in(&self.membership.wan_view().borrow())?;
+            Some(format!("{}/{}", metadata.site, metadata.name))
+        };
+        own.or_else(|| self.fleet.other_sites.name_of(node)).or_else(gossiped).unwrap_or_else(|| node.to_string())
     }
-}
-
-/// The name of `node`: from `view` for nodes of this site, from `elsewhere` with the site's name for others, or else its id.
-/// Gossip between sites covers only the leader and up to two more voters of each site.
-fn name_of(node: NodeId, view: &View, elsewhere: &View) -> String {
-    let own = view.get(node).and_then(|member| member.metadata.as_ref()).map(|metadata| metadata.name.clone());
-    let other = || {
-        let metadata = elsewhere.get(node)?.metadata.as_ref()?;
-        Some(format!("{}/{}", metadata.site, metadata.name))
-    };
-    own.or_else(other).unwrap_or_else(|| node.to_string())
 }
 
 fn problem(problem: Problem) -> v1::FileProblem {
