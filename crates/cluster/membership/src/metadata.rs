@@ -84,7 +84,7 @@ pub struct Metadata {
     pub tags_omitted: u16,
     /// Slots of its robot.
     pub slots: u32,
-    /// Busy slots.
+    /// Busy slots. Beyond [`SMALL_SITE_NODES_MAX`], the figure lags by about a second for each node of the site.
     pub slots_busy: u32,
     /// Address of its TLS listener (`host:port`), for gRPC and actor links.
     pub grpc_address: String,
@@ -114,7 +114,16 @@ pub fn site_hash(site: &SiteName) -> u32 {
     digest.first_chunk().map(|head| u32::from_be_bytes(*head)).unwrap_or_default()
 }
 
+/// The most nodes of a site in which gossip spreads every change of their load.
+pub const SMALL_SITE_NODES_MAX: usize = 7;
+
 impl Metadata {
+    /// Without the figures that change with every job.
+    pub(crate) fn without_load(&self) -> Self {
+        let group = self.group.map(|group| GroupStatus { last_log_index: 0, ..group });
+        Self { slots_busy: 0, group, ..self.clone() }
+    }
+
     /// The subset for other sites. It rarely changes and so costs little bandwidth.
     #[must_use]
     pub fn for_other_sites(&self) -> Self {

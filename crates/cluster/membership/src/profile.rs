@@ -55,7 +55,8 @@ impl Profile {
     /// How often a node repeats its metadata. Rare between sites to save bandwidth; a member that missed it requests
     /// it.
     ///
-    /// Every node passes on each repetition, so in a large site the interval grows with the number of `others`.
+    /// In a large site, a repetition also has the node's new load, which every node passes on. So the interval grows with the
+    /// number of `others`.
     pub(crate) fn repeat_every(self, others: usize) -> Duration {
         match self {
             Self::Lan => Duration::from_secs((others as u64).max(10)),

@@ -28,6 +28,7 @@ use crate::view::View;
 
 mod contact;
 mod own_metadata;
+mod rest;
 mod suspicion;
 mod view_update;
 
@@ -127,6 +128,7 @@ pub struct Swim {
     foca: Foca<Identity, PostcardCodec, StdRng, BroadcastHandler>,
     runtime: AccumulatingRuntime<Identity>,
     timers: TimerQueue<SwimTimer>,
+    rest: rest::Rest,
     removals: BTreeMap<NodeId, TimerKey>,
     suspects_to_notify: BTreeSet<NodeId>,
     notify_suspects_at: Duration,
@@ -164,6 +166,7 @@ impl Swim {
             foca,
             runtime: AccumulatingRuntime::new(),
             timers: TimerQueue::new(),
+            rest: rest::Rest::default(),
             removals: BTreeMap::new(),
             suspects_to_notify: BTreeSet::new(),
             notify_suspects_at: Duration::ZERO,
@@ -225,7 +228,7 @@ impl Swim {
 
     /// When the next [`Input::Tick`] is due.
     pub fn next_due(&self) -> Option<Duration> {
-        self.timers.next_due()
+        self.timers.next_due(|at, timer| self.rest.wake_time(at, timer))
     }
 
     /// The current view.
@@ -245,11 +248,10 @@ impl Swim {
 
     fn packet(&mut self, from: SocketAddr, payload: &[u8], effects: &mut Vec<Effect>) {
         match Payload::decode(payload) {
-            Ok(Payload::Swim(data)) => {
-                if self.foca.handle_data(data, &mut self.runtime).is_err() {
-                    effects.push(Effect::Dropped("swim"));
-                }
-            }
+            Ok(Payload::Swim(data)) => match self.foca.handle_data(data, &mut self.runtime) {
+                Ok(()) => self.rest.received(data),
+                Err(_) => effects.push(Effect::Dropped("swim")),
+            },
             Ok(Payload::IdentityRequest) => self.send(from, Payload::Identity(*self.foca.identity()), effects),
             Ok(Payload::Identity(identity)) if identity.node != self.identity().node => {
                 self.announce(identity, effects)
@@ -272,7 +274,7 @@ impl Swim {
     }
 
     fn tick(&mut self, now: Duration, effects: &mut Vec<Effect>) {
-        if let Some(due) = self.timers.next_due().filter(|due| *due <= now) {
+        if let Some(due) = self.next_due().filter(|due| *due <= now) {
             self.health.observe(now, now - due);
         }
         while let Some(waiting) = self.timers.pop_due(now) {
@@ -316,12 +318,14 @@ impl Swim {
         // Joins and failures update the view immediately. Metadata changes and suspicions have no notification and are
         // detected here.
         let has_metadata_news = self.table.borrow_mut().take_changed();
-        self.view_is_stale |= has_metadata_news || self.is_view_outdated();
+        let may_be_outdated = self.rest.begin() || self.foca.num_members() == 0;
+        self.view_is_stale |= has_metadata_news || may_be_outdated && self.is_view_outdated();
     }
 
     /// Executes foca's requests until none are left, then updates the view.
     fn finish_input(&mut self, now: Duration, effects: &mut Vec<Effect>) {
         self.drain(now, effects);
+        self.end_rest_for_news(now);
         let rejected = self.table.borrow_mut().take_rejected();
         effects.extend(rejected.into_iter().map(Effect::Dropped));
         if self.view_is_stale {
@@ -334,6 +338,7 @@ impl Swim {
             self.notified(now, notification);
         }
         while let Some((to, data)) = self.runtime.to_send() {
+            self.rest.sent(&data);
             self.send(to.address, Payload::Swim(&data), effects);
         }
         while let Some((after, timer)) = self.runtime.to_schedule() {

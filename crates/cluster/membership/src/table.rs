@@ -90,6 +90,11 @@ impl MetadataTable {
         self.entries.len()
     }
 
+    /// What [`Self::take_changed`] would return.
+    pub(crate) fn has_changed(&self) -> bool {
+        self.changed
+    }
+
     /// Whether anything changed since the last call.
     pub(crate) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)

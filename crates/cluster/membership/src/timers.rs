@@ -33,9 +33,16 @@ impl<T> TimerQueue<T> {
         self.waiting.remove(&key);
     }
 
-    /// Due time of the earliest timer.
-    pub(crate) fn next_due(&self) -> Option<Duration> {
-        self.waiting.first_key_value().map(|((at, _), _)| *at)
+    /// The earliest result of `postpone`, which gets a timer with its due time, and returns that time or a later one.
+    pub(crate) fn next_due(&self, postpone: impl Fn(Duration, &T) -> Duration) -> Option<Duration> {
+        let mut earliest = None;
+        for ((at, _), timer) in &self.waiting {
+            if earliest.is_some_and(|earliest| earliest <= *at) {
+                break;
+            }
+            earliest = Some(postpone(*at, timer).min(earliest.unwrap_or(Duration::MAX)));
+        }
+        earliest
     }
 
     /// Removes and returns the earliest timer if it is due at `now`.
@@ -58,10 +65,11 @@ mod tests {
         let cancelled = queue.push(second, "x");
         queue.push(second, "b");
         queue.cancel(cancelled);
-        assert_eq!(queue.next_due(), Some(second));
+        assert_eq!(queue.next_due(|at, _| at), Some(second));
+        assert_eq!(queue.next_due(|at, timer| if *timer == "c" { at } else { at * 5 }), Some(second * 2));
         assert_eq!(queue.pop_due(second / 2), None);
         assert_eq!([queue.pop_due(second), queue.pop_due(second), queue.pop_due(second)], [Some("a"), Some("b"), None]);
         assert_eq!(queue.pop_due(second * 3), Some("c"));
-        assert_eq!(queue.next_due(), None);
+        assert_eq!(queue.next_due(|at, _| at), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Simulated fleets of up to 300 nodes: which state every member must reach, and how fast.
+//! Simulated fleets of up to 1,000 nodes: which state every member must reach, and how fast.
 
 #![expect(clippy::unwrap_used, reason = "a test may")]
 
@@ -37,14 +37,18 @@ fn simultaneously_started_fleet_joins() {
 
 /// Size of the largest fleet: the promised one, or a smaller one for debug builds.
 fn large() -> usize {
-    if std::env::var("FLEET_TEST_SIZE").is_ok_and(|size| size == "ci" || size == "long") { 300 } else { 100 }
+    match std::env::var("FLEET_TEST_SIZE").as_deref() {
+        Ok("long") => 1_000,
+        Ok("ci") => 300,
+        _ => 100,
+    }
 }
 
 #[test]
 fn large_fleet_joins_and_detects_a_failure() {
     let mut world = World::met(large(), 1);
     println!("{} nodes joined after {:?}, {} packets", large(), world.now, world.packets);
-    assert!(world.now < seconds(10), "{:?}", world.now);
+    assert!(world.now < seconds((large() as u64 / 30).max(10)), "{:?}", world.now);
     assert_eq!(world.false_downs(), [""; 0]);
     world.loss = 0.01;
     world.kill(77);
@@ -283,6 +287,43 @@ fn frequent_changes_cause_few_versions() {
         world.running().all(|n| world.view(n).get(id(0)).unwrap().metadata.as_ref().unwrap().slots_busy == 1_000)
     });
     assert!(world.view(0).get(id(0)).unwrap().metadata_version.counter <= before + 7);
+}
+
+#[test]
+fn idle_node_wakes_only_for_its_probes() {
+    let mut world = World::met(30, 4);
+    world.run(seconds(10));
+
+    let before = world.ticks;
+    world.run(seconds(10));
+
+    let per_node_and_second = (world.ticks - before) / 300;
+    assert!((6..=8).contains(&per_node_and_second), "{per_node_and_second}");
+    assert!(world.running().all(|number| world.swim(number).suspicion_percent() == 100));
+}
+
+#[test]
+fn load_of_a_large_site_travels_slowly_and_delays_no_news() {
+    let mut world = World::met(30, 4);
+    world.run(seconds(10));
+    let publish = |world: &mut World, number: usize, slots_busy: u32, is_draining: bool| {
+        let metadata = Metadata { name: format!("node-{number}"), slots_busy, is_draining, ..Metadata::default() };
+        world.input(number, Input::Publish(Box::new(metadata)));
+    };
+
+    let before = world.packets;
+    for slots_busy in 1..=120 {
+        (0..30).for_each(|number| publish(&mut world, number, slots_busy, false));
+        world.run(Duration::from_millis(250));
+    }
+    let per_node_and_second = (world.packets - before) / 900;
+    assert!(per_node_and_second <= 25, "{per_node_and_second}");
+
+    publish(&mut world, 3, 120, true);
+    world.until("the drain is known", seconds(1), |world| world.all_see(3, MemberState::Draining));
+    world.until("the last load is known", seconds(40), |world| {
+        world.view(0).members().all(|member| member.metadata.as_ref().unwrap().slots_busy == 120)
+    });
 }
 
 #[test]

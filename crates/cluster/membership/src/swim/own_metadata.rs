@@ -1,20 +1,31 @@
 //! Publishing and repeating this node's own metadata.
+//!
+//! Every node passes on every version, so a ring carries only about twenty versions per second, whatever its size. In a large
+//! site, a changed load therefore waits for the next repetition.
 
 use std::time::Duration;
 
 use super::Swim;
-use crate::metadata::{Metadata, MetadataItem, NodeState};
+use crate::metadata::{Metadata, MetadataItem, NodeState, SMALL_SITE_NODES_MAX};
 
 /// Minimum interval between repeats triggered by new members.
 const REPEAT_PAUSE: Duration = Duration::from_millis(500);
 /// Minimum interval between versions, however often the content changes.
 const PUBLISH_PAUSE: Duration = Duration::from_millis(200);
 
+/// How the metadata differs from its last version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Unpublished {
+    Nothing,
+    Load,
+    Facts,
+}
+
 /// This node's metadata and when it was last published.
 #[derive(Debug)]
 pub(super) struct OwnMetadata {
     metadata: Metadata,
-    is_changed: bool,
+    unpublished: Unpublished,
     counter: u64,
     item: Option<Vec<u8>>,
     published_at: Duration,
@@ -27,7 +38,7 @@ impl OwnMetadata {
         let zero = Duration::ZERO;
         Self {
             metadata,
-            is_changed: true,
+            unpublished: Unpublished::Facts,
             counter: 0,
             item: None,
             published_at: zero,
@@ -38,8 +49,9 @@ impl OwnMetadata {
 
     pub(super) fn set(&mut self, metadata: Metadata) {
         if self.metadata != metadata {
+            let is_load = self.metadata.without_load() == metadata.without_load();
+            self.unpublished = self.unpublished.max(if is_load { Unpublished::Load } else { Unpublished::Facts });
             self.metadata = metadata;
-            self.is_changed = true;
         }
     }
 
@@ -58,8 +70,17 @@ impl OwnMetadata {
 }
 
 impl Swim {
+    /// Whether a change must not wait for the next repetition.
+    pub(super) fn has_urgent_metadata(&self) -> bool {
+        match self.own.unpublished {
+            Unpublished::Nothing => false,
+            Unpublished::Load => self.foca.num_members() < SMALL_SITE_NODES_MAX,
+            Unpublished::Facts => true,
+        }
+    }
+
     pub(super) fn publish_own_if_due(&mut self, now: Duration) {
-        if self.own.is_changed && !self.is_leaving && now >= self.own.published_at + PUBLISH_PAUSE {
+        if self.has_urgent_metadata() && !self.is_leaving && now >= self.own.published_at + PUBLISH_PAUSE {
             self.publish_own(now);
         }
     }
@@ -75,13 +96,20 @@ impl Swim {
             self.own.item = Some(bytes);
             self.table.borrow_mut().set_own(version, item.metadata);
         }
-        self.own.is_changed = false;
+        self.own.unpublished = Unpublished::Nothing;
         self.own.published_at = now;
         self.repeat_own(now);
     }
 
     pub(super) fn repeat_own_if_due(&mut self, now: Duration) {
-        if now >= self.own.repeat_at {
+        if now < self.own.repeat_at {
+            return;
+        }
+        // A new member also causes a repetition, on all nodes at once.
+        let is_old = now >= self.own.published_at + self.profile.repeat_every(self.foca.num_members()) * 3 / 4;
+        if self.own.unpublished == Unpublished::Load && is_old {
+            self.publish_own(now);
+        } else {
             self.repeat_own(now);
         }
     }

@@ -49,6 +49,8 @@ pub(crate) struct World {
     side: Vec<u8>,
     false_downs: Vec<String>,
     pub(crate) packets: u64,
+    /// How often a timer has woken any node.
+    pub(crate) ticks: u64,
     pub(crate) bytes_max: usize,
     /// Bytes sent by each node, as on the wire.
     pub(crate) bytes_sent: Vec<u64>,
@@ -103,6 +105,7 @@ impl World {
             side: vec![0; count],
             false_downs: Vec::new(),
             packets: 0,
+            ticks: 0,
             bytes_max: 0,
             bytes_sent: vec![0; count],
             profile: Profile::Lan,
@@ -272,6 +275,11 @@ impl World {
             // Only the last requested tick counts; it replaces earlier ones.
             Event::Tick { node } if self.nodes[node].tick_at == Some(self.now) => {
                 self.nodes[node].tick_at = None;
+                // A reply may have postponed the timer.
+                if self.nodes[node].swim.as_ref().and_then(Swim::next_due).is_some_and(|due| due > self.now) {
+                    return self.schedule_tick(node);
+                }
+                self.ticks += 1;
                 self.input(node, Input::Tick);
             }
             Event::Tick { .. } => {}
