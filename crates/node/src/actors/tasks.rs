@@ -33,16 +33,23 @@ pub(crate) async fn tick_while_leading<M: Message>(
 
 /// Sends `message` to `actor` when the wall clock reaches a multiple of `period`, with the number of the multiple,
 /// until the actor has stopped. Nodes with equal clocks do this simultaneously. A clock change costs at most one
-/// period.
+/// period. Only numbers that are multiples of the current `stride` are sent.
 pub(crate) async fn tick_by_clock<M: Message>(
     actor: ActorRef<M>,
     clock: Arc<dyn Clock>,
     period: Duration,
+    mut stride: watch::Receiver<u32>,
     message: impl Fn(u64) -> M,
 ) {
     let period_ms = u64::try_from(period.as_millis()).unwrap_or(u64::MAX).max(1);
     loop {
-        tokio::time::sleep(Duration::from_millis(period_ms - clock.now().0 % period_ms)).await;
+        let stride_ms = period_ms.saturating_mul(u64::from(*stride.borrow_and_update()));
+        tokio::select! {
+            biased;
+            () = tokio::time::sleep(Duration::from_millis(stride_ms - clock.now().0 % stride_ms)) => {}
+            Ok(()) = stride.changed() => continue,
+        }
+
         // The nearest multiple, because sleeps end slightly late and use another clock.
         let number = clock.now().0.saturating_add(period_ms / 2) / period_ms;
         if actor.cast(message(number)).is_err() {

@@ -146,6 +146,8 @@ pub(crate) struct RobotState {
     lost_leases: LostLeases,
     /// Held while the lease has no end.
     solitude: Option<Solitude>,
+    /// The number of ticks from one that is sent to the next.
+    tick_stride: watch::Sender<u32>,
     tasks: Vec<JoinHandle<()>>,
 }
 
@@ -170,7 +172,8 @@ impl Actor for Robot {
         myself: ActorRef<RobotMessage>,
         arguments: Arc<RobotArguments>,
     ) -> Result<RobotState, ActorProcessingErr> {
-        let tasks = spawn_message_sources(myself, &arguments);
+        let tick_stride = watch::Sender::new(1);
+        let tasks = spawn_message_sources(myself, &arguments, tick_stride.subscribe());
 
         let now = arguments.deps.clock.boot_now();
         let number_last = arguments.number_last.load(Ordering::SeqCst);
@@ -206,6 +209,7 @@ impl Actor for Robot {
             lost_leases: LostLeases::default(),
             solitude: None,
             arguments,
+            tick_stride,
             tasks,
         })
     }
@@ -216,7 +220,16 @@ impl Actor for Robot {
         message: RobotMessage,
         state: &mut RobotState,
     ) -> Result<(), ActorProcessingErr> {
+        let is_shared_tick = matches!(message, RobotMessage::Tick { is_shared: true });
+        let is_other_tick = matches!(message, RobotMessage::Tick { is_shared: false });
         state.handle(&myself, message);
+
+        // An idle robot wakes only for its heartbeats, as long as these come on time.
+        if is_other_tick || !state.is_idle() {
+            state.set_tick_stride(1);
+        } else if is_shared_tick {
+            state.set_tick_stride(TICKS_PER_BEAT);
+        }
         Ok(())
     }
 
@@ -283,6 +296,15 @@ impl RobotState {
                 let _ = reply.send(self.observe());
             }
         }
+    }
+
+    fn is_idle(&self) -> bool {
+        let is_connected = self.link.is_some() && self.session.lease_until().is_some();
+        is_connected && self.jobs.len() == 0 && self.undelivered.len() == 0
+    }
+
+    fn set_tick_stride(&self, stride: u32) {
+        self.tick_stride.send_if_modified(|current| std::mem::replace(current, stride) != stride);
     }
 
     fn observe(&self) -> RobotObservation {
@@ -664,12 +686,16 @@ fn log_journal_error(held_job: HeldJob, error: &fleet_core::Error) {
 pub(crate) const OBSERVE_EVERY: Duration = Duration::from_millis(20);
 
 /// Spawns the tasks that send ticks and changes of the leader to `robot`.
-fn spawn_message_sources(robot: ActorRef<RobotMessage>, arguments: &RobotArguments) -> Vec<JoinHandle<()>> {
+fn spawn_message_sources(
+    robot: ActorRef<RobotMessage>,
+    arguments: &RobotArguments,
+    tick_stride: watch::Receiver<u32>,
+) -> Vec<JoinHandle<()>> {
     let interval = arguments.timing.robot_heartbeat() / TICKS_PER_BEAT;
     let clock = Arc::clone(&arguments.deps.clock);
     let tick = |number: u64| RobotMessage::Tick { is_shared: number.is_multiple_of(u64::from(TICKS_PER_BEAT)) };
 
-    let ticks = tokio::spawn(tick_by_clock(robot.clone(), clock, interval, tick));
+    let ticks = tokio::spawn(tick_by_clock(robot.clone(), clock, interval, tick_stride, tick));
     let leader_changes = tokio::spawn(follow(robot, arguments.group.leader_status(), RobotMessage::LeaderStatus));
     vec![ticks, leader_changes]
 }
