@@ -63,12 +63,35 @@ pub trait CatalogPeers: Send + Sync + 'static {
         self.others()
     }
 
+    /// Those that no node compares with in turn. This node compares with all of them after each change.
+    fn dependents(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
     /// Sends a request to `node`.
     fn ask(&self, node: NodeId, message: Payload) -> BoxFuture<'static, Result<Payload, Error>>;
 }
 
 /// Keeps the replica in sync with the other nodes of the site until the future is dropped.
 pub async fn run(catalog: Catalog, peers: Arc<dyn CatalogPeers>, policy: SyncPolicy) {
+    tokio::join!(update_dependents(&catalog, &*peers, policy), compare_in_turn(&catalog, &*peers, policy));
+}
+
+/// A dependent that misses a change asks for it after its own rest.
+async fn update_dependents(catalog: &Catalog, peers: &dyn CatalogPeers, policy: SyncPolicy) {
+    let mut changes = catalog.changes();
+    while changes.changed().await.is_ok() {
+        let update = |other| async move {
+            if let Err(error) = sync(catalog, policy, |message| peers.ask(other, message)).await {
+                tracing::debug!(%other, error = fleet_core::error::chain(&error), "catalog update failed");
+            }
+        };
+        stream::iter(peers.dependents()).for_each_concurrent(PUSHES_MAX, update).await;
+        tokio::time::sleep(policy.every).await;
+    }
+}
+
+async fn compare_in_turn(catalog: &Catalog, peers: &dyn CatalogPeers, policy: SyncPolicy) {
     let mut changes = catalog.changes();
     let mut ticks = tokio::time::interval(policy.every);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -79,7 +102,7 @@ pub async fn run(catalog: Catalog, peers: Arc<dyn CatalogPeers>, policy: SyncPol
                 if changed.is_err() {
                     return;
                 }
-                if let Err(error) = push_changes(&catalog, &*peers).await {
+                if let Err(error) = push_changes(catalog, peers).await {
                     tracing::warn!(error = fleet_core::error::chain(&error), "cannot read new catalog entries");
                 }
             }
@@ -98,7 +121,7 @@ pub async fn run(catalog: Catalog, peers: Arc<dyn CatalogPeers>, policy: SyncPol
                     );
                 }
                 let Some(other) = rounds.next(&others) else { continue };
-                match sync(&catalog, policy, |message| peers.ask(other, message)).await {
+                match sync(catalog, policy, |message| peers.ask(other, message)).await {
                     Ok(is_same) => {
                         counter!("fleet_catalog_syncs_total", "result" => "done").increment(1);
                         // Entries written during the comparison may be missing there.

@@ -289,6 +289,38 @@ async fn site_replicas_receive_new_entries_and_deletions() {
     drivers.iter().for_each(|driver| driver.abort());
 }
 
+/// The peers of a leader whose only other replica neither asks nor is compared in turn.
+struct WithDependent(Catalog);
+
+impl CatalogPeers for WithDependent {
+    fn others(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
+    fn dependents(&self) -> Vec<NodeId> {
+        vec![self.0.node()]
+    }
+
+    fn ask(&self, _: NodeId, message: Payload) -> BoxFuture<'static, Result<Payload, fleet_core::Error>> {
+        asking(&self.0)(message)
+    }
+}
+
+#[tokio::test]
+async fn dependent_gets_entries_that_its_leader_has_from_elsewhere() {
+    let [elsewhere, leader, dependent] = [(); 3].map(|()| open(Store::in_memory().unwrap()));
+    elsewhere.deploy(files(0..5)).await.unwrap();
+    let arrival = async {
+        sync(&leader, SyncPolicy::SITE, asking(&elsewhere)).await.unwrap();
+        until(&dependent, || dependent.workflows(None).len() == 5).await;
+    };
+    tokio::select! {
+        biased;
+        () = run(leader.clone(), Arc::new(WithDependent(dependent.clone())), SyncPolicy::SITE) => panic!("it has ended"),
+        () = arrival => {}
+    }
+}
+
 /// One reachable replica, and one that sends invalid rows without end.
 struct WithFaultyPeer(Catalog, NodeId);
 

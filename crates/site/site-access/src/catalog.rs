@@ -1,7 +1,7 @@
 //! The other copies of the catalog within the site, over gRPC.
 
 use fleet_core::{Error, NodeId, SiteName};
-use fleet_membership::Membership;
+use fleet_membership::{Membership, SMALL_SITE_NODES_MAX};
 use fleet_node::catalog::{CatalogPeers, CatalogWitnesses};
 use fleet_protocol::pb::peer::CatalogMessage;
 use fleet_protocol::pb::peer::catalog_sync_client::CatalogSyncClient;
@@ -35,12 +35,24 @@ impl CatalogPeers for CatalogPort {
         view.active_in(&self.name).map(|member| member.node).filter(|node| *node != own).collect()
     }
 
-    /// The nodes with a copy of the log compare with all others, so the rest need no connections among themselves.
+    /// A node without a copy of the log asks its leader. In a large site, only that leader calls it, which saves connections.
     fn compared(&self) -> Vec<NodeId> {
-        match self.site.other_leader() {
-            Some(leader) if !self.site.group().has_copy() => vec![leader],
-            _ => self.others(),
+        if let Some(leader) = self.site.other_leader().filter(|_| !self.site.group().has_copy()) {
+            return vec![leader];
         }
+
+        let others = self.others();
+        let status = self.site.group().status().borrow().clone();
+        let copies: Vec<NodeId> = others.iter().copied().filter(|node| status.has_copy(*node)).collect();
+        if others.len() < SMALL_SITE_NODES_MAX || copies.is_empty() { others } else { copies }
+    }
+
+    fn dependents(&self) -> Vec<NodeId> {
+        if self.site.group().serving_term().is_none() {
+            return Vec::new();
+        }
+        let compared = self.compared();
+        self.others().into_iter().filter(|node| !compared.contains(node)).collect()
     }
 
     fn ask(&self, node: NodeId, message: Payload) -> BoxFuture<'static, Result<Payload, Error>> {
