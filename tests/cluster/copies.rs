@@ -71,6 +71,23 @@ async fn site_survives_the_loss_of_all_its_first_copies() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: nine nodes"]
+async fn every_node_of_a_large_site_lists_the_current_load() {
+    let cluster = Cluster::start("copies-load", 9, 1).await;
+    until_copies(&cluster, COPIES).await;
+    let recorder = Recorder::start().await;
+    let mut history = History::default();
+
+    for running in 1..=9 {
+        history.submit_calls(&cluster.client(), &recorder, &format!("job{running}-"), 1, 600_000).await;
+        recorder.until_requested(&format!("job{running}-0")).await;
+
+        let listed = cluster.client_of(&[running - 1]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
+        assert_eq!(listed.nodes.iter().filter(|node| node.slots_busy == 1).count(), running);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn robot_without_a_copy_keeps_its_job_when_the_leader_dies() {
     let mut cluster = Cluster::start("copies-election", 3, 1).await;
     let desk = cluster.add_only_robot_without_copy(&[]).await;

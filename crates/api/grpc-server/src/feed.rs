@@ -36,8 +36,16 @@ struct SiteChanges {
 impl FeedSource for SiteChanges {
     fn describe(&self, subject: Subject) -> BoxFuture<'_, Result<Option<Description>, Error>> {
         Box::pin(async move {
-            let state = self.site.whole_state()?;
-            state.read(|state| render(state, &self.fleet, subject)).await
+            match subject {
+                Subject::Node(node) => {
+                    let node = self.fleet.node_item(node).await?;
+                    Ok(node.and_then(|node| described(Kind::Node, &views::Node::from(&node), None)))
+                }
+                Subject::Job(job) => self.site.whole_state()?.read(|state| render_job(state, &self.fleet, job)).await,
+                Subject::Event(place) => {
+                    self.site.whole_state()?.read(|state| render_event(state, &self.fleet, place)).await
+                }
+            }
         })
     }
 
@@ -46,33 +54,25 @@ impl FeedSource for SiteChanges {
     }
 }
 
-/// The object that changed.
-fn render(state: &StateReader, fleet: &FleetService, subject: Subject) -> Result<Option<Description>, Error> {
-    Ok(match subject {
-        Subject::Job(job) => fleet
-            .job_item(state, job)?
-            .and_then(|job| described(Kind::Job, &views::Job::from(&job), Some([job.workflow, job.queue, job.site]))),
-        Subject::Node(node) => {
-            let found = fleet.nodes()?.into_iter().find(|one| one.node_id == node.as_bytes());
-            found.and_then(|node| described(Kind::Node, &views::Node::from(&node), None))
-        }
-        Subject::Event(place) => {
-            let kept = events::after(state, None, place.saturating_sub(1), 1).map_err(read_failed)?;
-            let Some((_, event)) = kept.into_iter().find(|(found, _)| *found == place) else { return Ok(None) };
-            let of_type =
-                |start: &str| event.type_name.starts_with(start).then(|| cloud_event(&event.content)).flatten();
-            if let Some(alert) = of_type(ALERT_TYPES) {
-                return Ok(described(Kind::Alert, &alert, None));
-            }
-            // Such an event may come from another site, so only the approval itself is shown.
-            let id =
-                of_type(APPROVAL_TYPES).and_then(|event| event["data"]["approval"].as_str()?.parse::<JobId>().ok());
-            let approval = id.map_or(Ok(None), |id| fleet.approval_item(state, id))?;
-            approval.and_then(|one| {
-                described(Kind::Approval, &views::Approval::from(&one), Some([one.workflow, one.queue, one.site]))
-            })
-        }
-    })
+fn render_job(state: &StateReader, fleet: &FleetService, job: JobId) -> Result<Option<Description>, Error> {
+    let job = fleet.job_item(state, job)?;
+    Ok(job.and_then(|job| described(Kind::Job, &views::Job::from(&job), Some([job.workflow, job.queue, job.site]))))
+}
+
+/// The alert or approval that the event at `place` is about.
+fn render_event(state: &StateReader, fleet: &FleetService, place: u64) -> Result<Option<Description>, Error> {
+    let kept = events::after(state, None, place.saturating_sub(1), 1).map_err(read_failed)?;
+    let Some((_, event)) = kept.into_iter().find(|(found, _)| *found == place) else { return Ok(None) };
+    let of_type = |start: &str| event.type_name.starts_with(start).then(|| cloud_event(&event.content)).flatten();
+    if let Some(alert) = of_type(ALERT_TYPES) {
+        return Ok(described(Kind::Alert, &alert, None));
+    }
+    // Such an event may come from another site, so only the approval itself is shown.
+    let id = of_type(APPROVAL_TYPES).and_then(|event| event["data"]["approval"].as_str()?.parse::<JobId>().ok());
+    let approval = id.map_or(Ok(None), |id| fleet.approval_item(state, id))?;
+    Ok(approval.and_then(|one| {
+        described(Kind::Approval, &views::Approval::from(&one), Some([one.workflow, one.queue, one.site]))
+    }))
 }
 
 fn cloud_event(kept: &Content) -> Option<Value> {

@@ -19,6 +19,7 @@ mod voters;
 mod waiting;
 
 use std::ops::Deref;
+use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ use fleet_accounts::users::{self, LogIns};
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock, site_clock};
 use fleet_http_server::{Base, FactsSource, HealthStatus};
 use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs, Workflows};
-use fleet_membership::Membership;
+use fleet_membership::{Membership, SMALL_SITE_NODES_MAX};
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
 use fleet_node::ports::Sites;
@@ -40,7 +41,7 @@ use fleet_site_access::{Site, not_found, read_failed};
 use fleet_sites::SiteLinks;
 use fleet_store::StateReader;
 use fleet_store::record::{JobState, NodeRecord, NodeStanding};
-use fleet_store::state::{jobs as state, sites};
+use fleet_store::state::{jobs as state, members, sites};
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::identity::Identity;
 use fleet_trust::principal::Requester;
@@ -93,6 +94,7 @@ pub(crate) struct Shared {
     output: ProcessOutput,
     files: Files,
     links: Option<Links>,
+    recent_count: live::RecentCount,
     reserve_bytes: u64,
     events: Events,
     health: Arc<dyn FactsSource>,
@@ -180,6 +182,7 @@ impl FleetService {
         let files = Files::new(site.clone(), membership.clone(), LocalFiles::new(files));
         let events = Events::new(site.clone(), node.clone(), reserve_bytes);
         let shared = Shared {
+            recent_count: live::RecentCount::default(),
             site,
             node,
             identity,
@@ -287,17 +290,36 @@ impl FleetService {
         Ok(nodes)
     }
 
-    /// The nodes, with the busy slots that they report now, or else those from gossip.
-    async fn live_nodes(&self) -> Result<Vec<v1::Node>, Error> {
+    /// The nodes, with their current busy slots, or else those from gossip.
+    async fn live_nodes(&self, may_ask_leader: bool) -> Result<Vec<v1::Node>, Error> {
         let mut nodes = self.nodes()?;
-        if let Some(links) = &self.links {
-            let live = live::slots_busy(links, self.identity.node_id).await;
-            for node in &mut nodes {
-                let known = NodeId::from_slice(&node.node_id).and_then(|id| live.get(&id));
-                node.slots_busy = known.copied().unwrap_or(node.slots_busy);
-            }
+        let mut busy = self.busy_in_large_site(may_ask_leader).await?;
+        if let Some(links) = self.links.as_ref().filter(|_| busy.is_empty()) {
+            busy = live::reported_by_nodes(links, self.identity.node_id).await;
         }
+        live::show(&mut nodes, &busy);
         Ok(nodes)
+    }
+
+    /// A node for live clients. `None` if it was removed.
+    pub(crate) async fn node_item(&self, node: NodeId) -> Result<Option<v1::Node>, Error> {
+        let record = members::node(&self.site.reader()?, node).map_err(read_failed)?;
+        let Some(record) = record.filter(|record| record.standing != NodeStanding::Removed) else { return Ok(None) };
+
+        let busy = self.recent_count.get(node, self.busy_in_large_site(true)).await?;
+        let item = convert::node(&record, &self.membership.current_view(), &self.site.group().status().borrow());
+        Ok(Some(v1::Node { slots_busy: busy.unwrap_or(item.slots_busy), ..item }))
+    }
+
+    /// The leader's count. It is empty in a small site, and without a response.
+    async fn busy_in_large_site(&self, may_ask_leader: bool) -> Result<live::BusySlots, Error> {
+        if self.membership.current_view().active().count() <= SMALL_SITE_NODES_MAX {
+            return Ok(live::BusySlots::new());
+        }
+        match self.site.other_leader().filter(|_| may_ask_leader) {
+            Some(leader) => Ok(live::counted_by(&self.site, leader).await),
+            None => Ok(live::counted_here(&self.node, &self.site.roster()?.nodes).await),
+        }
     }
 
     async fn checks(&self, local_only: bool) -> Vec<v1::Check> {
@@ -318,8 +340,12 @@ impl FleetService {
             let deadline = request.deadline_ms.map(at);
             self.node.drain(record.id, deadline).await.map_err(|error| self.site.node_failed(error))?;
         }
-        let (view, status) = (self.membership.current_view(), self.site.group().status().borrow().clone());
-        Ok(convert::node(&self.record(&request.node)?, &view, &status))
+
+        let status = self.site.group().status().borrow().clone();
+        let mut node = convert::node(&self.record(&request.node)?, &self.membership.current_view(), &status);
+        let busy = live::counted_here(&self.node, &[record]).await;
+        live::show(slice::from_mut(&mut node), &busy);
+        Ok(node)
     }
 
     async fn remove_here(self, request: v1::RemoveNodeRequest) -> Result<v1::RemoveNodeResponse, Error> {

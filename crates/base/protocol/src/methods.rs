@@ -111,7 +111,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetGetJobFile, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetControlJob, change("job.control").by_nodes().remote().idempotent().scoped()),
     (Method::FleetRetryJob, change("job.retry").by_nodes().remote().idempotent().scoped()),
-    (Method::FleetListNodes, read("node.list").remote().shared()),
+    (Method::FleetListNodes, read("node.list").by_nodes().remote().shared()),
     (Method::FleetDrainNode, change("node.drain").by_nodes().remote().idempotent()),
     (Method::FleetRemoveNode, admin("node.remove").by_nodes().decides_membership().mutating()),
     (Method::FleetListSites, read("site.list").shared()),

@@ -123,8 +123,12 @@ impl Fleet for FleetService {
         self.watch(request).await
     }
 
-    async fn list_nodes(&self, _: Request<v1::ListNodesRequest>) -> Result<Response<v1::ListNodesResponse>, Status> {
-        done(self.live_nodes().await.map(|nodes| v1::ListNodesResponse { nodes }))
+    async fn list_nodes(
+        &self,
+        request: Request<v1::ListNodesRequest>,
+    ) -> Result<Response<v1::ListNodesResponse>, Status> {
+        let may_ask_leader = !fleet_site_access::nodes::is_for_this_node(&request);
+        done(self.live_nodes(may_ask_leader).await.map(|nodes| v1::ListNodesResponse { nodes }))
     }
 
     async fn list_sites(&self, _: Request<v1::ListSitesRequest>) -> Result<Response<v1::ListSitesResponse>, Status> {

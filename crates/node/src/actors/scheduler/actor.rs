@@ -75,6 +75,8 @@ pub struct SchedulerObservation {
     pub held: usize,
     /// The robots with a live session.
     pub robots: Vec<RobotView>,
+    /// The number of assigned jobs by node.
+    pub held_by_node: Vec<(NodeId, usize)>,
 }
 
 /// Dependencies of the scheduler.
@@ -311,6 +313,12 @@ impl SchedulerState {
                 }
             }
             SchedulerMessage::DeleteMore => leader_state.delete_after = now,
+            // A heartbeat counts only once it is confirmed. Placement reads all robots, so it waits for that too.
+            SchedulerMessage::Heartbeat { .. } => {
+                commands = self.handle_robot(message, now);
+                self.execute(myself, commands);
+                return Ok(());
+            }
             message => commands = self.handle_robot(message, now),
         }
 
@@ -572,6 +580,7 @@ impl SchedulerState {
             queued: leader_state.queued(),
             held: leader_state.sessions.claims().count(),
             robots: leader_state.robots(&self.connections),
+            held_by_node: leader_state.sessions.held_by_node().collect(),
         }
     }
 }

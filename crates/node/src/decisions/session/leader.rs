@@ -294,6 +294,11 @@ impl LeaderSessions {
         self.by_node.get(&node).map_or(0, BTreeMap::len)
     }
 
+    /// The same for all nodes with claims.
+    pub fn held_by_node(&self) -> impl Iterator<Item = (NodeId, usize)> + '_ {
+        self.by_node.iter().map(|(node, claims)| (*node, claims.len()))
+    }
+
     /// Receives a heartbeat. It is processed after the next confirmation of the leadership.
     pub fn heartbeat(&mut self, now: BootInstant, beat: LeaseHeartbeat) -> Vec<LeaderCommand> {
         let mut commands = Vec::new();
