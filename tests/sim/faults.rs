@@ -130,7 +130,11 @@ impl Plan {
 
     /// A plan that only kills leaders, one after the other.
     pub(crate) fn of_blinks(until_us: u64) -> Self {
-        let kinds = vec![Fault::KillLeader, Fault::KillLeader, Fault::KillLeaderShortly];
+        Self::of_kinds(vec![Fault::KillLeader, Fault::KillLeader, Fault::KillLeaderShortly], until_us)
+    }
+
+    /// A plan with only these `kinds`.
+    pub(crate) fn of_kinds(kinds: Vec<Fault>, until_us: u64) -> Self {
         Self { kinds, until_us, every_us: 3_000_000, wall_wrong_ms: 0, heal_bound_us: 90_000_000 }
     }
 

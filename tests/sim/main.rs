@@ -4,7 +4,8 @@
 //! `SEED=n` runs one seed and prints one line on stdout, `seed N hash HEX`. `SEEDS=n` runs n seeds from `FIRST_SEED`
 //! on. With `CATALOGS=1` both run only the catalogs, with `CLOCKS=1` only the wrong clocks.
 //! `LONG_CUTS=n` runs n seeds in which a site is disconnected for a
-//! day, `BLINKS=n` n seeds in which only leaders die. `EVENTS=1` prints every event of the seed, and
+//! day, `BLINKS=n` n seeds in which only leaders die, and `NODES=n` one site of n nodes.
+//! `EVENTS=1` prints every event of the seed, and
 //! `PLANTED_BUG=AckBeforeFsync` plants that bug. All other output goes to stderr. This target has no test harness,
 //! which would print to stdout.
 
@@ -57,6 +58,9 @@ fn main() -> ExitCode {
     }
     if let Some(count) = number("BLINKS") {
         return if runs::blinks(count) { ExitCode::SUCCESS } else { ExitCode::FAILURE };
+    }
+    if let Some(nodes) = number("NODES") {
+        return if runs::large_site(nodes as usize) { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
     // For `cargo test`, the suite is one test.
     let selection = Selection::from_arguments();

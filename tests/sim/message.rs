@@ -72,6 +72,12 @@ pub(crate) enum Message {
         call: u64,
         said: Said,
     },
+    /// From the leader to a node without a copy.
+    Briefing {
+        leader: NodeId,
+        term: u64,
+        store: fleet_store::Store,
+    },
     Heartbeat(Heartbeat),
     HeartbeatResponse(HeartbeatResponse),
     Up(WorkReport),

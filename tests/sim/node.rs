@@ -21,12 +21,14 @@ pub(crate) struct Process {
     pub(crate) robot: Robot,
     courier: Option<Courier>,
     ticks: u64,
+    /// The latest term that has briefed this node, with its leader.
+    briefed: Option<(u64, NodeId)>,
 }
 
 impl Process {
     pub(crate) fn new(step: &mut Step<'_>, group: GroupPart, robot: Robot, courier: Option<Courier>) -> Self {
         let ticks = step.random.below(2) as u64;
-        let process = Self { group, scheduler: Scheduler::new(), robot, courier, ticks };
+        let process = Self { group, scheduler: Scheduler::new(), robot, courier, ticks, briefed: None };
         let delay_us = step.random.below(usize::try_from(tick_us(step)).unwrap_or_default()) as u64;
         step.out.push(Out::Wake { delay_us, alarm: Alarm::Tick });
         process
@@ -46,6 +48,10 @@ impl Process {
         let late_us =
             if step.random.chance(5) { step.random.below(40_000) as u64 } else { step.random.below(2_000) as u64 };
         step.out.push(Out::Wake { delay_us: tick_us(step) + late_us, alarm: Alarm::Tick });
+        if let Some((_, leader)) = self.briefed {
+            return self.robot.tick(step, Some(leader));
+        }
+
         self.group.tick(step, self.ticks.is_multiple_of(2));
         self.settle(step);
         self.scheduler.tick(step, &mut self.group);
@@ -63,6 +69,12 @@ impl Process {
             Message::Said { from, run, call, said } => {
                 if run == self.group.run {
                     self.group.answered(step, from, call, said);
+                }
+            }
+            Message::Briefing { leader, term, store } => {
+                if self.briefed.is_none_or(|(latest, _)| latest <= term) {
+                    self.briefed = Some((term, leader));
+                    self.robot.store = store;
                 }
             }
             Message::Heartbeat(heartbeat) => self.scheduler.heard(step, &mut self.group, heartbeat),

@@ -61,8 +61,8 @@ pub(crate) struct Robot {
     tokens: u64,
     interpreter: Interpreter,
     own: OwnJournals,
-    /// The applied state of this node.
-    store: Store,
+    /// The applied state of this node, or of its leader if it has no copy.
+    pub(crate) store: Store,
     group: GroupId,
 }
 

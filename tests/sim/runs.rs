@@ -15,7 +15,7 @@ use crate::clocks::ClockWorld;
 use crate::judge::Violation;
 use crate::message::Situation;
 use crate::workflows::Interpreter;
-use crate::world::World;
+use crate::world::{Machine, Trouble, World};
 
 /// Stack of a thread that runs simulations, because it parses and interprets definitions.
 const STACK_BYTES: usize = 64 * 1024 * 1024;
@@ -235,13 +235,7 @@ pub(crate) fn long_cuts(count: u64) -> bool {
         );
         report.violation.is_none() && cut.accepted > 0
     };
-    std::thread::scope(|scope| {
-        let begin = |seed| {
-            let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
-            thread.spawn_scoped(scope, move || work(seed)).expect("a thread starts")
-        };
-        (0..count).all(|seed| begin(seed).join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-    })
+    with_large_stack(|| (0..count).all(work))
 }
 
 /// Runs `count` seeds in which only leaders die; returns whether no other robot lost a job.
@@ -260,6 +254,35 @@ pub(crate) fn blinks(count: u64) -> bool {
         eprintln!("blinks: {count} seeds, {jobs} jobs, {elected} leaders elected");
         is_good
     };
+    with_large_stack(work)
+}
+
+/// Runs a site of `nodes` nodes through elections, and then through partitions; returns whether all guarantees held.
+pub(crate) fn large_site(nodes: usize) -> bool {
+    let work = |trouble| {
+        let (report, world) = run_world(World::large_site(0, nodes, trouble, Interpreter::new()), 0);
+        explain(&report);
+
+        let seconds = world.event_queue.now_us() as f64 / 1e6;
+        let per_second =
+            |machines: &[Machine]| machines.iter().map(|machine| machine.sent).sum::<u64>() as f64 / seconds;
+        let (others, copies) = world.machines.split_at(world.audience.count);
+        let seen = |situation| world.sites[0].judge.seen.get(&situation).copied().unwrap_or_default();
+        eprintln!(
+            "{nodes} nodes, {trouble:?}, {seconds:.0} s: {} jobs, {} leaders elected, {} jobs taken from lost robots; messages \
+             per second: {:.1} from a node without a copy, {:.0} from all copies together",
+            world.clients.accepted.len(),
+            seen(Situation::LeaderElected),
+            seen(Situation::RobotLost),
+            per_second(others) / others.len() as f64,
+            per_second(copies),
+        );
+        report.violation.is_none() && seen(Situation::LeaderElected) > 1
+    };
+    with_large_stack(|| [Trouble::Elections, Trouble::Partitions].into_iter().all(work))
+}
+
+fn with_large_stack(work: impl FnOnce() -> bool + Send) -> bool {
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
         let running = thread.spawn_scoped(scope, work).expect("a thread starts");
@@ -279,6 +302,7 @@ pub(crate) fn suite() -> ExitCode {
     let totals = Batch::of(0, size.choose(16, 500, 10_000), None).run();
     check("no_seed_violates_a_guarantee", totals.failed.is_empty());
     if size > TestSize::Plain {
+        check("large_site_keeps_the_guarantees", large_site(size.choose(0, 100, 1_000)));
         check("leader_death_restarts_no_job_on_other_robots", blinks(size.choose(0, 20, 1_000)));
         check("site_disconnected_for_a_day_merges", long_cuts(size.choose(0, 3, 100)));
         check("every_situation_occurs", every_situation_comes_up(&totals.seen));

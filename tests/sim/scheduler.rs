@@ -150,7 +150,7 @@ impl Scheduler {
         let Some(leader_state) = &mut self.leader_state else { return };
         self.connections.report(node, heartbeat.report);
         let commands = leader_state.sessions.heartbeat(step.now, heartbeat.beat);
-        self.obey(step, group, commands);
+        self.execute(step, group, commands);
     }
 
     pub(crate) fn up(&mut self, step: &mut Step<'_>, group: &mut GroupPart, message: WorkReport) {
@@ -247,6 +247,11 @@ impl Scheduler {
     }
 
     fn obey(&mut self, step: &mut Step<'_>, group: &mut GroupPart, commands: Vec<LeaderCommand>) {
+        self.execute(step, group, commands);
+        self.place(step, group);
+    }
+
+    fn execute(&mut self, step: &mut Step<'_>, group: &mut GroupPart, commands: Vec<LeaderCommand>) {
         for command in commands {
             let Some(leader_state) = &self.leader_state else { return };
             let term = leader_state.sessions.term();
@@ -285,7 +290,6 @@ impl Scheduler {
             }
         }
         self.send_down(step, group);
-        self.place(step, group);
     }
 
     /// Sends the messages for the robots' streams.

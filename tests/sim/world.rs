@@ -5,11 +5,12 @@ mod belonging;
 mod blinks;
 mod founding;
 mod judging;
+mod large_site;
 mod long_cut;
 mod running;
 mod telling;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use fleet_core::timing::Timing;
@@ -28,6 +29,7 @@ use crate::node::Process;
 use crate::schedules;
 use crate::workflows::Interpreter;
 
+pub(crate) use large_site::Trouble;
 pub(crate) use long_cut::LongCut;
 
 /// Most jobs of one simulation.
@@ -107,6 +109,8 @@ pub(crate) struct Machine {
     replaces: Option<NodeId>,
     /// The last applied entry before its process ended.
     reached: u64,
+    /// The number of its messages to other nodes of its site.
+    pub(crate) sent: u64,
 }
 
 /// The world.
@@ -139,6 +143,9 @@ pub(crate) struct World {
     ended_at_us: BTreeMap<NodeId, u64>,
     /// The result of a long cut, if the simulation has one.
     pub(crate) long_cut: Option<LongCut>,
+    pub(crate) audience: large_site::Audience,
+    /// The machines whose robots had the right to a job after their last step. Time alone gives no right.
+    entitled: BTreeSet<usize>,
 }
 
 fn fair_weather() -> NetworkConditions {
@@ -195,6 +202,8 @@ impl World {
             checks_blinks: false,
             ended_at_us: BTreeMap::new(),
             long_cut: None,
+            audience: large_site::Audience::default(),
+            entitled: BTreeSet::new(),
         }
     }
 
@@ -299,7 +308,9 @@ impl World {
 
     /// Resumes everything that clients stopped.
     fn undo_wishes(&mut self) {
-        let nodes = self.machines.iter().map(|machine| (machine.site, Action::UndrainNode { node: machine.node }));
+        let nodes = self.machines[self.audience.count..]
+            .iter()
+            .map(|machine| (machine.site, Action::UndrainNode { node: machine.node }));
         let mut changes: Vec<(usize, Action)> = nodes.collect();
         changes.extend((0..self.sites.len()).map(|site| (site, schedules::delete())));
         changes.extend(self.clients.resumes());

@@ -1,6 +1,7 @@
 //! The initial state of the machines: a founded site with its first entries on their disks.
 
 use fleet_core::{FleetId, GroupId, NodeId, SiteName};
+use fleet_replication::autopilot::VOTERS_MAX;
 use fleet_replication::command::{Action, COMMAND_VERSION, Command};
 use fleet_sim::{Clocks, Disk};
 use fleet_store::record::{CommandId, Founding, PeerSite};
@@ -13,15 +14,20 @@ use crate::retries;
 
 pub(super) fn node_id(machine: usize, generation: u64) -> NodeId {
     let mut bytes = [0; 16];
-    bytes[7] = u8::try_from(machine + 1).unwrap_or(u8::MAX);
+    bytes[..8].copy_from_slice(&(machine as u64 + 1).to_be_bytes());
     bytes[8..].copy_from_slice(&generation.to_be_bytes());
     NodeId::from_bytes(bytes)
+}
+
+/// The machine on which `node` runs, or once ran.
+pub(super) fn machine_of(node: NodeId) -> Option<usize> {
+    usize::try_from(u64::from_be_bytes(*node.as_bytes().first_chunk()?)).ok()?.checked_sub(1)
 }
 
 impl World {
     /// Adds machines whose disks have the initial log of a site with `count` nodes.
     pub(super) fn found(&mut self, count: usize) {
-        let voters = if count < 3 { 1 } else { count - usize::from(count.is_multiple_of(2)) };
+        let voters = if count < 3 { 1 } else { (count - usize::from(count.is_multiple_of(2))).min(VOTERS_MAX) };
         let (site, first) = (self.sites.len(), self.machines.len());
         let number = u8::try_from(site + 1).unwrap_or(u8::MAX);
         let name: SiteName = if site == 0 { SiteName::default() } else { "far".parse().expect("a name") };
@@ -39,11 +45,9 @@ impl World {
             dev: false,
         };
         let mut actions = vec![Action::Found(founding)];
-        actions.extend(
-            ids.iter().enumerate().map(|(machine, id)| {
-                Action::PutNode(Box::new(admission(*id, first + machine, peer.site.clone(), None)))
-            }),
-        );
+        for machine in (first..first + count).chain(0..self.audience.count) {
+            actions.push(Action::PutNode(Box::new(admission(node_id(machine, 0), machine, peer.site.clone(), None))));
+        }
         actions.push(Action::Gate { version: COMMAND_VERSION });
         actions.push(retries::create_queue());
         let at = Clocks::default().wall_now(0);
@@ -53,33 +57,40 @@ impl World {
             Entry { place: (0, 2), payload: Payload::Commands(commands.collect::<Vec<_>>().into()) },
         ];
         self.sites.push(Site { peer, machines: first..first + count, judge: Judge::default() });
-        for (machine, id) in (first..).zip(ids) {
+        for _ in 0..count {
             let mut disk = Disk::default();
             disk.write(DiskRecord::Entries(entries.clone())).expect("an empty disk has room");
             disk.sync();
-            let clocks = Clocks {
-                drift_ppm: self.random.below(7_000) as i64 - 3_500,
-                wall_ahead_ms: self.random.below(200) as i64 - 100,
-                running_since_us: 10_000_000 + self.random.below(1_000_000_000) as u64,
-            };
-            self.machines.push(Machine {
-                site,
-                node: id,
-                generation: 0,
-                clocks,
-                disk,
-                process: None,
-                run: 0,
-                boot: 0,
-                is_paused: false,
-                backlog: Vec::new(),
-                disk_stall_us: 0,
-                reports_late_until_us: 0,
-                replaces: None,
-                reached: 0,
-            });
-            self.event_queue.schedule(self.random.below(500_000) as u64, Event::Start { machine });
-            self.event_queue.schedule(self.random.below(500_000) as u64, Event::Gossip { machine });
+            self.add_machine(site, disk);
         }
+    }
+
+    /// Adds a machine that starts soon.
+    pub(super) fn add_machine(&mut self, site: usize, disk: Disk<DiskRecord>) {
+        let machine = self.machines.len();
+        let clocks = Clocks {
+            drift_ppm: self.random.below(7_000) as i64 - 3_500,
+            wall_ahead_ms: self.random.below(200) as i64 - 100,
+            running_since_us: 10_000_000 + self.random.below(1_000_000_000) as u64,
+        };
+        self.machines.push(Machine {
+            site,
+            node: node_id(machine, 0),
+            generation: 0,
+            clocks,
+            disk,
+            process: None,
+            run: 0,
+            boot: 0,
+            is_paused: false,
+            backlog: Vec::new(),
+            disk_stall_us: 0,
+            reports_late_until_us: 0,
+            replaces: None,
+            reached: 0,
+            sent: 0,
+        });
+        self.event_queue.schedule(self.random.below(500_000) as u64, Event::Start { machine });
+        self.event_queue.schedule(self.random.below(500_000) as u64, Event::Gossip { machine });
     }
 }

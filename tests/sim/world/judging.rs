@@ -21,7 +21,7 @@ impl World {
         }
         let now_us = self.event_queue.now_us();
         let mut rights = Vec::new();
-        for machine in &self.machines {
+        for machine in self.entitled.iter().map(|machine| &self.machines[*machine]) {
             if let Some(process) = &machine.process {
                 let held_jobs = process.robot.rights(machine.clocks.boot_now(now_us));
                 rights.extend(held_jobs.into_iter().map(|held_job| (machine.site, machine.node, held_job)));

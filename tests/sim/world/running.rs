@@ -4,6 +4,7 @@ use fleet_core::NodeId;
 use fleet_node::ports::RobotOffer;
 use fleet_node::robot_stream::WorkReport;
 
+use super::founding::machine_of;
 use super::{Event, Site, World};
 use crate::consensus::{DiskRecord, Remains};
 use crate::courier::Courier;
@@ -36,6 +37,7 @@ impl World {
         }
         if matches!(alarm, Alarm::Tick) {
             self.ask_to_join(machine);
+            self.brief_if_due(machine);
         }
         self.with(machine, |process, step| process.woken(step, alarm));
     }
@@ -45,6 +47,11 @@ impl World {
         let mut out = std::mem::take(&mut self.out);
         let mut step = self.step(machine, &mut out);
         work(&mut process, &mut step);
+        if process.robot.rights(step.now).is_empty() {
+            self.entitled.remove(&machine);
+        } else {
+            self.entitled.insert(machine);
+        }
         self.machines[machine].process = Some(process);
         self.carry_out(machine, out);
     }
@@ -91,8 +98,9 @@ impl World {
         self.out = out;
     }
 
-    fn send(&mut self, from: usize, to: NodeId, message: Message) {
-        let Some(machine) = self.machines.iter().position(|machine| machine.node == to) else { return };
+    pub(super) fn send(&mut self, from: usize, to: NodeId, message: Message) {
+        let Some(machine) = machine_of(to).filter(|machine| self.machines[*machine].node == to) else { return };
+        self.machines[from].sent += u64::from(from != machine);
         let is_report = from != machine && matches!(message, Message::Up(WorkReport::Records { .. }));
         let late_us = if is_report { self.reports_late_us(from) } else { 0 };
         for delay_us in self.network.delays_us(&mut self.random, from, machine) {

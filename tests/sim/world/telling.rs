@@ -74,6 +74,7 @@ fn brief(message: &Message) -> String {
             }
             other => format!("{other:?} of {from}"),
         },
+        Message::Briefing { leader, term, .. } => format!("briefing from {leader} in {term}"),
         Message::Heartbeat(heartbeat) => format!("{:?}", heartbeat.beat),
         Message::Wish { number, .. } => format!("wish {number}"),
         other => format!("{other:?}"),

@@ -22,7 +22,7 @@ pub const DEAD_VOTER_AFTER: Duration = Duration::from_secs(600);
 /// newly admitted node.
 pub(crate) const PROSPECT_SILENT_MAX: Duration = Duration::from_secs(30);
 /// Most voters of a group.
-pub(crate) const VOTERS_MAX: usize = 5;
+pub const VOTERS_MAX: usize = 5;
 /// The copies of the log that a large site keeps.
 pub const COPIES: usize = 7;
 
