@@ -58,6 +58,17 @@ impl Site {
         }
     }
 
+    /// Adds a node without a copy of the log, with the tag `desk`, and returns its index.
+    async fn add_desk(&mut self) -> usize {
+        let address = Ipv4Addr::new(127, 0, 0, self.cluster.nodes.len() as u8 + 1).into();
+        let machine = Machine { launcher: Vec::new(), fleet_address: address, client_address: address };
+        let token = self.cluster.token(1).await;
+        let config = self.cluster.write_config("robot: {allow: {shell: true}}");
+        self.cluster
+            .add_node_at(machine, Some(token), &["--config", &config, "--tag", "no-vote", "--tag", "desk"])
+            .await
+    }
+
     /// The published port at `node`.
     fn at(&self, node: usize) -> SocketAddr {
         SocketAddr::new(self.cluster.nodes[node].machine.client_address, self.port)

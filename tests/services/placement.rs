@@ -52,6 +52,26 @@ async fn drain_moves_what_can_move() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_without_a_copy_deploys_runs_and_balances_replicas() {
+    let mut site = Site::start("no-copy", 1).await;
+    let desk = site.add_desk().await;
+    let operator = super::admin(&site.cluster, desk);
+    operator.until_services().await;
+
+    for answer in ["one", "two"] {
+        operator.deploy("web", &web(answer, site.port, 2, &json!({ "x-fleet": { "tags": ["desk"] } }))).await;
+        assert_eq!(of_replicas(&operator.json(&words("service get web")).await, "node"), ["node-2", "node-2"]);
+        for address in site.addresses() {
+            let reply = fetch(address, "/").await.unwrap();
+            assert!(reply.starts_with(answer), "{reply}");
+        }
+    }
+
+    operator.must(&words("service remove web")).await;
+    assert_eq!(operator.json(&words("service list")).await["services"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn output_of_all_nodes_is_merged_whole() {
     let mut site = Site::start("output", 3).await;
     // More than one read of a node returns.
