@@ -10,7 +10,7 @@ use fleet_protocol::roles::Rights;
 use fleet_protocol::scope::Scope;
 use fleet_replication::command::{AccessCommand, Action, TrustEntry};
 use fleet_site_access::keeper::{TrustKeeper, rows_of};
-use fleet_site_access::{Site, not_found, read_failed};
+use fleet_site_access::{Site, next_beat, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{AccessKind, AccessRow, Payload, TrustKind};
 use fleet_store::state::access;
@@ -278,7 +278,7 @@ pub async fn note_certificate(site: &Site, serial: &str, name: &str, not_after: 
 /// As leader, revokes rotated keys when their time is over. Runs as long as the node.
 pub async fn end_rotated(site: Site) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         if site.group().serving_term().is_none() {
             continue;
         }

@@ -6,7 +6,7 @@ use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::Remembered;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
-use fleet_site_access::{Site, read_failed};
+use fleet_site_access::{Site, next_beat, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::Pause;
 use fleet_store::record::pause::PAUSE_KEY;
@@ -110,6 +110,6 @@ pub async fn watch_pause(site: Site) {
                 tracing::debug!(%error, "the expired pause was not deleted");
             }
         }
-        tokio::time::sleep(WATCH_EVERY).await;
+        next_beat(WATCH_EVERY).await;
     }
 }

@@ -18,7 +18,7 @@ use fleet_effects::ReservedFolders;
 use fleet_membership::Membership;
 use fleet_protocol::pb::v1;
 use fleet_replication::Remembered;
-use fleet_site_access::{Site, read_failed};
+use fleet_site_access::{Site, next_beat, read_failed};
 use fleet_store::record::{FileWatch, SeenFile, Trigger, TriggerSource};
 use fleet_store::state::triggers;
 use fleet_triggers::{Hooks, report_about};
@@ -54,7 +54,9 @@ pub async fn run(node: WatchingNode, tags: Vec<String>, reserved: ReservedFolder
         directories: BTreeMap::new(),
     };
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        // A slow listing must not shorten the pause after it.
+        let pause = if watcher.directories.is_empty() { next_beat(LOOK_EVERY) } else { tokio::time::sleep(LOOK_EVERY) };
+        pause.await;
         if let Err(error) = watcher.look().await {
             tracing::warn!(error = %chain(&error), "cannot read the file triggers");
         }

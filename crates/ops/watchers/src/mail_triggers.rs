@@ -14,7 +14,7 @@ use fleet_core::error::chain;
 use fleet_core::{Clock, Error, JobId, Timestamp, site_clock};
 use fleet_effects::Effects;
 use fleet_replication::Remembered;
-use fleet_site_access::read_failed;
+use fleet_site_access::{next_beat, read_failed};
 use fleet_store::record::Trigger;
 use fleet_store::state::triggers;
 use tokio::task::JoinSet;
@@ -30,7 +30,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 pub async fn run(node: WatchingNode, effects: Effects) {
     let mut watcher = Watcher { node, effects, triggers: Remembered::default(), mailboxes: BTreeMap::new() };
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         if let Err(error) = watcher.look().await {
             tracing::warn!(error = %chain(&error), "cannot read the mail triggers");
         }

@@ -14,7 +14,7 @@ use fleet_store::state::members;
 use fleet_trust::custody::{Custody, decide};
 
 use crate::keeper::{TrustKeeper, dropped_row, sealed_for, sealed_row, sealing_key_row, sealing_keys};
-use crate::{Site, read_failed};
+use crate::{Site, next_beat, read_failed};
 
 /// Time between two checks while the voters stay the same.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ pub async fn run(site: Site, trust: TrustKeeper) {
     loop {
         // New voters get the key at once: if the leader were lost before, the next one could not open it.
         tokio::select! {
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = next_beat(LOOK_EVERY) => {}
             Ok(changed) = status.wait_for(|status| status.voter_sets != voter_sets) => drop(changed),
         }
         voter_sets = status.borrow().voter_sets.clone();

@@ -4,6 +4,7 @@
 //! This crate implements the ports of `fleet-replication`, `fleet-node` and `fleet-membership` over gRPC.
 
 mod actors;
+mod beat;
 mod catalog;
 pub mod cipher;
 pub mod custody;
@@ -22,6 +23,7 @@ mod site;
 pub mod site_time;
 
 pub use actors::{ActorDialer, NodeAnswerer, ServiceAnswerer, cookie};
+pub use beat::next_beat;
 pub use catalog::CatalogPort;
 pub use fleet_replication::BRIEFED_EVERY;
 pub use fleet_replication::command::TIME_VERSION;

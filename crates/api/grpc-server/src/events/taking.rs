@@ -14,7 +14,7 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_replication::command::Action;
 use fleet_site_access::forward::answer;
-use fleet_site_access::read_failed;
+use fleet_site_access::{next_beat, read_failed};
 use fleet_store::record::{EventOrigin, EventPlace, OriginKind, Progress, Subscription};
 use fleet_store::state::events;
 use fleet_workflow::cloud_event::{CloudEvent, EVENT_TYPE_BYTES_MAX};
@@ -79,7 +79,7 @@ impl Events {
     pub async fn take_over(self, sites: Arc<dyn Sites>) {
         let others = OtherSites::new(sites);
         loop {
-            tokio::time::sleep(ASK_EVERY).await;
+            next_beat(ASK_EVERY).await;
             if self.site.group().serving_term().is_none() {
                 continue;
             }

@@ -9,7 +9,7 @@ use fleet_job_runtime::JobLogs;
 use fleet_job_runtime::job_logs::{ToCopy, encode};
 use fleet_protocol::pb::peer;
 use fleet_protocol::status::error_of;
-use fleet_site_access::{Purpose, Site};
+use fleet_site_access::{Purpose, Site, next_beat};
 use tonic::Request;
 
 use super::keepers;
@@ -33,7 +33,7 @@ struct Copies {
 pub async fn copy_output(site: Site, logs: JobLogs) {
     let mut copies = Copies::default();
     loop {
-        tokio::time::sleep(PERIOD).await;
+        next_beat(PERIOD).await;
         if let Err(error) = copies.update(&site, &logs).await {
             copies.failures += 1;
             tracing::debug!(%error, "live output was not copied; the next attempt uses another node");

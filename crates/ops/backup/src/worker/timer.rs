@@ -8,6 +8,7 @@ use fleet_core::error::chain;
 use fleet_core::{Clock, Error, Timestamp, site_clock};
 use fleet_replication::Remembered;
 use fleet_site_access::documents::Stored;
+use fleet_site_access::next_beat;
 use metrics::gauge;
 use uuid::Uuid;
 
@@ -25,7 +26,7 @@ impl Worker {
     pub(super) async fn keep_time(&self) {
         let (mut has_gauges, mut known, mut plan) = (false, Remembered::default(), Remembered::default());
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            next_beat(LOOK_EVERY).await;
             self.tasks.expire().await;
             let health = self.look(&mut known, &mut plan).unwrap_or_else(|error| {
                 tracing::debug!(error = chain(&error), "the schedule of backups was not checked");

@@ -14,7 +14,7 @@ use fleet_node::JobRequest;
 use fleet_node::catalog::{WorkflowRow, latest, order};
 use fleet_node::decisions::routing::fit_to_site;
 use fleet_replication::command::{Action, ScheduleCommand, TEAMS_VERSION, TIME_VERSION};
-use fleet_site_access::{check_gate, gate, read_failed};
+use fleet_site_access::{check_gate, gate, next_beat, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, JobPrincipal, Schedule, SchedulePlan, WorkflowName};
 use fleet_store::state::schedules;
@@ -63,7 +63,7 @@ async fn run(shared: Weak<Shared>) {
                 Ok(()) => compared = None,
                 Err(_) => return,
             },
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = next_beat(LOOK_EVERY) => {}
         }
         let Some(service) = shared.upgrade().map(FleetService::without_sender) else { return };
         let Some(term) = service.site.group().serving_term() else { continue };

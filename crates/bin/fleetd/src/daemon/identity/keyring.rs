@@ -16,7 +16,7 @@ use fleet_protocol::pb::peer::{GetKeyringRequest, GetKeyringResponse};
 use fleet_protocol::status::error_of;
 use fleet_replication::Status;
 use fleet_replication::command::{Action, TrustEntry};
-use fleet_site_access::{Purpose, Site, read_failed};
+use fleet_site_access::{Purpose, Site, next_beat, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Keyring, NodeStanding, Payload, TrustKind};
 use fleet_store::state::members;
@@ -50,7 +50,7 @@ pub(crate) async fn run(parts: Parts, data_dir: PathBuf) {
     let mut rotator = Rotator::default();
     let mut hearing = Hearing::default();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         let followed = follow(&parts, &mut follower, &mut hearing).await;
         let rotated = if parts.site.group().serving_term().is_some() {
             rotator.look(&parts.site, SystemClock.boot_now()).await

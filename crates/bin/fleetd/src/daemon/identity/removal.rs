@@ -10,7 +10,7 @@ use fleet_core::{BootInstant, Clock, Error, ErrorKind, NodeId, SystemClock};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::tls::is_revoked_here;
-use fleet_site_access::{Purpose, Site};
+use fleet_site_access::{Purpose, Site, next_beat};
 use fleet_store::record::{NodeRecord, NodeStanding};
 
 use super::peer_calls::ANSWER_TIMEOUT;
@@ -34,7 +34,7 @@ pub(crate) async fn noticed(parts: &Parts) {
     let mut doubt = Doubt::new(SystemClock.boot_now());
     let is_led_now = || has_leader(&parts.site.group().status().borrow());
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         let is_site_removed = is_own_removed(parts).unwrap_or(false);
         let mut is_over = is_site_removed || is_removed(&parts.site).unwrap_or(false);
         let sees_others = parts.membership.current_view().active_peers().next().is_some();

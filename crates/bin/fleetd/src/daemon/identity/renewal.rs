@@ -14,7 +14,7 @@ use fleet_protocol::pb::peer::RenewCertificateRequest;
 use fleet_protocol::status::error_of;
 use fleet_replication::command::Action;
 use fleet_site_access::keeper::{TrustKeeper, site_certificate};
-use fleet_site_access::{Purpose, Site, put_to_use};
+use fleet_site_access::{Purpose, Site, next_beat, put_to_use};
 use fleet_store::record::Payload;
 use fleet_trust::node_key::NodeKey;
 use fleet_trust::renewal::{Attempts, CertificateUse, RETRY_MIN, REVIVAL_ADVICE, permitted_use};
@@ -39,7 +39,7 @@ pub(crate) async fn run(parts: Parts, data_dir: PathBuf) {
             tracing::warn!(error = fleet_core::error::chain(&error), "the authority's new certificate was not stored");
             tokio::time::sleep(RETRY_MIN).await;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
     }
 }
 

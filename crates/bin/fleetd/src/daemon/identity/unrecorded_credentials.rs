@@ -12,7 +12,7 @@ use fleet_os::private;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::{ClientOptions, Credential, FleetConnection};
-use fleet_site_access::{Site, has_principals};
+use fleet_site_access::{Site, has_principals, next_beat};
 use fleet_trust::authority::validity_in_pem;
 
 use super::owner::{failed, files_in};
@@ -38,7 +38,7 @@ pub(crate) fn keep(data_dir: &Path, serial: &str, credential: &Credential) -> Re
 pub(crate) async fn run(parts: Parts, data_dir: PathBuf) {
     let mut has_seen_admin_file = false;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         // Until then, a node of the first release may lead, which has no list of keys.
         if !has_seen_admin_file && parts.site.reader().and_then(|state| has_principals(&state)).unwrap_or(false) {
             has_seen_admin_file = true;

@@ -11,6 +11,7 @@ use fleet_protocol::SiteFacts;
 use fleet_protocol::check::Check;
 use fleet_protocol::identity::RootFacts;
 use fleet_site_access::keeper::site_certificate;
+use fleet_site_access::next_beat;
 use fleet_trust::authority::validity_in_pem;
 use metrics::gauge;
 
@@ -30,7 +31,7 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
     let (parts, process) = (parts.clone(), around.process.clone());
     operations.tasks.spawn(async move {
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            next_beat(LOOK_EVERY).await;
             publish(&parts, &process);
         }
     });

@@ -11,7 +11,7 @@ use fleet_core::{Error, SiteName};
 use fleet_protocol::SiteFacts;
 use fleet_replication::command::{Action, Outcome};
 use fleet_site_access::keeper::site_certificate;
-use fleet_site_access::{Roster, Site, read_failed};
+use fleet_site_access::{Roster, Site, next_beat, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{CatalogKey, Payload, PeerSite, Sweep};
 use fleet_store::state::sites;
@@ -31,7 +31,7 @@ type Looked = (Arc<Roster>, BTreeSet<String>);
 pub(crate) async fn run(parts: Parts) {
     let mut looked = None;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         if parts.site.group().serving_term().is_none() {
             looked = None;
             continue;

@@ -12,6 +12,7 @@ use std::time::Duration;
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 use fleet_http_server::{Bounds, EventDoor, Security, Server, ServerFiles, ServerParts, events, hooks};
+use fleet_site_access::next_beat;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -64,7 +65,7 @@ pub async fn keep(
         Server::start(ServerParts { listener, facts, metrics: metrics_handle, routes, bounds, security, secure });
     let upkeep = tokio::spawn(async move {
         loop {
-            tokio::time::sleep(METRICS_UPKEEP_EVERY).await;
+            next_beat(METRICS_UPKEEP_EVERY).await;
             metrics.run_upkeep();
         }
     });

@@ -12,7 +12,7 @@ use fleet_membership::Membership;
 use fleet_node::catalog::{self, Catalog, CatalogTrust, Freshness, SyncPolicy};
 use fleet_node::decisions::site_rules::SiteRules;
 use fleet_protocol::Revocation;
-use fleet_site_access::{CatalogPort, Roster, Site, gate};
+use fleet_site_access::{CatalogPort, Roster, Site, gate, next_beat};
 use fleet_sites::deployments::NodeSignatures;
 use fleet_sites::vouching::{AuthoritySignatures, key_of, revocation_of, vouch};
 use fleet_store::Store;
@@ -101,7 +101,7 @@ fn make_void(parts: &Parts, revoked: &[CatalogKey]) -> Result<(), Error> {
 pub(crate) async fn revoke(parts: Parts) {
     let mut looked = None;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        next_beat(LOOK_EVERY).await;
         if parts.site.group().serving_term().is_none() {
             continue;
         }

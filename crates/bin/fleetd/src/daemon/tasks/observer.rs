@@ -14,7 +14,7 @@ use fleet_protocol::Revocations;
 use fleet_replication::command::{Action, COMMAND_VERSION, NodeAdmission};
 use fleet_replication::{Role, SiteNode, SiteView};
 use fleet_site_access::NO_VOTE_TAG;
-use fleet_site_access::{Roster, Site};
+use fleet_site_access::{Roster, Site, next_beat};
 use fleet_sites::SiteLinks;
 use fleet_store::record::{NodeProfile, NodeRecord, NodeStanding};
 use fleet_trust::identity::Identity;
@@ -25,7 +25,7 @@ use crate::config::Settings;
 
 /// Interval of a full check, whether or not a change was announced.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// The same on a node without a copy. A site may have hundreds, and each change of their load travels to all by gossip.
+/// The same on a node without a copy.
 const LOOK_WITHOUT_COPY_EVERY: Duration = Duration::from_secs(2);
 /// Version of the gRPC protocol between nodes.
 const PEER_PROTOCOL: u16 = 1;
@@ -102,7 +102,7 @@ impl Observer {
                 Ok(()) = status.changed(), if !has_copy => {}
                 changed = view.changed() => if changed.is_err() { return },
                 changed = self.state.changed() => if changed.is_err() { return },
-                () = tokio::time::sleep(pause) => {}
+                () = next_beat(pause) => {}
             }
         }
     }
@@ -133,7 +133,9 @@ impl Observer {
         if self.site.group().serving_term().is_none() {
             return;
         }
-        let Some(admission) = nodes.iter().find_map(|node| self.changed(node, view, robots)) else { return };
+        let robots: BTreeMap<NodeId, &RobotView> = robots.iter().map(|robot| (robot.session.node, robot)).collect();
+        let changed = |node: &NodeRecord| self.changed(node, view, robots.get(&node.id).copied());
+        let Some(admission) = nodes.iter().find_map(changed) else { return };
         let node = admission.node;
         let noting = self.site.propose(Action::PutNode(Box::new(admission)));
         match tokio::time::timeout(LOOK_EVERY, noting).await {
@@ -143,7 +145,7 @@ impl Observer {
         }
     }
 
-    fn changed(&self, node: &NodeRecord, view: &View, robots: &[RobotView]) -> Option<NodeAdmission> {
+    fn changed(&self, node: &NodeRecord, view: &View, robot: Option<&RobotView>) -> Option<NodeAdmission> {
         if node.standing == NodeStanding::Removed || !view.is_active(node.id) {
             return None;
         }
@@ -153,7 +155,6 @@ impl Observer {
         } else {
             current_profile(&node.profile, view.get(node.id)?.metadata.as_deref())
         };
-        let robot = robots.iter().find(|robot| robot.session.node == node.id);
         let now = with_capabilities(profile, robot);
 
         let admission = NodeAdmission { node: node.id, profile: now, certificate: None, replaces: None };
@@ -163,6 +164,8 @@ impl Observer {
     fn metadata(&self, load: Load) -> Metadata {
         let group = self.site.group();
         let status = group.status().borrow().clone();
+        // Otherwise each election would make hundreds of nodes publish a new version.
+        let own_copy = group.has_copy().then_some(&status);
         Metadata {
             name: self.profile.name.clone(),
             site: self.profile.site.clone(),
@@ -181,9 +184,9 @@ impl Observer {
             group: Some(GroupStatus {
                 group: group.id(),
                 epoch: status.epoch,
-                term: status.term,
-                leader: status.leader,
-                last_log_index: status.last_applied.filter(|_| group.has_copy()).unwrap_or(0),
+                term: own_copy.map_or(0, |copy| copy.term),
+                leader: own_copy.and_then(|copy| copy.leader),
+                last_log_index: own_copy.and_then(|copy| copy.last_applied).unwrap_or(0),
                 is_voter: matches!(status.role, Role::Follower | Role::Candidate | Role::Leader),
             }),
             is_draining: load.is_draining,

@@ -9,6 +9,7 @@ mod interfaces;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
+use fleet_site_access::next_beat;
 use fleet_trust::identity::Identity;
 use tokio::sync::watch;
 
@@ -153,7 +154,7 @@ pub(crate) async fn watch(settings: Settings, identity: Identity, places: Vec<St
     let (mut seen, mut checks) = (identity.advertise.clone(), 0);
     let checks_min = if ip_of(&identity.advertise).is_some_and(|ip| ip.is_loopback()) { 1 } else { CHECKS_MIN };
     while !is_configured(&settings) {
-        tokio::time::sleep(CHECK_EVERY).await;
+        next_beat(CHECK_EVERY).await;
         let now = current(&settings, &identity, &places).await;
         checks = if now == seen { checks + 1 } else { 1 };
         if now != identity.advertise && checks >= checks_min {

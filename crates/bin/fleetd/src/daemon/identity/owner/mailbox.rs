@@ -14,7 +14,7 @@ use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_os::private;
 use fleet_protocol::SiteFacts;
 use fleet_protocol::credential::write_private;
-use fleet_site_access::put_to_use;
+use fleet_site_access::{next_beat, put_to_use};
 use fleet_sites::authorities::Authorities;
 use fleet_trust::authority::to_pem;
 use fleet_trust::node_key::NodeKey;
@@ -87,7 +87,7 @@ pub(crate) async fn serve(parts: Parts, data_dir: PathBuf) {
             tracing::warn!(error = chain(&error), "a command of the data directory's owner got no response");
             tokio::time::sleep(RESPONSE_TIMEOUT).await;
         }
-        tokio::time::sleep(SERVE_EVERY).await;
+        next_beat(SERVE_EVERY).await;
     }
 }
 
