@@ -96,7 +96,7 @@ async fn large_fleet_dials_an_ordinary_site_only_for_work() {
     let [north, east, south, one, two, three] = sites(["north", "east", "south", "thin-1", "thin-2", "thin-3"]);
     one.until_known("all sites", |known| known.len() == 5 && known.values().all(|site| site.is_linked)).await;
     let hubs = ["east", "north", "south"].map(name);
-    // After a slow start, the site has explored another one, and keeps that link for 20 s.
+    // A link from the start, when the site did not know all hubs yet, stays for 20 s.
     let settled = one.links.until(|| one.links.linked() == hubs);
     tokio::time::timeout(PATIENCE * 4, settled).await.expect("only the links to the hubs stay");
     assert!(one.ask("thin-2", SiteTopic::Courier, "x").await.is_ok());
