@@ -83,11 +83,17 @@ pub struct FailedDial {
     pub address: String,
     /// The error with its causes.
     pub problem: String,
+    /// Whether the other end has refused this node's certificate as revoked.
+    pub is_revoked: bool,
 }
 
 impl FailedDial {
     fn new(address: String, error: &Error) -> Self {
-        Self { address, problem: fleet_core::error::chain(error) }
+        Self {
+            address,
+            problem: fleet_core::error::chain(error),
+            is_revoked: fleet_protocol::tls::is_revoked_here(error),
+        }
     }
 }
 

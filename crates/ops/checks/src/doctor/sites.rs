@@ -143,6 +143,10 @@ fn not_linked(standing: &SiteStanding, now: Timestamp) -> String {
 }
 
 fn how_to_open(standing: &SiteStanding, own_address: &str) -> String {
+    if standing.dials.failed.as_ref().is_some_and(|dial| dial.is_revoked) {
+        return "This node or its site seems to be removed. Run `fleetctl site list` at the first site.".to_owned();
+    }
+
     let from_there = format!("from a node there to {own_address}");
     let address = standing.dials.failed.as_ref().map(|dial| &dial.address).or(standing.addresses.first());
     match address {
@@ -210,10 +214,19 @@ mod tests {
     }
 
     #[test]
+    fn removed_site_is_not_told_to_open_a_port() {
+        let mut found = unlinked();
+        found.standing.dials.failed =
+            Some(FailedDial { address: String::new(), problem: String::new(), is_revoked: true });
+        assert!(said(&found).2.starts_with("This node or its site seems to be removed"));
+    }
+
+    #[test]
     fn unreached_site_warns_with_the_port_to_open() {
         let mut found = unlinked();
         let problem = "connection refused".to_owned();
-        found.standing.dials.failed = Some(FailedDial { address: "10.7.0.12:7000".to_owned(), problem });
+        found.standing.dials.failed =
+            Some(FailedDial { address: "10.7.0.12:7000".to_owned(), problem, is_revoked: false });
         let (result, detail, next_step) = said(&found);
         assert_eq!(result, "warn");
         assert_eq!(detail, "no link, never contacted; 10.7.0.12:7000 was dialled: connection refused");
