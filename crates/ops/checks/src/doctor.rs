@@ -1,6 +1,7 @@
 //! `doctor`: each node checks itself, its connections to every other node, and its links to other sites. The called node
 //! collects the results over gRPC. Each result is ok, warn or fail, with the next step.
 
+mod calling;
 pub mod operations;
 mod own;
 mod pairs;
@@ -14,20 +15,17 @@ use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
 use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
 use fleet_protocol::tls::CertificateCell;
 use fleet_site_access::Site;
-use fleet_site_access::forward::client_of;
 use fleet_sites::SiteLinks;
 use fleet_store::record::NodeRecord;
 use fleet_trust::identity::Identity;
-use futures_util::{StreamExt, stream};
 
 /// The deadline for another node's checks.
 const OTHER_PATIENCE: Duration = Duration::from_secs(4);
-/// Nodes that are called concurrently.
-const ASKED_AT_ONCE_MAX: usize = 64;
+/// The time within which all nodes are called.
+const ASKED_WITHIN: Duration = Duration::from_secs(4);
 /// The programs that jobs may need, with the capability that allows a robot to run them. One program of each row is enough.
 const INTERPRETERS: [(&[&str], &str); 4] = [
     if cfg!(windows) { (&["powershell"], "shell:windows") } else { (&["sh"], "shell") },
@@ -106,7 +104,7 @@ async fn ask_others(site: &Site, view: &View) -> Vec<Check> {
     others.retain(|node| node.id != site.group().node());
     others.sort_by(|a, b| a.profile.name.cmp(&b.profile.name));
     let asked = others.into_iter().map(|node| ask(site, node, view));
-    stream::iter(asked).buffered(ASKED_AT_ONCE_MAX).collect::<Vec<_>>().await.concat()
+    calling::spread(asked.collect(), ASKED_WITHIN).await.concat()
 }
 
 async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<Check> {
@@ -132,7 +130,7 @@ async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<Check> {
 }
 
 async fn ask_active(site: &Site, node: NodeId) -> Result<Vec<Check>, Error> {
-    let mut client: FleetClient = client_of(site, node)?;
+    let mut client = calling::client(site, node)?;
     let mut request = tonic::Request::new(v1::RunDoctorRequest { local_only: true });
     request.set_timeout(OTHER_PATIENCE);
     let answer = client.run_doctor(request).await.map_err(|status| error_of(&status))?;

@@ -11,14 +11,16 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
 use fleet_site_access::Site;
-use fleet_site_access::forward::client_of;
-use futures_util::{StreamExt, stream};
 
-use super::ASKED_AT_ONCE_MAX;
+use super::calling;
 use crate::listed;
 
 /// The deadline for another node's response over TCP or UDP.
 const PATIENCE: Duration = Duration::from_millis(1_500);
+/// The time within which all nodes are called. With the deadline of the last one, it is shorter than that of this node.
+const ASKED_WITHIN: Duration = Duration::from_secs(2);
+/// A comparison of the clocks with a larger doubt is repeated, milliseconds.
+const DOUBT_MS_MAX: u64 = 50;
 /// A larger difference of the clocks is confusing in times from two nodes.
 const OFFSET_WARN: Duration = Duration::from_millis(500);
 /// A larger difference causes errors: certificates seem not yet valid, and writes to the catalog are refused.
@@ -71,7 +73,7 @@ pub(super) async fn run(site: &Site, membership: &Membership) -> Vec<Check> {
         let address = view.get(node.id).map(|member| member.address);
         look(site, membership, node.id, node.profile.name, address)
     });
-    let mut found: Vec<Found> = stream::iter(asked).buffer_unordered(ASKED_AT_ONCE_MAX).collect().await;
+    let mut found: Vec<Found> = calling::spread(asked.collect(), ASKED_WITHIN).await;
     found.sort_by(|a, b| a.name.cmp(&b.name));
 
     let mut checks = judge(&found);
@@ -102,9 +104,13 @@ pub(super) fn is_refusal(error: &Error) -> bool {
 }
 
 async fn ask(site: &Site, node: NodeId) -> Result<Answer, Error> {
-    let mut client: FleetClient = client_of(site, node)?;
-    // The first call may include the connection setup, so only the second one is measured.
-    client.get_status(v1::GetStatusRequest {}).await.map_err(|status| error_of(&status))?;
+    let mut client = calling::client(site, node)?;
+    // The first call may include the connection setup.
+    let first = measure(&mut client).await?;
+    if first.doubt_ms <= DOUBT_MS_MAX { Ok(first) } else { measure(&mut client).await }
+}
+
+async fn measure(client: &mut FleetClient) -> Result<Answer, Error> {
     let (sent_at, sent) = (SystemClock.now(), Instant::now());
     let status = client.get_status(v1::GetStatusRequest {}).await.map_err(|status| error_of(&status))?.into_inner();
     let half_ms = u64::try_from(sent.elapsed().as_millis() / 2).unwrap_or(u64::MAX);
