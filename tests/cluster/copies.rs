@@ -73,7 +73,7 @@ async fn site_survives_the_loss_of_all_its_first_copies() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: nine nodes"]
 async fn every_node_of_a_large_site_lists_the_current_load() {
-    let cluster = Cluster::start("copies-load", 9, 1).await;
+    let mut cluster = Cluster::start("copies-load", 9, 1).await;
     until_copies(&cluster, COPIES).await;
     let recorder = Recorder::start().await;
     let mut history = History::default();
@@ -85,6 +85,15 @@ async fn every_node_of_a_large_site_lists_the_current_load() {
         let listed = cluster.client_of(&[running - 1]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
         assert_eq!(listed.nodes.iter().filter(|node| node.slots_busy == 1).count(), running);
     }
+
+    cluster.nodes[7].kill();
+    cluster.nodes[8].kill();
+    until("two dead nodes without jobs", JOB_BOUND, || async {
+        let listed = cluster.client_of(&[6]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
+        let emptied = listed.nodes.iter().filter(|node| node.state == "down" && node.slots_busy == 0);
+        if emptied.count() == 2 { Ok(()) } else { Err(format!("{listed:?}")) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

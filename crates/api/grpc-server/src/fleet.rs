@@ -313,12 +313,14 @@ impl FleetService {
 
     /// The leader's count. It is empty in a small site, and without a response.
     async fn busy_in_large_site(&self, may_ask_leader: bool) -> Result<live::BusySlots, Error> {
-        if self.membership.current_view().active().count() <= SMALL_SITE_NODES_MAX {
+        // Nodes that are down count too, because gossip keeps their last figure.
+        let roster = self.site.roster()?;
+        if roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).count() <= SMALL_SITE_NODES_MAX {
             return Ok(live::BusySlots::new());
         }
         match self.site.other_leader().filter(|_| may_ask_leader) {
             Some(leader) => Ok(live::counted_by(&self.site, leader).await),
-            None => Ok(live::counted_here(&self.node, &self.site.roster()?.nodes).await),
+            None => Ok(live::counted_here(&self.node, &roster.nodes).await),
         }
     }
 
