@@ -1,6 +1,7 @@
 //! Turns the text of one file into a document.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use fleet_workflow::source::{self, Content, Node};
 use serde_json::Value;
@@ -36,7 +37,9 @@ impl Document {
 
     /// The defaults of all keys.
     pub(super) fn defaults() -> Self {
-        let mut defaults = Self::literal("", REFERENCE);
+        static PARSED: LazyLock<Document> = LazyLock::new(|| Document::literal("", REFERENCE));
+
+        let mut defaults = PARSED.clone();
         defaults.leaves.values_mut().for_each(|leaf| "default".clone_into(&mut leaf.origin));
         defaults
     }
