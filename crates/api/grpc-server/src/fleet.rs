@@ -28,7 +28,7 @@ use fleet_accounts::users::{self, LogIns};
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock, site_clock};
 use fleet_http_server::{Base, FactsSource, HealthStatus};
 use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs, Workflows};
-use fleet_membership::{Membership, SMALL_SITE_NODES_MAX};
+use fleet_membership::{Membership, is_small_site};
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
 use fleet_node::ports::Sites;
@@ -315,7 +315,7 @@ impl FleetService {
     async fn busy_in_large_site(&self, may_ask_leader: bool) -> Result<live::BusySlots, Error> {
         // Nodes that are down count too, because gossip keeps their last figure.
         let roster = self.site.roster()?;
-        if roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).count() <= SMALL_SITE_NODES_MAX {
+        if is_small_site(roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).count()) {
             return Ok(live::BusySlots::new());
         }
         match self.site.other_leader().filter(|_| may_ask_leader) {

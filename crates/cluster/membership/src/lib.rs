@@ -31,7 +31,7 @@ pub use health::LocalHealth;
 pub use keyring::{GossipKey, KEY_BYTES, KEYS_MAX, Keyring};
 pub use metadata::{
     GroupStatus, ITEM_BYTES_MAX, ItemProblem, Metadata, MetadataItem, MetadataVersion, NodeState, Protocols,
-    SITE_LINKS_MAX, SMALL_SITE_NODES_MAX, site_hash,
+    SITE_LINKS_MAX, is_small_site, site_hash,
 };
 pub use profile::Profile;
 pub use ring::{WAN_NODES_MAX, wan_nodes};

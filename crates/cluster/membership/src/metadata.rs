@@ -84,7 +84,7 @@ pub struct Metadata {
     pub tags_omitted: u16,
     /// Slots of its robot.
     pub slots: u32,
-    /// Busy slots. Beyond [`SMALL_SITE_NODES_MAX`], the figure lags by about a second for each node of the site.
+    /// Busy slots. Unless [`is_small_site`], the figure lags by about a second for each node of the site.
     pub slots_busy: u32,
     /// Address of its TLS listener (`host:port`), for gRPC and actor links.
     pub grpc_address: String,
@@ -114,8 +114,10 @@ pub fn site_hash(site: &SiteName) -> u32 {
     digest.first_chunk().map(|head| u32::from_be_bytes(*head)).unwrap_or_default()
 }
 
-/// The most nodes of a site in which gossip spreads every change of their load.
-pub const SMALL_SITE_NODES_MAX: usize = 7;
+/// Whether a site has so few `nodes` that each can link to all others, and tell them every change of its load.
+pub const fn is_small_site(nodes: usize) -> bool {
+    nodes <= 7
+}
 
 impl Metadata {
     /// Without the figures that change with every job.

@@ -20,7 +20,7 @@ const INDIRECT_PROBES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(2);
 /// Quality of the links between members. All members of a ring use the same profile.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Profile {
-    /// Round trips below 50 ms; datagrams of 1,400 bytes. All members detect a killed node within 2 s.
+    /// Round trips below 50 ms; datagrams of 1,400 bytes. Up to 50 members all detect a killed node within 2 s.
     #[default]
     Lan,
     /// Round trips below 300 ms; datagrams of 1,200 bytes, which fit every IPv6 path and most tunnels.

@@ -28,6 +28,7 @@ use crate::view::View;
 
 mod contact;
 mod own_metadata;
+mod pace;
 mod rest;
 mod suspicion;
 mod view_update;
@@ -129,6 +130,7 @@ pub struct Swim {
     runtime: AccumulatingRuntime<Identity>,
     timers: TimerQueue<SwimTimer>,
     rest: rest::Rest,
+    pace: pace::Pace,
     removals: BTreeMap<NodeId, TimerKey>,
     suspects_to_notify: BTreeSet<NodeId>,
     notify_suspects_at: Duration,
@@ -167,6 +169,7 @@ impl Swim {
             runtime: AccumulatingRuntime::new(),
             timers: TimerQueue::new(),
             rest: rest::Rest::default(),
+            pace: pace::Pace::USUAL,
             removals: BTreeMap::new(),
             suspects_to_notify: BTreeSet::new(),
             notify_suspects_at: Duration::ZERO,
@@ -198,7 +201,7 @@ impl Swim {
     pub fn handle(&mut self, now: Duration, input: Input<'_>) -> Vec<Effect> {
         let mut effects = Vec::new();
         match input {
-            Input::Packet { from, payload } if !self.is_leaving => self.packet(from, payload, &mut effects),
+            Input::Packet { from, payload } if !self.is_leaving => self.packet(now, from, payload, &mut effects),
             Input::Packet { .. } => {}
             Input::Tick => self.tick(now, &mut effects),
             Input::Announce(address) => {
@@ -228,7 +231,7 @@ impl Swim {
 
     /// When the next [`Input::Tick`] is due.
     pub fn next_due(&self) -> Option<Duration> {
-        self.timers.next_due(|at, timer| self.rest.wake_time(at, timer))
+        self.timers.next_due(|at, timer| self.rest.wake_time(at, timer, self.members()))
     }
 
     /// The current view.
@@ -246,10 +249,19 @@ impl Swim {
         self.health.suspicion_percent()
     }
 
-    fn packet(&mut self, from: SocketAddr, payload: &[u8], effects: &mut Vec<Effect>) {
+    /// The number of active members, including this node.
+    fn members(&self) -> usize {
+        self.foca.num_members() + 1
+    }
+
+    fn packet(&mut self, now: Duration, from: SocketAddr, payload: &[u8], effects: &mut Vec<Effect>) {
         match Payload::decode(payload) {
             Ok(Payload::Swim(data)) => match self.foca.handle_data(data, &mut self.runtime) {
-                Ok(()) => self.rest.received(data),
+                Ok(()) => {
+                    if let Some(reply) = self.rest.received(now, data) {
+                        self.pace.note(reply);
+                    }
+                }
                 Err(_) => effects.push(Effect::Dropped("swim")),
             },
             Ok(Payload::IdentityRequest) => self.send(from, Payload::Identity(*self.foca.identity()), effects),
@@ -280,8 +292,11 @@ impl Swim {
         while let Some(waiting) = self.timers.pop_due(now) {
             match waiting {
                 SwimTimer::Detector(timer) => self.detector_timer(timer, effects),
+                SwimTimer::Suspicion { timer, .. } if self.is_refuted(&timer) => self.pace.slow_down(),
                 SwimTimer::Suspicion { timer, started, blocked_before } => {
-                    let ends_at = self.health.suspicion_end(started, blocked_before, self.profile.suspicion());
+                    let usual = self.profile.suspicion();
+                    let by_health = self.health.suspicion_end(started, blocked_before, usual);
+                    let ends_at = by_health.max(started + usual * self.pace_factor());
                     if ends_at > now {
                         self.timers.push(ends_at, SwimTimer::Suspicion { timer, started, blocked_before });
                     } else {
@@ -338,7 +353,7 @@ impl Swim {
             self.notified(now, notification);
         }
         while let Some((to, data)) = self.runtime.to_send() {
-            self.rest.sent(&data);
+            self.rest.sent(now, &data);
             self.send(to.address, Payload::Swim(&data), effects);
         }
         while let Some((after, timer)) = self.runtime.to_schedule() {
@@ -381,7 +396,8 @@ impl Swim {
                 self.timers.push(at, SwimTimer::Suspicion { timer, started: now, blocked_before });
             }
             timer => {
-                self.timers.push(align(at, self.timer_phase), SwimTimer::Detector(timer));
+                let paced = now + after * self.pace_factor();
+                self.timers.push(align(paced, self.timer_phase), SwimTimer::Detector(timer));
             }
         }
     }
@@ -389,7 +405,7 @@ impl Swim {
     /// Adapts foca's configuration to the number of members and this node's health.
     fn reconfigure(&mut self, now: Duration) {
         let conditions = DetectorConditions {
-            members: self.foca.num_members() + 1,
+            members: self.members(),
             suspicion_percent: self.health.suspicion_percent(),
             is_settling: now < self.settled_at,
         };

@@ -10,6 +10,7 @@ use fleet_membership::{MemberState, Metadata};
 use crate::sim::world::{World, id};
 
 mod between_sites;
+mod overload;
 mod world;
 
 const fn seconds(value: u64) -> Duration {
@@ -291,15 +292,17 @@ fn frequent_changes_cause_few_versions() {
 
 #[test]
 fn idle_node_wakes_only_for_its_probes() {
-    let mut world = World::met(30, 4);
-    world.run(seconds(10));
+    for (count, expected) in [(30, 6..=8), (60, 3..=4)] {
+        let mut world = World::met(count, 4);
+        world.run(seconds(10));
 
-    let before = world.ticks;
-    world.run(seconds(10));
+        let before = world.ticks;
+        world.run(seconds(10));
 
-    let per_node_and_second = (world.ticks - before) / 300;
-    assert!((6..=8).contains(&per_node_and_second), "{per_node_and_second}");
-    assert!(world.running().all(|number| world.swim(number).suspicion_percent() == 100));
+        let per_node_and_second = (world.ticks - before) / (10 * count as u64);
+        assert!(expected.contains(&per_node_and_second), "{count} nodes: {per_node_and_second}");
+        assert!(world.running().all(|number| world.swim(number).suspicion_percent() == 100));
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! every few seconds.
 
 use fleet_core::NodeId;
-use fleet_membership::{Metadata, SMALL_SITE_NODES_MAX, View};
+use fleet_membership::{Metadata, View, is_small_site};
 use fleet_replication::command::TIME_VERSION;
 
 /// The nodes of `site` that the owner of `view` links to, with the addresses of their listeners.
@@ -12,7 +12,7 @@ pub fn partners(view: &View, site: &str) -> Vec<(NodeId, String)> {
     let peers = view.active_peers().filter_map(|member| Some((member.node, member.metadata.as_deref()?)));
     let peers: Vec<_> = peers.filter(|(_, peer)| peer.site.as_str() == site && !peer.grpc_address.is_empty()).collect();
 
-    let is_small = peers.len() < SMALL_SITE_NODES_MAX;
+    let is_small = is_small_site(peers.len() + 1);
     let own_votes = view.get(view.own_node()).and_then(|own| own.metadata.as_deref()).is_some_and(votes);
     let partners = peers.into_iter().filter(|(_, peer)| is_small || links_to_all(peer) || own_votes && votes(peer));
     partners.map(|(node, peer)| (node, peer.grpc_address.clone())).collect()

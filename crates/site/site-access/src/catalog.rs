@@ -1,7 +1,7 @@
 //! The other copies of the catalog within the site, over gRPC.
 
 use fleet_core::{Error, NodeId, SiteName};
-use fleet_membership::{Membership, SMALL_SITE_NODES_MAX};
+use fleet_membership::{Membership, is_small_site};
 use fleet_node::catalog::{CatalogPeers, CatalogWitnesses};
 use fleet_protocol::pb::peer::CatalogMessage;
 use fleet_protocol::pb::peer::catalog_sync_client::CatalogSyncClient;
@@ -44,7 +44,7 @@ impl CatalogPeers for CatalogPort {
         let others = self.others();
         let status = self.site.group().status().borrow().clone();
         let copies: Vec<NodeId> = others.iter().copied().filter(|node| status.has_copy(*node)).collect();
-        if others.len() < SMALL_SITE_NODES_MAX || copies.is_empty() { others } else { copies }
+        if is_small_site(others.len() + 1) || copies.is_empty() { others } else { copies }
     }
 
     fn dependents(&self) -> Vec<NodeId> {

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::Swim;
-use crate::metadata::{Metadata, MetadataItem, NodeState, SMALL_SITE_NODES_MAX};
+use crate::metadata::{Metadata, MetadataItem, NodeState, is_small_site};
 
 /// Minimum interval between repeats triggered by new members.
 const REPEAT_PAUSE: Duration = Duration::from_millis(500);
@@ -74,7 +74,7 @@ impl Swim {
     pub(super) fn has_urgent_metadata(&self) -> bool {
         match self.own.unpublished {
             Unpublished::Nothing => false,
-            Unpublished::Load => self.foca.num_members() < SMALL_SITE_NODES_MAX,
+            Unpublished::Load => is_small_site(self.members()),
             Unpublished::Facts => true,
         }
     }

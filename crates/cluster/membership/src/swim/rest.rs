@@ -12,30 +12,43 @@ use super::{Swim, SwimTimer};
 use crate::identity::Identity;
 
 /// The longest delay of a timer without work. A node without peers has no probes that would wake it.
-const POSTPONED_MAX: Duration = Duration::from_millis(200);
+const POSTPONED_MAX: Duration = Duration::from_millis(250);
+/// In a larger site, a quiet node pauses after a successful probe. A failure is then detected about that pause later.
+const WITHOUT_PAUSE_MEMBERS_MAX: usize = 50;
+const PAUSE_AFTER_PROBE: Duration = Duration::from_millis(150);
+
+/// The reply to a probe.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Reply {
+    After(Duration),
+    /// The next probe has begun.
+    Late,
+}
 
 /// Which timers have work.
 #[derive(Debug, Default)]
 pub(super) struct Rest {
     /// The probe that waits for its reply.
     open_probe: Option<(NodeId, ProbeNumber)>,
+    probed_at: Duration,
     /// Since when there are news to spread, or to show in the view.
     busy_since: Option<Duration>,
 }
 
 impl Rest {
     /// Notes a packet of foca to another node.
-    pub(super) fn sent(&mut self, packet: &[u8]) {
+    pub(super) fn sent(&mut self, now: Duration, packet: &[u8]) {
         if let Some(Header { dst, message: Message::Ping(number), .. }) = header_of(packet) {
             self.open_probe = Some((dst.node, number));
+            self.probed_at = now;
         }
     }
 
     /// Notes a packet that foca has accepted.
-    pub(super) fn received(&mut self, packet: &[u8]) {
-        if let Some(Header { src, message: Message::Ack(number), .. }) = header_of(packet) {
-            self.open_probe.take_if(|probe| *probe == (src.node, number));
-        }
+    pub(super) fn received(&mut self, now: Duration, packet: &[u8]) -> Option<Reply> {
+        let Header { src, message: Message::Ack(number), .. } = header_of(packet)? else { return None };
+        let answered = self.open_probe.take_if(|probe| *probe == (src.node, number));
+        Some(answered.map_or(Reply::Late, |_| Reply::After(now - self.probed_at)))
     }
 
     /// Begins to rest, and returns whether there were news since the last call.
@@ -44,10 +57,15 @@ impl Rest {
     }
 
     /// When the node must wake up for `timer`, which is due `at`.
-    pub(super) fn wake_time(&self, at: Duration, timer: &SwimTimer) -> Duration {
+    pub(super) fn wake_time(&self, at: Duration, timer: &SwimTimer, members: usize) -> Duration {
         match timer {
             SwimTimer::Detector(foca::Timer::SendIndirectProbe { .. }) if self.open_probe.is_none() => {
                 at + POSTPONED_MAX
+            }
+            SwimTimer::Detector(foca::Timer::ProbeRandomMember(_))
+                if self.open_probe.is_none() && members > WITHOUT_PAUSE_MEMBERS_MAX =>
+            {
+                at + PAUSE_AFTER_PROBE
             }
             // The time of the rest must not count as lateness, which would be a sign of overload.
             SwimTimer::Detector(foca::Timer::PeriodicGossip(_)) | SwimTimer::Housekeeping => {

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use super::{Effect, HOUSEKEEPING, Swim};
+use crate::identity::Identity;
 use crate::payload::{Payload, SuspicionNotice};
 
 impl Swim {
@@ -16,7 +17,7 @@ impl Swim {
             return;
         }
         // Half a housekeeping interval earlier, so that the matching housekeeping run includes it.
-        self.notify_suspects_at = now + self.profile.notify_suspects_every() - HOUSEKEEPING / 2;
+        self.notify_suspects_at = now + self.profile.notify_suspects_every() * self.pace_factor() - HOUSEKEEPING / 2;
         let accuser = *self.identity();
         let suspects: Vec<_> = self
             .foca
@@ -30,6 +31,12 @@ impl Swim {
         for notice in suspects {
             self.send(notice.suspect.address, Payload::Suspicion(notice), effects);
         }
+    }
+
+    /// Whether the suspect of `timer` has refuted it. foca would still tell it that it is down, and so make it join again.
+    pub(super) fn is_refuted(&self, timer: &foca::Timer<Identity>) -> bool {
+        let foca::Timer::ChangeSuspectToDown { member_id, incarnation, .. } = timer else { return false };
+        self.foca.iter_members().any(|member| member.id() == member_id && member.incarnation() != *incarnation)
     }
 
     /// Raises this node's incarnation above the suspicion and announces it to the suspecting node.

@@ -17,6 +17,9 @@ use rand::{RngExt, SeedableRng};
 /// Interval between checks of an awaited condition.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
+/// A packet that would wait longer finds the buffers full.
+const QUEUED_MAX: Duration = Duration::from_millis(300);
+
 /// Bytes of the headers of IPv4 and UDP.
 const UDP_BYTES: usize = 28;
 
@@ -40,6 +43,10 @@ struct Node {
 pub(crate) struct World {
     pub(crate) now: Duration,
     pub(crate) loss: f64,
+    /// The time that each packet takes on one machine or switch that all nodes share.
+    pub(crate) packet_cost: Duration,
+    /// When that machine has handled all waiting packets.
+    idle_at: Duration,
     seed: u64,
     random: StdRng,
     nodes: Vec<Node>,
@@ -96,6 +103,8 @@ impl World {
         Self {
             now: Duration::ZERO,
             loss: 0.0,
+            packet_cost: Duration::ZERO,
+            idle_at: Duration::ZERO,
             seed,
             random: StdRng::seed_from_u64(seed),
             nodes: (0..count).map(node).collect(),
@@ -324,9 +333,14 @@ impl World {
         if self.side[from] != self.side[to] || self.random.random_bool(self.loss) {
             return;
         }
+        if self.idle_at > self.now + QUEUED_MAX {
+            return;
+        }
+
+        self.idle_at = self.idle_at.max(self.now) + self.packet_cost;
         let delays_micros = if self.profile == Profile::Lan { 100..2_000 } else { 20_000..60_000 };
         let delay = Duration::from_micros(self.random.random_range(delays_micros)) + self.lag(to);
-        self.push(self.now + delay, Event::Deliver { from, to, payload });
+        self.push(self.idle_at + delay, Event::Deliver { from, to, payload });
     }
 
     fn push(&mut self, at: Duration, event: Event) {
