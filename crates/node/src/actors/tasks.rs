@@ -33,7 +33,7 @@ pub(crate) async fn tick_while_leading<M: Message>(
 
 /// Sends `message` to `actor` when the wall clock reaches a multiple of `period`, with the number of the multiple,
 /// until the actor has stopped. Nodes with equal clocks do this simultaneously. A clock change costs at most one
-/// period. Only numbers that are multiples of the current `stride` are sent.
+/// period. It wakes only at the multiples of the current `stride`, but a late tick has the number of its own time.
 pub(crate) async fn tick_by_clock<M: Message>(
     actor: ActorRef<M>,
     clock: Arc<dyn Clock>,

@@ -58,7 +58,12 @@ pub trait CatalogPeers: Send + Sync + 'static {
     /// The other reachable nodes.
     fn others(&self) -> Vec<NodeId>;
 
-    /// Those of them with which this node compares its replica.
+    /// Those of them that get this node's new entries at once.
+    fn notified(&self) -> Vec<NodeId> {
+        self.others()
+    }
+
+    /// Those with which this node compares its replica.
     fn compared(&self) -> Vec<NodeId> {
         self.others()
     }
@@ -178,7 +183,7 @@ impl Rounds {
 /// Sends this node's new entries to the other nodes. A node that misses them gets them by comparison.
 async fn push_changes(catalog: &Catalog, peers: &dyn CatalogPeers) -> Result<(), Error> {
     let Some(changes) = catalog.take_unsent()? else { return Ok(()) };
-    let calls = peers.others().into_iter().take(PUSH_NODES_MAX).map(|other| {
+    let calls = peers.notified().into_iter().take(PUSH_NODES_MAX).map(|other| {
         let call = peers.ask(other, changes.clone());
         async move {
             if let Ok(Err(error)) = tokio::time::timeout(PUSH_TIMEOUT, call).await {

@@ -35,16 +35,17 @@ impl CatalogPeers for CatalogPort {
         view.active_in(&self.name).map(|member| member.node).filter(|node| *node != own).collect()
     }
 
-    /// A node without a copy of the log asks its leader. In a large site, only that leader calls it, which saves connections.
-    fn compared(&self) -> Vec<NodeId> {
-        if let Some(leader) = self.site.other_leader().filter(|_| !self.site.group().has_copy()) {
-            return vec![leader];
-        }
-
+    fn notified(&self) -> Vec<NodeId> {
         let others = self.others();
         let status = self.site.group().status().borrow().clone();
         let copies: Vec<NodeId> = others.iter().copied().filter(|node| status.has_copy(*node)).collect();
         if is_small_site(others.len() + 1) || copies.is_empty() { others } else { copies }
+    }
+
+    /// A node without a copy of the log asks its leader. In a large site, only that leader calls it, which saves connections.
+    fn compared(&self) -> Vec<NodeId> {
+        let leader = self.site.other_leader().filter(|_| !self.site.group().has_copy());
+        leader.map_or_else(|| self.notified(), |leader| vec![leader])
     }
 
     fn dependents(&self) -> Vec<NodeId> {
