@@ -365,6 +365,7 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
         around.peer.spawn(sites::removed_sites::run(parts.clone())),
         around.peer.spawn(fleet_accounts::end_rotated(parts.site.clone())),
         around.peer.spawn(custody::run(parts.site.clone(), parts.trust.clone())),
+        around.peer.spawn(fleet_site_access::standby::run(parts.site.clone(), parts.membership.clone())),
         around.peer.spawn(tasks::seeds::search(parts.site.clone(), parts.membership.clone(), contacts, places.clone())),
         around.peer.spawn(tasks::own_address::watch(settings, identity, places, parts.restart.clone())),
         around.peer.spawn(fleet_sites::run(parts.sites.clone(), parts.site.peers().clone())),

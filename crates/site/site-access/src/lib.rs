@@ -21,6 +21,7 @@ mod peers;
 pub mod revoked;
 mod site;
 pub mod site_time;
+pub mod standby;
 
 pub use actors::{ActorDialer, NodeAnswerer, ServiceAnswerer, cookie};
 pub use beat::next_beat;

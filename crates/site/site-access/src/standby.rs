@@ -1,0 +1,72 @@
+//! Keeps the connections open that the next leader of a large site will need.
+//!
+//! A new leader calls every node, and every robot then opens two streams to it, all before the leases end. Three TLS handshakes
+//! for each of hundreds of nodes would take longer than that.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fleet_core::{Error, NodeId};
+use fleet_membership::{Membership, is_small_site};
+use fleet_protocol::pb::peer::FindFilesRequest;
+use fleet_protocol::status::error_of;
+
+use crate::{Purpose, Site, next_beat};
+
+/// How often the connections are used, which opens a lost one again.
+const RENEWED_EVERY: Duration = Duration::from_secs(30);
+/// The deadline for one connection.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Runs until it is dropped. It opens one connection at a time, so that no burst of handshakes delays the heartbeats.
+pub async fn run(site: Site, membership: Membership) {
+    loop {
+        next_beat(RENEWED_EVERY).await;
+        let others: Vec<NodeId> = membership.current_view().active_peers().map(|member| member.node).collect();
+        let status = site.group().status().borrow().clone();
+        let successors = status.voters().into_iter().filter(|voter| status.leader != Some(*voter)).collect();
+
+        for (node, purpose) in needed(site.group().node(), &others, &successors) {
+            let opened = tokio::time::timeout(PATIENCE, open(&site, node, purpose)).await;
+            if !matches!(opened, Ok(Ok(()))) {
+                tracing::debug!(%node, ?purpose, ?opened, "no connection is ready for a change of the leader");
+            }
+        }
+    }
+}
+
+/// The connections that `own` needs if one of the `successors` becomes the leader.
+fn needed(own: NodeId, others: &[NodeId], successors: &BTreeSet<NodeId>) -> Vec<(NodeId, Purpose)> {
+    if is_small_site(others.len() + 1) {
+        return Vec::new();
+    }
+
+    let leaders = others.iter().filter(|node| successors.contains(node));
+    let mut needed: Vec<_> = leaders.flat_map(|node| [(*node, Purpose::Heartbeats), (*node, Purpose::Work)]).collect();
+    if successors.contains(&own) {
+        needed.extend(others.iter().map(|node| (*node, Purpose::Group)));
+    }
+    needed
+}
+
+/// A channel connects only for a call. Every release responds to this one without any work.
+async fn open(site: &Site, node: NodeId, purpose: Purpose) -> Result<(), Error> {
+    let found = site.peers().client(node, purpose)?.find_files(FindFilesRequest::default()).await;
+    found.map(drop).map_err(|status| error_of(&status))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_possible_leader_connects_to_all_nodes() {
+        let nodes: Vec<NodeId> = (0..100).map(|byte| NodeId::from_bytes([byte; 16])).collect();
+        let own = nodes[0];
+
+        let of_robot = needed(own, &nodes[1..], &[nodes[5]].into());
+        assert_eq!(of_robot, [(nodes[5], Purpose::Heartbeats), (nodes[5], Purpose::Work)]);
+        assert_eq!(needed(own, &nodes[1..], &[own, nodes[5]].into()).len(), 2 + 99);
+        assert_eq!(needed(own, &nodes[1..7], &[own, nodes[5]].into()), []);
+    }
+}
