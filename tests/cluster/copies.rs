@@ -84,6 +84,7 @@ async fn every_node_of_a_large_site_lists_the_current_load() {
 
         let listed = cluster.client_of(&[running - 1]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
         assert_eq!(listed.nodes.iter().filter(|node| node.slots_busy == 1).count(), running);
+        assert!(listed.nodes.iter().all(|node| !node.load_is_old));
     }
 
     cluster.nodes[7].kill();
@@ -92,6 +93,13 @@ async fn every_node_of_a_large_site_lists_the_current_load() {
         let listed = cluster.client_of(&[6]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
         let emptied = listed.nodes.iter().filter(|node| node.state == "down" && node.slots_busy == 0);
         if emptied.count() == 2 { Ok(()) } else { Err(format!("{listed:?}")) }
+    })
+    .await;
+
+    cluster.nodes[..6].iter_mut().for_each(|node| node.kill());
+    until("a list that admits its old figures", JOB_BOUND, || async {
+        let listed = cluster.client_of(&[6]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
+        if listed.nodes[..6].iter().all(|node| node.load_is_old) { Ok(()) } else { Err(format!("{listed:?}")) }
     })
     .await;
 }

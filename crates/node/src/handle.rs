@@ -316,11 +316,12 @@ impl Node {
 
     /// The status of the actors.
     pub async fn observe(&self) -> NodeObservation {
-        let scheduler = match self.shared.scheduler.get() {
-            Some(scheduler) => request(&scheduler, SchedulerMessage::Observe).await,
-            None => None,
-        };
-        NodeObservation { scheduler, robot: self.observe_robot().await }
+        NodeObservation { scheduler: self.observe_scheduler().await, robot: self.observe_robot().await }
+    }
+
+    /// The status of the scheduler alone.
+    pub async fn observe_scheduler(&self) -> Option<SchedulerObservation> {
+        request(&self.shared.scheduler.get()?, SchedulerMessage::Observe).await
     }
 
     async fn observe_robot(&self) -> Option<RobotObservation> {

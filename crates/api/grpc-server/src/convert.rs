@@ -50,6 +50,7 @@ pub(super) fn node(record: &NodeRecord, view: &View, status: &Status) -> v1::Nod
         leader: status.leader == Some(record.id),
         voter: status.voters().contains(&record.id),
         without_copy: !status.has_copy(record.id),
+        load_is_old: false,
         platform: if is_windows { "windows" } else { "linux" }.to_owned(),
         tags: profile.tags,
         slots: profile.slots,

@@ -19,7 +19,6 @@ mod voters;
 mod waiting;
 
 use std::ops::Deref;
-use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -297,7 +296,12 @@ impl FleetService {
         if let Some(links) = self.links.as_ref().filter(|_| busy.is_empty()) {
             busy = live::reported_by_nodes(links, self.identity.node_id).await;
         }
-        live::show(&mut nodes, &busy);
+
+        let is_large_site = self.is_large_site()?;
+        for node in &mut nodes {
+            let known = NodeId::from_slice(&node.node_id).and_then(|id| busy.get(&id));
+            live::show(node, known.copied(), is_large_site);
+        }
         Ok(nodes)
     }
 
@@ -307,20 +311,25 @@ impl FleetService {
         let Some(record) = record.filter(|record| record.standing != NodeStanding::Removed) else { return Ok(None) };
 
         let busy = self.recent_count.get(node, self.busy_in_large_site(true)).await?;
-        let item = convert::node(&record, &self.membership.current_view(), &self.site.group().status().borrow());
-        Ok(Some(v1::Node { slots_busy: busy.unwrap_or(item.slots_busy), ..item }))
+        let mut item = convert::node(&record, &self.membership.current_view(), &self.site.group().status().borrow());
+        live::show(&mut item, busy, self.is_large_site()?);
+        Ok(Some(item))
+    }
+
+    /// Nodes that are down count too, because gossip keeps their last figure.
+    fn is_large_site(&self) -> Result<bool, Error> {
+        let roster = self.site.roster()?;
+        Ok(!is_small_site(roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).count()))
     }
 
     /// The leader's count. It is empty in a small site, and without a response.
     async fn busy_in_large_site(&self, may_ask_leader: bool) -> Result<live::BusySlots, Error> {
-        // Nodes that are down count too, because gossip keeps their last figure.
-        let roster = self.site.roster()?;
-        if is_small_site(roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).count()) {
+        if !self.is_large_site()? {
             return Ok(live::BusySlots::new());
         }
         match self.site.other_leader().filter(|_| may_ask_leader) {
             Some(leader) => Ok(live::counted_by(&self.site, leader).await),
-            None => Ok(live::counted_here(&self.node, &roster.nodes).await),
+            None => Ok(live::counted_here(&self.node, &self.site.roster()?.nodes).await),
         }
     }
 
@@ -345,8 +354,8 @@ impl FleetService {
 
         let status = self.site.group().status().borrow().clone();
         let mut node = convert::node(&self.record(&request.node)?, &self.membership.current_view(), &status);
-        let busy = live::counted_here(&self.node, &[record]).await;
-        live::show(slice::from_mut(&mut node), &busy);
+        let busy = live::counted_here(&self.node, std::slice::from_ref(&record)).await;
+        live::show(&mut node, busy.get(&record.id).copied(), self.is_large_site()?);
         Ok(node)
     }
 

@@ -65,7 +65,7 @@ pub(super) async fn reported_by_nodes(links: &Links, own: NodeId) -> BusySlots {
 
 /// Busy slots of the `listed` nodes, if `own` leads.
 pub(super) async fn counted_here(own: &Node, listed: &[NodeRecord]) -> BusySlots {
-    let Some(scheduler) = own.observe().await.scheduler.filter(|scheduler| scheduler.term.is_some()) else {
+    let Some(scheduler) = own.observe_scheduler().await.filter(|scheduler| scheduler.term.is_some()) else {
         return BTreeMap::new();
     };
     let mut busy: BusySlots = listed.iter().map(|node| (node.id, 0)).collect();
@@ -77,7 +77,8 @@ pub(super) async fn counted_here(own: &Node, listed: &[NodeRecord]) -> BusySlots
 pub(super) async fn counted_by(site: &Site, leader: NodeId) -> BusySlots {
     match nodes::ask(site, leader, LEADER_PATIENCE, FleetClient::list_nodes, v1::ListNodesRequest {}).await {
         Ok(listed) => {
-            listed.nodes.iter().filter_map(|node| Some((NodeId::from_slice(&node.node_id)?, node.slots_busy))).collect()
+            let current = listed.nodes.iter().filter(|node| !node.load_is_old);
+            current.filter_map(|node| Some((NodeId::from_slice(&node.node_id)?, node.slots_busy))).collect()
         }
         Err(error) => {
             tracing::debug!(%leader, %error, "cannot read the busy slots from the leader");
@@ -86,10 +87,8 @@ pub(super) async fn counted_by(site: &Site, leader: NodeId) -> BusySlots {
     }
 }
 
-/// Gives `nodes` their `busy` slots. A node that is missing there keeps its figure.
-pub(super) fn show(nodes: &mut [v1::Node], busy: &BusySlots) {
-    for node in nodes {
-        let known = NodeId::from_slice(&node.node_id).and_then(|id| busy.get(&id));
-        node.slots_busy = known.copied().unwrap_or(node.slots_busy);
-    }
+/// Gives `node` its `busy` slots. Without them, it keeps the figure from gossip, which is old in a large site.
+pub(super) fn show(node: &mut v1::Node, busy: Option<u32>, is_large_site: bool) {
+    node.slots_busy = busy.unwrap_or(node.slots_busy);
+    node.load_is_old = is_large_site && busy.is_none();
 }

@@ -28,6 +28,25 @@ pub struct Node {
     pub http_address: Option<String>,
     pub without_copy: bool,
     pub platform: String,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub load_is_old: bool,
+}
+
+impl Node {
+    /// Its part in the site's group. It is empty for a node that has a copy, but no vote.
+    pub fn role(&self) -> &'static str {
+        match (self.leader, self.voter) {
+            (true, _) => "leader",
+            (false, true) => "voter",
+            (false, false) if self.without_copy => "no-copy",
+            (false, false) => "",
+        }
+    }
+
+    /// The busy slots for people: a question mark if the figure is old.
+    pub fn busy_text(&self) -> String {
+        if self.load_is_old { "?".to_owned() } else { self.slots_busy.to_string() }
+    }
 }
 
 impl From<&v1::Node> for Node {
@@ -46,6 +65,7 @@ impl From<&v1::Node> for Node {
             address: text(&node.address),
             http_address: text(&node.http_address),
             without_copy: node.without_copy,
+            load_is_old: node.load_is_old,
             // Earlier releases ran only on Linux.
             platform: text(&node.platform).unwrap_or_else(|| "linux".to_owned()),
         }

@@ -64,9 +64,10 @@ fn role(node: &Node) -> &'static str {
 /// What the node works on; for a draining one, how far it is.
 fn load(node: &Node) -> String {
     match (&node.state, node.slots_busy) {
+        (NodeState::Down | NodeState::Left, _) => "–".to_owned(),
+        _ if node.load_is_old => "unknown without the leader".to_owned(),
         (NodeState::Draining, 0) => "drained".to_owned(),
         (NodeState::Draining, busy) => format!("{} left", text::count(busy, "job")),
-        (NodeState::Down | NodeState::Left, _) => "–".to_owned(),
         (_, busy) => format!("{busy} of {}", node.slots),
     }
 }
@@ -148,7 +149,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         ("Processor", used(health.and_then(|health| health.cpu_percent))),
         ("Memory", used(health.and_then(|health| health.memory_percent))),
         ("Disk", used(health.and_then(|health| health.disk_percent))),
-        ("Busy slots", html! { (node.slots_busy) " of " (node.slots) }),
+        ("Busy slots", html! { (node.busy_text()) " of " (node.slots) }),
         ("Tags", text::name(&node.tags.join(", "))),
         ("Platform", text::name(&node.platform)),
         ("Version", text::name(&node.version)),
@@ -182,7 +183,7 @@ async fn running_jobs(visit: &Visit, node: &str) -> Markup {
 fn situation(visit: &Visit, node: &Node) -> Markup {
     let (busy, slots) = (node.slots_busy, node.slots);
     match node.state {
-        NodeState::Draining if busy == 0 => notice::warning(
+        NodeState::Draining if busy == 0 && !node.load_is_old => notice::warning(
             html! { "The node is drained" },
             html! { "No job runs on it, so you can stop it. It gets no jobs until it is resumed." },
             html! {},

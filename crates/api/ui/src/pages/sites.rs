@@ -63,12 +63,12 @@ pub(crate) fn card(visit: &Visit, site: &Site, nodes: &[Node]) -> Markup {
 fn tile(node: &Node, address: Address) -> Markup {
     let (busy, slots, state) = (node.slots_busy, node.slots, &node.state);
     let role = if node.leader { ", leader" } else { "" };
-    let title = format!("{}: {state}{role}, {busy} of {slots} slots busy", node.name);
+    let title = format!("{}: {state}{role}, {} of {slots} slots busy", node.name, node.busy_text());
     html! {
         a class={ "node " (state::tone(state)) } href=(address) title=(title) {
             (text::name(&node.name))
             @if node.leader { span aria-hidden="true" { " ★" } span.unseen { (role) } }
-            @if *state == NodeState::Alive { meter value=(busy) max=(slots.max(1)) aria-label="Busy slots" {} }
+            @if *state == NodeState::Alive && !node.load_is_old { meter value=(busy) max=(slots.max(1)) aria-label="Busy slots" {} }
             @else { span.small { (state) } }
         }
     }

@@ -232,18 +232,12 @@ fn id(node: &Node) -> String {
 /// A table of nodes, also for `top`.
 pub(crate) fn table(nodes: &[Node]) -> String {
     let rows = problems_first(nodes).into_iter().map(|node| {
-        let role = match (node.leader, node.voter) {
-            (true, _) => "leader",
-            (false, true) => "voter",
-            (false, false) if node.without_copy => "no-copy",
-            (false, false) => "",
-        };
         vec![
             node.name.clone(),
             node.site.clone(),
             node.state.to_string(),
-            role.to_owned(),
-            format!("{}/{}", node.slots_busy, node.slots),
+            node.role().to_owned(),
+            format!("{}/{}", node.busy_text(), node.slots),
             node.tags.join(","),
             node.version.clone(),
         ]
@@ -260,7 +254,7 @@ fn details(node: &Node) -> String {
         ("leader", node.leader.to_string()),
         ("voter", node.voter.to_string()),
         ("copy", (!node.without_copy).to_string()),
-        ("slots", format!("{} of {} busy", node.slots_busy, node.slots)),
+        ("slots", format!("{} of {} busy", node.busy_text(), node.slots)),
         ("tags", node.tags.join(", ")),
         ("platform", node.platform.clone()),
         ("version", node.version.clone()),

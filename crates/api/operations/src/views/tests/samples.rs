@@ -105,6 +105,7 @@ pub(super) fn node() -> v1::Node {
         address: text("10.0.0.7:7000"),
         http_address: text("10.0.0.7:8000"),
         without_copy: false,
+        load_is_old: false,
         platform: text("linux"),
     }
 }
