@@ -23,7 +23,7 @@ pub trait Listed {
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Shortlist {
-    /// Only items with this text, in any letter case, in their name, state, node, tags, platform or version.
+    /// Only items with this text, in any letter case, in their name, state, role, node, tags, platform or version.
     pub search: Text,
     /// Only items that need attention.
     pub problems: bool,
@@ -60,7 +60,14 @@ impl Listed for Node {
 
     fn texts(&self) -> Vec<&str> {
         let tags = self.tags.iter().map(String::as_str);
-        tags.chain([self.name.as_str(), self.state.as_str(), self.platform.as_str(), self.version.as_str()]).collect()
+        tags.chain([
+            self.name.as_str(),
+            self.state.as_str(),
+            self.role(),
+            self.platform.as_str(),
+            self.version.as_str(),
+        ])
+        .collect()
     }
 }
 
@@ -98,6 +105,7 @@ mod tests {
             name: format!("desk-{number}"),
             state: if number == count { NodeState::Down } else { NodeState::Alive },
             tags: Vec::from_iter((number % 2 == 0).then(|| "Büro".to_owned())),
+            leader: number == 3,
             ..Node::default()
         };
         (1..=count).map(node).collect()
@@ -112,6 +120,7 @@ mod tests {
         };
         assert_eq!(found("", false).len(), 4);
         assert_eq!(found("BÜRO", false), ["desk-2", "desk-4"]);
+        assert_eq!(found("leader", false), ["desk-3"]);
         assert_eq!(found("", true), ["desk-4"]);
         assert!(found("desk-2", true).is_empty());
     }

@@ -9,7 +9,7 @@ use fleet_operations::shortlist::Shortlist;
 #[derive(Args, Debug)]
 #[group(skip)]
 pub(crate) struct Flags {
-    /// Show only rows with this text in their name, state, node, tags, platform or version [default: all rows]
+    /// Show only rows with this text in their name, state, role, node, tags, platform or version [default: all rows]
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     search: Option<String>,
     /// Show only rows that need attention
