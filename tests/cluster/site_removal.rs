@@ -85,6 +85,12 @@ async fn removed_site_is_rejected_and_its_name_reusable() {
     for site in ["default", "shop"] {
         until_site(&cluster, plant, site, "silent").await;
     }
+    wait::until("a warning at the removed site", BOUND, || async {
+        let status = cluster.client_of(&[plant]).get_status(v1::GetStatusRequest {}).await.expect("it responds");
+        let warns = status.health == "degraded" && status.checks.iter().any(|check| check.name == "removed");
+        if warns { Ok(()) } else { Err(format!("{status:?}")) }
+    })
+    .await;
     for at in [0, shop] {
         assert_eq!(until_site(&cluster, at, "plant", "removed").await, removed_group);
     }

@@ -122,9 +122,15 @@ pub(super) fn site(name: &str, group: &fleet_replication::Group, nodes: &[NodeRe
 }
 
 /// Another site as known here: its row in the group's state, and the last report over a link, if any.
-pub(super) fn other_site(name: &SiteName, record: &SiteRecord, heard: Option<&KnownSite>) -> v1::Site {
+pub(super) fn other_site(
+    name: &SiteName,
+    record: &SiteRecord,
+    heard: Option<&KnownSite>,
+    has_tunnel_failed: bool,
+) -> v1::Site {
     let heard_at = heard.and_then(|heard| heard.heard_at);
     let state = match heard {
+        Some(heard) if has_tunnel_failed && heard.through.is_some() => "silent",
         Some(heard) if heard.is_linked && heard.is_leaderless => "leaderless",
         Some(heard) if heard.is_linked => "alive",
         _ if heard_at.is_some() => "silent",

@@ -401,7 +401,11 @@ impl FleetService {
     fn other_sites_here(&self, state: &StateReader) -> Result<Vec<v1::Site>, Error> {
         let heard = self.other_sites.known().borrow().clone();
         let noted = sites::sites(state).map_err(read_failed)?;
-        Ok(noted.iter().map(|(name, record)| convert::other_site(name, record, heard.get(name))).collect())
+        let unreached = self.other_sites.unreached();
+        let listed = noted
+            .iter()
+            .map(|(name, record)| convert::other_site(name, record, heard.get(name), unreached.contains(name)));
+        Ok(listed.collect())
     }
 
     fn status_here(&self) -> Result<v1::Status, Error> {
@@ -414,6 +418,7 @@ impl FleetService {
         let mut warnings = self.health.forewarnings();
         warnings.extend(site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok()));
         warnings.extend(voters::cut_off(&known, &self.site.group().site_time().silent, &self.identity.name));
+        warnings.extend(self.other_sites.refused_by().map(|site| site_checks::refused(&site).at(&self.identity.name)));
         let status = match health.status {
             HealthStatus::Healthy if !voters.is_ok() || !warnings.is_empty() => HealthStatus::Degraded,
             status => status,

@@ -159,6 +159,7 @@ pub(crate) fn topic_of(message: &SiteMessage) -> Result<(SiteName, SiteTopic), E
 /// The known sites of `links` as a message.
 pub(crate) fn known_of(links: &SiteLinks) -> GetKnownSitesResponse {
     let linked = links.linked();
+    let unreached = links.tunnels().problems.keys().map(ToString::to_string).collect();
     let table = links.table();
     let describe = |site: &SiteName, hubs: &[SiteName]| {
         let heard = table.heard.0.get(site)?;
@@ -177,6 +178,7 @@ pub(crate) fn known_of(links: &SiteLinks) -> GetKnownSitesResponse {
     GetKnownSitesResponse {
         sites: linked.iter().filter_map(|site| describe(site, &[])).collect(),
         distant: routes.iter().filter_map(|(site, hubs)| describe(site, hubs)).collect(),
+        unreached,
         reachable: table.reachable.contains(links.own()),
         unregistered: routes
             .keys()
@@ -190,7 +192,8 @@ fn told(response: &GetKnownSitesResponse) -> Result<Told, Error> {
     let malformed = || Error::new(ErrorKind::InvalidInput, "read a node's list of known sites");
     let name = |text: &String| text.parse::<SiteName>().map_err(|_| malformed());
     let unregistered = response.unregistered.iter().map(name).collect::<Result<_, _>>()?;
-    let holder = Holder { unregistered, ..Holder::default() };
+    let unreached = response.unreached.iter().map(name).collect::<Result<_, _>>()?;
+    let holder = Holder { unregistered, unreached, ..Holder::default() };
     let mut told = Told { sites: Vec::new(), holder, is_reachable: response.reachable };
     for known in response.sites.iter().chain(&response.distant) {
         let site = name(&known.site)?;

@@ -1,6 +1,6 @@
 //! The status of other sites as known to this node, for display and metrics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::{Error, NodeId, SiteName, Timestamp};
 use fleet_node::site_link::{LinkStats, Traffic};
@@ -121,6 +121,20 @@ fn add(bytes: &mut [(u64, u64); Traffic::ALL.len()], figures: &LinkStats) {
 }
 
 impl SiteLinks {
+    /// The sites to which the last tunnel from this site did not open, although a hub reports them.
+    pub fn unreached(&self) -> BTreeSet<SiteName> {
+        let mut sites: BTreeSet<SiteName> = self.tunnels().problems.keys().cloned().collect();
+        sites.extend(self.table().holders.values().flat_map(|holder| holder.unreached.iter().cloned()));
+        sites
+    }
+
+    /// A site that has refused this node's last dial, because its certificate is revoked.
+    pub fn refused_by(&self) -> Option<SiteName> {
+        let table = self.table();
+        let refused = table.dials.iter().find(|(_, dials)| dials.failed.as_ref().is_some_and(|dial| dial.is_revoked));
+        refused.map(|(site, _)| site.clone())
+    }
+
     /// The status of every other known site, by name.
     pub fn standings(&self) -> Vec<SiteStanding> {
         let mut addresses = self.addresses();

@@ -36,6 +36,8 @@ pub(super) struct Holder {
     pub(super) linked: BTreeSet<SiteName>,
     pub(super) routes: Routes,
     pub(super) unregistered: BTreeSet<SiteName>,
+    /// The sites to which its last tunnel did not open.
+    pub(super) unreached: BTreeSet<SiteName>,
 }
 
 /// The news of one linked site.

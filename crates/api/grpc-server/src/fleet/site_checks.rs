@@ -1,7 +1,8 @@
-//! The checks in `status` and `doctor` about the site's time, and about the limit of dead letters.
+//! The checks in `status` and `doctor` about the site's time, its removal, and the limit of dead letters.
 
 use std::time::Duration;
 
+use fleet_core::SiteName;
 use fleet_core::limits::{DEAD_LETTERS_MAX, DEAD_LETTERS_WARNING};
 use fleet_core::time::age;
 use fleet_protocol::check::Check;
@@ -22,6 +23,12 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
         Err(error) => vec![Check::fail(TIME, error.to_string(), "Check the disk of the data directory.")],
     };
     time.into_iter().chain(dead_letters(site)).map(move |check| check.at(own))
+}
+
+/// The warning for a site whose certificate `other` has refused. It may never get the news of its removal.
+pub(super) fn refused(other: &SiteName) -> Check {
+    let detail = format!("site {other} refuses this site as removed from the fleet, so jobs for other sites stay here");
+    Check::warn("removed", detail, "Run `fleetctl site list` at the first site, and `fleetctl outbox list` here.")
 }
 
 fn judge_time(facts: &TimeFacts) -> Vec<Check> {

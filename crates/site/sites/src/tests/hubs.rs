@@ -80,6 +80,7 @@ async fn hub_cannot_lead_a_tunnel_to_another_site() {
     one.links.plan_again();
     soon(plans.changed()).await.unwrap();
     assert!(one.links.standings().iter().any(|standing| standing.site == name("shop-2") && !standing.is_up()));
+    assert_eq!(one.links.unreached(), [name("shop-2")].into());
 }
 
 #[tokio::test]
