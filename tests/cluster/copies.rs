@@ -7,6 +7,7 @@ use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::history::History;
 use crate::harness::jobs::{JOB_BOUND, output_of, read, submit};
 use crate::harness::judge::finish_and_judge;
+use crate::harness::raw::metric;
 use crate::harness::recorder::Recorder;
 use crate::harness::tool::Operator;
 use crate::harness::wait::until;
@@ -100,6 +101,25 @@ async fn every_node_of_a_large_site_lists_the_current_load() {
     until("a list that admits its old figures", JOB_BOUND, || async {
         let listed = cluster.client_of(&[6]).list_nodes(v1::ListNodesRequest {}).await.expect("it responds");
         if listed.nodes[..6].iter().all(|node| node.load_is_old) { Ok(()) } else { Err(format!("{listed:?}")) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: nine nodes"]
+async fn every_voter_of_a_large_site_has_the_connections_of_a_leader() {
+    let cluster = Cluster::start("copies-standby", 9, 1).await;
+    until_copies(&cluster, COPIES).await;
+
+    // Two from each other robot, and one from each other voter. Those for the catalog and for requests are fewer.
+    let expected = f64::from(2 * 8 + 4);
+    until("five voters with these connections", 2 * START_BOUND, || async {
+        let mut counts = Vec::new();
+        for node in &cluster.nodes {
+            counts.push(metric(node.http_port, "fleet_listener_connections{protocol=\"peer\"").await?);
+        }
+        let ready = counts.iter().filter(|count| **count >= expected).count();
+        if ready >= 5 { Ok(()) } else { Err(format!("{counts:?}")) }
     })
     .await;
 }

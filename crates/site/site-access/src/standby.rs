@@ -49,7 +49,7 @@ fn needed(own: NodeId, others: &[NodeId], successors: &BTreeSet<NodeId>) -> Vec<
     needed
 }
 
-/// A channel connects only for a call. Every release responds to this one without any work.
+/// A channel connects only for a call. This one asks for nothing.
 async fn open(site: &Site, node: NodeId, purpose: Purpose) -> Result<(), Error> {
     let found = site.peers().client(node, purpose)?.find_files(FindFilesRequest::default()).await;
     found.map(drop).map_err(|status| error_of(&status))

@@ -20,8 +20,7 @@ pub(crate) async fn run(session: &Session, flags: shortlist::Flags) -> Result<()
     let found = session.run(status::DOCTOR, None, flags.into()).await?;
     render::data(session.format, &found, || {
         let shown = shown(&found.checks);
-        let hint =
-            if shown.len() < found.checks.len() { "\nAdd `-o json` to see the names of all nodes.\n" } else { "" };
+        let hint = if shown.len() < found.checks.len() { "\nAdd `-o json` to see the names of all nodes." } else { "" };
         let rows = shown.into_iter().map(|check| {
             let next = check.next_step.map(|next_step| format!("\n{next_step}")).unwrap_or_default();
             vec![
