@@ -1,5 +1,6 @@
 """Paths and open files, with `fleetctl run`."""
 
+import os
 import subprocess
 import zipfile
 from pathlib import Path
@@ -28,6 +29,11 @@ class Files(Case):
         ended = self.attempt(tool("files.list", path=".", pattern="*.*"))
         self.assertNotEqual(ended.returncode, 0)
         self.assertIn("write `*` for all names", ended.stderr)
+
+    def test_copy_keeps_the_modification_time(self):
+        os.utime(self.save("text", "old.txt"), (1e9, 1e9))
+        self.result(tool("files.copy", **{"from": "old.txt", "to": "copy.txt"}))
+        self.assertEqual((self.folder / "copy.txt").stat().st_mtime, 1e9)
 
     def share(self):
         """The name of the test's folder as a network share."""

@@ -136,7 +136,9 @@ pub(super) fn list(List { path, pattern, recursive, only, offset, limit }: List)
 
 pub(super) fn copy(transfer: Transfer) -> Result<Value, Failure> {
     let to = transfer.target();
-    Ok(json!({"path": to, "size": copy_all(&transfer.from, &to, transfer.overwrite)?}))
+    // Each system's own commands do the same.
+    let copying = Copying { overwrites: transfer.overwrite, keeps_time: cfg!(windows) };
+    Ok(json!({"path": to, "size": copy_all(&transfer.from, &to, copying)?}))
 }
 
 pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
@@ -165,7 +167,7 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let renamed = if is_merged { Err(ErrorKind::DirectoryNotEmpty.into()) } else { disk::rename(from, &to) };
     match renamed {
         Err(error) if matches!(error.kind(), ErrorKind::CrossesDevices | ErrorKind::DirectoryNotEmpty) => {
-            copy_all(from, &to, transfer.overwrite)?;
+            copy_all(from, &to, Copying { overwrites: transfer.overwrite, keeps_time: true })?;
             remove(from, true).map_err(failed)?;
         }
         other => other.map_err(failed)?,
@@ -237,10 +239,17 @@ fn describe(path: &Path, metadata: &Metadata) -> Value {
     json!({"path": path.to_string_lossy(), "name": disk::name(path), "type": kind, "size": size, "modified": modified})
 }
 
+#[derive(Clone, Copy)]
+struct Copying {
+    overwrites: bool,
+    /// Whether a new file gets the modification time of its source.
+    keeps_time: bool,
+}
+
 /// Copies a file, or merges a folder into `to`. Returns the number of bytes.
-fn copy_all(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
+fn copy_all(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
     if !from.is_dir() {
-        return copy_file(from, to, overwrite);
+        return copy_file(from, to, copying);
     }
     let source = fs::canonicalize(from).map_err(cannot("copy", from))?;
     let (entries, mut size) = (disk::walk(from, true)?, 0);
@@ -255,7 +264,7 @@ fn copy_all(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
         if entry.metadata.is_dir() {
             disk::make_folder(&target)?;
         } else {
-            size += copy_file(&entry.path, &target, overwrite)?;
+            size += copy_file(&entry.path, &target, copying)?;
         }
     }
     Ok(size)
@@ -267,14 +276,19 @@ fn is_inside(path: &Path, folder: &Path) -> bool {
     existing.is_some_and(|existing| existing.starts_with(folder))
 }
 
-fn copy_file(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
+fn copy_file(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
     let (mut source, failed) = (disk::open(from)?, cannot("copy", from));
     let metadata = source.metadata().map_err(failed)?;
-    if !overwrite && to.exists() {
+    if !copying.overwrites && to.exists() {
         return require_no_conflict(from, to).map(|()| metadata.len());
     }
     disk::replace(to, |target| {
-        target.set_permissions(metadata.permissions()).and_then(|()| io::copy(&mut source, target)).map_err(failed)
+        target.set_permissions(metadata.permissions()).map_err(failed)?;
+        let size = io::copy(&mut source, target).map_err(failed)?;
+        if copying.keeps_time {
+            metadata.modified().and_then(|time| target.set_modified(time)).map_err(failed)?;
+        }
+        Ok(size)
     })
 }
 

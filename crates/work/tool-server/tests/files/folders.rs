@@ -86,3 +86,16 @@ fn folder_is_not_merged_into_itself() {
     folder.call("move", json!({"from": "~/p/x/x", "to": "~/p/x"}));
     assert_eq!(folder.text("p/x/f"), "f");
 }
+
+#[test]
+fn move_that_must_copy_keeps_the_modification_time() {
+    let folder = Folder::new();
+    folder.put("from/old.txt", "a");
+    folder.put("to/other.txt", "b");
+    let time = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_000_000_000);
+    std::fs::File::open(folder.path("from/old.txt")).and_then(|file| file.set_modified(time)).expect("it is set");
+
+    folder.call("move", json!({"from": "~/from", "to": "~/to"}));
+
+    assert_eq!(folder.call("info", json!({"path": "~/to/old.txt"}))["modified"], "2001-09-09T01:46:40Z");
+}
