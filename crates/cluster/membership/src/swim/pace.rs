@@ -11,7 +11,7 @@ use crate::metadata::is_small_site;
 use crate::profile::Profile;
 
 const FACTOR_MAX: u32 = 8;
-/// A reply within this time shows that no packets queue up.
+/// A third of the usual deadline. A reply within a third of the current one shows that a shorter one is enough.
 const PROMPT_WITHIN: Duration = Duration::from_millis(50);
 
 /// How many times longer than usual the intervals and deadlines are.
@@ -30,7 +30,7 @@ impl Pace {
     pub(super) fn note(&mut self, reply: Reply) {
         match reply {
             Reply::Late => self.slow_down(),
-            Reply::After(time) if time <= PROMPT_WITHIN => self.factor = (self.factor - 1).max(1),
+            Reply::After(time) if time <= PROMPT_WITHIN * self.factor => self.factor = (self.factor - 1).max(1),
             Reply::After(_) => {}
         }
     }
@@ -40,5 +40,20 @@ impl Swim {
     /// The factor that applies now. A small site and the ring between sites send too little to cause an overload.
     pub(super) fn pace_factor(&self) -> u32 {
         if self.profile == Profile::Lan && !is_small_site(self.members()) { self.pace.factor } else { 1 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pace_settles_where_the_replies_are_in_time() {
+        for (round_trip_ms, factor) in [(1, 1), (90, 1), (180, 3), (600, 8)] {
+            let mut pace = Pace::USUAL;
+            (0..5).for_each(|_| pace.note(Reply::Late));
+            (0..20).for_each(|_| pace.note(Reply::After(Duration::from_millis(round_trip_ms))));
+            assert_eq!(pace.factor, factor, "{round_trip_ms} ms");
+        }
     }
 }
