@@ -7,30 +7,46 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::{Error, NodeId};
-use fleet_membership::{Membership, is_small_site};
+use fleet_membership::{Member, Membership, NodeState, View, is_small_site};
 use fleet_protocol::pb::peer::FindFilesRequest;
 use fleet_protocol::status::error_of;
 
 use crate::{Purpose, Site, next_beat};
 
-/// How often the connections are used, which opens a lost one again.
-const RENEWED_EVERY: Duration = Duration::from_secs(30);
+/// How often the node looks for new voters and restarted nodes.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+/// After this many looks, all connections are used again, which replaces lost ones.
+const LOOKS_PER_RENEWAL: usize = 15;
 /// The deadline for one connection.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Runs until it is dropped. It opens one connection at a time, so that no burst of handshakes delays the heartbeats.
 pub async fn run(site: Site, membership: Membership) {
     loop {
-        next_beat(RENEWED_EVERY).await;
-        let others: Vec<NodeId> = membership.current_view().active_peers().map(|member| member.node).collect();
-        let status = site.group().status().borrow().clone();
-        let successors = status.voters().into_iter().filter(|voter| status.leader != Some(*voter)).collect();
+        let mut tried = BTreeSet::new();
+        for _ in 0..LOOKS_PER_RENEWAL {
+            next_beat(LOOK_EVERY).await;
+            open_new(&site, &membership.current_view(), &mut tried).await;
+        }
+    }
+}
 
-        for (node, purpose) in needed(site.group().node(), &others, &successors) {
-            let opened = tokio::time::timeout(PATIENCE, open(&site, node, purpose)).await;
-            if !matches!(opened, Ok(Ok(()))) {
-                tracing::debug!(%node, ?purpose, ?opened, "no connection is ready for a change of the leader");
-            }
+/// Opens the connections that were not `tried` with the current incarnation of their node.
+async fn open_new(site: &Site, view: &View, tried: &mut BTreeSet<(NodeId, Purpose, Option<u64>)>) {
+    let is_running = |member: &&Member| member.metadata.as_ref().is_some_and(|told| told.state == NodeState::Running);
+    let others: Vec<NodeId> = view.active_peers().filter(is_running).map(|member| member.node).collect();
+    let status = site.group().status().borrow().clone();
+    // During an election, the nodes have more urgent calls.
+    let Some(leader) = status.leader else { return };
+    let successors = status.voters().into_iter().filter(|voter| *voter != leader).collect();
+
+    for (node, purpose) in needed(site.group().node(), &others, &successors) {
+        if !tried.insert((node, purpose, view.get(node).map(|member| member.metadata_version.incarnation))) {
+            continue;
+        }
+        let opened = tokio::time::timeout(PATIENCE, open(site, node, purpose)).await;
+        if !matches!(opened, Ok(Ok(()))) {
+            tracing::debug!(%node, ?purpose, ?opened, "no connection is ready for a change of the leader");
         }
     }
 }
