@@ -180,7 +180,7 @@ impl Rounds {
     }
 }
 
-/// Sends this node's new entries to the other nodes. A node that misses them gets them by comparison.
+/// Sends this node's new entries to the [notified](CatalogPeers::notified) nodes. A node that misses them gets them by comparison.
 async fn push_changes(catalog: &Catalog, peers: &dyn CatalogPeers) -> Result<(), Error> {
     let Some(changes) = catalog.take_unsent()? else { return Ok(()) };
     let calls = peers.notified().into_iter().take(PUSH_NODES_MAX).map(|other| {

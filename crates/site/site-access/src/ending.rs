@@ -23,7 +23,7 @@ pub async fn until_ended(site: &Site, node: &Node, job: JobId, longest: Duration
     until(site, node, job, Interest::End, longest).await
 }
 
-/// Completes when this node knows the accepted `job`, or after [`APPLIED_WITHIN`].
+/// Completes when this node knows the accepted `job`, or after `APPLIED_WITHIN`.
 ///
 /// # Errors
 /// As [`until_ended`].

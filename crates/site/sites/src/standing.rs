@@ -123,13 +123,20 @@ fn add(bytes: &mut [(u64, u64); Traffic::ALL.len()], figures: &LinkStats) {
 impl SiteLinks {
     /// The sites to which the last tunnel from this site did not open, although a hub reports them.
     pub fn unreached(&self) -> BTreeSet<SiteName> {
-        let mut sites: BTreeSet<SiteName> = self.tunnels().problems.keys().cloned().collect();
-        sites.extend(self.table().holders.values().flat_map(|holder| holder.unreached.iter().cloned()));
-        sites
+        match self.home().other_leader() {
+            Some(leader) => {
+                self.table().holders.get(&leader).map(|holder| holder.unreached.clone()).unwrap_or_default()
+            }
+            None => self.tunnels().problems.keys().cloned().collect(),
+        }
     }
 
-    /// A site that has refused this node's last dial, because its certificate is revoked.
+    /// A site that has refused this node's last dial, because its certificate is revoked. `None` while any site accepts this one.
     pub fn refused_by(&self) -> Option<SiteName> {
+        if self.shared.known.borrow().values().any(|site| site.is_linked) {
+            return None;
+        }
+
         let table = self.table();
         let refused = table.dials.iter().find(|(_, dials)| dials.failed.as_ref().is_some_and(|dial| dial.is_revoked));
         refused.map(|(site, _)| site.clone())

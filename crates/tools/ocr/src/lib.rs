@@ -1,6 +1,6 @@
 //! The server `ocr`: the text of scans and photos.
 //!
-//! [`scan`] yields one image for each page, [`tesseract`] recognizes its words, and [`page`] turns them upright and
+//! `scan` yields one image for each page, `tesseract` recognizes its words, and `page` turns them upright and
 //! judges them. The program always answers with some letters, so its confidence decides whether a page was read.
 
 mod hocr;

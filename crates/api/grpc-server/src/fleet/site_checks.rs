@@ -1,4 +1,4 @@
-//! The checks in `status` and `doctor` about the site's time, its removal, and the limit of dead letters.
+//! The checks about the site's time, its removal, and the limit of dead letters.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
 
 /// The warning for a site whose certificate `other` has refused. It may never get the news of its removal.
 pub(super) fn refused(other: &SiteName) -> Check {
-    let detail = format!("site {other} refuses this site as removed from the fleet, so jobs for other sites stay here");
+    let detail = format!("site {other} refuses this node: it or its site seems to be removed, and no jobs can leave");
     Check::warn("removed", detail, "Run `fleetctl site list` at the first site, and `fleetctl outbox list` here.")
 }
 

@@ -56,7 +56,7 @@ fn role(node: &Node) -> &'static str {
     match (node.leader, node.voter) {
         (true, _) => "leader",
         (false, true) => "voter",
-        (false, false) if node.without_copy => "no copy",
+        (false, false) if node.without_copy => "no-copy",
         (false, false) => "member",
     }
 }
@@ -65,7 +65,7 @@ fn role(node: &Node) -> &'static str {
 fn load(node: &Node) -> String {
     match (&node.state, node.slots_busy) {
         (NodeState::Down | NodeState::Left, _) => "–".to_owned(),
-        _ if node.load_is_old => "unknown without the leader".to_owned(),
+        _ if node.load_is_old => "load unknown".to_owned(),
         (NodeState::Draining, 0) => "drained".to_owned(),
         (NodeState::Draining, busy) => format!("{} left", text::count(busy, "job")),
         (_, busy) => format!("{busy} of {}", node.slots),
@@ -192,7 +192,9 @@ fn situation(visit: &Visit, node: &Node) -> Markup {
             html! { "Draining: " (load(node)) },
             html! {
                 p { "The node gets no new jobs. Running ones finish here, unless you move them." }
-                progress value=(slots.saturating_sub(busy)) max=(slots.max(1)) aria-label="Free slots" {}
+                @if !node.load_is_old {
+                    progress value=(slots.saturating_sub(busy)) max=(slots.max(1)) aria-label="Free slots" {}
+                }
             },
             MOVE_JOBS.button(visit, &[("node", node.name.as_str())], Look::Plain),
         ),

@@ -13,7 +13,7 @@ use crate::error::Failure;
 use crate::render;
 use crate::session::Session;
 
-/// A finding of more nodes gets one row for all of them.
+/// If more nodes share a finding that is no failure, it gets one row.
 const REPEATED_MAX: usize = 7;
 
 pub(crate) async fn run(session: &Session, flags: shortlist::Flags) -> Result<(), Failure> {
@@ -47,7 +47,7 @@ fn shown(checks: &[Check]) -> Vec<Check> {
 
     let rows = problems_first(checks).into_iter().filter_map(|check| {
         let count = *counts.get(&finding(check))?;
-        if count <= REPEATED_MAX {
+        if count <= REPEATED_MAX || check.result == CheckResult::Fail {
             return Some(check.clone());
         }
         counts.remove(&finding(check));
