@@ -66,7 +66,8 @@ impl Fleet {
             cluster.add_node(&["--config", &config]).await;
         }
         cluster.wait_for_voters(NODES).await;
-        let client = cluster.client();
+        // Reading the steps of a job evaluates its expressions again, and one of them runs until its limit.
+        let client = cluster.client_with(&cluster.up(), Duration::from_secs(120), Duration::from_secs(60));
         Self { cluster, client, stub: Stub::start().await, runs: 0 }
     }
 
