@@ -1,4 +1,4 @@
-//! The servers `sftp` and `ftp`. Their tools are the same [`Task`]s, which know a server only as a [`Remote`].
+//! The servers `sftp` and `ftp`. Their tools are the same `Task`s, which know a server only as a `Remote`.
 //!
 //! Each call has its own connection. A task may run again after a crash, so each succeeds if its work is done.
 
