@@ -107,8 +107,17 @@ impl Fleet {
         for node in 0..NODES {
             killed += self.kill(node, &runs).await;
         }
-        // A busy machine may move a few jobs by itself.
-        assert!(killed * 10 >= held * 9, "only {killed} of {held} jobs lost their robot during a request");
+        // On a busy machine, a job can lose its lease and move to a node whose turn has passed.
+        let deadline = Instant::now() + JOBS_BOUND;
+        while killed * 10 < held * 9 {
+            assert!(Instant::now() < deadline, "only {killed} of {held} jobs lost their robot during a request");
+            for node in 0..NODES {
+                if !self.held_on(node, &runs).await.is_empty() {
+                    killed += self.kill(node, &runs).await;
+                }
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
         for run in &runs {
             self.stub.release(run.number);
         }
@@ -181,17 +190,23 @@ impl Fleet {
         }
     }
 
-    /// Kills a node during its jobs, lets them continue on other nodes, and restarts it. Returns the number of jobs.
-    async fn kill(&mut self, node: usize, held: &[Run<'_>]) -> usize {
-        let name = self.cluster.nodes[node].name.clone();
+    /// The numbers of the runs whose jobs are on `node`, and which have not been released.
+    async fn held_on(&self, node: usize, runs: &[Run<'_>]) -> Vec<usize> {
+        let name = &self.cluster.nodes[node].name;
         let mut there = Vec::new();
-        for run in held {
+        for run in runs.iter().filter(|run| !self.stub.is_released(run.number)) {
             if let Some(job) = &run.job
-                && self.read_job(job, true).await.is_ok_and(|job| job.node == name)
+                && self.read_job(job, true).await.is_ok_and(|job| job.node == *name)
             {
                 there.push(run.number);
             }
         }
+        there
+    }
+
+    /// Kills a node during its jobs, lets them continue on other nodes, and restarts it. Returns the number of jobs.
+    async fn kill(&mut self, node: usize, held: &[Run<'_>]) -> usize {
+        let there = self.held_on(node, held).await;
         self.cluster.nodes[node].kill();
         let killed = there.into_iter().filter(|number| self.stub.release(*number)).count();
         self.cluster.start_node(node);

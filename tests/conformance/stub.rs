@@ -70,6 +70,11 @@ impl Stub {
         self.state().held.contains(&run)
     }
 
+    /// Whether all requests of a run get their responses.
+    pub(crate) fn is_released(&self, run: usize) -> bool {
+        !self.holds.borrow().contains_key(&run)
+    }
+
     /// Releases a run and returns whether it was to be held.
     pub(crate) fn release(&self, run: usize) -> bool {
         self.holds.send_if_modified(|holds| holds.remove(&run).is_some())
