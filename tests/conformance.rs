@@ -3,6 +3,7 @@
 //!
 //! `crates/language/workflow/tests/machine_suite/conformance.rs` runs the same scenarios in process.
 
+mod expressions;
 mod fleet;
 mod names;
 mod stub;

@@ -16,6 +16,17 @@ pub(super) enum Results {
     Several,
 }
 
+impl Results {
+    /// Widens `One` to `AtMostOne`.
+    ///
+    /// Rust 1.95 miscompiles a function that returns the `max` of a constant and a call of itself: its callers assume that
+    /// no result is below that constant. So this must stay a separate function.
+    #[inline(never)]
+    fn or_none(self) -> Self {
+        self.max(Self::AtMostOne)
+    }
+}
+
 /// Functions that give a stream.
 #[rustfmt::skip]
 const STREAMS: [&str; 15] = [
@@ -64,12 +75,12 @@ fn at_depth(term: &Term<&str>, depth: usize) -> Results {
         Term::BinOp(_, BinaryOp::Assign | BinaryOp::UpdateMath(_) | BinaryOp::UpdateAlt, right) => inner(right),
         Term::BinOp(left, BinaryOp::Alt, right) if inner(left) != Results::Several => inner(right),
         Term::BinOp(_, BinaryOp::Alt, _) => Results::Several,
-        Term::TryCatch(body, None) => inner(body).max(Results::AtMostOne),
+        Term::TryCatch(body, None) => inner(body).or_none(),
         Term::Path(_, path) if path.0.iter().any(|(part, _)| matches!(part, Part::Range(None, None))) => {
             Results::Several
         }
         Term::Path(_, path) if path.0.iter().any(|(_, opt)| matches!(opt, Opt::Optional)) => {
-            most(children(term)).max(Results::AtMostOne)
+            most(children(term)).or_none()
         }
         Term::Call(name, arguments) => match (*name, arguments.as_slice()) {
             ("first" | "last", [_]) | ("nth", [_, _]) | ("limit", [Term::Num("1"), _]) => Results::AtMostOne,
@@ -78,7 +89,7 @@ fn at_depth(term: &Term<&str>, depth: usize) -> Results {
             }
             _ if STREAMS.contains(name) => Results::Several,
             _ if COLLECTORS.contains(name) => Results::One,
-            _ if FILTERS.contains(name) => most(children(term)).max(Results::AtMostOne),
+            _ if FILTERS.contains(name) => most(children(term)).or_none(),
             _ => most(children(term)),
         },
         _ => most(children(term)),
