@@ -59,6 +59,11 @@ async fn keys_have_their_role_on_every_node_until_they_are_revoked() {
     assert_eq!(statuses(&viewer[..viewer.len() - 8]).await, (401, 401));
     assert_eq!(statuses("something else").await, (401, 401));
 
+    // A name that is also the beginning of the viewer's id.
+    let other = admin.json(&["key", "create", &id[..7], "--role", "viewer"]).await;
+    let refused = admin.run(&["key", "revoke", &id[..7]]).await;
+    assert!(refused.code == Some(2) && refused.stderr.contains(&text(&other["keyId"])), "{refused:?}");
+
     assert_eq!(admin.json(&["key", "revoke", &id[..8]]).await["keyId"], Value::from(id.as_str()));
     until("the revoked key to be refused", START_BOUND, || async {
         match statuses(&viewer).await {

@@ -183,8 +183,8 @@ pub(super) async fn note_use(site: &Site, serial: &str, at: Timestamp) -> Result
 /// a stolen authority can sign keys that the site has not created. `own` is the serial number of the caller's credential.
 ///
 /// # Errors
-/// `NotFound` if no key has this id, `InvalidInput` if several have it, `FailedPrecondition` if it is the caller's and nobody else could
-/// manage the access to the site.
+/// `NotFound` if no key has this id, `InvalidInput` if several have it or it is also a name, `FailedPrecondition` if it is the
+/// caller's and nobody else could manage the access to the site.
 pub async fn revoke(site: &Site, id: &str, own: Option<String>) -> Result<v1::RevokeKeyResponse, Error> {
     let is_complete = id.len() == SERIAL_DIGITS && id.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
     let serial = match find(&site.current_reader().await?, id) {
@@ -299,7 +299,19 @@ async fn end_due(site: &Site) -> Result<(), Error> {
 
 /// The key whose id begins with `id`.
 fn find(state: &StateReader, id: &str) -> Result<Known, Error> {
-    let mut found = all(state)?.into_iter().filter(|key| !id.is_empty() && key.serial.starts_with(id));
+    let (found, others): (Vec<Known>, Vec<Known>) =
+        all(state)?.into_iter().partition(|key| !id.is_empty() && key.serial.starts_with(id));
+
+    // A name such as `db` can also be the beginning of another key's id.
+    let is_complete = found.iter().any(|key| key.serial == id);
+    if let Some(named) = others.iter().find(|key| key.value.name == id && !is_complete) {
+        let kind = if found.is_empty() { ErrorKind::NotFound } else { ErrorKind::InvalidInput };
+        let next_step =
+            format!("Use the id from `fleetctl key list`. The newest key of that name has the id {}.", named.serial);
+        return Err(Error::new(kind, format!("`{id}` is the name of an API key, not its id")).with_next_step(next_step));
+    }
+
+    let mut found = found.into_iter();
     let key = found.next().ok_or_else(|| not_found("API key", id))?;
     if found.next().is_none() {
         return Ok(key);
