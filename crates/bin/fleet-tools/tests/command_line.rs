@@ -75,3 +75,30 @@ fn help_and_completion_name_the_servers() {
     assert!(run(&["describe", "browser"]).1.contains("Required. The text to enter."));
     assert!(run(&["completion", "bash"]).1.contains("browser"));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn move_warns_if_the_target_refuses_a_modification_time() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| folder.path().join(name);
+    // A target that is not empty makes the tool copy.
+    for name in ["from", "to/other"] {
+        std::fs::create_dir_all(path(name)).expect("it is writable");
+    }
+    std::fs::write(path("from/old.txt"), "text").expect("it is writable");
+
+    std::fs::write(path("refuse.c"), "#include <errno.h>\nint futimens() { errno = EPERM; return -1; }")
+        .expect("it is writable");
+    let mut compile = std::process::Command::new("cc");
+    compile.current_dir(&folder).args(["-shared", "-fPIC", "-o", "refuse.so", "refuse.c"]);
+    assert!(compile.status().expect("a C compiler is installed").success());
+
+    let mut tools = program();
+    tools.current_dir(&folder).env("LD_PRELOAD", path("refuse.so"));
+    let output = tools.args(["call", "files.move", r#"{"from": "from", "to": "to"}"#]).output().expect("it runs");
+
+    assert!(output.status.success(), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stdout).contains("cannot keep the modification time"), "{output:?}");
+    assert_eq!(std::fs::read_to_string(path("to/old.txt")).expect("it was moved"), "text");
+    assert!(!path("from").exists());
+}

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::bounded;
 use super::disk::{self, Entry, cannot, refuse};
 use super::reserved::{self, Extent};
-use crate::Failure;
+use crate::{Failure, Warning, WarningKind, with_warnings};
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -137,8 +137,9 @@ pub(super) fn list(List { path, pattern, recursive, only, offset, limit }: List)
 pub(super) fn copy(transfer: Transfer) -> Result<Value, Failure> {
     let to = transfer.target();
     // Each system's own commands do the same.
-    let copying = Copying { overwrites: transfer.overwrite, keeps_time: cfg!(windows) };
-    Ok(json!({"path": to, "size": copy_all(&transfer.from, &to, copying)?}))
+    let mut copying = Copying { overwrites: transfer.overwrite, keeps_time: cfg!(windows), lost_time: None };
+    let size = copy_all(&transfer.from, &to, &mut copying)?;
+    Ok(with_warnings(json!({"path": to, "size": size}), copying.lost_time))
 }
 
 pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
@@ -165,14 +166,16 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     // Windows refuses to rename a folder to an existing one, whether that is empty or not.
     let is_merged = cfg!(windows) && metadata.is_dir() && to.is_dir() && !disk::is_same(from, &to);
     let renamed = if is_merged { Err(ErrorKind::DirectoryNotEmpty.into()) } else { disk::rename(from, &to) };
+
+    let mut copying = Copying { overwrites: transfer.overwrite, keeps_time: true, lost_time: None };
     match renamed {
         Err(error) if matches!(error.kind(), ErrorKind::CrossesDevices | ErrorKind::DirectoryNotEmpty) => {
-            copy_all(from, &to, Copying { overwrites: transfer.overwrite, keeps_time: true })?;
+            copy_all(from, &to, &mut copying)?;
             remove(from, true).map_err(failed)?;
         }
         other => other.map_err(failed)?,
     }
-    Ok(json!({"path": to, "moved": true}))
+    Ok(with_warnings(json!({"path": to, "moved": true}), copying.lost_time))
 }
 
 pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failure> {
@@ -239,15 +242,16 @@ fn describe(path: &Path, metadata: &Metadata) -> Value {
     json!({"path": path.to_string_lossy(), "name": disk::name(path), "type": kind, "size": size, "modified": modified})
 }
 
-#[derive(Clone, Copy)]
 struct Copying {
     overwrites: bool,
     /// Whether a new file gets the modification time of its source.
     keeps_time: bool,
+    /// The warning if a file system has refused that time.
+    lost_time: Option<Warning>,
 }
 
 /// Copies a file, or merges a folder into `to`. Returns the number of bytes.
-fn copy_all(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
+fn copy_all(from: &Path, to: &Path, copying: &mut Copying) -> Result<u64, Failure> {
     if !from.is_dir() {
         return copy_file(from, to, copying);
     }
@@ -276,7 +280,7 @@ fn is_inside(path: &Path, folder: &Path) -> bool {
     existing.is_some_and(|existing| existing.starts_with(folder))
 }
 
-fn copy_file(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
+fn copy_file(from: &Path, to: &Path, copying: &mut Copying) -> Result<u64, Failure> {
     let (mut source, failed) = (disk::open(from)?, cannot("copy", from));
     let metadata = source.metadata().map_err(failed)?;
     if !copying.overwrites && to.exists() {
@@ -285,8 +289,11 @@ fn copy_file(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
     disk::replace(to, |target| {
         target.set_permissions(metadata.permissions()).map_err(failed)?;
         let size = io::copy(&mut source, target).map_err(failed)?;
-        if copying.keeps_time {
-            metadata.modified().and_then(|time| target.set_modified(time)).map_err(failed)?;
+        if copying.keeps_time
+            && let Err(error) = metadata.modified().and_then(|time| target.set_modified(time))
+        {
+            let text = format!("cannot keep the modification time, so the new files have the current time: {error}");
+            copying.lost_time = Some(WarningKind::Incomplete.warning(text));
         }
         Ok(size)
     })
