@@ -48,6 +48,7 @@ pub(in crate::legacy) async fn set_status(request: Request) -> Reply {
 
 pub(super) fn status(node: &Node) -> &'static str {
     match node.state {
+        NodeState::Alive if node.load_is_old => "online",
         NodeState::Alive if node.slots_busy == 0 => "idle",
         NodeState::Alive => "busy",
         NodeState::Draining | NodeState::Isolated => "maintenance",
@@ -72,4 +73,18 @@ fn view(node: &Node, jobs: &[Job]) -> Value {
         "created_at": null,
         "metrics": {},
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_protocol::pb::v1;
+
+    use super::*;
+
+    #[test]
+    fn node_with_an_old_load_is_not_called_idle() {
+        let node =
+            |load_is_old| Node::from(&v1::Node { state: "alive".to_owned(), load_is_old, ..v1::Node::default() });
+        assert_eq!([status(&node(false)), status(&node(true))], ["idle", "online"]);
+    }
 }
