@@ -15,8 +15,15 @@ pub(super) fn check(nodes: &[v1::Node], own: &str) -> Check {
     let down: Vec<&str> = voters.iter().copied().filter(is_down).map(|node| node.name.as_str()).collect();
     let counted = format!("{} of {} voters up", voters.len() - down.len(), voters.len());
     let Some(first) = down.first() else { return Check::ok("voters", counted).at(own) };
-    let mut next_step = format!("Restart {first} or repair its network.");
-    if nodes.iter().any(|node| node.leader) {
+
+    let lacking = down.len().saturating_sub((voters.len() - 1) / 2);
+    let mut next_step = match lacking {
+        0 | 1 => format!("Restart {first} or repair its network."),
+        _ => {
+            format!("Restart at least {lacking} of them, or repair their network. Until then, the site starts no jobs.")
+        }
+    };
+    if lacking < 2 && nodes.iter().any(|node| node.leader) {
         next_step = format!("{next_step} If it is lost permanently: `fleetctl node remove {first}`.");
     }
     Check::warn("voters", format!("{counted}; down: {}", down.join(", ")), &next_step).at(own)
@@ -57,6 +64,9 @@ mod tests {
         assert!(one_down.next_step.contains("Restart c ") && one_down.next_step.contains("`fleetctl node remove c`"));
         nodes[0].leader = false;
         assert!(!check(&nodes, "a").next_step.contains("remove"), "a removal needs a leader");
+
+        nodes.iter_mut().for_each(|node| node.state = "down".to_owned());
+        assert!(check(&nodes, "d").next_step.starts_with("Restart at least 2 of them"));
     }
 
     #[test]
