@@ -226,9 +226,10 @@ impl SiteLinks {
 
     /// Records the result of a dial of `site` at `address`.
     pub(super) fn dialled(&self, site: &SiteName, address: String, outcome: &Result<(), Error>) {
+        let is_seed = self.shared.home.seeds().contains(&address);
         let mut table = self.table();
         if table.dials.len() < LINKS_MAX || table.dials.contains_key(site) {
-            table.dials.entry(site.clone()).or_default().note(address, outcome);
+            table.dials.entry(site.clone()).or_default().note(address, is_seed, outcome);
         }
     }
 

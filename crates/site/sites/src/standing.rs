@@ -66,12 +66,16 @@ impl Dials {
         self.counts.iter().filter(|(result, _)| **result != "made").map(|(_, count)| count).sum()
     }
 
-    /// Records the result of a dial of `address`.
-    pub(super) fn note(&mut self, address: String, outcome: &Result<(), Error>) {
+    /// Records the result of a dial of `address`. A seed is tried for every site, so its failure replaces no other one.
+    pub(super) fn note(&mut self, address: String, is_seed: bool, outcome: &Result<(), Error>) {
         let ended = outcome.as_ref().map_or_else(|error| error.kind.as_str(), |()| "made");
         *self.counts.entry(ended).or_default() += 1;
-        if let Err(error) = outcome {
-            self.failed = Some(FailedDial::new(address, error));
+
+        let Err(error) = outcome else { return };
+        let failed = FailedDial::new(address, error);
+        let says_more = |earlier: &FailedDial| earlier.address != failed.address && (is_seed || earlier.is_revoked);
+        if failed.is_revoked || !self.failed.as_ref().is_some_and(says_more) {
+            self.failed = Some(failed);
         }
     }
 }
@@ -178,5 +182,22 @@ impl SiteLinks {
             }
         };
         addresses.into_iter().map(standing).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::ErrorKind;
+
+    use super::*;
+
+    #[test]
+    fn seed_failure_does_not_hide_site_failure() {
+        let mut dials = Dials::default();
+        let mut shown_after = |address: &str| {
+            dials.note(address.to_owned(), address == "seed", &Err(Error::new(ErrorKind::Unavailable, "no link")));
+            dials.failed.clone().unwrap().address
+        };
+        assert_eq!(["seed", "shop-1", "seed", "shop-2"].map(&mut shown_after), ["seed", "shop-1", "shop-1", "shop-2"]);
     }
 }
