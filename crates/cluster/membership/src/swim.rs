@@ -246,7 +246,7 @@ impl Swim {
 
     /// The current suspicion timeout in percent of a healthy node's timeout.
     pub fn suspicion_percent(&self) -> u32 {
-        self.health.suspicion_percent()
+        self.health.suspicion_percent().max(100 * self.pace_factor())
     }
 
     /// The number of active members, including this node.
