@@ -53,11 +53,9 @@ const REMOVE: Action = Action {
 pub(super) const ACTIONS: &[Action] = &[DRAIN, MOVE_JOBS, RESUME, REMOVE];
 
 fn role(node: &Node) -> &'static str {
-    match (node.leader, node.voter) {
-        (true, _) => "leader",
-        (false, true) => "voter",
-        (false, false) if node.without_copy => "no-copy",
-        (false, false) => "member",
+    match node.role() {
+        "" => "member",
+        role => role,
     }
 }
 
