@@ -162,6 +162,11 @@ fn parse_time(text: &str) -> Option<Timestamp> {
 
 /// `text` with escaped control characters and direction marks. So a value can neither forge a line nor change a terminal.
 fn without_controls(text: &str) -> String {
+    // Nearly all lines are printable ASCII, and that check is much faster than the loop.
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text.to_owned();
+    }
+
     let mut plain = String::with_capacity(text.len());
     for character in text.chars() {
         if character.is_control() || is_direction_mark(character) {
