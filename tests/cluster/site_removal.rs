@@ -17,6 +17,10 @@ const BOUND: Duration = Duration::from_secs(90);
 /// Adds a node of `site` that joins with a token for it.
 async fn add_at(cluster: &mut Cluster, site: &str) -> usize {
     let token = cluster.token_for(site, 1).await;
+    join_with(cluster, site, token).await
+}
+
+async fn join_with(cluster: &mut Cluster, site: &str, token: String) -> usize {
     let index = cluster.prepare_node(Some(token));
     cluster.nodes[index].extra_arguments = vec!["--site".to_owned(), site.to_owned()];
     cluster.start_node_with_seeds(index, &[0]);
@@ -36,6 +40,16 @@ async fn until_site(cluster: &Cluster, index: usize, site: &str, state: &str) ->
         }
     })
     .await
+}
+
+/// Waits until the status of the node at `index` says that its site was removed.
+async fn until_warned(cluster: &Cluster, index: usize) {
+    wait::until("a warning at the removed site", BOUND, || async {
+        let status = cluster.client_of(&[index]).get_status(v1::GetStatusRequest {}).await.expect("it responds");
+        let warns = status.health == "degraded" && status.checks.iter().any(|check| check.name == "removed");
+        if warns { Ok(()) } else { Err(format!("{status:?}")) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -85,12 +99,7 @@ async fn removed_site_is_rejected_and_its_name_reusable() {
     for site in ["default", "shop"] {
         until_site(&cluster, plant, site, "silent").await;
     }
-    wait::until("a warning at the removed site", BOUND, || async {
-        let status = cluster.client_of(&[plant]).get_status(v1::GetStatusRequest {}).await.expect("it responds");
-        let warns = status.health == "degraded" && status.checks.iter().any(|check| check.name == "removed");
-        if warns { Ok(()) } else { Err(format!("{status:?}")) }
-    })
-    .await;
+    until_warned(&cluster, plant).await;
     for at in [0, shop] {
         assert_eq!(until_site(&cluster, at, "plant", "removed").await, removed_group);
     }
@@ -102,4 +111,25 @@ async fn removed_site_is_rejected_and_its_name_reusable() {
     let job = submit_to(&cluster.client_of(&[0]), workflows::calls(&recorder.url(), "n", 2, 20), "plant", &[]).await;
     let ended = until_job(&cluster.client_of(&[0]), &job, "completed there", |job| job.state == "completed").await;
     assert_eq!((ended.site.as_str(), &ended.node), ("plant", &cluster.nodes[new_plant].name));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_of_a_removed_site_warns() {
+    let mut cluster = Cluster::start_secured("site-removal-follower", 1, 1).await;
+    let token = cluster.token_for("plant", 2).await;
+    let leader = join_with(&mut cluster, "plant", token.clone()).await;
+    let follower = join_with(&mut cluster, "plant", token).await;
+    until_site(&cluster, follower, "default", "alive").await;
+
+    // The site must not get the news of its removal, which would end its nodes.
+    [leader, follower].into_iter().for_each(|index| cluster.nodes[index].kill());
+    let request = v1::RemoveSiteRequest { site: "plant".to_owned() };
+    cluster.client_of(&[0]).remove_site(request).await.expect("the site is removed");
+    until_site(&cluster, 0, "plant", "removed").await;
+    for index in [leader, follower] {
+        cluster.start_node(index);
+        cluster.wait_until_serving(index).await;
+    }
+
+    until_warned(&cluster, follower).await;
 }

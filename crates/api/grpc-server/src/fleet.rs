@@ -14,6 +14,7 @@ mod retries;
 mod rpc;
 pub(crate) mod schedules;
 mod site_checks;
+mod status;
 mod triggers;
 mod voters;
 mod waiting;
@@ -24,8 +25,8 @@ use std::time::Duration;
 
 use fleet_accounts::provider::Provider;
 use fleet_accounts::users::{self, LogIns};
-use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock, site_clock};
-use fleet_http_server::{Base, FactsSource, HealthStatus};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
+use fleet_http_server::{Base, FactsSource};
 use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs, Workflows};
 use fleet_membership::{Membership, is_small_site};
 use fleet_node::actor_mesh::Links;
@@ -39,7 +40,7 @@ use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_sites::SiteLinks;
 use fleet_store::StateReader;
-use fleet_store::record::{JobState, NodeRecord, NodeStanding};
+use fleet_store::record::{NodeRecord, NodeStanding};
 use fleet_store::state::{jobs as state, members, sites};
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::identity::Identity;
@@ -292,12 +293,12 @@ impl FleetService {
     /// The nodes, with their current busy slots, or else those from gossip.
     async fn live_nodes(&self, may_ask_leader: bool) -> Result<Vec<v1::Node>, Error> {
         let mut nodes = self.nodes()?;
-        let mut busy = self.busy_in_large_site(may_ask_leader).await?;
+        let is_large_site = self.is_large_site()?;
+        let mut busy = if is_large_site { self.busy_at_leader(may_ask_leader).await? } else { live::BusySlots::new() };
         if let Some(links) = self.links.as_ref().filter(|_| busy.is_empty()) {
             busy = live::reported_by_nodes(links, self.identity.node_id).await;
         }
 
-        let is_large_site = self.is_large_site()?;
         for node in &mut nodes {
             let known = NodeId::from_slice(&node.node_id).and_then(|id| busy.get(&id));
             live::show(node, known.copied(), is_large_site);
@@ -310,9 +311,10 @@ impl FleetService {
         let record = members::node(&self.site.reader()?, node).map_err(read_failed)?;
         let Some(record) = record.filter(|record| record.standing != NodeStanding::Removed) else { return Ok(None) };
 
-        let busy = self.recent_count.get(node, self.busy_in_large_site(true)).await?;
+        let is_large_site = self.is_large_site()?;
+        let busy = if is_large_site { self.recent_count.get(node, self.busy_at_leader(true)).await? } else { None };
         let mut item = convert::node(&record, &self.membership.current_view(), &self.site.group().status().borrow());
-        live::show(&mut item, busy, self.is_large_site()?);
+        live::show(&mut item, busy, is_large_site);
         Ok(Some(item))
     }
 
@@ -322,11 +324,8 @@ impl FleetService {
         Ok(!is_small_site(roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).count()))
     }
 
-    /// The leader's count. It is empty in a small site, and without a response.
-    async fn busy_in_large_site(&self, may_ask_leader: bool) -> Result<live::BusySlots, Error> {
-        if !self.is_large_site()? {
-            return Ok(live::BusySlots::new());
-        }
+    /// The leader's count. It is empty without a response.
+    async fn busy_at_leader(&self, may_ask_leader: bool) -> Result<live::BusySlots, Error> {
         match self.site.other_leader().filter(|_| may_ask_leader) {
             Some(leader) => Ok(live::counted_by(&self.site, leader).await),
             None => Ok(live::counted_here(&self.node, &self.site.roster()?.nodes).await),
@@ -406,41 +405,5 @@ impl FleetService {
             .iter()
             .map(|(name, record)| convert::other_site(name, record, heard.get(name), unreached.contains(name)));
         Ok(listed.collect())
-    }
-
-    fn status_here(&self) -> Result<v1::Status, Error> {
-        let reader = self.site.reader()?;
-        let counters = state::site(&reader).map_err(read_failed)?.counters;
-        let jobs = JobState::ALL.iter().map(|state| (state.as_str().to_owned(), counters.jobs_in(*state))).collect();
-        let known = self.nodes()?;
-        let health = self.health.facts().document();
-        let voters = voters::check(&known, &self.identity.name);
-        let mut warnings = self.health.forewarnings();
-        warnings.extend(site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok()));
-        warnings.extend(voters::cut_off(&known, &self.site.group().site_time().silent, &self.identity.name));
-        warnings.extend(self.other_sites.refused_by().map(|site| site_checks::refused(&site).at(&self.identity.name)));
-        let status = match health.status {
-            HealthStatus::Healthy if !voters.is_ok() || !warnings.is_empty() => HealthStatus::Degraded,
-            status => status,
-        };
-        let pause = pause::check(&self.site, &self.identity.name);
-        let checks = messages(health.checks_at(&self.identity.name).chain([voters]).chain(pause).chain(warnings));
-        let mut nodes = std::collections::HashMap::new();
-        for node in known {
-            *nodes.entry(node.state).or_default() += 1;
-        }
-        Ok(v1::Status {
-            fleet_id: self.identity.fleet_id.as_bytes().to_vec(),
-            node: self.identity.name.clone(),
-            site: Some(self.site_here()?),
-            other_sites: self.other_sites_here(&reader)?,
-            nodes,
-            jobs,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            health: status.as_str().to_owned(),
-            dev: self.identity.dev,
-            now_ms: SystemClock.now().0,
-            checks,
-        })
     }
 }

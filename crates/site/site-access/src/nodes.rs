@@ -24,6 +24,13 @@ pub fn is_for_this_node<T>(request: &Request<T>) -> bool {
     request.metadata().contains_key(THIS_NODE)
 }
 
+/// A request that the called node must not pass on.
+pub fn for_called_node<T>(message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.metadata_mut().insert(THIS_NODE, MetadataValue::from_static("1"));
+    request
+}
+
 /// Calls `method` at another `node`. The method's row needs `by_nodes`.
 ///
 /// # Errors
@@ -36,8 +43,7 @@ pub async fn ask<Client: Stub, Req, Res>(
     message: Req,
 ) -> Result<Res, Error> {
     let mut client = Client::over(site.peers().channel(node, Purpose::Forward)?);
-    let mut request = Request::new(message);
-    request.metadata_mut().insert(THIS_NODE, MetadataValue::from_static("1"));
+    let mut request = for_called_node(message);
     request.set_timeout(patience);
     match tokio::time::timeout(patience, method(&mut client, request)).await {
         Ok(response) => response.map(Response::into_inner).map_err(|status| error_of(&status)),

@@ -239,8 +239,9 @@ impl Fleet for FleetService {
         Ok(audit::about(response, |created| created.token_id.clone()))
     }
 
-    async fn get_status(&self, _: Request<v1::GetStatusRequest>) -> Result<Response<v1::Status>, Status> {
-        done(self.status_here())
+    async fn get_status(&self, request: Request<v1::GetStatusRequest>) -> Result<Response<v1::Status>, Status> {
+        let may_ask_leader = !fleet_site_access::nodes::is_for_this_node(&request);
+        done(self.status_here(may_ask_leader).await)
     }
 
     async fn run_doctor(

@@ -12,6 +12,7 @@ use fleet_store::record::WrongGuess;
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, time};
 
+pub(super) const REMOVED: &str = "removed";
 const TIME: &str = "site time";
 /// How long a correction is reported, at most.
 const CORRECTION_REPORTED: Duration = Duration::from_secs(7 * 24 * 60 * 60);
@@ -28,7 +29,7 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
 /// The warning for a site whose certificate `other` has refused. It may never get the news of its removal.
 pub(super) fn refused(other: &SiteName) -> Check {
     let detail = format!("site {other} refuses this node: it or its site seems to be removed, and no jobs can leave");
-    Check::warn("removed", detail, "Run `fleetctl site list` at the first site, and `fleetctl outbox list` here.")
+    Check::warn(REMOVED, detail, "Run `fleetctl site list` at the first site, and `fleetctl outbox list` here.")
 }
 
 fn judge_time(facts: &TimeFacts) -> Vec<Check> {

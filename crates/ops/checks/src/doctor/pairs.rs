@@ -11,6 +11,7 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
 use fleet_site_access::Site;
+use fleet_site_access::nodes::for_called_node;
 
 use super::calling;
 use crate::listed;
@@ -112,7 +113,8 @@ async fn ask(site: &Site, node: NodeId) -> Result<Answer, Error> {
 
 async fn measure(client: &mut FleetClient) -> Result<Answer, Error> {
     let (sent_at, sent) = (SystemClock.now(), Instant::now());
-    let status = client.get_status(v1::GetStatusRequest {}).await.map_err(|status| error_of(&status))?.into_inner();
+    let request = for_called_node(v1::GetStatusRequest {});
+    let status = client.get_status(request).await.map_err(|status| error_of(&status))?.into_inner();
     let half_ms = u64::try_from(sent.elapsed().as_millis() / 2).unwrap_or(u64::MAX);
     let midpoint = i64::try_from(sent_at.0.saturating_add(half_ms)).unwrap_or(i64::MAX);
     let offset_ms = i64::try_from(status.now_ms).unwrap_or(i64::MAX).saturating_sub(midpoint);

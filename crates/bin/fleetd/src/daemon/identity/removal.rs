@@ -10,6 +10,7 @@ use fleet_core::{BootInstant, Clock, Error, ErrorKind, NodeId, SystemClock};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::tls::is_revoked_here;
+use fleet_site_access::nodes::for_called_node;
 use fleet_site_access::{Purpose, Site, next_beat};
 use fleet_store::record::{NodeRecord, NodeStanding};
 
@@ -140,7 +141,7 @@ async fn ask(parts: &Parts, node: &NodeRecord) -> Said {
 async fn hears_leader(site: &Site, node: NodeId) -> bool {
     let asking = async {
         let channel = site.peers().channel(node, Purpose::Forward).ok()?;
-        let status = FleetClient::new(channel).get_status(v1::GetStatusRequest {}).await.ok()?;
+        let status = FleetClient::new(channel).get_status(for_called_node(v1::GetStatusRequest {})).await.ok()?;
         status.into_inner().site.map(|site| !site.leader.is_empty())
     };
     tokio::time::timeout(ANSWER_TIMEOUT, asking).await.ok().flatten().unwrap_or(true)
