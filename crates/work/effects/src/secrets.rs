@@ -248,6 +248,11 @@ mod tests {
         assert_eq!(variables.read("db-password").unwrap().as_deref(), Some("p"));
         assert_eq!(variables.read("OTHER").unwrap(), None);
         assert_eq!(format!("{variables:?}"), "SecretVariables(1)", "no value is shown");
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn variable_that_is_not_unicode_is_an_error() {
         let latin = std::os::unix::ffi::OsStringExt::from_vec(b"p\xe4ss".to_vec());
         let variables = SecretVariables::among([("FLEET_SECRET_DB".into(), latin)]);
         assert!(variables.read("db").is_err(), "another source must not answer in its place");
