@@ -6,6 +6,10 @@ source tests/platforms/machine
 source tests/platforms/windows/tools
 export CARGO_INCREMENTAL=0
 
+# Before `use_tools`, whose variables would make cargo compile these programs again.
+step 'build the programs for Linux'
+build_programs
+
 step 'install a cross-compiler and Wine'
 install_compiler
 install_wine
@@ -15,9 +19,8 @@ step 'clippy for Windows'
 programs=(--bin fleetd --bin fleetctl --bin fleet-tools --features fleet-tools/full)
 check cargo clippy --locked --target "$target" "${programs[@]}" -- -D warnings
 
-step 'build the programs'
+step 'build the programs for Windows'
 cargo build --locked --target "$target" "${programs[@]}"
-build_programs
 export FLEET_WINDOWS_PROGRAMS=$PWD/target/$target/debug FLEET_LINUX_PROGRAMS=$PWD/target/debug
 
 step 'unit tests'
