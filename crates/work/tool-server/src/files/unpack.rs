@@ -1,6 +1,6 @@
 //! The tool `unpack`. It reads an archive twice: it writes nothing until all names, sizes and checksums have passed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::bounded;
 use super::disk::{self, ENTRIES_MAX, cannot, refuse};
 use super::reserved::{self, Extent};
-use crate::Failure;
+use crate::{Failure, Warning, WarningKind, with_warnings};
 
 const MEGABYTES_DEFAULT: u64 = 1024;
 /// Room for the header, long name and padding of a tar entry.
@@ -53,7 +53,7 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
     let bytes_max = megabytes.min(1 << 30) << 20;
     let mut file = disk::open(&path)?;
     let (mut files, mut skipped, mut count, mut size) = (Vec::new(), Vec::new(), 0, 0);
-    visit(&path, &mut file, bytes_max, &mut |member| {
+    let unvisited = visit(&path, &mut file, bytes_max, &mut |member| {
         count += 1;
         if count > ENTRIES_MAX {
             return Err(refuse("unpack", &path, format!("it has more than {ENTRIES_MAX} entries")));
@@ -79,7 +79,8 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
     })?;
     require_distinct_names("unpack", &path, &files)?;
     let result = json!({"path": to, "files": files, "count": files.len(), "size": size, "skipped": skipped});
-    let result = bounded(result, "the archive has too many names; split it")?;
+    let result =
+        bounded(with_warnings(result, repetition(&files, unvisited)), "the archive has too many names; split it")?;
     disk::make_folder(&to)?;
     visit(&path, &mut file, bytes_max, &mut |member| {
         let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
@@ -91,6 +92,14 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
         }
     })?;
     Ok(result)
+}
+
+/// The warning about `files` with the same path, and about `unvisited` entries. It is no error, because `tar --append`
+/// updates a file in this way.
+fn repetition(files: &[String], unvisited: usize) -> Option<Warning> {
+    let replaced = unvisited + files.len() - files.iter().collect::<BTreeSet<_>>().len();
+    let text = format!("the archive has several entries for one file, and only the last is kept: {replaced} left out");
+    (replaced > 0).then(|| WarningKind::Ambiguous.warning(text))
 }
 
 /// On Windows, refuses an `archive` in which one file would replace another, because their `names` differ only in case.
@@ -133,7 +142,9 @@ fn target(folder: &Path, name: &str) -> Result<PathBuf, String> {
 }
 
 /// Calls `each` for all entries. The first bytes determine the format.
-fn visit(path: &Path, file: &mut File, bytes_max: u64, each: Visit<'_>) -> Result<(), Failure> {
+///
+/// Of the entries of a zip archive that have the same name, only the last is visited. Returns the number of the others.
+fn visit(path: &Path, file: &mut File, bytes_max: u64, each: Visit<'_>) -> Result<usize, Failure> {
     let mut magic = [0; 2];
     let start = file.rewind().and_then(|()| file.read_exact(&mut magic)).and_then(|()| file.rewind());
     start.map_err(|error| damaged(path, error))?;
@@ -141,12 +152,12 @@ fn visit(path: &Path, file: &mut File, bytes_max: u64, each: Visit<'_>) -> Resul
     let stream_max = bytes_max + ENTRIES_MAX as u64 * TAR_HEADER_BYTES;
     match &magic {
         b"PK" if disk::extension(path) != "tar" => visit_zip(path, file, each),
-        [0x1f, 0x8b] => visit_tar(path, &mut MultiGzDecoder::new(file).take(stream_max), each),
-        _ => visit_tar(path, &mut BufReader::new(file).take(stream_max), each),
+        [0x1f, 0x8b] => visit_tar(path, &mut MultiGzDecoder::new(file).take(stream_max), each).map(|()| 0),
+        _ => visit_tar(path, &mut BufReader::new(file).take(stream_max), each).map(|()| 0),
     }
 }
 
-fn visit_zip(path: &Path, file: &mut File, each: Visit<'_>) -> Result<(), Failure> {
+fn visit_zip(path: &Path, file: &mut File, each: Visit<'_>) -> Result<usize, Failure> {
     let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(|error| damaged(path, error))?;
     for index in 0..archive.len() {
         if archive.by_index_raw(index).is_ok_and(|entry| entry.encrypted()) {
@@ -165,7 +176,29 @@ fn visit_zip(path: &Path, file: &mut File, each: Visit<'_>) -> Result<(), Failur
         };
         each(Member { name, kind, size: entry.size(), content: &mut entry })?;
     }
-    Ok(())
+
+    let visited = archive.len();
+    let start = archive.central_directory_start();
+    let listed = count_zip_entries(archive.into_inner(), start).map_err(|error| damaged(path, error))?;
+    Ok(listed.saturating_sub(visited))
+}
+
+/// The number of headers in the central directory at `start`. The library counts only different names.
+fn count_zip_entries(mut input: BufReader<&mut File>, start: u64) -> io::Result<usize> {
+    input.seek(io::SeekFrom::Start(start))?;
+    let mut header = [0; 46];
+    let mut count = 0;
+    loop {
+        input.read_exact(&mut header[..4])?;
+        if !header.starts_with(b"PK\x01\x02") {
+            return Ok(count);
+        }
+        input.read_exact(&mut header[4..])?;
+        // Those of the name, the extra field and the comment.
+        let lengths = [28, 30, 32].map(|at| i64::from(u16::from_le_bytes([header[at], header[at + 1]])));
+        input.seek_relative(lengths.iter().sum())?;
+        count += 1;
+    }
 }
 
 fn visit_tar(path: &Path, input: &mut dyn Read, each: Visit<'_>) -> Result<(), Failure> {

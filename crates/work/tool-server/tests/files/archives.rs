@@ -30,6 +30,7 @@ fn unpack_returns_what_was_packed() {
         }
         let unpacked = folder.call("unpack", json!({"path": path, "to": "~/out"}));
         assert_eq!(unpacked["files"], json!(["~/out/b.txt", "~/out/in/sub/größe.txt"]));
+        assert_eq!(unpacked.get("warnings"), None);
         assert_eq!(folder.text("out/in/sub/größe.txt"), "a".repeat(2000));
         let bytes = fs::read(folder.path(&path[2..])).expect("an archive");
         folder.put("cut", &bytes[..bytes.len() * 2 / 3]);
@@ -66,4 +67,20 @@ fn unpack_limits_the_expanded_size() {
     folder.put("a.zip", zip(&[("a", &zeros), ("b", &zeros)]));
     folder.fails("unpack", json!({"path": "~/a.zip", "to": "~/out", "maxMegabytes": 1}), "exceeds 1 MiB");
     assert!(!folder.path("out").exists());
+}
+
+#[test]
+fn two_entries_for_one_file_get_a_warning() {
+    let folder = Folder::new();
+    let mut archive = zip(&[("r.csv", b"first"), ("s.csv", b"second"), ("./r.csv", b"last")]);
+    // The library writes no name twice.
+    while let Some(start) = archive.windows(5).position(|name| name == b"s.csv") {
+        archive[start] = b'r';
+    }
+    folder.put("a.zip", archive);
+
+    let unpacked = folder.call("unpack", json!({"path": "~/a.zip", "to": "~/out"}));
+
+    assert!(unpacked["warnings"].to_string().contains("only the last is kept: 2 left out"), "{unpacked}");
+    assert_eq!(folder.text("out/r.csv"), "last");
 }
