@@ -30,6 +30,9 @@ class Files(Case):
         self.assertNotEqual(ended.returncode, 0)
         self.assertIn("write `*` for all names", ended.stderr)
 
+    def test_backslash_in_a_pattern_is_refused(self):
+        self.assertIn("write `/` between folders", self.refusal(tool("files.list", path=".", pattern="**\\*.pdf")))
+
     def test_copy_keeps_the_modification_time(self):
         os.utime(self.save("text", "old.txt"), (1e9, 1e9))
         self.result(tool("files.copy", **{"from": "old.txt", "to": "copy.txt"}))

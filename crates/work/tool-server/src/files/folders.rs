@@ -78,6 +78,10 @@ pub(super) struct Delete {
 /// # Errors
 /// If the pattern is wrong.
 pub fn matcher(pattern: &str) -> Result<GlobMatcher, Failure> {
+    if cfg!(windows) && pattern.contains('\\') {
+        let problem = "a backslash in a pattern has different meanings on Windows and Linux";
+        return Err(Failure::invalid(format!("{problem}; write `/` between folders")));
+    }
     if cfg!(windows) && pattern.rsplit('/').next() == Some("*.*") {
         let advice = "write `*` for all names, or `*.?*` for those with an extension";
         return Err(Failure::invalid(format!("`*.*` has different meanings on Windows and Linux; {advice}")));
