@@ -49,7 +49,9 @@ fn mistake_in_name(name: &str) -> Option<&'static str> {
     } else if name.ends_with([' ', '.']) {
         Some("Windows ignores a final space or dot in a name; remove it")
     } else if name.contains(['<', '>', '"', '|', '?', '*']) {
-        Some("Windows allows none of `<>\"|?*` in a name; use another name")
+        Some("Windows allows none of `<>\"|?*` in a name; use another name, or `files.list` for a pattern")
+    } else if name.contains(|sign: char| sign < ' ') {
+        Some("Windows allows no tab or other control character in a name; in YAML, put a path in single quotes")
     } else if is_device(name) {
         Some("Windows reserves names such as `NUL`, `CON` and `COM1` for devices, with any extension; use another name")
     } else {
@@ -132,6 +134,7 @@ mod tests {
             (r"C:\in\r 10:30.xlsx", "colon"),
             ("dot.", "final space or dot"),
             ("space /a.txt", "final space or dot"),
+            ("C:/in\temp", "control character"),
             ("NUL", "devices"),
             ("in/con.txt", "devices"),
             (r"\\.\COM1", "devices"),
