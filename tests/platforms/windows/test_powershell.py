@@ -65,6 +65,11 @@ class PowerShell(Case):
         checked = run([*windows("fleetctl"), "validate", native(self.save(workflow(task)))])
         self.assertIn("${ false }", checked.stdout + checked.stderr)
 
+    def test_false_of_powershell_gets_a_warning(self):
+        file = self.save(workflow(shell("powershell", "$args", arguments=["$False"])))
+        checked = run([*windows("fleetctl"), "validate", native(file)])
+        self.assertIn("${ false }", checked.stdout + checked.stderr)
+
     def test_shell_starts_with_any_path(self):
         for name, command in [("cmd", "echo %PATH%"), ("powershell", "$env:PATH.Split(';')[-1]")]:
             self.assertEqual(self.result(shell(name, command, environment={"PATH": "C:\\x"})), "C:\\x\n")
@@ -126,6 +131,15 @@ class PowerShell(Case):
             errors = run([*windows("fleetctl"), "run", native(file)]).stderr
             self.assertNotIn("horse", errors)
             self.assertIn("***", errors)
+
+    def test_wrapped_or_shortened_secret_gets_a_warning(self):
+        self.enterContext(mock.patch.dict(os.environ, FLEET_SECRET_PHRASE="violet anchor marble Quartz77 lantern"))
+        table = "Format-Table @{ e = 'K'; width = 22 }, U"
+        for layout in ["Format-List | Out-String -Width 25", table, f"{table} -Wrap"]:
+            command = "[pscustomobject]@{ K = $args[0]; U = 'user' } | " + layout
+            task = shell("powershell", command, arguments=["${ $secrets.phrase }"])
+            file = self.save(workflow(task) | {"use": {"secrets": ["phrase"]}})
+            self.assertIn("change the secret", run([*windows("fleetctl"), "run", native(file)]).stderr, layout)
 
     def test_table_has_no_colours(self):
         self.assertNotIn("\x1b", self.result(shell("powershell", "[pscustomobject]@{ Name = 'Ada' }")))

@@ -24,6 +24,8 @@ pub enum ProcessWarning {
     GuessedEncoding,
     /// Programs that the process had started were still running, and were killed.
     KilledDescendants,
+    /// The output seems to show a secret in a form that was not masked.
+    ShownSecret,
 }
 
 /// An event in a job's history. Every event carries its wall time, the only time that the interpreter knows.

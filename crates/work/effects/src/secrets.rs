@@ -5,6 +5,7 @@
 
 mod mask;
 mod stream;
+mod wrapped;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;

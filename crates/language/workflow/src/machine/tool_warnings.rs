@@ -74,6 +74,10 @@ impl From<ProcessWarning> for ToolWarning {
                 "a background program was killed when the task ended; wait for it, or give it a task of its own \
                  with `await: false`, without `start`",
             ),
+            ProcessWarning::ShownSecret => (
+                "incomplete",
+                "masking seems to have missed a wrapped or shortened secret; stop printing it, and change the secret",
+            ),
         };
         Self { kind: Some(kind.to_owned()), text: text.to_owned(), place: None }
     }

@@ -27,7 +27,7 @@ fn mistake(shell: &Shell) -> Option<String> {
     match shell.windows_shell.filter(|_| !shell.arguments.is_empty())? {
         WindowsShell::Cmd => (!cmd_uses_arguments(&shell.command)).then(|| unused("`%1` or `%*`")),
         WindowsShell::PowerShell if !powershell_uses_arguments(&shell.command) => Some(unused("`$args[0]` or `@args`")),
-        WindowsShell::PowerShell if shell.arguments.iter().any(|argument| argument.eq_ignore_ascii_case("false")) => {
+        WindowsShell::PowerShell if shell.arguments.iter().any(|argument| is_false(argument)) => {
             Some("PowerShell gets `false` as a text, which counts as true; write `'${ false }'`".to_owned())
         }
         WindowsShell::PowerShell => {
@@ -39,6 +39,10 @@ fn mistake(shell: &Shell) -> Option<String> {
             ))
         }
     }
+}
+
+fn is_false(argument: &str) -> bool {
+    argument.strip_prefix('$').unwrap_or(argument).eq_ignore_ascii_case("false")
 }
 
 /// `%0` and `%~dp0` name the batch file itself, and `%%` is a percent sign.

@@ -9,9 +9,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use fleet_core::limits::LOG_TAIL_BYTES_MAX;
 use fleet_effect_api::EffectReport;
 use fleet_workflow::expr::uri;
-use fleet_workflow::machine::event::Outcome;
+use fleet_workflow::machine::event::{Outcome, ProcessWarning};
 use reqwest::Url;
 use serde_json::Value;
+
+use super::wrapped;
 
 /// A shorter secret stays in the keys of a result. It may be a word such as `orders`, and expressions need the keys.
 const IN_KEYS_BYTES_MIN: usize = 16;
@@ -28,10 +30,8 @@ pub(super) const MASKED: &str = "***";
 /// The last line of standard error of a task in which a secret was replaced.
 const NOTICE: &str = "[Fleet replaced a secret with *** in the result or output of this task]\n";
 
-/// A shorter secret could appear by chance in output without its spaces.
-const WRAPPED_BYTES_MIN: usize = 8;
 const WRAPPED_WARNING: &str =
-    "warning: this output shows a secret, split by line breaks or spaces; stop printing it, and change the secret\n";
+    "warning: this output seems to show a wrapped or shortened secret; stop printing it, and change the secret\n";
 
 /// Appends `line` to the standard error of a task.
 fn add_line(report: &mut EffectReport, line: &str) {
@@ -195,18 +195,16 @@ impl Mask {
         }
     }
 
-    /// Warns if the masked output in `report` still has a secret, with line breaks and indentation in it. It is too late to
-    /// remove that, because the live log has shown it.
+    /// Warns if the masked output in `report` still has a secret that was wrapped or shortened. It is too late to remove
+    /// that, because the live log has shown it.
     pub(crate) fn warn_of_wrapped(&self, report: &mut EffectReport) {
-        let packed = |text: &str| text.split_ascii_whitespace().collect::<String>();
-        let secrets: Vec<String> =
-            self.texts.iter().map(|text| packed(text)).filter(|text| text.len() >= WRAPPED_BYTES_MIN).collect();
-        let has_secret = |output: &[u8]| {
-            let output = packed(&String::from_utf8_lossy(output));
-            secrets.iter().any(|secret| output.contains(secret))
-        };
-        if !secrets.is_empty() && (has_secret(&report.stdout) || has_secret(&report.stderr)) {
-            add_line(report, WRAPPED_WARNING);
+        if ![&report.stdout, &report.stderr].iter().any(|output| wrapped::shows_any(output, &self.texts)) {
+            return;
+        }
+
+        add_line(report, WRAPPED_WARNING);
+        if matches!(report.outcome, Ok(Outcome::Ok(_))) {
+            report.warnings.push(ProcessWarning::ShownSecret);
         }
     }
 
@@ -315,6 +313,7 @@ mod tests {
             report.stdout = output.into();
             mask.warn_of_wrapped(&mut report);
             assert_eq!(report.stderr_tail, warning);
+            assert_eq!(report.warnings.is_empty(), warning.is_empty());
         }
     }
 
