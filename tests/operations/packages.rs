@@ -61,6 +61,15 @@ fn rpm_installs_a_node_and_keeps_its_data() {
     check_package("rpm", "rpmbuild");
 }
 
+#[test]
+#[ignore = "needs python3"]
+fn work_for_the_profile_has_the_right_results() {
+    require("python3");
+    let mut train = Command::new("python3");
+    train.arg("-B").arg(source("deploy/packages/train.py")).arg(binary("fleetd"));
+    output_of(train.args(["--rounds", "1", "--nodes", "1"]));
+}
+
 /// Starts a node as its container would. The script drops `fleetd start` from the arguments of the harness.
 fn start_container(cluster: &mut Cluster, index: usize) {
     let programs = binary("fleetd").with_file_name("");

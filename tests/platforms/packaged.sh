@@ -1,0 +1,18 @@
+#!/bin/bash
+# The system tests with the optimized programs of the packages. Only they show a fault of the optimizer.
+set -euo pipefail
+source .ci/steps
+
+step 'build the package'
+folder=$PWD/target/platforms/packaged
+mkdir -p "$folder"
+package=$(deploy/package --guided always --out "$folder" tar)
+tar -xzf "$package" -C "$folder" --strip-components 1
+
+step 'the system tests'
+export FLEET_TEST_FLEETD=$folder/fleetd FLEET_TEST_FLEETCTL=$folder/fleetctl FLEET_TEST_FLEET_TOOLS=$folder/fleet-tools
+check cargo test --locked --test system
+
+step 'all scenarios of the language'
+FLEET_TEST_SIZE=ci check cargo test --locked --test system conformance::
+conclude
