@@ -58,6 +58,7 @@ async fn removed_site_is_rejected_and_its_name_reusable() {
     let recorder = Recorder::start().await;
     let (plant, shop) = (add_at(&mut cluster, "plant").await, add_at(&mut cluster, "shop").await);
     until_site(&cluster, 0, "plant", "alive").await;
+    until_site(&cluster, plant, "shop", "alive").await;
     let removed_group = until_site(&cluster, shop, "plant", "alive").await;
     let here = cluster.client_of(&[0]);
     let accepted = submit_to(&here, workflows::calls(&recorder.url(), "a", 30, 200), "plant", &[]).await;
