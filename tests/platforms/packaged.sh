@@ -11,7 +11,8 @@ tar -xzf "$package" -C "$folder" --strip-components 1
 
 step 'the system tests'
 export FLEET_TEST_FLEETD=$folder/fleetd FLEET_TEST_FLEETCTL=$folder/fleetctl FLEET_TEST_FLEET_TOOLS=$folder/fleet-tools
-check cargo test --locked --test system
+check cargo test --locked --test system -- --skip releases:: --skip when_the_clock_jumps
+echo 'Not run: the data of releases, and a clock that jumps, because a static program ignores LD_PRELOAD.'
 
 step 'all scenarios of the language'
 FLEET_TEST_SIZE=ci check cargo test --locked --test system conformance::
