@@ -12,6 +12,7 @@ export type {
   StepSettings,
 } from './settings.ts';
 export type { FromSchema, Schema } from './tasks/schema.ts';
+export type { Parsed, StandardSchema, Unparsed } from './tasks/standard.ts';
 export { serve, task, type Task, type TaskSettings } from './tasks/task.ts';
 export type { Json, Secret, Stored } from './values.ts';
 export { workflow, type Workflow, type WorkflowFunction, type WorkflowSettings } from './workflow.ts';

@@ -1,11 +1,21 @@
 // The errors that workflow code throws and catches, and warnings about mistakes that do not fail a job.
 
+import type { Json } from './values.ts';
+
+/** The error that the function of a step has thrown. */
+export interface Exception {
+  message: string;
+  classes: string[];
+  data: Record<string, Json>;
+}
+
 /** An error of the workflow language, with which a step has failed. */
 export interface Problem {
   type: string;
   status: number;
   title?: string;
   detail?: string;
+  exception?: Exception;
 }
 
 /** Writes a warning to the job's log. */
@@ -36,14 +46,39 @@ export class StepError extends Error {
   readonly title: string;
   /** The message. If a function has thrown the error, its stack trace follows after a blank line. */
   readonly detail: string;
+  /** It is private, so that a copy of this error has the same members as in earlier releases. */
+  readonly #exception: Exception;
 
-  constructor(step: string, { type, status, title = '', detail = '' }: Problem) {
+  constructor(step: string, { type, status, title = '', detail = '', exception }: Problem) {
     super([`step \`${step}\` failed`, title, detail.split('\n', 1)[0]].filter(Boolean).join(': '));
     this.step = step;
     this.type = type;
     this.status = status;
     this.title = title;
     this.detail = detail;
+    this.#exception = structuredClone(exception) ?? { message: detail, classes: [], data: {} };
+  }
+
+  /** The plain message of the error that the function has thrown, or else `detail`. */
+  get reason(): string {
+    return this.#exception.message;
+  }
+
+  /** The names of that error's class and of its base classes. Tools and child jobs give none. */
+  get classes(): string[] {
+    return this.#exception.classes;
+  }
+
+  /** The members of that error that are JSON. */
+  get data(): Record<string, Json> {
+    return this.#exception.data;
+  }
+
+  /** Whether the function has thrown an error of this class or of a subclass. Only the name is compared. */
+  isA(kind: string | (abstract new (...values: never[]) => unknown)): boolean {
+    const name = typeof kind === 'string' ? kind : kind.name;
+    // The journal of an earlier release has only the title.
+    return name === this.title || this.classes.includes(name);
   }
 
   /** Whether the step has timed out, or nobody has decided its approval in time. */

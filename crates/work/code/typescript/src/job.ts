@@ -17,6 +17,11 @@ import type { Task } from './tasks/task.ts';
 import { checkSettings, isRecord, type Json, Secret, type SecretPlace, type Stored, toJson } from './values.ts';
 import { checkNotGenerator, type Workflow } from './workflow.ts';
 
+/** With a workflow object, both signatures of `child` refuse the same argument. Only then does `tsc` point to it. */
+type ChildArguments<W> = [W] extends [Workflow<infer I>]
+  ? [input: I, settings?: RetrySettings]
+  : [input?: unknown, settings?: RetrySettings & { version?: string }];
+
 /** A running job. Each step needs a name that is unique in the job. A failed step rejects with a `StepError`. */
 export class Job {
   /** The id of the job. */
@@ -29,17 +34,22 @@ export class Job {
     this.#execution = execution;
   }
 
-  /** Runs a function or a task with `settings.input`, and stores its result. */
-  step<I, O>(
-    name: string,
-    body: Task<I, O> | StepFunction<Stored<I>, O>,
-    settings: StepSettings & { input: I },
-  ): Promise<Stored<O>>;
+  /** Runs a function with `settings.input`, and stores its result. */
+  step<I, O>(name: string, body: StepFunction<Stored<I>, O>, settings: StepSettings & { input: I }): Promise<Stored<O>>;
+  /** Runs a task with `settings.input`, and stores its result. */
+  step<I, O>(name: string, body: Task<I, O>, settings: StepSettings & { input: NoInfer<I> }): Promise<Stored<O>>;
   /** Runs a function or a task, and stores its result. */
   step<O>(
     name: string,
     body: Task<Record<string, never>, O> | StepFunction<undefined, O>,
     settings?: StepSettings,
+  ): Promise<Stored<O>>;
+  // Of four signatures, `tsc` reports only the mismatch with the last one. This one points to the wrong input.
+  /** Runs a function or a task with `settings.input`, and stores its result. */
+  step<I, O>(
+    name: string,
+    body: Task<I, O> | StepFunction<I, O>,
+    settings: StepSettings & { input: NoInfer<I & Stored<I>> },
   ): Promise<Stored<O>>;
   step(name: string, given: Task<never> | StepFunction<never, unknown>, settings: object = {}): Promise<unknown> {
     const task = typeof given === 'function' ? { body: given, settings: {} } : given;
@@ -68,13 +78,12 @@ export class Job {
   }
 
   /** Runs a deployed workflow as a child job, and returns its output. */
-  child<I, O>(name: string, workflow: Workflow<I, O>, input: I, settings?: RetrySettings): Promise<Stored<O>>;
+  child<I, O>(name: string, workflow: Workflow<I, O>, input: NoInfer<I>, settings?: RetrySettings): Promise<Stored<O>>;
   /** Runs the deployed workflow `namespace/name` as a child job, by default in its latest version. */
-  child<O = Json>(
+  child<O = Json, W extends string | Workflow<never> = string>(
     name: string,
-    workflow: string,
-    input?: unknown,
-    settings?: RetrySettings & { version?: string },
+    workflow: W,
+    ...rest: ChildArguments<W>
   ): Promise<O>;
   child(
     name: string,

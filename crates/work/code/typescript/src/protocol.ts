@@ -1,6 +1,6 @@
 // The parts of the messages between a robot and this package. See `docs/internals/code.md`.
 
-import type { Problem } from './errors.ts';
+import type { Exception, Problem } from './errors.ts';
 import type { Json } from './values.ts';
 
 /** An error of this process. */
@@ -9,6 +9,7 @@ export interface Failure {
   detail: string;
   final?: boolean;
   step?: string;
+  exception?: Exception;
 }
 
 /** The end of a function. */

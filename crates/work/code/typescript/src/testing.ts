@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Problem, StepError } from './errors.ts';
 import type { Failure, Outcome, Request, Result } from './protocol.ts';
 import { watchChance } from './runtime/determinism.ts';
+import { exceptionOf } from './runtime/exceptions.ts';
 import { Execution } from './runtime/execution.ts';
 import { setRoot, titleOf } from './runtime/traces.ts';
 import { lengthMs } from './settings.ts';
@@ -57,7 +58,7 @@ export class WorkflowFailed extends Error {
 /** Rejects with `WorkflowFailed`, or with an `AssertionError` if it breaks a rule or `results` do not fit. */
 export async function run<I, O>(
   workflow: Workflow<I, O>,
-  input: I = {} as I,
+  input: NoInfer<I> = {} as I,
   { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z') }: RunSettings = {},
 ): Promise<{ output: Stored<O>; requests: Requests }> {
   setRoot(process.cwd());
@@ -116,8 +117,7 @@ class Robot {
     const earlier = this.requests.get(name);
     if (earlier) refuse(`the step name \`${name}\` is used twice, at ${earlier.at} and at ${at}`);
     this.requests.set(name, request);
-    if (kind === 'sleep')
-      this.#dueMs.set(name, typeof untilMs === 'number' ? untilMs : this.#nowMs + pauseMs(request));
+    if (kind === 'sleep') this.#dueMs.set(name, typeof untilMs === 'number' ? untilMs : this.#nowMs + pauseMs(request));
   }
 
   /** The step that ends next. */
@@ -150,9 +150,11 @@ class Robot {
 
 function givenResult(name: string, given: unknown): { value: unknown } | { error: Problem } {
   if (!(given instanceof Error)) return { value: toJson(given, `the given result of \`${name}\``) };
-  if (!(given instanceof StepError)) return { error: { ...RUNTIME, title: titleOf(given), detail: given.message } };
-  const { type, status, title, detail } = given;
-  return { error: { type, status, title, detail } };
+  if (!(given instanceof StepError)) {
+    return { error: { ...RUNTIME, title: titleOf(given), detail: given.message, exception: exceptionOf(given) } };
+  }
+  const { type, status, title, detail, reason, classes, data } = given;
+  return { error: { type, status, title, detail, exception: { message: reason, classes, data } } };
 }
 
 function pauseMs({ duration, at }: Request): number {

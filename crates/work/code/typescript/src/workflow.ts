@@ -5,7 +5,8 @@ import type { Job } from './job.ts';
 import { checkDefaults } from './runtime/defaults.ts';
 import { callers, place } from './runtime/traces.ts';
 import type { Duration } from './settings.ts';
-import type { FromSchema, Schema } from './tasks/schema.ts';
+import type { Schema } from './tasks/schema.ts';
+import { isStandard, jsonSchemaOf, parse, type Parsed, type StandardSchema, type Unparsed } from './tasks/standard.ts';
 import { checkSettings, isRecord, type Json, toJson } from './values.ts';
 
 /** The settings of a workflow. */
@@ -14,7 +15,7 @@ export interface WorkflowSettings<S = Schema> {
   version: string;
   title?: string;
   summary?: string;
-  /** A JSON Schema. Fleet refuses jobs with other input. */
+  /** A JSON Schema, or a Standard Schema such as one of Zod. The function gets no other input. */
   input?: S;
   /** Whether an omitted member gets the `default` of its schema. Without this setting, the job warns about it. */
   fillDefaults?: boolean;
@@ -72,11 +73,11 @@ const SETTINGS = [
 export const defined: AnyWorkflow[] = [];
 
 /** Defines the workflow `namespace/name`. The type of its input follows from the schema `input`. */
-export function workflow<const S extends Schema, O>(
+export function workflow<const S extends Schema | StandardSchema, O>(
   name: string,
   settings: WorkflowSettings<S> & { input: S },
-  body: WorkflowFunction<FromSchema<S>, O>,
-): Workflow<FromSchema<S>, O>;
+  body: WorkflowFunction<Parsed<S>, O>,
+): Workflow<Unparsed<S>, O>;
 /** Defines the workflow `namespace/name` with a version or with settings. Nothing checks the type of its input. */
 export function workflow<I, O>(
   name: string,
@@ -95,6 +96,8 @@ export function workflow(
   if (!/^[^/]+\/[^/]+$/.test(name)) throw new UsageError(`the name \`${name}\` must have the form namespace/name`);
   checkSettings(all, SETTINGS, `workflow \`${name}\``);
   checkNotGenerator(body);
+  if (isStandard(all.input)) return parsingWorkflow(name, all, all.input, body);
+
   if (typeof (all.timeout ?? '') !== 'string') throw new UsageError("`timeout` must be a duration such as '30s'");
   const { tags, settings, fillDefaults, ...rest } = all;
   if (typeof (fillDefaults ?? false) !== 'boolean') throw new UsageError('`fillDefaults` must be true or false');
@@ -106,6 +109,24 @@ export function workflow(
   const definition = { name, version: all.version, body, fillDefaults, at: place(callers()) ?? name, manifest };
   defined.push(definition);
   return definition;
+}
+
+/** Defines a workflow whose input passes through the `schema` of a library. */
+function parsingWorkflow(
+  name: string,
+  settings: WorkflowSettings<unknown>,
+  schema: StandardSchema,
+  body: WorkflowFunction<never, unknown>,
+): AnyWorkflow {
+  const owner = `workflow \`${name}\``;
+  if (settings.fillDefaults !== undefined) {
+    throw new UsageError(`the schema of ${owner} fills in its own defaults; remove \`fillDefaults\``);
+  }
+
+  const input = jsonSchemaOf(schema, owner) as Schema;
+  return workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) =>
+    body(job, (await parse(schema, given, `wrong input for ${owner}`)) as never),
+  );
 }
 
 /** Refuses a generator, because a call would not run its code. */

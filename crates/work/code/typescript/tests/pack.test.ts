@@ -57,9 +57,10 @@ test('packing refuses what a robot could not load', () => {
   const linked = { '': { dependencies: { a: '1' } }, 'node_modules/a': { link: true } };
   const cases: [Record<string, string | Buffer>, RegExp][] = [
     [{ 'main.js': "\nimport '../a.js';" }, /outside the folder.*\(main.js:2\)/],
-    [{ 'main.js': "import './a.js';", 'a.ts': '' }, /whole name of the file a.ts \(main.js:1\)/],
+    [{ 'main.js': "import './a.js';", 'a.mts': '' }, /whole name of the file a.mts \(main.js:1\)/],
     [{ 'main.js': "import '@a/b/c';" }, /npm install @a\/b`/],
     [{ 'main.js': Buffer.from('// é', 'latin1') }, /not UTF-8/],
+    [{ 'package.json': '{"dependencies": {"a": "1"}, "patchedDependencies": {}}' }, /cannot apply/],
     [depends, /package-lock.json is missing/],
     [{ ...depends, 'package-lock.json': '{"packages": {}}' }, /does not match/],
     [{ ...depends, 'package-lock.json': JSON.stringify({ packages: linked }) }, /from a local path/],

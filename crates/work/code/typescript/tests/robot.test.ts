@@ -253,7 +253,8 @@ test('an incoming integer is never rounded', async (t) => {
 
 test('a program that cannot be loaded fails with its line', async (t) => {
   const cases: [Record<string, string>, RegExp][] = [
-    [{ 'main.ts': '\nenum A { b }' }, /enum is not supported.*\(main.ts:2\)/],
+    [{ 'main.ts': 'enum A { b }\nnamespace B { export let c; }' }, /namespace .* not supported.*\(main.ts:2\)/],
+    [{ 'main.ts': 'enum A { b }\nenum A { c = 1 }' }, /already been declared \(main.ts:2\)/],
     [{ 'main.ts': "import './b.mjs';", 'b.mjs': 'let a;\n\nlet a;' }, /already been declared \(b.mjs:3\)/],
     [{ 'main.ts': "\nimport { Duration } from 'fleet-workflows';" }, /`import type` \(main.ts:2\)/],
     [{ 'main.ts': "\nimport 'absent';" }, /Cannot find package 'absent'.*\(main.ts:2\)/],

@@ -1,6 +1,7 @@
 // The entry to everything that the client does.
 
-import { checkSettings } from '../values.ts';
+import { checkSettings, type Stored } from '../values.ts';
+import type { WorkflowFunction } from '../workflow.ts';
 import { Approvals } from './approvals.ts';
 import { invalid } from './errors.ts';
 import { Events } from './events.ts';
@@ -15,6 +16,9 @@ import { type Handler, work, type WorkOptions } from './worker.ts';
 const PAGE_JOBS = 200;
 /** Timers cannot be much longer. */
 const TIMEOUT_MS_MAX = 2e9;
+
+/** A workflow that is written as code also gives the types of its input and output. */
+type Submittable<I, O> = string | (Exclude<WorkflowChoice, string> & { readonly body?: WorkflowFunction<I, O> });
 
 /** The settings of a client. */
 export interface ClientOptions extends Access {
@@ -58,6 +62,9 @@ export class Client {
   }
 
   /** Starts a job of a deployed workflow. */
+  submit<I, O>(workflow: Submittable<I, O>, input: NoInfer<I>, options?: SubmitOptions): Promise<JobHandle<Stored<O>>>;
+  /** Starts a job of a deployed workflow that needs no input. */
+  submit<O>(workflow: Submittable<Record<string, never>, O>): Promise<JobHandle<Stored<O>>>;
   submit(workflow: WorkflowChoice, input?: unknown, options: SubmitOptions = {}): Promise<JobHandle> {
     return submit(this.#transport, workflow, input, options);
   }

@@ -32,8 +32,8 @@ interface Submitted {
   warnings?: string[];
 }
 
-/** A job. */
-export class JobHandle {
+/** A job with the output `O`. */
+export class JobHandle<O = unknown> {
   readonly #transport: Transport;
   readonly id: string;
   /** Whether `submit` added no job, because this one already has the reference. */
@@ -71,7 +71,7 @@ export class JobHandle {
   }
 
   /** Waits like `wait`, and returns the output, unchecked as `Output`. Throws `JobError` unless the job completed. */
-  async result<Output = unknown>(options: { timeoutMs?: number } = {}): Promise<Output> {
+  async result<Output extends O = O>(options: { timeoutMs?: number } = {}): Promise<Output> {
     const job = await this.wait(options);
     if (job.state !== 'completed') throw new JobError(job);
     return job.output as Output;

@@ -1,8 +1,10 @@
 // Installs the libraries of a program once per robot. An installation gets its final name only when it is complete. So
-// concurrent processes need no lock, and a killed one leaves nothing that looks usable.
+// concurrent processes need no lock, and a killed one leaves nothing that looks usable. The time of a folder
+// tells when it was last used, and each new installation removes the old ones.
 
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path';
+import { warn } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 
 const fs = process.getBuiltinModule('node:fs');
@@ -10,6 +12,7 @@ const fs = process.getBuiltinModule('node:fs');
 const INPUTS = ['package.json', 'package-lock.json'];
 const PARTIAL = 'partial-npm-';
 const DAY_MS = 24 * 60 * 60 * 1000;
+const UNUSED_MS_MAX = 30 * DAY_MS;
 
 /** The libraries could not be installed. Another attempt may succeed. */
 class InstallError extends Error {}
@@ -20,8 +23,23 @@ export function libraryFolder(files: Files, installs: boolean): string | undefin
   if (!process.env.HOME) throw new InstallError('cannot install the libraries: HOME is not set');
   const identity = [process.version, process.platform, process.arch, ...INPUTS.map((name) => files[name])];
   const folder = join(process.env.HOME, '.cache', 'fleet-workflows', hash('sha256', JSON.stringify(identity)));
-  if (!fs.existsSync(folder)) install(files, folder);
+  markUsed(folder);
+  if (!fs.existsSync(folder)) {
+    install(files, folder);
+    removeUnused(dirname(folder));
+  }
+
+  setInterval(() => markUsed(folder), DAY_MS).unref();
   return join(folder, 'node_modules');
+}
+
+function markUsed(folder: string): void {
+  try {
+    fs.utimesSync(folder, new Date(), new Date());
+  } catch (error) {
+    // The folder may not exist yet, or the cache may be read-only. Then nothing can be removed either.
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+  }
 }
 
 /** Makes the folder `libraries` available at `path`. On Windows, only a junction needs no privilege. */
@@ -48,6 +66,8 @@ function install(files: Files, folder: string): void {
   const partial = fs.mkdtempSync(join(cache, PARTIAL));
   try {
     for (const name of INPUTS) fs.writeFileSync(join(partial, name), files[name] ?? '');
+    const { npmrc } = JSON.parse(files['package.json'] ?? '{}') as { npmrc?: string };
+    if (npmrc !== undefined) fs.writeFileSync(join(partial, '.npmrc'), npmrc);
     runNpm(partial);
     fs.renameSync(partial, folder);
   } catch (error) {
@@ -74,7 +94,26 @@ function runNpm(cwd: string): void {
 /** Removes what killed processes have left. */
 function removeAbandoned(cache: string): void {
   for (const name of fs.readdirSync(cache).filter((entry) => entry.startsWith(PARTIAL))) {
-    const changedMs = fs.statSync(join(cache, name), { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
-    if (Date.now() - changedMs > DAY_MS) fs.rmSync(join(cache, name), { recursive: true, force: true });
+    if (ageMs(join(cache, name)) > DAY_MS) fs.rmSync(join(cache, name), { recursive: true, force: true });
   }
+}
+
+/** Removes old installations of npm. The cache also has those of Python. */
+function removeUnused(cache: string): void {
+  for (const name of fs.readdirSync(cache).filter((entry) => /^[0-9a-f]{64}$/.test(entry))) {
+    const folder = join(cache, name);
+    if (!fs.existsSync(join(folder, 'package-lock.json')) || ageMs(folder) <= UNUSED_MS_MAX) continue;
+    try {
+      // A folder that is half removed must not look usable.
+      fs.renameSync(folder, join(cache, PARTIAL + name));
+      fs.rmSync(join(cache, PARTIAL + name), { recursive: true, force: true });
+    } catch (error) {
+      const isRemoved = (error as { code?: string }).code === 'ENOENT';
+      if (!isRemoved) warn(`cannot remove the unused libraries in ${folder}: ${String(error)}`);
+    }
+  }
+}
+
+function ageMs(path: string): number {
+  return Date.now() - (fs.statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now());
 }

@@ -2,13 +2,15 @@
 // package leads to the copy that the robot has sent.
 
 import { registerHooks } from 'node:module';
-import { dirname, join, sep } from 'node:path';
+import { delimiter, dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { UsageError } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 import { rejectionsReported } from '../runtime/scope.ts';
 import { setRoot } from '../runtime/traces.ts';
 import { type AnyWorkflow, defined } from '../workflow.ts';
+import { replaceEnums } from './enums.ts';
+import { candidates, localTarget } from './resolution.ts';
 
 const fs = process.getBuiltinModule('node:fs');
 
@@ -31,7 +33,13 @@ interface Program {
 
 /** The JavaScript of a module. */
 export function compile(path: string, source: string, strip: Strip): string {
-  return path.endsWith('ts') ? strip(source, path) : source;
+  if (!path.endsWith('ts')) return source;
+  try {
+    return strip(source, path);
+  } catch (error) {
+    if ((error as { code?: string }).code !== 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX') throw error;
+    return strip(replaceEnums(source), path);
+  }
 }
 
 /** Imports the program, and returns the workflows that its main file defines or exports. */
@@ -43,6 +51,10 @@ export async function load({ files, main, installs }: Program, strip: Strip): Pr
     const { libraryFolder, link } = await import('./libraries.ts');
     const libraries = libraryFolder(files, installs);
     if (libraries !== undefined) link(libraries, join(folder, 'node_modules'));
+    // As in `npm run`, child processes find the commands of the libraries.
+    if (libraries !== undefined && installs) {
+      process.env.PATH = [join(libraries, '.bin'), process.env.PATH].filter(Boolean).join(delimiter);
+    }
   }
   serveModules(folder, files, strip);
   const exported = await import(pathToFileURL(join(folder, main)).href).then(Object.values, async (error: unknown) => {
@@ -72,12 +84,19 @@ function writeFiles(files: Files): string {
 function serveModules(folder: string, files: Files, strip: Strip): void {
   const root = pathToFileURL(`${folder}/`).href;
   const pathOf = (url = ''): string =>
-    url.startsWith(root) ? fileURLToPath(url).replaceAll(sep, '/').slice(folder.length + 1) : '';
+    url.startsWith(root)
+      ? fileURLToPath(url)
+          .replaceAll(sep, '/')
+          .slice(folder.length + 1)
+      : '';
   registerHooks({
     resolve(specifier, context, next) {
       if (specifier === PACKAGE_NAME) {
         return { url: new URL(entryFor(files[pathOf(context.parentURL)]), import.meta.url).href, shortCircuit: true };
       }
+      const file = impliedFile(specifier, pathOf(context.parentURL), files);
+      if (file !== undefined) return { url: pathToFileURL(join(folder, file)).href, shortCircuit: true };
+
       const resolved = next(specifier, context);
       if (!resolved.url.startsWith(`${root}node_modules/`)) return resolved;
       // Node.js misses the link after any `stat` of a pipe. The exports of a CommonJS library are then undefined.
@@ -90,6 +109,13 @@ function serveModules(folder: string, files: Files, strip: Strip): void {
       return { format: 'module', source: compile(path, source, strip), shortCircuit: true };
     },
   });
+}
+
+/** The file of the program that an import means, if that file has another name than the import says. */
+function impliedFile(specifier: string, importer: string, files: Files): string | undefined {
+  const target = Object.hasOwn(files, importer) ? localTarget(specifier, importer) : undefined;
+  const file = target && candidates(target).find((name) => Object.hasOwn(files, name));
+  return file === target ? undefined : file;
 }
 
 /** The client is large, so a module gets it only if it mentions one of its names. */

@@ -6,11 +6,27 @@ import type { Files } from '../protocol.ts';
 import { checkSettings, isRecord } from '../values.ts';
 import { PACKAGE_NAME } from './load.ts';
 
+/** The settings in `.npmrc` that decide what `npm ci` installs. Addresses and credentials never enter a workflow. */
+const NPM_SETTINGS = [
+  'allow-git',
+  'allow-remote',
+  'allow-scripts',
+  'ignore-scripts',
+  'install-links',
+  'install-strategy',
+  'legacy-peer-deps',
+  'strict-allow-scripts',
+  'strict-peer-deps',
+];
+
 /** What `package.json` says about a program. */
 export interface Manifest {
-  /** Without this package. */
-  dependencies: Record<string, unknown>;
-  overrides: unknown;
+  /** The required and the optional dependencies, without this package. */
+  libraries: Record<string, unknown>;
+  /** All members of the file. */
+  members: Record<string, unknown>;
+  /** Whether it has the member `fleet`. */
+  hasSettings: boolean;
   image: string | undefined;
   files: string[];
 }
@@ -35,18 +51,45 @@ export function parseManifest(text = '{}'): Manifest {
   if (!Array.isArray(files) || files.some((name) => typeof name !== 'string')) {
     throw new UsageError('`fleet.files` in package.json must be a list of paths');
   }
-  return { dependencies: librariesOf(manifest), overrides: manifest.overrides, image, files };
+  return { libraries: librariesOf(manifest), members: manifest, hasSettings: 'fleet' in manifest, image, files };
 }
 
-/** The two files from which a robot installs the libraries, or none if it need not. */
-export function lockedFiles({ dependencies, overrides, image }: Manifest, lock: string | undefined): Files {
-  if (image !== undefined || Object.keys(dependencies).length === 0) return {};
+/** The two files from which a robot installs the libraries, or none if it need not. `read` gives a project's file. */
+export function lockedFiles(
+  { libraries, members, image }: Manifest,
+  read: (name: string) => string | undefined,
+): Files {
+  if (image !== undefined || Object.keys(libraries).length === 0) return {};
+  if (members.patchedDependencies) throw new UsageError('robots cannot apply `patchedDependencies`; use an image');
+  const packages = lockedPackages(libraries, read('package-lock.json'));
+
+  const entries = Object.entries(libraries);
+  const optional = entries.filter(([name]) => Object.hasOwn(members.optionalDependencies ?? {}, name));
+  const root = {
+    dependencies: Object.fromEntries(entries.filter((entry) => !optional.includes(entry))),
+    optionalDependencies: optional.length > 0 ? Object.fromEntries(optional) : undefined,
+  };
+
+  const lines = (read('.npmrc') ?? '').split(/[\r\n]/).map((line) => line.replace(/[;#].*/, '').trim());
+  const npmrc = lines.filter((line) => NPM_SETTINGS.includes(line.split(/[\s=[]/)[0])).join('\n') || undefined;
+  const { overrides, allowScripts } = members;
+  return {
+    'package.json': JSON.stringify({ type: 'module', ...root, overrides, allowScripts, npmrc }),
+    'package-lock.json': JSON.stringify({ lockfileVersion: 3, packages: { '': root, ...packages } }),
+  };
+}
+
+/** The entries of the lock file that a robot needs for `libraries`. */
+function lockedPackages(libraries: Manifest['libraries'], lock: string | undefined): Record<string, Locked> {
   const { packages } = parseObject(lock ?? '{}', 'package-lock.json') as { packages?: Record<string, Locked> };
   const locked = librariesOf(packages?.[''] ?? {});
-  if (!packages || Object.entries(dependencies).some(([name, range]) => locked[name] !== range)) {
+  if (!packages || Object.entries(libraries).some(([name, range]) => locked[name] !== range)) {
     const state = lock === undefined ? 'is missing' : 'does not match package.json';
-    throw new UsageError(`package-lock.json ${state}; run \`npm install\` beside the main file`);
+    // This command also helps in a workspace, and in a project of another package manager.
+    const command = 'npm install --package-lock-only --no-workspaces';
+    throw new UsageError(`package-lock.json ${state}; run \`${command}\` beside package.json`);
   }
+
   const needed = Object.entries(packages).filter(
     ([path, { dev }]) =>
       path.startsWith('node_modules/') && !`${path}/`.startsWith(`node_modules/${PACKAGE_NAME}/`) && !dev,
@@ -55,11 +98,7 @@ export function lockedFiles({ dependencies, overrides, image }: Manifest, lock: 
   if (local !== undefined) {
     throw new UsageError(`robots cannot install ${local} from a local path; use a registry, a URL or an image`);
   }
-  const reduced = { lockfileVersion: 3, packages: { '': { dependencies }, ...Object.fromEntries(needed) } };
-  return {
-    'package.json': JSON.stringify({ type: 'module', dependencies, overrides }),
-    'package-lock.json': JSON.stringify(reduced),
-  };
+  return Object.fromEntries(needed);
 }
 
 function librariesOf({ dependencies, optionalDependencies }: Locked): Record<string, unknown> {

@@ -1,15 +1,16 @@
 // Collects the files of a program without running it: the main file, the local modules that it imports, and what
-// `package.json` adds. An import that would fail on a robot is refused here.
+// the nearest `package.json` adds. An import that would fail on a robot is refused here.
 
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
-import { basename, dirname, join, posix, resolve } from 'node:path';
+import { basename, dirname, join, posix, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 import { located, placeInHeader } from './diagnosis.ts';
 import { findImports } from './imports.ts';
 import { compile, MODULE, PACKAGE_NAME, type Strip } from './load.ts';
 import { lockedFiles, type Manifest, parseManifest } from './manifest.ts';
+import { candidates, localTarget, sourceOf } from './resolution.ts';
 import { hasExactCase, storedName } from './windows.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
@@ -17,24 +18,66 @@ const IS_WINDOWS = process.platform === 'win32';
 /** The files of the program whose main file is at `path`. */
 export function pack(path: string, strip: Strip): { main: string; files: Files; image?: string } {
   const folder = dirname(resolve(path));
-  const main = IS_WINDOWS ? storedName(folder, basename(path)) : basename(path);
-  if (!MODULE.test(main)) throw new UsageError(`the name of ${main} must end in .ts, .mts, .js or .mjs`);
-  const read = (name: string): string | undefined => (isFile(folder, name) ? readText(folder, name) : undefined);
+  const name = IS_WINDOWS ? storedName(folder, basename(path)) : basename(path);
+  if (!MODULE.test(name)) throw new UsageError(`the name of ${name} must end in .ts, .mts, .js or .mjs`);
+  if (!isFile(folder, name)) throw new UsageError(`there is no file ${path}`);
+
+  const root = projectRoot(folder) ?? folder;
+  const prefix = root === folder ? '' : `${relative(root, folder).replaceAll(sep, '/')}/`;
+  const read = (file: string): string | undefined => (isFile(root, file) ? readText(root, file) : undefined);
   const manifest = parseManifest(read('package.json'));
-  const files = lockedFiles(manifest, read('package-lock.json'));
-  if (!isFile(folder, main)) throw new UsageError(`there is no file ${path}`);
-  const names = new Set([main, ...manifest.files.flatMap((pattern) => listed(folder, pattern))]);
+  const { files, usesLibraries } = collect(root, prefix + name, manifest, strip);
+
+  // A deployed version never changes. So a program that needs nothing from a project above it stays independent of it.
+  const entries = Object.entries(files);
+  if (prefix && !usesLibraries && !manifest.hasSettings && entries.every(([file]) => file.startsWith(prefix))) {
+    return { main: name, files: Object.fromEntries(entries.map(([file, text]) => [file.slice(prefix.length), text])) };
+  }
+  return { main: prefix + name, files: { ...files, ...lockedFiles(manifest, read) }, image: manifest.image };
+}
+
+function projectRoot(folder: string): string | undefined {
+  if (isFile(folder, 'package.json')) return folder;
+  return dirname(folder) === folder ? undefined : projectRoot(dirname(folder));
+}
+
+/** Reads `main`, the listed files, and all files that they import. */
+function collect(
+  root: string,
+  main: string,
+  manifest: Manifest,
+  strip: Strip,
+): { files: Files; usesLibraries: boolean } {
+  const files: Files = {};
+  const names = new Set([main, ...manifest.files.flatMap((pattern) => listed(root, pattern))]);
+  const replaced = new Map<string, string>();
+  let usesLibraries = false;
   for (const name of names) {
-    const source = (files[name] ??= readText(folder, name));
+    files[name] = readText(root, name);
     if (!MODULE.test(name)) continue;
-    for (const { specifier, line } of findImports(compileOrLocate(name, source, strip))) {
-      const target = /^\.\.?(\/|$)/.test(specifier) ? posix.join(posix.dirname(name), decodeURI(specifier)) : undefined;
-      const cause = target === undefined ? libraryObstacle(specifier, manifest) : fileObstacle(folder, target);
+    for (const { specifier, line } of findImports(compileOrLocate(name, files[name], strip))) {
+      if (specifier === PACKAGE_NAME || isBuiltin(specifier)) continue;
+      const target = localTarget(specifier, name);
+      const file = target && importedFile(root, target, name);
+      const cause = file === undefined ? libraryObstacle(specifier, manifest) : fileObstacle(root, file);
       if (cause) throw located(new UsageError(`cannot import \`${specifier}\`: ${cause}`), `${name}:${line}`);
-      if (target !== undefined) names.add(target);
+
+      if (file === undefined) usesLibraries = true;
+      else names.add(file);
+      if (target && file && file !== target) replaced.set(target, file);
     }
   }
-  return { main, files, image: manifest.image };
+
+  // A robot would take the file with the exact name.
+  const twins = [...replaced].find(([target]) => names.has(target));
+  if (twins) throw new UsageError(`the program has both ${twins.join(' and ')}; remove or rename one of them`);
+  return { files, usesLibraries };
+}
+
+/** In TypeScript, `x.js` means `x.ts` even if both exist, because the output of `tsc` may be outdated. */
+function importedFile(root: string, target: string, importer: string): string {
+  const names = [...(importer.endsWith('ts') ? [sourceOf(target)] : []), ...candidates(target)];
+  return names.find((name) => isFile(root, name)) ?? target;
 }
 
 function compileOrLocate(name: string, source: string, strip: Strip): string {
@@ -62,7 +105,7 @@ function readText(folder: string, name: string): string {
 function listed(folder: string, pattern: string): string[] {
   const subject = `\`${pattern}\` in \`fleet.files\` of package.json`;
   const outside = IS_WINDOWS ? /^([\\/]|\w:)|(^|[\\/])\.\.([\\/]|$)/ : /^\/|(^|\/)\.\.(\/|$)/;
-  if (outside.test(pattern)) throw new UsageError(`${subject} is outside the folder of the main file`);
+  if (outside.test(pattern)) throw new UsageError(`${subject} is outside the folder of the project`);
   const exclude = (name: string): boolean => basename(name) === 'node_modules';
   const names = globSync([pattern, posix.join(pattern, '**')], { cwd: folder, exclude }).filter((name) =>
     isFile(folder, name),
@@ -73,7 +116,7 @@ function listed(folder: string, pattern: string): string[] {
 
 function fileObstacle(folder: string, target: string): string | undefined {
   if (/^\.\.(\/|$)/.test(target))
-    return 'it is outside the folder of the main file; move it there, or the main file up';
+    return 'it is outside the folder of the project, which has the nearest package.json, or else the main file';
   if (target.split('/').includes('node_modules')) return 'import a library by its name';
   if (/\.c[jt]s$/.test(target)) return 'local modules must be ES modules';
   if (isFile(folder, target)) return undefined;
@@ -84,11 +127,10 @@ function fileObstacle(folder: string, target: string): string | undefined {
   return similar === undefined ? 'there is no such file' : `write the whole name of the file ${similar}`;
 }
 
-function libraryObstacle(specifier: string, { dependencies, image }: Manifest): string | undefined {
-  if (specifier === PACKAGE_NAME || isBuiltin(specifier)) return undefined;
+function libraryObstacle(specifier: string, { libraries, image }: Manifest): string | undefined {
   if (/^(\/|#|file:)/.test(specifier)) return 'import a local file by its relative path';
   const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
   if (name === PACKAGE_NAME) return `a robot has only \`${PACKAGE_NAME}\`; keep tests in another file`;
-  if (image !== undefined || Object.hasOwn(dependencies, name)) return undefined;
-  return `\`${name}\` is not in \`dependencies\`; run \`npm install ${name}\` with a package.json beside the main file`;
+  if (image !== undefined || Object.hasOwn(libraries, name)) return undefined;
+  return `\`${name}\` is not in \`dependencies\`; run \`npm install ${name}\` in the project`;
 }

@@ -4,6 +4,7 @@ import { UsageError, warn } from '../errors.ts';
 import type { Attempt, Outcome, Request } from '../protocol.ts';
 import { lengthMs } from '../settings.ts';
 import { type Json, toJson } from '../values.ts';
+import { exceptionOf } from './exceptions.ts';
 import type { Execution } from './execution.ts';
 import { type Scope, scopes } from './scope.ts';
 import { describe } from './traces.ts';
@@ -113,7 +114,8 @@ export async function runAttempt(
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
-    return { error: { ...describe(error, at), ...(isStray ? { final: true } : {}) } };
+    const exception = scopes.run(scope, exceptionOf, error);
+    return { error: { ...describe(error, at), exception, ...(isStray ? { final: true } : {}) } };
   } finally {
     owner.running.delete(abort);
     work.close();

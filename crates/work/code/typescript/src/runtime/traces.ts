@@ -9,8 +9,10 @@ const PACKAGE = new URL('..', import.meta.url).href;
 const BUILT_IN = /[ (](node:|\[eval\]|<anonymous>\)|index \d)/;
 const LIBRARY = /[\\/]node_modules[\\/]/;
 const DETAIL_BYTES_MAX = 12 << 10;
-const MESSAGE_BYTES_MAX = 2 << 10;
 const CAUSES_MAX = 8;
+
+/** A longer message of an error loses its middle. */
+export const MESSAGE_BYTES_MAX = 2 << 10;
 
 let roots: string[] = [];
 
@@ -80,7 +82,8 @@ export function describeEnd(thrown: unknown, fallback?: string): Failure {
   return { title: thrown.name, detail: shorten(trace(thrown), DETAIL_BYTES_MAX), step: thrown.step };
 }
 
-function asError(thrown: unknown): Error {
+/** `thrown` itself, or an error that shows it. */
+export function asError(thrown: unknown): Error {
   if (thrown instanceof Error) return thrown;
   const text = typeof thrown === 'string' ? thrown : process.getBuiltinModule('node:util').inspect(thrown);
   return raisedAt(new Error(text), []);
@@ -112,7 +115,7 @@ function trace(error: Error): string {
  * Keeps both ends of a long text, because the frames follow the message. It cuts at spaces and quotes, because the
  * robot cannot mask a part of a secret.
  */
-function shorten(text: string, bytesMax: number): string {
+export function shorten(text: string, bytesMax: number): string {
   const bytes = Buffer.from(text);
   if (bytes.length <= bytesMax) return bytes.toString();
   const half = bytesMax / 2 - 16;

@@ -7,7 +7,8 @@ import { Step, storedResult } from '../runtime/attempt.ts';
 import { describe, setRoot } from '../runtime/traces.ts';
 import { isRecord, parseExactly, toJson } from '../values.ts';
 import { settingNames } from './settings.ts';
-import { ArgumentError, type Task } from './task.ts';
+import { ArgumentError } from './standard.ts';
+import type { Task } from './task.ts';
 
 /** The versions of MCP, the latest first. */
 const VERSIONS = ['2025-11-25', '2025-06-18', '2025-03-26', '2024-11-05'];

@@ -1,17 +1,26 @@
 // Defines tasks: functions with a schema, which are steps in code and tools for YAML workflows.
 
-import { FinalError, UsageError } from '../errors.ts';
+import { UsageError } from '../errors.ts';
 import type { StepFunction } from '../runtime/attempt.ts';
 import { SETTINGS, type StepSettings } from '../settings.ts';
 import { checkSettings } from '../values.ts';
 import { checkNotGenerator } from '../workflow.ts';
-import { close, type FromSchema, mismatch, type Schema } from './schema.ts';
+import { close, mismatch, type Schema } from './schema.ts';
 import { callChecked } from './settings.ts';
+import {
+  ArgumentError,
+  isStandard,
+  jsonSchemaOf,
+  parse,
+  type Parsed,
+  type StandardSchema,
+  type Unparsed,
+} from './standard.ts';
 
 /** The settings of a task. Those of steps apply only in `job.step`; a YAML workflow has its own. */
 export interface TaskSettings<S = Schema> extends StepSettings {
   description?: string;
-  /** The JSON Schema of the arguments, with the type `object`. Without it, the task has no arguments. */
+  /** A JSON Schema or a Standard Schema of an object. Without it, the task has no arguments. */
   input?: S;
 }
 
@@ -25,17 +34,14 @@ export interface Task<I = unknown, O = unknown> {
   readonly body: StepFunction<I, O>;
 }
 
-/** The arguments of a task do not match its schema. */
-export class ArgumentError extends FinalError {}
-
 const NO_ARGUMENTS = { type: 'object', properties: {} } as const;
 
 /** Defines a task. The type of its arguments follows from the schema `input`. */
-export function task<O, const S extends Schema = typeof NO_ARGUMENTS>(
+export function task<O, const S extends Schema | StandardSchema = typeof NO_ARGUMENTS>(
   name: string,
   settings: TaskSettings<S>,
-  body: StepFunction<FromSchema<S>, O>,
-): Task<FromSchema<S>, O> {
+  body: StepFunction<Parsed<S>, O>,
+): Task<Unparsed<S>, O> {
   if (typeof name !== 'string' || !/^[\w-]{1,64}$/.test(name) || typeof body !== 'function') {
     throw new UsageError(
       "a task needs a name of letters, digits, - and _, settings and a function: task('book', {}, …)",
@@ -44,12 +50,17 @@ export function task<O, const S extends Schema = typeof NO_ARGUMENTS>(
   checkSettings(settings, ['description', ...SETTINGS.step], `task \`${name}\``);
   checkNotGenerator(body);
   const { description, input: schema = NO_ARGUMENTS, ...rest } = settings;
-  const input = close(schema);
+  const input = isStandard(schema) ? { type: 'object', ...jsonSchemaOf(schema, `task \`${name}\``) } : close(schema);
   if (input.type !== 'object') throw new UsageError(`the input of task \`${name}\` must have the type \`object\``);
-  const checked: typeof body = (step, given = {} as FromSchema<S>) => {
+
+  const subject = `wrong arguments for task \`${name}\``;
+  const checked: StepFunction<unknown, O> = (step, given = {}) => {
+    const call = (value: unknown): O | Promise<O> => callChecked(name, rest, () => body(step, value as Parsed<S>));
+    if (isStandard(schema)) return parse(schema, given, subject).then(call);
+
     const cause = mismatch(input, given);
-    if (cause !== undefined) throw new ArgumentError(`wrong arguments for task \`${name}\`: ${cause}`);
-    return callChecked(name, rest, () => body(step, given));
+    if (cause !== undefined) throw new ArgumentError(`${subject}: ${cause}`);
+    return call(given);
   };
   return { name, description, input, settings: rest, body: checked };
 }

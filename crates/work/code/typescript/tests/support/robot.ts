@@ -24,6 +24,7 @@ export interface Reply {
   value: unknown;
   read?: string[][];
   files: Files;
+  main: string;
   workflows: unknown[];
   requests: Request[];
   end?: { value?: unknown; error: Failure };

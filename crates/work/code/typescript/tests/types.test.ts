@@ -1,0 +1,134 @@
+// Schemas of libraries, the classes and data of errors, and what the compiler reports.
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { StepError, task, workflow } from '../src/authoring.ts';
+import { run } from '../src/testing.ts';
+import { folderWith, PACKAGE, Process } from './support/robot.ts';
+import { MODULES, requireTool } from './support/tools.ts';
+
+const { z } = requireTool('zod');
+const version = '1.0.0';
+
+test('Zod parses the input of a workflow, and describes it', async () => {
+  const input = z.object({ due: z.coerce.date(), counts: z.array(z.number().refine(async (n) => n > 0)).default([1]) });
+  const flow = workflow('t/a', { version, input }, (_, { due, counts }) => [due.getUTCFullYear(), counts]);
+  assert.deepEqual(flow.manifest.input.required, ['due']);
+  assert.deepEqual((await run(flow, { due: '2030-01-01' })).output, [2030, [1]]);
+  await assert.rejects(run(flow, { due: 0, counts: [1, 0] }), /wrong input for workflow `t\/a`: `input.counts\[1\]`/);
+  assert.throws(() => workflow('t/a', { version, input, fillDefaults: false }, () => 1), /remove `fillDefaults`/);
+});
+
+test('a JSON Schema that Zod has written changes no input', async () => {
+  const input = z.toJSONSchema(z.object({ name: z.string().trim() }));
+  const flow = workflow('t/a', { version, input }, (_, { name }) => name);
+  assert.deepEqual(flow.manifest.input, input);
+  assert.equal((await run(flow, { name: ' a ' })).output, ' a ');
+});
+
+test('a task parses its arguments, also without a JSON Schema', async () => {
+  for (const library of [z, requireTool('zod/v3')]) {
+    const input = library.object({ name: library.string().trim() });
+    const greet = task('greet', { input }, (_, { name }) => name);
+    const flow = workflow('t/a', version, (job, name) => job.step('greet', greet, { input: { name } }));
+    assert.equal(greet.input.type, 'object');
+    assert.equal((await run(flow, ' a ')).output, 'a');
+    await assert.rejects(run(flow, 1), /wrong arguments for task `greet`: `input.name`/);
+  }
+  assert.throws(() => task('a', { input: z.string() }, () => 1), /must have the type `object`/);
+});
+
+test('an error keeps its classes and data, also if a test gives it', async () => {
+  class Declined extends Error {}
+  class Expired extends Declined {
+    code = 54;
+    connection = new Map();
+  }
+  const expired = new Expired('too\nold');
+  const facts = (error: StepError) => [
+    error.reason,
+    error.classes,
+    error.data,
+    error.isA(Declined),
+    error.isA('Other'),
+  ];
+  const flow = workflow('t/a', version, (job) => job.step('pay', () => Promise.reject(expired)).catch(facts));
+  for (const results of [{}, { pay: expired }]) {
+    const { output } = await run(flow, {}, { results });
+    assert.deepEqual(output, ['too\nold', ['Expired', 'Declined', 'Error'], { code: 54 }, true, false]);
+  }
+
+  const ofTool = new StepError('pay', { type: 'runtime', status: 500, title: 'Failed', detail: 'why' });
+  assert.deepEqual(facts(ofTool), ['why', [], {}, false, false]);
+  // A replay must make the same request from a copy of an error as earlier packages did.
+  assert.deepEqual(Object.keys(ofTool), ['name', 'step', 'type', 'status', 'title', 'detail']);
+});
+
+test('a member of an error that is too large gives a warning', async (t) => {
+  const robot = new Process(t);
+  await robot.load({
+    'main.ts': `import { workflow } from 'fleet-workflows';
+      const error = Object.assign(new Error('no'), { body: 'x'.repeat(9000), code: 1 });
+      workflow('t/a', '1.0.0', (job) => job.step('s', () => { throw error; }));`,
+  });
+  await robot.start('a');
+  assert.deepEqual((await robot.run('s')).error.exception, { message: 'no', classes: ['Error'], data: { code: 1 } });
+  assert.match(robot.logs[0].text, /`body` is left out/);
+});
+
+/** The compiler must report an error after each `§`, and no other. */
+const PROGRAM = `import { z } from 'zod';
+  import { type Client, type Job, type Step, type Task, task, type Workflow, workflow } from './sdk/index.js';
+  import { run } from './sdk/testing.js';
+  const input = z.object({ id: z.string().transform(Number), count: z.number().default(1) });
+  const Plain = z.object({ id: z.string() });
+  export const book = task('book', { input }, (_, { id, count }) => id * count);
+  export const order = workflow('t/a', { version: '1', input }, async (_, { id, count }) => new Date(id * count));
+  export const plain = workflow('t/b', { version: '1', input: z.toJSONSchema(Plain) }, (_, { id }) => id.length);
+  workflow('t/c', { version: '1', input: z.toJSONSchema(Plain) }, (_, given: z.infer<typeof Plain>) => given);
+  const idle = workflow('t/d', '1', () => 1);
+  const send = async (_: Step, mail: { to: string }) => mail.to;
+  export async function calls(job: Job, client: Client) {
+    (await job.step('a', book, { input: { id: '1' } })).toFixed();
+    (await job.step('a', (_, day) => day.length, { input: new Date() })).toFixed();
+    (await job.step<number>('a', () => 1, { retries: 1 })).toFixed();
+    job.step('a', book, { input: { §id: 1 } });
+    job.step('a', book, { input: { id: '1', §cuont: 1 } });
+    job.step('a', send, { input: { §to: 1 } });
+    job.step('a', (_: Step, day: Date) => day, { §input: new Date() });
+    job.step('a', () => 1, { §retries: 'many' });
+    (await job.child('a', order, { id: '1' })).trim();
+    (await job.child<number>('a', 't/a', {}, { version: '1' })).toFixed();
+    job.child('a', 't/a');
+    job.child('a', order, { §id: 1 });
+    job.child('a', plain, §{});
+    (await (await client.submit(order, { id: '1' })).result()).trim();
+    (await (await client.submit(idle)).result()).toFixed();
+    (await (await client.submit('t/a', undefined, { key: 'a' })).result<number>()).toFixed();
+    const §count: number = await (await client.submit(order, { id: '1' })).result();
+    client.submit({ name: 't/a', version: '1' }, count);
+    client.submit(order, { §id: 1 });
+    client.submit(§order);
+    run(order, { §id: 1 });
+  }
+  export function generic<I, O>(job: Job, client: Client, flow: Workflow<I, O>, body: Task<I, O>, input: I) {
+    return [job.child('a', flow, input), job.step('a', body, { input }), client.submit(flow, input)];
+  }`;
+
+test('the compiler reports a wrong argument at its place', () => {
+  const cwd = folderWith({ 'package.json': '{"type": "module"}', 'main.ts': PROGRAM.replaceAll('§', ' ') });
+  const tsc = join(MODULES, '.bin/tsc');
+  symlinkSync(MODULES, join(cwd, 'node_modules'));
+  const build = ['--project', PACKAGE, '--noCheck', '--outDir', 'sdk', '--typeRoots', join(MODULES, '@types')];
+  execFileSync(tsc, build, { cwd });
+  execFileSync(tsc, ['--init'], { cwd });
+
+  const { stdout } = spawnSync(tsc, ['--pretty', 'false'], { cwd, encoding: 'utf8' });
+  const expected = PROGRAM.split('\n').flatMap((line, index) =>
+    line.includes('§') ? [`main.ts(${index + 1},${line.indexOf('§') + 2})`] : [],
+  );
+  assert.deepEqual(stdout.match(/^\S[^:]*/gm), expected, stdout);
+});
