@@ -30,6 +30,30 @@ pub struct ErrorObject {
     /// The HTTP response that caused it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub response: Option<Box<ErrorResponse>>,
+    /// The exception that the function of a step has raised. It is only for the workflow function of the same job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub exception: Option<Box<Exception>>,
+}
+
+/// An exception in Python or TypeScript.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Exception {
+    /// Its text, without a place or a stack trace.
+    pub message: String,
+    /// The names of its class and of the base classes.
+    pub classes: Vec<String>,
+    /// An object with its own attributes.
+    pub data: Value,
+}
+
+impl Exception {
+    /// The packages stay well below these limits.
+    fn is_within_limits(&self) -> bool {
+        depth(&self.data) <= CONTENT_DEPTH_MAX
+            && serde_json::to_vec(self).is_ok_and(|json| json.len() <= 2 * ERROR_TEXT_BYTES_MAX)
+    }
 }
 
 /// The interpreter version from which errors contain their HTTP response. Jobs of earlier versions ignore it.
@@ -96,6 +120,7 @@ impl ErrorObject {
             title: Some(title.into()),
             detail: Some(detail.into()),
             response: None,
+            exception: None,
         }
     }
 
@@ -123,6 +148,7 @@ impl ErrorObject {
             };
             response.content.take_if(|content| !fits(content));
         }
+        self.exception.take_if(|exception| !exception.is_within_limits());
         self
     }
 }

@@ -36,7 +36,7 @@ mod waits;
 
 /// The events in a job's journal, and their errors.
 pub mod event {
-    pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, RESPONSES_SINCE};
+    pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception, RESPONSES_SINCE};
     pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
 }
 

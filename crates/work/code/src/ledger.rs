@@ -181,9 +181,9 @@ fn failure(past: &Past, error: ProcessError) -> ErrorObject {
     match cause.and_then(|ended| ended.outcome.as_ref().err()) {
         Some(cause) => {
             let detail = format!("{}\n\n{}", cause.detail.as_deref().unwrap_or_default().trim_end(), error.detail);
-            ErrorObject { detail: Some(detail), instance: error.step, ..cause.clone() }
+            ErrorObject { detail: Some(detail), instance: error.step, exception: None, ..cause.clone() }
         }
-        None => error.raised(),
+        None => ErrorObject { exception: None, ..error.raised() },
     }
 }
 

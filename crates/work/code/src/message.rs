@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use fleet_workflow::expr::Val;
 use fleet_workflow::machine::effect::code::{Ended, Left, PROCESS_STATUS};
-use fleet_workflow::machine::event::ErrorObject;
+use fleet_workflow::machine::event::{ErrorObject, Exception};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
@@ -192,13 +192,15 @@ pub struct ProcessError {
     pub is_final: bool,
     /// The step whose error the workflow function has not caught.
     pub step: Option<String>,
+    /// What the workflow function learns about the exception of a step.
+    pub exception: Option<Box<Exception>>,
 }
 
 impl ProcessError {
     /// The error of the DSL for an exception of a function.
     pub fn raised(self) -> ErrorObject {
         let (slug, status) = if self.is_final { ("validation", 422) } else { ("runtime", 500) };
-        ErrorObject::standard(slug, status, self.title, self.detail)
+        ErrorObject { exception: self.exception, ..ErrorObject::standard(slug, status, self.title, self.detail) }
     }
 
     /// The same if the process could not prepare the code. Another robot or a later attempt may be able to.

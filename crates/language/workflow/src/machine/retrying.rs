@@ -74,7 +74,12 @@ fn drop_data(outcome: &mut Outcome) {
     match outcome {
         // It stays visible whether a turn has asked for something.
         Outcome::Ok(value) => *value = has_requests(value).then_some(true).into(),
-        Outcome::Err(error) => error.response.iter_mut().for_each(|response| response.content = None),
+        Outcome::Err(error) => {
+            error.exception = None;
+            if let Some(response) = &mut error.response {
+                response.content = None;
+            }
+        }
     }
 }
 

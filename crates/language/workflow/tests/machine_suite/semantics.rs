@@ -213,6 +213,7 @@ fn raised_error_names_its_task() {
             title: Some("T 1".to_owned()),
             detail: Some("n is 1".to_owned()),
             response: None,
+            exception: None,
         })
     );
 }

@@ -225,6 +225,10 @@ impl Mask {
                 if let Some(content) = error.response.as_mut().and_then(|response| response.content.as_mut()) {
                     self.value(content, 0);
                 }
+                if let Some(exception) = &mut error.exception {
+                    self.text_in_any_case(&mut exception.message);
+                    self.value(&mut exception.data, 0);
+                }
             }
         }
     }

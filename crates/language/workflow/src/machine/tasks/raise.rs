@@ -50,6 +50,7 @@ impl Machine {
             title: optional(&plan.title)?,
             detail: optional(&plan.detail)?,
             response: None,
+            exception: None,
         })
     }
 }
