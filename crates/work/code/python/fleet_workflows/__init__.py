@@ -5,7 +5,7 @@ Every job pays for imports, so the client and the tool server are loaded only wh
 
 from typing import TYPE_CHECKING
 
-from ._definitions import Workflow, task, workflow
+from ._definitions import Invocation, Workflow, task, workflow
 from ._errors import FinalError, StepError, UsageError
 from ._job import Job
 from ._run import Future
@@ -16,6 +16,7 @@ __all__ = [
     "Client",
     "FinalError",
     "Future",
+    "Invocation",
     "Job",
     "Secret",
     "Step",

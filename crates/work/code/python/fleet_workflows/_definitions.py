@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Generic, TypeVar, Unpack, overload
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, Unpack, overload
 
 from ._errors import UsageError
 from ._functions import Function
@@ -11,6 +11,7 @@ from ._settings import Duration, Options, duration, step_settings, text, texts
 from ._task_options import guarded
 from ._values import encode
 
+_P = ParamSpec("_P")
 _R = TypeVar("_R", covariant=True)
 _T = TypeVar("_T")
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -49,11 +50,33 @@ class Workflow(Generic[_R]):
         keywords = self._function.keywords({} if input is None else input, ("the input",)) if self._takes_input else {}
         return self._function.function(job, **keywords)
 
+    def _input(self, input: Any, subject: str) -> Any:
+        """The JSON for `input`, which errors call `subject`."""
+        return self._function.parameters.encode({} if input is None else input, (subject,))
+
     def _output(self, value: Any) -> Any:
         """The JSON for the function's return value, which must have the declared type."""
-        output = encode(value, ("the output",))
+        output = self._function.result.encode(value, ("the output",))
         self._function.result.decode(output, ("the output",))
         return output
+
+
+class Invocation(Generic[_R]):
+    """A workflow with its input as JSON. Pass it to `job.child` or `Client.submit`."""
+
+    def __init__(self, workflow: Workflow[_R], input: dict[str, Any]) -> None:
+        self.workflow = workflow
+        self.input = input
+
+
+class TypedWorkflow(Workflow[_R], Generic[_P, _R]):
+    """A workflow whose parameters a type checker knows."""
+
+    def with_input(self, /, *args: _P.args, **kwargs: _P.kwargs) -> Invocation[_R]:
+        """This workflow with the arguments that follow `job`."""
+        self._function.named(args, kwargs)
+        members = dict(zip(self._function.signature.parameters, args, strict=False)) | kwargs
+        return Invocation(self, self._input(members, f"the input of `{self.name}`"))
 
 
 def workflow(
@@ -68,7 +91,7 @@ def workflow(
     schedule: Mapping[str, Any] | None = None,
     tags: Sequence[str] = (),
     settings: Mapping[str, Any] | None = None,
-) -> Callable[[Callable[..., _T]], Workflow[_T]]:
+) -> Callable[[Callable[Concatenate[Any, _P], _T]], TypedWorkflow[_P, _T]]:
     """Marks a function as the workflow `namespace/name`. It takes `job`, and the members of the input by name.
 
     `schedule` is that of a YAML workflow, and `settings` its `metadata.fleet`. `tools` lists standard servers whose
@@ -92,8 +115,8 @@ def workflow(
         entry["children"] = _references(children)
     entry |= encode({key: value for key, value in optional.items() if value not in (None, [], {})}, ("the workflow",))
 
-    def mark(function: Callable[..., _T]) -> Workflow[_T]:
-        marked = Workflow(function, entry)
+    def mark(function: Callable[Concatenate[Any, _P], _T]) -> TypedWorkflow[_P, _T]:
+        marked: TypedWorkflow[_P, _T] = TypedWorkflow(function, entry)
         defined.append(marked)
         return marked
 

@@ -29,7 +29,7 @@ _SOURCES = {
 _GENERATOR_METHODS = ("seed", "random", "getrandbits")
 _NAMES = {name for _, name in _SOURCES} | set(_GENERATOR_METHODS)
 # These modules call the built-in functions for their caller.
-_INTERMEDIARIES = ("random", "secrets", "uuid", "<string>")
+_INTERMEDIARIES = ("random", "secrets", "uuid", "pydantic", "<string>")
 _MENTION = r"(?<!job\.)\b(time|now|utcnow|today|u?random|uuid[1467]|import secrets|secrets import)\b"
 
 

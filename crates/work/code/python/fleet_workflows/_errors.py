@@ -1,6 +1,9 @@
 """The exceptions that workflows raise and catch, and warnings about mistakes that do not fail a job."""
 
 import sys
+from typing import Any
+
+_ExceptionClass = type[BaseException]
 
 _RUNTIME = "https://serverlessworkflow.io/spec/1.0.0/errors/runtime"
 
@@ -30,7 +33,8 @@ class StepError(Exception):
     """A step has failed, after all its retries.
 
     If its function raised an exception, `title` is the name of that class. `type` and `status` are those that a YAML
-    workflow would catch.
+    workflow would catch. `message` is the exception's text, `classes` names its class and its bases, and `data` has its
+    public attributes as JSON. The last two are empty for other errors.
     """
 
     def __init__(self, step: str, title: str, detail: str = "", type: str = _RUNTIME, status: int = 500) -> None:
@@ -40,6 +44,13 @@ class StepError(Exception):
         self.detail = detail
         self.type = type
         self.status = status
+        self.message = detail.partition("\n")[0]
+        self.classes: list[str] = []
+        self.data: dict[str, Any] = {}
+
+    def is_a(self, cls: _ExceptionClass | str) -> bool:
+        """Whether the function raised this class or a subclass. Only their names are compared."""
+        return (cls if isinstance(cls, str) else cls.__name__) in (self.classes or [self.title])
 
     def __str__(self) -> str:
         cause = ": ".join(filter(None, [self.title, self.detail.partition("\n")[0]]))

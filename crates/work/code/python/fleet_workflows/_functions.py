@@ -13,7 +13,7 @@ from ._errors import UsageError
 from ._hints import resolve, shape_of, with_default
 from ._shapes import Record, Shape
 from ._step import Step, current_step
-from ._values import Place, encode, require_same
+from ._values import Place, require_same
 
 # Runs a coroutine to its end, and returns its result.
 Complete = Callable[[Coroutine[Any, Any, Any]], Any]
@@ -99,7 +99,7 @@ class Function:
             current_step.reset(token)
         place = (f"the result of `{step.name}`",)
         try:
-            encoded = encode(value, place)
+            encoded = self.result.encode(value, place)
             require_same(value, self.result.decode(encoded, place), place)
         except UsageError as error:
             raise UsageError(f"{_HAS_RUN}: {error}") from None

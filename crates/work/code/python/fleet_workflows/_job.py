@@ -1,13 +1,13 @@
 """The `job` that a workflow function receives: steps that wait, parallel steps, time and random values."""
 
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
-from ._definitions import Workflow
+from ._definitions import Invocation, Workflow
 from ._errors import UsageError
 from ._run import Future, Message, Run
 from ._settings import Duration, Options, step_settings, texts
-from ._start import Event, Question, Start, Wait
+from ._start import Async, Event, Question, Start, Wait
 from ._step import Step, undeclared_secret
 from ._values import Secret
 
@@ -28,7 +28,13 @@ class Steps:
         """The same methods, which return a `Future` and do not wait."""
 
     @overload
-    def step(self, name: str, function: Callable[..., Coroutine[Any, Any, _T]], /, *args: Any, **kwargs: Any) -> _T: ...
+    def step(
+        self, name: str, function: Callable[Concatenate[Step, _P], Async[_T]], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> _T: ...
+    @overload
+    def step(
+        self, name: str, function: Callable[_P, Async[_T]], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> _T: ...
     @overload
     def step(
         self, name: str, function: Callable[Concatenate[Step, _P], _T], /, *args: _P.args, **kwargs: _P.kwargs
@@ -43,6 +49,8 @@ class Steps:
         """Calls a tool, such as `pdf.text`."""
         return self.start.call(name, tool, **arguments).result()
 
+    @overload
+    def child(self, name: str, workflow: Invocation[_T]) -> _T: ...
     @overload
     def child(self, name: str, workflow: Workflow[_T], input: Any = None) -> _T: ...
     @overload

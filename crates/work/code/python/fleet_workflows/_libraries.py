@@ -1,4 +1,4 @@
-"""Installs the libraries of a script once per robot.
+"""Installs the libraries of a program once per robot.
 
 Each set of requirements gets a folder in the user's cache. pip fills another folder, which is renamed when it is
 complete, so a killed process leaves nothing that looks installed. `pip --target` needs no virtual environment, and
@@ -10,28 +10,28 @@ import hashlib
 import os
 import sys
 
+from ._cleanup import LISTING, delete_unused, note_use
 from ._errors import UsageError
-from ._metadata import read_metadata, satisfies
-from ._requirements import requirements
+from ._manifest import Manifest
+from ._metadata import satisfies
 
 
 class InstallationError(Exception):
     """The libraries could not be installed. Another attempt or another robot may succeed."""
 
 
-def provide(files: dict[str, str], main: str, installs: bool) -> list[str]:
-    """Checks the version of Python, and returns the folder with the libraries, if the script needs any."""
-    metadata = read_metadata(files[main], main)
-    if metadata.requires_python and not satisfies(sys.version_info[:3], metadata.requires_python):
+def provide(manifest: Manifest, main: str, installs: bool) -> list[str]:
+    """Checks the version of Python, and returns the folder with the libraries, if the program needs any."""
+    if manifest.requires_python and not satisfies(sys.version_info[:3], manifest.requires_python):
         program = "python" if sys.platform == "win32" else "python3"
         raise UsageError(
-            f"{main} requires Python {metadata.requires_python}, but `{program}` is {sys.version.split()[0]}; "
+            f"{main} requires Python {manifest.requires_python}, but `{program}` is {sys.version.split()[0]}; "
             "use an image, or `tags` that select another robot"
         )
-    lines = requirements(metadata, files) if installs else []
+    lines = manifest.requirements if installs else []
     if not lines:
         return []
-    is_locked = metadata.lock is not None
+    is_locked = manifest.is_locked
     if sys.platform == "win32":
         # The version names the processor.
         machine = ""
@@ -40,10 +40,15 @@ def provide(files: dict[str, str], main: str, installs: bool) -> list[str]:
     identity = repr([sys.version, sys.implementation.cache_tag, machine, is_locked, lines])
     cache = os.path.join(os.path.expanduser("~"), ".cache", "fleet-workflows")
     folder = os.path.join(cache, hashlib.sha256(identity.encode()).hexdigest()[:32])
-    if not os.path.isdir(folder):
-        try:
+    try:
+        os.makedirs(cache, exist_ok=True)
+        note_use(folder)
+        if not os.path.isdir(folder):
+            delete_unused(cache)
             _install_once(folder, lines, is_locked)
-        except OSError as error:
+    except OSError as error:
+        # A cache that is read-only can still be used.
+        if not os.path.isdir(folder):
             raise InstallationError(f"cannot install the libraries in {cache}: {error}") from None
     return [folder]
 
@@ -51,7 +56,6 @@ def provide(files: dict[str, str], main: str, installs: bool) -> list[str]:
 def _install_once(folder: str, lines: list[str], is_locked: bool) -> None:
     import shutil
 
-    os.makedirs(os.path.dirname(folder), exist_ok=True)
     with open(folder + ".lock", "ab") as lock:
         inherited = _lock(lock.fileno())
         if os.path.isdir(folder):
@@ -60,12 +64,27 @@ def _install_once(folder: str, lines: list[str], is_locked: bool) -> None:
         if os.path.exists(partial):
             shutil.rmtree(partial)
         os.mkdir(partial)
-        listing = os.path.join(partial, "fleet-requirements.txt")
-        with open(listing, "w", encoding="utf-8") as file:
-            file.write("\n".join(lines) + "\n")
-        arguments = ["--no-user", "--target", partial, "--requirement", listing]
-        _pip([*arguments, "--no-deps"] if is_locked else arguments, inherited)
+
+        # pip wants hashes for all libraries of a run or for none, and a commit of Git has none.
+        has_hashes = is_locked and any("--hash" in line for line in lines)
+        commits = [line for line in lines if has_hashes and " @ git+" in line]
+        _install(partial, [line for line in lines if line not in commits], is_locked, inherited)
+        if commits:
+            # pip would skip the folders that exist, such as that of the commands.
+            separate = os.path.join(partial, "fleet-commits")
+            os.mkdir(separate)
+            _install(separate, [line for line in lines if line.startswith("-")] + commits, is_locked, inherited)
+            shutil.copytree(separate, partial, ignore=shutil.ignore_patterns(LISTING), dirs_exist_ok=True)
+            shutil.rmtree(separate)
         os.rename(partial, folder)
+
+
+def _install(target: str, lines: list[str], is_locked: bool, inherited: list[int]) -> None:
+    listing = os.path.join(target, LISTING)
+    with open(listing, "w", encoding="utf-8") as file:
+        file.write("\n".join(lines) + "\n")
+    arguments = ["--no-user", "--target", target, "--requirement", listing]
+    _pip([*arguments, "--no-deps"] if is_locked else arguments, inherited)
 
 
 def _lock(descriptor: int) -> list[int]:

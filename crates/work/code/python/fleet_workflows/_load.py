@@ -2,12 +2,15 @@
 
 import os
 import sys
+from importlib import import_module
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from types import ModuleType
 from typing import Any
 
 from ._definitions import Workflow, defined
 from ._errors import UsageError
+from ._generics import leave_unbound
+from ._places import MANIFEST
 
 
 def new_folder() -> str:
@@ -34,13 +37,27 @@ def load(root: str, files: dict[str, str], main: str, installs: bool) -> list[Wo
         check_names(files)
     for path, text in files.items():
         _write(root, path, text)
-    folders = [root]
-    if "# /// script" in files[main]:
+    if MANIFEST not in files:
+        leave_unbound()
+    modules = []
+    libraries = []
+    if MANIFEST in files or "# /// script" in files[main]:
         from ._libraries import provide
+        from ._manifest import manifest_of
 
-        folders += provide(files, main, installs)
-    _extend_path(folders)
-    module = _import(root, main)
+        manifest = manifest_of(files, main, installs)
+        modules = [os.path.normpath(root + path) for path in manifest.import_paths]
+        libraries = provide(manifest, main, installs)
+
+    # The files that Fleet adds are in the root.
+    modules = list(dict.fromkeys([*modules, os.path.normpath(root)]))
+    _extend_path(modules, libraries)
+    if libraries or MANIFEST in files:
+        from ._children import share
+
+        share(root, modules, libraries)
+
+    module = _import_packed(modules[0], root + main) if MANIFEST in files else _import(root, main)
     offered = [each for each in defined if each._function.function.__module__ == module.__name__] or defined
     if not offered:
         raise UsageError(f'{main} has no workflow; mark a function with `@workflow("namespace/name")`')
@@ -60,16 +77,24 @@ def _write(root: str, path: str, text: str) -> None:
         file.write(text.encode())
 
 
-def _extend_path(folders: list[str]) -> None:
-    """Puts `folders` after the standard library, which the package needs, and before the machine's own libraries."""
+def _extend_path(modules: list[str], libraries: list[str]) -> None:
+    """Puts the folders after the standard library, which the package needs, and before the machine's libraries."""
     installed = (index for index, path in enumerate(sys.path) if path.endswith(("site-packages", "dist-packages")))
     position = next(installed, len(sys.path))
-    sys.path[position:position] = [folder.rstrip(os.sep) for folder in folders]
-    for folder in folders[1:]:
+    sys.path[position:position] = modules + libraries
+    for folder in libraries:
         import site
 
         # Some libraries need their `.pth` files.
         site.addsitedir(folder)
+
+
+def _import_packed(folder: str, file: str) -> ModuleType:
+    """Imports the main `file` as a part of its package in `folder`, if it has one."""
+    *packages, name = os.path.relpath(file, folder).split(os.sep)
+    if not packages:
+        return _import(os.path.join(folder, ""), name)
+    return import_module(".".join(packages if name == "__init__.py" else [*packages, os.path.splitext(name)[0]]))
 
 
 def _import(root: str, main: str) -> ModuleType:

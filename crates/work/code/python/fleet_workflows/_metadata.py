@@ -1,4 +1,4 @@
-"""Reads the inline metadata of a script (PEP 723): its libraries, its Python version and Fleet's settings."""
+"""Reads the metadata of a project or a script (PEP 723): its libraries, its Python version and Fleet's settings."""
 
 import operator
 import re
@@ -16,7 +16,7 @@ _COMPARISONS |= {"<": operator.lt, ">": operator.gt}
 
 
 class Metadata(NamedTuple):
-    """The settings of a script. `image`, `files` and `lock` are from the table `tool.fleet`."""
+    """The settings of a program. `image`, `files` and `lock` are from the table `tool.fleet`."""
 
     dependencies: list[str]
     requires_python: str | None
@@ -30,23 +30,45 @@ def read_metadata(source: str, main: str) -> Metadata:
     try:
         top = tomllib.loads(_block(source))
         _refuse_others(top, ["dependencies", "requires-python", "tool"])
-        tools = _member(top, "tool", dict) or {}
-        for name in tools.keys() - {"fleet"}:
-            if name.lower().startswith("fleet"):
-                raise ValueError(f"there is no table `tool.{name}`; write `tool.fleet`")
-        fleet = _member(tools, "fleet", dict) or {}
-        _refuse_others(fleet, ["image", "files", "lock"])
-        if "lock" not in fleet and "image" not in fleet:
-            _refuse_other_sources(_member(tools, "uv", dict) or {})
-        return Metadata(
-            _member(top, "dependencies", list) or [],
-            _member(top, "requires-python", str),
-            _member(fleet, "image", str),
-            _member(fleet, "files", list) or [],
-            _member(fleet, "lock", str),
-        )
+        return _settings(top, _member(top, "tool", dict) or {}, None)
     except ValueError as error:
         raise UsageError(f"the script metadata of {main} is invalid: {error}") from None
+
+
+def has_inline_metadata(source: str) -> bool:
+    """Whether `source`, whose metadata is valid, has a block. It may be empty."""
+    return bool(_block(source))
+
+
+def project_metadata(document: dict[str, Any], usual_lock: str | None) -> Metadata:
+    """The metadata in the `document` of a `pyproject.toml`."""
+    try:
+        project = _member(document, "project", dict) or {}
+        metadata = _settings(project, _member(document, "tool", dict) or {}, usual_lock)
+        if "dependencies" in (_member(project, "dynamic", list) or []) and not (metadata.lock or metadata.image):
+            raise ValueError("its `dependencies` are dynamic; name a `lock` in the table `tool.fleet`")
+        return metadata
+    except ValueError as error:
+        raise UsageError(f"cannot use pyproject.toml: {error}") from None
+
+
+def _settings(top: dict[str, Any], tools: dict[str, Any], usual_lock: str | None) -> Metadata:
+    for name in tools.keys() - {"fleet"}:
+        if name.lower().startswith("fleet"):
+            raise ValueError(f"there is no table `tool.{name}`; write `tool.fleet`")
+    fleet = _member(tools, "fleet", dict) or {}
+    _refuse_others(fleet, ["image", "files", "lock"])
+
+    lock = _member(fleet, "lock", str) if "lock" in fleet else usual_lock
+    if lock is None and "image" not in fleet:
+        _refuse_other_sources(_member(tools, "uv", dict) or {})
+    return Metadata(
+        _member(top, "dependencies", list) or [],
+        _member(top, "requires-python", str),
+        _member(fleet, "image", str),
+        _member(fleet, "files", list) or [],
+        lock,
+    )
 
 
 def _block(source: str) -> str:

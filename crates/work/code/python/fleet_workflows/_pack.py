@@ -1,44 +1,97 @@
 """Collects the files of a program by reading its imports. It runs none of the user's code."""
 
 import ast
+import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from ._errors import UsageError
-from ._metadata import read_metadata
-from ._requirements import requirements
+from ._layout import Layout, is_uv_lock, layout_of
+from ._metadata import has_inline_metadata, read_metadata
+from ._places import MANIFEST
+from ._project import find_project, read_text
 from ._windows import has_exact_case
 
 _ADVICE = "move it there, or declare it as a library in `dependencies`"
+_GENERIC = re.compile(r"\bGeneric\[|^\s*(class|type) \w+\[", re.MULTILINE)
+# These can use a library without an import statement.
+_INDIRECT_USE = re.compile(r"subprocess|importlib|__import__|zoneinfo|\bos\.(system|popen|exec|spawn)")
+_READS_VERSION = re.compile(r"importlib(\.| import .*)metadata")
 
 
-def pack(path: str) -> dict[str, Any]:
-    """The members of the message `packed` for the main file at the absolute `path`."""
+def choose_layout(path: str) -> Layout:
+    """The layout for the main file at the absolute `path`.
+
+    As in uv, a file with inline metadata is a script that stands alone. So is one that needs nothing from its project.
+    """
     main = Path(path)
-    program = _Program(main)
-    program.add(main)
-    metadata = read_metadata(program.files[main.name], main.name)
+    source = read_text(main, main.name)
+    read_metadata(source, main.name)
+    project = None if has_inline_metadata(source) else find_project(main)
+    return layout_of(main, project if project and (project.claims(main) or not _stands_alone(main)) else None)
+
+
+def _stands_alone(main: Path) -> bool:
+    program = _Program(layout_of(main, None))
+    try:
+        program.add(main)
+    except UsageError:
+        # The problem is reported if it remains in the project.
+        return False
+    return not program.imports_others and not any(map(_INDIRECT_USE.search, program.files.values()))
+
+
+def pack(layout: Layout) -> dict[str, Any]:
+    """The members of the message `packed`."""
+    metadata = layout.metadata
+    program = _Program(layout)
+    program.add(layout.main)
     for pattern in metadata.files:
         for file in program.matches(pattern):
             program.add(file)
-    if metadata.lock is not None:
+    if MANIFEST in program.files:
+        raise UsageError(f"Fleet needs the name {MANIFEST}; rename that file")
+
+    if _needs_manifest(layout, program.files):
+        program.files |= _distribution(layout, program.files) | {MANIFEST: layout.manifest.text()}
+    elif metadata.lock is not None:
         program.files[metadata.lock] = program.read(program.inside(metadata.lock))
-    # A wrong lock file must fail now, not on the robot.
-    requirements(metadata, program.files)
-    packed = {"main": main.name, "files": dict(sorted(program.files.items()))}
+    packed = {"main": layout.main.relative_to(layout.root).as_posix(), "files": dict(sorted(program.files.items()))}
     return packed if metadata.image is None else packed | {"image": metadata.image}
 
 
+def _needs_manifest(layout: Layout, files: dict[str, str]) -> bool:
+    """Other scripts keep the definitions that earlier releases gave them. See also `_generics.leave_unbound`."""
+    lock = layout.metadata.lock or ""
+    has_lock_of_project = is_uv_lock(lock) or ".." in Path(lock).parts
+    return layout.project is not None or has_lock_of_project or any(map(_GENERIC.search, files.values()))
+
+
+def _distribution(layout: Layout, files: dict[str, str]) -> dict[str, str]:
+    """The file from which `importlib.metadata` reads the project's version, if the program may ask for it."""
+    distribution = layout.project.distribution() if layout.project else None
+    if distribution is None or not any(map(_READS_VERSION.search, files.values())):
+        return {}
+    name, version = distribution
+    folder = re.sub(r"\W+", "_", name) + ".dist-info"
+    return {f"{folder}/METADATA": f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n"}
+
+
 class _Program:
-    def __init__(self, main: Path) -> None:
-        self._main, self._folder = main, main.parent
+    def __init__(self, layout: Layout) -> None:
+        self._main = layout.main
+        self._root = layout.root
+        self._folder = layout.project.folder if layout.project else layout.main.parent
+        self._home = "the project" if layout.project else f"the folder of {layout.main.name}"
+        self._import_paths = [layout.root / path for path in layout.manifest.import_paths]
         self.files: dict[str, str] = {}
+        self.imports_others = False
 
     def inside(self, path: str) -> Path:
         if Path(path).anchor or ".." in Path(path).parts:
-            raise UsageError(f"{path} is outside the folder of {self._main.name}; move it there")
+            raise UsageError(f"{path} is outside {self._home}; move it there")
         return self._folder / path
 
     def matches(self, pattern: str) -> list[Path]:
@@ -51,18 +104,13 @@ class _Program:
         return files
 
     def _name(self, file: Path) -> str:
-        return file.relative_to(self._folder).as_posix()
+        return file.relative_to(self._root).as_posix()
 
     def read(self, file: Path) -> str:
         name = self._name(file)
-        if not file.resolve().is_relative_to(self._folder):
-            raise UsageError(f"{name} is a link to a file outside the folder of {self._main.name}; {_ADVICE}")
-        try:
-            return file.read_bytes().decode()
-        except OSError as error:
-            raise UsageError(f"cannot read {name}: {error.strerror}") from None
-        except UnicodeDecodeError:
-            raise UsageError(f"{name} is not UTF-8 text; convert it, or put it into an image") from None
+        if not file.resolve().is_relative_to(self._root):
+            raise UsageError(f"{name} is a link to a file outside {self._home}; {_ADVICE}")
+        return read_text(file, name)
 
     def add(self, file: Path) -> None:
         """Adds `file`, and the local modules that it imports."""
@@ -81,42 +129,56 @@ class _Program:
                 at = f"{self._name(file)}:{node.lineno}"
                 for parts in self._modules(node, file, at):
                     if self._is_local(parts[0], at, changes_path="sys.path" in source):
-                        yield from self._files(parts)
+                        found = list(self._files(parts))
+                        self.imports_others |= not found
+                        yield from found
+        if file == self._main and (package := file.relative_to(self._import_paths[0]).parts[:-1]):
+            if package[0] in sys.stdlib_module_names:
+                raise UsageError(f"the package `{package[0]}` has the name of a standard module; rename it")
+            yield from self._files(list(package))
 
     def _modules(self, node: ast.Import | ast.ImportFrom, file: Path, at: str) -> list[list[str]]:
         """The dotted names that the statement may import, as lists."""
         if isinstance(node, ast.Import):
             return [alias.name.split(".") for alias in node.names]
-        package = file.relative_to(self._folder).parts[:-1]
-        if node.level > len(package):
+        folders = [folder for folder in self._import_paths if folder in file.parents] or [self._root]
+        packages = [file.relative_to(folder).parts[:-1] for folder in folders[: 1 if file == self._main else None]]
+        package = next((package for package in packages if node.level <= len(package)), None)
+        if package is None:
             raise UsageError(
-                f"this relative import leaves the packages in the folder of {self._main.name}; "
-                f"put the module into that folder, and import it by its name ({at})"
+                f"this relative import leaves the packages in {self._home}; import the module by its name, "
+                f"or make a package with `__init__.py` in a project with `pyproject.toml` ({at})"
             )
         base = package[: len(package) - node.level + 1] if node.level else ()
         return [[*base, *(node.module.split(".") if node.module else []), alias.name] for alias in node.names]
 
     def _is_local(self, name: str, at: str, changes_path: bool) -> bool:
-        file = _module_file(self._folder, self._folder / name)
+        first = self._import_paths[0]
         if name in sys.stdlib_module_names:
-            if file and file != self._main:
+            if (file := _module_file(first, first / name)) and file != self._main:
                 raise UsageError(f"{self._name(file)} has the name of a standard module; rename it ({at})")
             return False
         if name == "fleet_workflows":
             return False
-        if not file and changes_path and _module_file(self._folder.parent, self._folder.parent / name):
-            raise UsageError(f"the module `{name}` is outside the folder of {self._main.name}; {_ADVICE} ({at})")
+        if changes_path and not self._owner(name) and _module_file(self._folder.parent, self._folder.parent / name):
+            raise UsageError(f"the module `{name}` is outside {self._home}; {_ADVICE} ({at})")
         return True
+
+    def _owner(self, name: str) -> Path | None:
+        """The first import path with the module `name`. A namespace package has none, and may be in all of them."""
+        return next((folder for folder in self._import_paths if _module_file(folder, folder / name)), None)
 
     def _files(self, parts: list[str]) -> Iterator[Path]:
         """The module with the dotted name `parts`, and the packages that contain it."""
-        path = self._folder
-        for part in parts:
-            if part == "*":
-                # The `__all__` of a package can name each of its modules.
-                yield from filter(None, (_module_file(self._folder, path / child.stem) for child in path.glob("*")))
-            elif file := _module_file(self._folder, path := path / part):
-                yield file
+        owner = self._owner(parts[0])
+        for folder in [owner] if owner else self._import_paths:
+            path = folder
+            for part in parts:
+                if part == "*":
+                    # The `__all__` of a package can name each of its modules.
+                    yield from filter(None, (_module_file(folder, path / child.stem) for child in path.glob("*")))
+                elif file := _module_file(folder, path := path / part):
+                    yield file
 
 
 def _module_file(folder: Path, stem: Path) -> Path | None:

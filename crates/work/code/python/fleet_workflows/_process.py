@@ -52,8 +52,10 @@ else:
         return True
 
 
-def _mentions_workers(source: str) -> bool:
-    return "multiprocessing" in source or "ProcessPool" in source
+def _may_start_python(source: str) -> bool:
+    """Windows cannot fork, so its workers are new interpreters too."""
+    has_workers = sys.platform == "win32" and ("multiprocessing" in source or "ProcessPool" in source)
+    return has_workers or "sys.executable" in source
 
 
 class _Process:
@@ -78,17 +80,19 @@ class _Process:
         self._send(answer)
 
     def _pack(self, message: Message) -> Message:
-        from ._pack import pack
+        from ._pack import choose_layout, pack
 
         path = os.path.realpath(message["path"])
         self._root = os.path.join(os.path.dirname(path), "")
-        return {"type": "packed"} | pack(path)
+        layout = choose_layout(path)
+        self._root = os.path.join(layout.root, "")
+        return {"type": "packed"} | pack(layout)
 
     def _load(self, message: Message) -> Message:
         self._root = new_folder()
         files = message["files"]
-        if sys.platform == "win32" and any(map(_mentions_workers, files.values())):
-            # Windows cannot fork. A worker imports the program again, and so must find this package beside it.
+        if any(map(_may_start_python, files.values())):
+            # A new interpreter may import the program again, and so must find this package beside it.
             files = files | message["sdk"]
         offered = load(self._root, files, message["main"], message["installs"])
         self._working_directory = os.getcwd()

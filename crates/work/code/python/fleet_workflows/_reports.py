@@ -1,15 +1,20 @@
 """Turns an exception into an error of the protocol, with a stack trace that shows only the user's side."""
 
+import json
 import re
 from traceback import FrameSummary, StackSummary, TracebackException
 from typing import Any
 
-from ._errors import FinalError
+from ._errors import FinalError, warn
 from ._places import PACKAGE, file_name
+from ._values import encode
 
 _HIDDEN = (PACKAGE, "<frozen importlib")
 _MESSAGE_BYTES_MAX = 2 << 10
 _TRACE_BYTES_MAX = 9 << 10
+_DATA_BYTES_MAX = 8 << 10
+_DATA_DEPTH_MAX = 20
+_DEBUGGER = "a job has no terminal for `breakpoint()`; debug the workflow with `testing.run`"
 _EXIT = "`sys.exit` is not allowed in a workflow or step; return a value or raise an exception"
 _MISSING_MODULE = "; declare a library in `dependencies`, or put the module into the folder of the main file"
 
@@ -37,9 +42,45 @@ def report(error: BaseException, root: str, *, step: str | None = None, at: str 
     return {"title": title, "detail": detail} | ({"final": True} if isinstance(error, FinalError | SystemExit) else {})
 
 
+def describe(error: BaseException) -> dict[str, Any]:
+    """What the workflow learns about the exception of a step."""
+    message = str(TracebackException(type(error), error, None, lookup_lines=False))
+    classes = [cls.__name__ for cls in type(error).__mro__ if issubclass(cls, BaseException)]
+    return {"message": _shortened(message, _MESSAGE_BYTES_MAX), "classes": classes, "data": _data(error)}
+
+
+def _data(error: BaseException) -> dict[str, Any]:
+    """The public attributes that JSON can hold."""
+    names = [*vars(error), *getattr(error, "__dataclass_fields__", ())]
+    if isinstance(error, OSError) and error.errno is not None:
+        names += ["errno", "filename"]
+
+    data: dict[str, Any] = {}
+    for name in dict.fromkeys(name for name in names if not name.startswith("_")):
+        try:
+            extended = data | {name: encode(getattr(error, name), (name,))}
+        except Exception:
+            # Many exceptions refer to objects that are no data, such as a connection.
+            continue
+        if len(json.dumps(extended)) <= _DATA_BYTES_MAX and _depth(extended) <= _DATA_DEPTH_MAX:
+            data = extended
+        else:
+            limits = f"{_DATA_BYTES_MAX} bytes or {_DATA_DEPTH_MAX} levels"
+            warn(f"the data of `{type(error).__name__}` lacks `{name}`, because it would have more than {limits}")
+    return data
+
+
+def _depth(value: Any) -> int:
+    if not isinstance(value, list | dict):
+        return 0
+    return 1 + max(map(_depth, value.values() if isinstance(value, dict) else value), default=0)
+
+
 def _message(error: BaseException, summary: TracebackException) -> str:
     if isinstance(error, SystemExit):
         return _EXIT
+    if type(error).__name__ == "BdbQuit":
+        return _DEBUGGER
     if isinstance(error, SyntaxError):
         return str(error.msg)
     # The summary has a text even if the exception's own `__str__` fails.

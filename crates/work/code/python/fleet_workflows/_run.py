@@ -43,9 +43,7 @@ class Future(Generic[_T]):
         """Waits for the step. Returns its result, or raises `StepError`."""
         result = self._run.result_of(self._run.first([self]))
         if "error" in result:
-            error = result["error"]
-            title, detail = error.get("title") or "", error.get("detail") or ""
-            raise StepError(self.name, title, detail, error["type"], error["status"])
+            raise _step_error(self.name, result["error"])
         value: _T = self._shape.decode(result.get("value"), (f"the result of `{self.name}`",))
         return value
 
@@ -58,6 +56,15 @@ class Future(Generic[_T]):
 
     def __str__(self) -> NoReturn:
         self.__bool__()
+
+
+def _step_error(step: str, error: Message) -> StepError:
+    raised = StepError(step, error.get("title") or "", error.get("detail") or "", error["type"], error["status"])
+    if exception := deepcopy(error.get("exception")):
+        raised.message = exception["message"]
+        raised.classes = exception["classes"]
+        raised.data = exception["data"]
+    return raised
 
 
 class Host(NamedTuple):
@@ -222,9 +229,9 @@ class Run:
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})
         except BaseException as error:
-            from ._reports import report
+            from ._reports import describe, report
 
-            return {"name": name, "error": report(error, self._root, at=at)}
+            return {"name": name, "error": report(error, self._root, at=at) | {"exception": describe(error)}}
 
     def _complete(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         from ._loop import complete

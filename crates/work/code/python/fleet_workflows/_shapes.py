@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any, NoReturn
 
 from ._errors import UsageError
-from ._values import Place, encode, refuse
+from ._values import Place, encode, refuse, require_same
 
 Schema = dict[str, Any]
 
@@ -24,8 +24,19 @@ class Shape:
         """The Python value for the JSON `value`. Raises `UsageError` if it has another shape."""
         return json.loads(json.dumps(value)) if isinstance(value, list | dict) else value
 
+    def encode(self, value: Any, place: Place) -> Any:
+        """The JSON for `value`. Sets, bytes and keys that are not texts must come back through this shape."""
+        try:
+            return encode(value, place)
+        except UsageError:
+            if type(self) is Shape:
+                raise
+        encoded = encode(value, place, is_typed=True)
+        require_same(value, self.decode(encoded, place), place)
+        return encoded
 
-def _mismatch(value: Any, place: Place, expected: str) -> NoReturn:
+
+def refuse_shape(value: Any, place: Place, expected: str) -> NoReturn:
     shown = json.dumps(value, ensure_ascii=False)
     refuse(place, f"must be {expected}, but is {shown if len(shown) <= 60 else shown[:60] + '…'}")
 
@@ -43,7 +54,7 @@ class Scalar(Shape):
                 return self._convert(value)
             except (ValueError, ArithmeticError):
                 pass
-        _mismatch(value, place, self._expected)
+        refuse_shape(value, place, self._expected)
 
 
 class Choice(Shape):
@@ -57,7 +68,7 @@ class Choice(Shape):
         for encoded, option in self._options:
             if encoded == value and isinstance(encoded, bool) == isinstance(value, bool):
                 return option
-        _mismatch(value, place, f"one of {json.dumps(self.schema['enum'], ensure_ascii=False)}")
+        refuse_shape(value, place, f"one of {json.dumps(self.schema['enum'], ensure_ascii=False)}")
 
 
 class Union(Shape):
@@ -86,7 +97,7 @@ class Items(Shape):
 
     def decode(self, value: Any, place: Place) -> Any:
         if not isinstance(value, list):
-            _mismatch(value, place, "a list")
+            refuse_shape(value, place, "a list")
         return self._build(self._item.decode(item, (*place, index)) for index, item in enumerate(value))
 
 
@@ -100,7 +111,7 @@ class Positions(Shape):
 
     def decode(self, value: Any, place: Place) -> Any:
         if not isinstance(value, list) or len(value) != len(self._items):
-            _mismatch(value, place, f"a list of {len(self._items)} items")
+            refuse_shape(value, place, f"a list of {len(self._items)} items")
         return self._build(shape.decode(value[index], (*place, index)) for index, shape in enumerate(self._items))
 
 
@@ -122,7 +133,7 @@ class Record(Shape):
 
     def decode(self, value: Any, place: Place) -> Any:
         if not isinstance(value, dict):
-            _mismatch(value, place, "an object")
+            refuse_shape(value, place, "an object")
         decoded = {name: self._shape(name, place).decode(item, (*place, name)) for name, item in value.items()}
         for name in self._required:
             if name not in value:

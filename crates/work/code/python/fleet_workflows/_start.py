@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypedDict, TypeVa
 
 from ._call import Call
 from ._closures import may_be_in_loop
-from ._definitions import Workflow, task_settings
+from ._definitions import Invocation, Workflow, task_settings
 from ._errors import UsageError
 from ._functions import step_function
 from ._run import Future, Message, Run
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
+
+Async = Coroutine[Any, Any, _T]
 
 _ANY = Shape()
 _RETRIES = {"timeout", "retries", "retryDelay"}
@@ -100,7 +102,11 @@ class Start:
 
     @overload
     def step(
-        self, name: str, function: Callable[..., Coroutine[Any, Any, _T]], /, *args: Any, **kwargs: Any
+        self, name: str, function: Callable[Concatenate[Step, _P], Async[_T]], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> Future[_T]: ...
+    @overload
+    def step(
+        self, name: str, function: Callable[_P, Async[_T]], /, *args: _P.args, **kwargs: _P.kwargs
     ) -> Future[_T]: ...
     @overload
     def step(
@@ -119,7 +125,8 @@ class Start:
         read = step_function(unguarded(function))
         members = task_settings(function)
         if arguments := read.named(args, kwargs):
-            members["input"] = encode(arguments, (f"the input of `{name}`",))
+            # The function receives the arguments themselves, so they keep their types.
+            members["input"] = encode(arguments, (f"the input of `{name}`",), is_typed=True)
         return self._request("step", name, members, read.result, partial(Call, read, args, kwargs, may_change))
 
     def call(self, name: str, tool: str, /, **arguments: Any) -> Future[Any]:
@@ -134,15 +141,22 @@ class Start:
         return self._request("call", name, members | {"secrets": secrets} if secrets else members)
 
     @overload
+    def child(self, name: str, workflow: Invocation[_T]) -> Future[_T]: ...
+    @overload
     def child(self, name: str, workflow: Workflow[_T], input: Any = None) -> Future[_T]: ...
     @overload
     def child(self, name: str, workflow: str, input: Any = None, *, version: str | None = None) -> Future[Any]: ...
     def child(self, name: str, workflow: Any, input: Any = None, *, version: str | None = None) -> Future[Any]:
         """Starts `job.child`."""
         shape = _ANY
+        if isinstance(workflow, Invocation):
+            if input is not None:
+                raise UsageError("`with_input` has already given the input; remove the other one")
+            workflow, input = workflow.workflow, workflow.input
         if isinstance(workflow, Workflow):
             if version is not None:
                 raise UsageError("a workflow object has its own version; pass its name to choose another")
+            input = workflow._input(input, f"the input of `{name}`")
             workflow, version, shape = workflow.name, workflow.version, workflow._function.result
         members = {"workflow": text(workflow, "workflow")}
         members["input"] = encode({} if input is None else input, (f"the input of `{name}`",))

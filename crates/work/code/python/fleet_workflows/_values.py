@@ -3,6 +3,7 @@
 The opposite direction needs type hints; see `_shapes`.
 """
 
+import json
 import math
 import sys
 from collections.abc import Callable
@@ -19,6 +20,8 @@ _DEPTH_MAX = 100
 _TEXT_CLASSES = [
     ("datetime", "datetime"),
     ("datetime", "date"),
+    ("datetime", "time"),
+    ("datetime", "timedelta"),
     ("decimal", "Decimal"),
     ("uuid", "UUID"),
     ("pathlib", "PurePath"),
@@ -55,8 +58,18 @@ def _loaded_class(module: str, name: str) -> Any:
     return getattr(sys.modules.get(module), name, ())
 
 
-def encode(value: Any, place: Place, on_secret: Callable[[Secret, Place], None] | None = None) -> Any:
-    """A copy of `value` that has only JSON values. Secrets are refused unless `on_secret` takes them."""
+def is_of_pydantic(cls: Any) -> bool:
+    """Whether Pydantic 2 converts the values of `cls`. Dataclasses follow Fleet's rules, whoever has made them."""
+    return hasattr(cls, "__get_pydantic_core_schema__") and not hasattr(cls, "__dataclass_fields__")
+
+
+def encode(
+    value: Any, place: Place, on_secret: Callable[[Secret, Place], None] | None = None, is_typed: bool = False
+) -> Any:
+    """A copy of `value` that has only JSON values. Secrets are refused unless `on_secret` takes them.
+
+    Sets, bytes and keys that are not texts are refused unless the value `is_typed`: its reader knows its type.
+    """
     if value is None or value is True or value is False:
         return value
     if len(place) > _DEPTH_MAX:
@@ -68,19 +81,53 @@ def encode(value: Any, place: Place, on_secret: Callable[[Secret, Place], None] 
     if isinstance(value, int | float):
         return _checked_number(value, place)
     if isinstance(value, list | tuple):
-        return [encode(item, (*place, index), on_secret) for index, item in enumerate(value)]
+        return [encode(item, (*place, index), on_secret, is_typed) for index, item in enumerate(value)]
     if isinstance(value, dict):
-        return {_checked_key(key, place): encode(item, (*place, key), on_secret) for key, item in value.items()}
+        members = {
+            _checked_key(key, place, is_typed): encode(item, (*place, key), on_secret, is_typed)
+            for key, item in value.items()
+        }
+        return members if len(members) == len(value) else refuse(place, "has two keys with the same text")
     if isinstance(value, Secret):
         return on_secret(value, place) if on_secret else value._refuse()
     if hasattr(type(value), "__dataclass_fields__"):
-        return encode(_members(value), place, on_secret)
+        return encode(_members(value), place, on_secret, is_typed)
     if kind := text_class(type(value)):
-        if kind == "PurePath" and sys.platform == "win32" and not value.drive:
-            # The job may continue on Linux, where a backslash is a part of a name.
-            return _checked_text(value.as_posix(), place)
-        return _checked_text(value.isoformat() if kind.startswith("date") else str(value), place)
+        return _checked_text(_text(value, kind), place)
+    return _encode_other(value, place, is_typed)
+
+
+def _text(value: Any, kind: str) -> Any:
+    if kind == "PurePath" and sys.platform == "win32" and not value.drive:
+        # The job may continue on Linux, where a backslash is a part of a name.
+        return value.as_posix()
+    if kind == "timedelta":
+        from ._durations import duration_text
+
+        return duration_text(value)
+    return value.isoformat() if kind in ("datetime", "date", "time") else str(value)
+
+
+def _encode_other(value: Any, place: Place, is_typed: bool) -> Any:
+    if is_of_pydantic(type(value)):
+        from ._pydantic import dump
+
+        return dump(value, place)
+    # The kinds are truth values, integers and floats. A longer float has no equal in Python.
+    if isinstance(value, _loaded_class("numpy", "generic")) and value.dtype.kind in "biuf" and value.itemsize <= 8:
+        return encode(value.item(), place)
+    if is_typed and isinstance(value, set | frozenset):
+        return in_fixed_order(encode(list(value), place, is_typed=True))
+    if is_typed and isinstance(value, bytes | bytearray):
+        from base64 import b64encode
+
+        return b64encode(value).decode()
     refuse(place, f"has the type `{type(value).__name__}`, which is not JSON; {_advice(value)}")
+
+
+def in_fixed_order(items: list[Any]) -> list[Any]:
+    """The JSON values of a set. A replay compares them, so this order must never change."""
+    return sorted(items, key=lambda item: (0, item) if isinstance(item, int | float) else (1, json.dumps(item)))
 
 
 def _advice(value: object) -> str:
@@ -112,10 +159,12 @@ def _checked_number(number: int | float, place: Place) -> int | float:
     return number
 
 
-def _checked_key(key: object, place: Place) -> str:
-    if not isinstance(key, str):
+def _checked_key(key: object, place: Place, is_typed: bool) -> str:
+    if isinstance(key, str):
+        return _checked_text(key.value if isinstance(key, Enum) else key, place)
+    if not is_typed or isinstance(encoded := encode(key, place, is_typed=True), list | dict):
         refuse(place, f"has the key {key!r}, but keys must be texts")
-    return _checked_text(key.value if isinstance(key, Enum) else key, place)
+    return encoded if isinstance(encoded, str) else json.dumps(encoded)
 
 
 def _members(instance: Any) -> dict[str, Any]:
@@ -124,10 +173,16 @@ def _members(instance: Any) -> dict[str, Any]:
     return {field.name: getattr(instance, field.name) for field in fields(instance)}
 
 
+def _model_members(model: Any) -> dict[str, Any]:
+    return {name: getattr(model, name) for name in type(model).model_fields} | (model.model_extra or {})
+
+
 def require_same(value: Any, restored: Any, place: Place) -> None:
     """Refuses `value` if it differs from its copy that went through JSON. A plain tuple may become a list."""
     if type(value) is type(restored) and hasattr(value, "__dataclass_fields__"):
         value, restored = _members(value), _members(restored)
+    elif type(value) is type(restored) and hasattr(value, "__pydantic_extra__"):
+        value, restored = _model_members(value), _model_members(restored)
     if isinstance(value, dict) and isinstance(restored, dict) and value.keys() == restored.keys():
         for key, item in value.items():
             require_same(item, restored[key], (*place, key))

@@ -20,6 +20,7 @@ from typing import Any, NoReturn
 from ._definitions import Workflow
 from ._errors import CANCELLED, StepError
 from ._job import Job
+from ._reports import describe
 from ._run import Host, Message, Run
 from ._settings import epoch_ms, length_ms
 from ._values import encode
@@ -27,6 +28,8 @@ from ._values import encode
 __all__ = ["DENIED", "TIMED_OUT", "Outcome", "WorkflowFailed", "run"]
 
 _ERRORS = "https://serverlessworkflow.io/spec/1.0.0/errors/"
+# The kinds of steps whose results have a declared type.
+_TYPED = ("step", "child")
 _START = datetime(2030, 1, 1, tzinfo=UTC)
 
 DENIED = StepError("", "Approval denied", type=_ERRORS + "authorization", status=403)
@@ -68,7 +71,7 @@ def run(
     Raises `WorkflowFailed` if the workflow fails, and `AssertionError` if it breaks a rule or `results` do not fit.
     """
     start = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
-    start["input"] = encode({} if input is None else input, ("the input",))
+    start["input"] = workflow._input(input, "the input")
     declared = workflow._entry.get("secrets", [])
     robot = _Robot(workflow, start, results or {}, {k: v for k, v in (secrets or {}).items() if k in declared})
     end = robot.execute()
@@ -92,6 +95,9 @@ def _new_run(
     complain: Callable[[str], None],
 ) -> Run:
     folder = os.path.dirname(inspect.getfile(inspect.unwrap(workflow._function.function)))
+    # The whole package is the user's own code.
+    while folder != (parent := os.path.dirname(folder)) and os.path.isfile(os.path.join(parent, "__init__.py")):
+        folder = parent
     host = Host(os.path.join(folder, ""), copy_context(), exchange, complain)
     return Run(workflow, json.loads(json.dumps(start)), host)
 
@@ -171,9 +177,11 @@ class _Robot:
         if not isinstance(given, Exception):
             if request["kind"] == "approve" and "form" not in request and given not in (True, None):
                 self._stop(f"{given!r} would grant the approval `{name}`; to deny it, use `testing.DENIED`")
-            return {"value": encode(given, (f"the given result of `{name}`",))}
+            return {"value": encode(given, (f"the given result of `{name}`",), is_typed=request["kind"] in _TYPED)}
         error = given if isinstance(given, StepError) else StepError(name, type(given).__name__, str(given))
-        return {"error": {key: getattr(error, key) for key in ("type", "status", "title", "detail")}}
+        members = {key: getattr(error, key) for key in ("type", "status", "title", "detail")}
+        is_of_function = request["kind"] == "step" and error is not given
+        return {"error": members | {"exception": describe(given)} if is_of_function else members}
 
     def _attempts(self, request: Message) -> Message:
         message = {"name": request["name"], "key": f"test/{request['name']}", "secrets": self._secrets}

@@ -321,7 +321,7 @@ class Errors(ProcessTest):
             (define + "async def w(job): ...", r".*must not be `async`.*\(main.py:2\)"),
             (define + "def w(job): yield", "`w` is a generator"),
             (define + "def w(name): ...", "the first parameter .* must be `job`"),
-            (define + "def w(job, ids: set[int]): ...", "the parameter `ids` of `w`: the type `set` has no JSON form"),
+            (define + "def w(job, ids: complex): ...", "the parameter `ids` of `w`: the type `complex` has no JSON"),
             ((define + "def w(job): ...\n") * 2, "main.py defines the workflow `t/w` twice"),
         ]:
             with self.subTest(source):

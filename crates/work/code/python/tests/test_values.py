@@ -8,12 +8,12 @@ import subprocess
 import sys
 import unittest
 from dataclasses import dataclass, field, make_dataclass
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from http import HTTPMethod, HTTPStatus
 from pathlib import Path
-from typing import Annotated, Any, Literal, NamedTuple, NewType, NotRequired, TypedDict
+from typing import Annotated, Any, Generic, Literal, NamedTuple, NewType, NotRequired, TypedDict, TypeVar
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
@@ -42,6 +42,19 @@ class Tree:
     children: list[Tree] = field(default_factory=list)
 
 
+T = TypeVar("T")
+
+
+@dataclass
+class Page(Generic[T]):
+    items: list[T]
+
+
+@dataclass
+class Report(Page[date], Generic[T]):
+    total: T | None
+
+
 # A hint, a value, its JSON, and JSON values that do not fit.
 CASES = [
     (int, 3, 3, [True, 1.5, "3", None]),
@@ -59,6 +72,17 @@ CASES = [
     (Point, Point(1, 2.0), [1, 2], [[1]]),
     (list[Line], [{"price": Decimal("0.10")}], [{"price": "0.10"}], [[{}], [{"price": "1", "notes": ""}], "ab"]),
     (Tree, Tree(2, [Tree()]), {"size": 2, "children": [{"size": 1, "children": []}]}, [{"sise": 1}]),
+    (Page[Point], Page([Point(1, 2.0)]), {"items": [[1, 2]]}, [{"items": ["junk"]}]),
+    (Report[Color], Report([date.min], Color.RED), {"items": ["0001-01-01"], "total": "red"}, []),
+    (dict[int, str], {-1: "a"}, {"-1": "a"}, [{"a": "a"}, {"01": "a"}]),
+    (dict[Literal["a"], int], {"a": 1}, {"a": 1}, [{"b": 1}]),
+    (dict[Color, int], {Color.RED: 1}, {"red": 1}, [{"blue": 1}]),
+    (set[int], {8, 1}, [1, 8], [["a"]]),
+    (frozenset[str], frozenset("a"), ["a"], ["a"]),
+    (bytes, b"\xff", "/w==", [1]),
+    (time, time(9, 30), "09:30:00", [9]),
+    (timedelta, -timedelta(days=400, microseconds=10), "-P400DT0.00001S", ["P1M", 5]),
+    (timedelta, timedelta(), "PT0S", []),
 ]
 JUDGE = """
 import json, sys
@@ -73,7 +97,7 @@ class Values(unittest.TestCase):
     def test_values_return_with_their_types(self):
         for hint, value, encoded, wrong in CASES:
             with self.subTest(hint):
-                self.assertEqual(encode(value, ("it",)), encoded)
+                self.assertEqual(shape_of(hint).encode(value, ("it",)), encoded)
                 self.assertEqual(repr(shape_of(hint).decode(encoded, ("it",))), repr(value))
                 for other in wrong:
                     self.assertRaises(UsageError, shape_of(hint).decode, other, ("it",))
@@ -101,6 +125,10 @@ class Values(unittest.TestCase):
         ]:
             with self.assertRaisesRegex(UsageError, rf"^it at `a\[0\]\S*` {cause}"):
                 encode({"a": [value]}, ("it",))
+
+    def test_values_that_need_a_type_are_refused_without_it(self):
+        for hint, value in [(Any, b""), (str, b""), (list, {1}), (dict, {1: 2}), (dict, {1: 1, "1": 2})]:
+            self.assertRaises(UsageError, shape_of(hint).encode, value, ("it",))
 
     def test_wrong_member_is_named(self):
         for hint, value, cause in [

@@ -7,19 +7,33 @@ import socket
 import threading
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Self
+from typing import Any, Self, TypedDict, TypeVar, Unpack, overload
 
+from .._definitions import Invocation
 from . import jobs, settings, worker
 from .approvals import Approvals
 from .errors import invalid
 from .events import Events
-from .jobs import JobHandle
+from .jobs import JobHandle, TypedJobHandle
 from .queues import Queues
 from .request import NamedWorkflow, Request, time_text, workflow_name
 from .responses import JobRecord
 from .transport import Transport
 
 PAGE_JOBS = 200
+
+_R = TypeVar("_R")
+
+
+class _Submission(TypedDict, total=False):
+    key: str | None
+    queue: str | None
+    reference: str | None
+    tags: Sequence[str] | None
+    priority: int | None
+    site: str | None
+    not_before: datetime | None
+    deadline: datetime | None
 
 
 class Client:
@@ -47,9 +61,15 @@ class Client:
         endpoints, api_key, credential = settings.from_variables(os.environ)
         return cls(endpoints, api_key=api_key, credential=credential, timeout=timeout)
 
+    @overload
+    def submit(self, workflow: Invocation[_R], **settings: Unpack[_Submission]) -> TypedJobHandle[_R]: ...
+    @overload
+    def submit(
+        self, workflow: str | NamedWorkflow, input: object = None, **settings: Unpack[_Submission]
+    ) -> JobHandle: ...
     def submit(
         self,
-        workflow: str | NamedWorkflow,
+        workflow: str | NamedWorkflow | Invocation[Any],
         input: object = None,
         *,
         key: str | None = None,
@@ -62,6 +82,13 @@ class Client:
         deadline: datetime | None = None,
     ) -> JobHandle:
         """Starts a job of a deployed workflow. A later call with the same `key` returns the same job."""
+        typed = None
+        if isinstance(workflow, Invocation):
+            if input is not None:
+                raise invalid("`with_input` has already given the input", "Remove the other one.")
+            input = workflow.input
+            workflow = typed = workflow.workflow
+
         parameters = {
             "workflow": workflow_name(workflow),
             "input": input,
@@ -73,7 +100,8 @@ class Client:
             "notBefore": time_text("not_before", not_before),
             "deadline": time_text("deadline", deadline),
         }
-        return jobs.submit(self._transport, key, parameters)
+        job = jobs.submit(self._transport, key, parameters)
+        return job if typed is None else TypedJobHandle(job, typed)
 
     def job(self, id: str) -> JobHandle:
         """The handle of an earlier job. Nothing is sent yet."""

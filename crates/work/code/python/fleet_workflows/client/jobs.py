@@ -5,13 +5,16 @@ import logging
 import math
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, cast
+from typing import Any, Generic, TypeVar, cast
 
+from .._definitions import Workflow
 from .errors import FleetError, JobError, WaitTimeout
 from .idempotency import job_of_conflict, keyed
 from .request import Request
 from .responses import JobRecord
 from .transport import Transport
+
+_R = TypeVar("_R", covariant=True)
 
 log = logging.getLogger(__package__)
 
@@ -77,6 +80,17 @@ class JobHandle:
                 deadline = time.monotonic() + self._transport.timeout
             time.sleep(RECONNECT_DELAY)
         raise FleetError("unavailable", f"no node sends the changes of job {self.id}", "Run `fleetctl doctor`.")
+
+
+class TypedJobHandle(JobHandle, Generic[_R]):
+    """A job whose `result` has the return type of its workflow."""
+
+    def __init__(self, job: JobHandle, workflow: Workflow[_R]) -> None:
+        super().__init__(job._transport, job.id, job.existing, job.warnings)
+        self._shape = workflow._function.result
+
+    def result(self, timeout: float | None = None) -> _R:
+        return cast(_R, self._shape.decode(super().result(timeout), (f"the output of job {self.id}",)))
 
 
 def submit(transport: Transport, given_key: str | None, parameters: Mapping[str, object]) -> JobHandle:

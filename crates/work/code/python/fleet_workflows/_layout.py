@@ -1,0 +1,63 @@
+"""Decides where the files of a program are, and which libraries it needs."""
+
+import os
+from pathlib import Path
+from typing import NamedTuple
+
+from ._manifest import Manifest
+from ._metadata import Metadata, read_metadata
+from ._project import Project, read_text, source_folder
+from ._requirements import require_locked, requirements
+from ._uv_lock import Locked, read_uv_lock
+
+
+class Layout(NamedTuple):
+    main: Path
+    root: Path
+    """The names of the packed files are relative to this folder."""
+    project: Project | None
+    metadata: Metadata
+    manifest: Manifest
+
+
+def layout_of(main: Path, project: Project | None) -> Layout:
+    """The layout of the program with the file `main`. Without a `project`, it is a script."""
+    if project is None:
+        metadata = read_metadata(read_text(main, main.name), main.name)
+        locked = _script_libraries(main, metadata)
+        folders = [main.parent]
+    else:
+        metadata = project.metadata()
+        locked = _project_libraries(project, metadata)
+        folders = project.import_paths(main)
+
+    folders += map(source_folder, locked.projects)
+    root = Path(os.path.commonpath([project.folder if project else main.parent, *folders]))
+    import_paths = [folder.relative_to(root).as_posix() for folder in dict.fromkeys(folders)]
+    manifest = Manifest(import_paths, locked.requirements, metadata.lock is not None, metadata.requires_python)
+    return Layout(main, root, project, metadata, manifest)
+
+
+def is_uv_lock(name: str) -> bool:
+    return Path(name).name == "uv.lock"
+
+
+def _script_libraries(main: Path, metadata: Metadata) -> Locked:
+    if metadata.lock is None or not is_uv_lock(metadata.lock):
+        return _listed_libraries(main.parent, metadata)
+    file = Path(os.path.normpath(main.parent / metadata.lock))
+    locked = read_uv_lock(file, file.parent, None)
+    require_locked(metadata, locked.requirements)
+    return locked
+
+
+def _project_libraries(project: Project, metadata: Metadata) -> Locked:
+    if metadata.lock is None or not is_uv_lock(metadata.lock):
+        return _listed_libraries(project.folder, metadata)
+    is_computed = "dependencies" in project.document.get("project", {}).get("dynamic", [])
+    return read_uv_lock(project.folder / metadata.lock, project.folder, None if is_computed else metadata.dependencies)
+
+
+def _listed_libraries(folder: Path, metadata: Metadata) -> Locked:
+    files = {} if metadata.lock is None else {metadata.lock: read_text(folder / metadata.lock, metadata.lock)}
+    return Locked(requirements(metadata, files), [])

@@ -1,0 +1,124 @@
+"""The types of Pydantic and NumPy, typed input, and the data of exceptions."""
+
+import os
+import sys
+import unittest
+from datetime import date
+from decimal import Decimal
+from typing import Annotated, Literal
+from uuid import UUID, uuid4
+
+from fleet_workflows import StepError, UsageError, testing, workflow
+from fleet_workflows._hints import shape_of
+from fleet_workflows._values import encode
+
+sys.path.insert(0, os.environ["FLEET_PROJECTS_PYTHON_DIR"])
+import numpy  # noqa: E402
+from client_fleet import FleetTest  # noqa: E402
+from pydantic import BaseModel, Field, HttpUrl, SecretStr, computed_field, create_model  # noqa: E402
+
+
+class Card(BaseModel):
+    kind: Literal["card"] = "card"
+
+
+class Cash(BaseModel):
+    kind: Literal["cash"] = "cash"
+
+
+class Order(BaseModel, strict=True, extra="forbid"):
+    due: date = Field(alias="dueOn")
+    price: Decimal = Field(gt=0)
+    sizes: set[int] = set()
+    shop: HttpUrl | None = None
+    payment: Annotated[Card | Cash, Field(discriminator="kind")] = Cash()
+    parts: list["Order"] = []
+
+    @computed_field
+    def double(self) -> Decimal:
+        return 2 * self.price
+
+
+ORDER = Order(dueOn=date(2030, 1, 31), price=Decimal("0.10"), sizes={8, 1}, shop="https://example.com/")
+
+
+def bundle(order: Order) -> Order:
+    return Order(dueOn=order.due, price=order.double, parts=[order])
+
+
+@workflow("t/order")
+def ordering(job, order: Order, note: bytes = b"") -> Order:
+    return job.step("bundle", bundle, order)
+
+
+def run(function, **options):
+    return testing.run(workflow("t/w")(function), **options)
+
+
+class Models(unittest.TestCase):
+    def test_model_is_input_argument_and_result(self):
+        outcome = testing.run(ordering, {"order": ORDER})
+        self.assertEqual(shape_of(Order).decode(outcome.output, ("it",)), bundle(ORDER))
+        self.assertEqual(outcome.requests["bundle"]["input"]["order"]["sizes"], [1, 8])
+        with self.assertRaisesRegex(testing.WorkflowFailed, "`order.price` is not valid: .* greater than 0"):
+            testing.run(ordering, {"order": {"dueOn": "2030-01-31", "price": "0"}})
+
+    def test_union_takes_the_model_that_fits_best(self):
+        short = create_model("Short", a=int)
+        long = create_model("Long", a=int, b=int)
+        self.assertEqual(shape_of(short | long).decode({"a": 1, "b": 2}, ("it",)), long(a=1, b=2))
+
+    def test_values_that_pydantic_would_replace_are_refused(self):
+        for hint, value, cause in [(SecretStr, "key", "is a secret"), (object, float("nan"), "is nan")]:
+            model = create_model("Model", values=list[hint])(values=[value])
+            self.assertRaisesRegex(UsageError, rf"`values\[0\]` {cause}", encode, model, ("it",))
+
+    def test_result_that_would_lose_a_field_is_refused(self):
+        def pay() -> Card:
+            return create_model("Gold", __base__=Card, limit=int)(limit=1)
+
+        with self.assertRaisesRegex(testing.WorkflowFailed, "is a `Gold`, but would come back as a `Card`"):
+            run(lambda job: job.step("pay", pay))
+
+    def test_random_default_outside_a_step_is_noticed(self):
+        ticket = create_model("Ticket", id=(UUID, Field(default_factory=uuid4)))
+        self.assertRaisesRegex(AssertionError, "draws a random value", run, lambda job: bool(ticket()))
+
+    def test_numbers_of_numpy_become_plain(self):
+        def count() -> tuple[int, float, bool]:
+            return numpy.int64(3), numpy.float32(0.5), numpy.bool_(True)
+
+        self.assertEqual(run(lambda job: repr(job.step("count", count))).output, "(3, 0.5, True)")
+
+    def test_child_job_has_typed_input_and_output(self):
+        outcome = run(lambda job: job.child("c", ordering.with_input(ORDER, note=b"a")) == ORDER, results={"c": ORDER})
+        self.assertEqual((outcome.output, outcome.requests["c"]["input"]["note"]), (True, "YQ=="))
+        self.assertRaisesRegex(UsageError, "missing a required argument", ordering.with_input)
+
+
+class ModelsInFleet(FleetTest):
+    def test_client_has_typed_input_and_output(self):
+        name = self.fleet.deploy([{"echo": {"set": "${ .order }"}}])
+        echo = workflow(*name.split(":"))(ordering._function.function)
+        self.assertEqual(self.client.submit(echo.with_input(ORDER)).result(), ORDER)
+
+
+class Expired(LookupError):
+    def __init__(self):
+        super().__init__("expired\nlong ago")
+        vars(self).update(page="x" * 9000, code=54, connection=object(), _private=1)
+
+
+class Exceptions(unittest.TestCase):
+    def test_workflow_gets_the_classes_and_data(self):
+        def charge():
+            raise Expired
+
+        def pay(job):
+            try:
+                job.step("charge", charge)
+            except StepError as error:
+                return [error.is_a(LookupError), error.is_a("KeyError"), error.message, error.data]
+
+        for results in ({}, {"charge": Expired()}):
+            self.assertEqual(run(pay, results=results).output, [True, False, "expired\nlong ago", {"code": 54}])

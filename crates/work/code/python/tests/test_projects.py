@@ -1,0 +1,162 @@
+"""Projects that the real uv makes and locks, with libraries from an index in the test's folder."""
+
+import hashlib
+import json
+import os
+import subprocess
+import sys
+import zipfile
+from pathlib import Path
+
+from robot import PROJECT, SDK, ProcessTest
+
+UV = Path(os.environ["FLEET_PROJECTS_PYTHON_DIR"], "bin/uv")
+MAIN = "src/shop/workflows/order.py"
+ORDER = """
+import subprocess, sys
+from importlib.metadata import version
+from fleet_workflows import workflow
+from ..pricing import RATE
+
+@workflow("t/w")
+def order(job):
+    commands = [["tax"], [sys.executable, "-c", "import shop.workflows.order as order; print(order.RATE)"]]
+    return [RATE, version("shop"), *(int(subprocess.check_output(command)) for command in commands)]
+"""
+GENERIC = """
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+from fleet_workflows import workflow
+T = TypeVar("T")
+
+@dataclass
+class Box(Generic[T]):
+    item: T
+
+@workflow("t/w")
+def w(job, box: Box[tuple]):
+    return type(box.item).__name__
+"""
+
+
+class Projects(ProcessTest):
+    def setUp(self):
+        super().setUp()
+        self.index = (self.folder / "index").as_uri()
+        self.write(".pip/pip.conf", f"[install]\nindex-url = {self.index}\n")
+        self.publish("tax", 19, "rates; extra == 'eu'", "console; sys_platform == 'win32'")
+        self.publish("console", 1, "colors; python_version < '3.13'", "tax")
+        for name in ("rates", "colors", "linter"):
+            self.publish(name, 1)
+
+        self.write("shop/README.md", "")
+        self.uv("init", "--package", "--vcs", "none")
+        self.uv("add", "--no-sync", "tax[eu]>=19.0")
+        self.write(f"shop/{MAIN}", ORDER)
+        self.write("shop/src/shop/pricing.py", "import rates\nfrom tax import RATE")
+
+    def write(self, name, text, mode="w"):
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        with open(self.folder / name, mode) as file:
+            file.write(text)
+
+    def publish(self, name, version, *needs):
+        path = self.folder / f"{name}-{version}-py3-none-any.whl"
+        info = f"{name}-{version}.dist-info"
+        metadata = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\nProvides-Extra: eu\n"
+        with zipfile.ZipFile(path, "w") as wheel:
+            wheel.writestr(f"{name}.py", f"RATE = {version}\ndef main(): print(RATE)")
+            wheel.writestr(f"{info}/METADATA", metadata + "".join(f"Requires-Dist: {need}\n" for need in needs))
+            wheel.writestr(f"{info}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+            wheel.writestr(f"{info}/entry_points.txt", f"[console_scripts]\n{name} = {name}:main\n")
+            wheel.writestr(f"{info}/RECORD", "")
+        link = f"{path.as_uri()}#sha256={hashlib.sha256(path.read_bytes()).hexdigest()}"
+        self.write(f"index/{name}/index.html", f'<a href="{link}">{path.name}</a>', "a")
+
+    def uv(self, *arguments):
+        environment = {"HOME": str(self.folder), "UV_DEFAULT_INDEX": self.index, "UV_PYTHON": sys.executable}
+        subprocess.run([UV, "--offline", "--quiet", *arguments], cwd=self.folder / "shop", env=environment, check=True)
+
+    def pack(self, main=MAIN):
+        return self.process().ask("pack", sdk=SDK, path=f"shop/{main}")
+
+    def pins(self, main=MAIN):
+        packed = self.pack(main)
+        self.assertNotIn("error", packed)
+        lines = json.loads(packed["files"]["fleet-manifest.json"])["requirements"]
+        return [line.partition("--hash")[0].strip() for line in lines]
+
+    def loaded(self, packed):
+        process = self.process()
+        self.assertNotIn("error", packed)
+        self.assertNotIn("error", process.load(packed["files"], packed["main"]))
+        return process
+
+    def end(self, packed, input=None):
+        process = self.loaded(packed)
+        process.start(input)
+        return process.advance()["end"]
+
+    def test_workflow_and_its_child_processes_get_the_locked_libraries(self):
+        packed = self.pack()
+        self.uv("add", "--no-sync", "--dev", "linter")
+        self.assertEqual(self.pack(), packed)
+        self.publish("tax", 20)
+        self.assertEqual(self.end(packed), {"value": [19, "0.1.0", 19, 19]})
+        self.assertEqual(sorted(file.stem for file in self.folder.glob(".cache/fleet-*/*/*.py")), ["rates", "tax"])
+
+    def test_lock_and_its_exports_have_the_same_libraries(self):
+        self.uv("add", "--no-sync", "--no-workspace", str(PROJECT))
+        self.uv("export", "-o", "pylock.toml")
+        self.uv("export", "-o", "pins.txt")
+        locked = [line.replace("(", "").replace(")", "") for line in self.pins()]
+        self.assertEqual(len(locked), 4)
+
+        (self.folder / "shop/uv.lock").unlink()
+        self.assertEqual(self.pins(), locked)
+        self.write("shop/pyproject.toml", "[tool.fleet]\nlock = 'pins.txt'", "a")
+        self.assertEqual(self.pins(), locked)
+
+    def test_members_of_a_workspace_are_packed(self):
+        self.uv("init", "--package", "--vcs", "none", "apps/mail")
+        self.uv("add", "--no-sync", "--package", "mail", "shop")
+        self.write("shop/apps/mail/src/mail/send.py", "import shop.pricing")
+        self.assertIn("src/shop/pricing.py", self.pack("apps/mail/src/mail/send.py")["files"])
+        self.assertEqual(self.pins("apps/mail/src/mail/send.py"), self.pins())
+
+    def test_outdated_and_unreadable_locks_are_refused(self):
+        project = (self.folder / "shop/pyproject.toml").read_text()
+        for old, new in [("19.0", "20"), ("[eu]", ""), ('"tax[eu]>=19.0",', "")]:
+            self.write("shop/pyproject.toml", project.replace(old, new))
+            self.assertRegex(self.pack()["error"]["detail"], "dependency `tax.*; run `uv lock`")
+        (self.folder / "shop/uv.lock").rename(self.folder / "shop/poetry.lock")
+        self.assertIn("cannot read poetry.lock", self.pack()["error"]["detail"])
+
+    def test_script_uses_its_project_only_if_it_needs_it(self):
+        for source in ("import json", "# /// script\n# ///\nimport tax"):
+            self.write("shop/jobs/a.py", source)
+            self.assertEqual(self.pack("jobs/a.py")["files"], {"a.py": source})
+        for source in ("import shop", "# /// script\n# tool.fleet.lock = '../uv.lock'\n# ///"):
+            self.write("shop/jobs/a.py", source)
+            self.assertIn("tax==19", self.pins("jobs/a.py"))
+
+    def test_type_variables_stay_unbound_in_programs_of_earlier_releases(self):
+        self.write("shop/a.py", GENERIC)
+        for packed, name in [(self.pack("a.py"), "tuple"), ({"main": "a.py", "files": {"a.py": GENERIC}}, "list")]:
+            self.assertEqual(self.end(packed, {"box": {"item": []}}), {"value": name})
+
+    def test_only_old_and_unused_installations_are_deleted(self):
+        cache = self.folder / ".cache/fleet-workflows"
+        self.loaded(self.pack())
+        [running] = cache.glob("*.used")
+        for name in ("old", "old.partial", "recent", "released"):
+            self.write(cache / name / "fleet-requirements.txt", "")
+        for name in ("old.used", "recent.used", "npm.used", "npm/package.json"):
+            self.write(cache / name, "")
+        for name in (running, "old.used", "npm.used", "released"):
+            os.utime(cache / name, (0, 0))
+
+        before = set(cache.iterdir())
+        self.uv("add", "--no-sync", "linter")
+        self.loaded(self.pack())
+        self.assertEqual({path.name for path in before - set(cache.iterdir())}, {"old", "old.partial"})
