@@ -35,6 +35,7 @@ mod libraries;
 mod packages;
 mod processes;
 pub(crate) mod programs;
+mod projects;
 mod races;
 mod versions;
 mod wording;

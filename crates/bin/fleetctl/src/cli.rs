@@ -338,7 +338,7 @@ pub(crate) struct RunFlags {
 /// Flags of `validate`.
 #[derive(Args, Debug)]
 pub(crate) struct ValidateFlags {
-    /// Workflow files: YAML, JSON, Python or TypeScript; `-` reads standard input
+    /// Workflow files in YAML, JSON, Python or TypeScript, or folders with such files; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<String>,
 }

@@ -1,6 +1,8 @@
 //! Workflows that are written in Python or TypeScript. Such a file is turned into ordinary workflow files, one for each of its
 //! workflows. `FILE:NAME` selects one of them.
 
+pub(crate) mod project;
+
 use std::path::Path;
 
 use fleet_core::Error;

@@ -8,13 +8,15 @@ use fleet_workflow::{Problem, Severity};
 
 use crate::cli::ValidateFlags;
 use crate::code::CodeFile;
+use crate::code::project::workflow_files;
 use crate::error::Failure;
 use crate::input::{STDIN, read_workflow};
 use crate::render::{self, Format};
 
 pub(crate) async fn run(flags: &ValidateFlags, format: Format) -> Result<(), Failure> {
+    let paths = workflow_files(&flags.files)?;
     let mut all = Vec::new();
-    for file in &flags.files {
+    for file in &paths {
         all.push(match CodeFile::of(file) {
             Some(code) => (
                 code.path,

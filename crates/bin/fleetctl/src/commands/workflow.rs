@@ -16,6 +16,7 @@ use fleet_operations::workflows::without_version;
 use fleet_operations::workflows::{self, Deployment, List, Source, Which};
 use serde_json::Value;
 
+use crate::code::project::workflow_files;
 use crate::code::{CodeFile, read_one_workflow, read_workflows};
 use crate::commands::schedule::{create_or_change, described};
 use crate::commands::validate::{line, warn};
@@ -38,7 +39,7 @@ pub(crate) enum Command {
     ///
     /// If a workflow has a `schedule`, this also creates or updates its schedule.
     Deploy {
-        /// Workflow files: YAML, JSON, Python or TypeScript; `-` reads standard input
+        /// Workflow files in YAML, JSON, Python or TypeScript, or folders with such files; `-` reads standard input
         #[arg(required = true, value_name = "FILE")]
         files: Vec<String>,
         /// What starts the workflows
@@ -103,6 +104,7 @@ pub(crate) struct Start {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Deploy { files, start } => {
+            let files = workflow_files(&files)?;
             let mut read = Vec::new();
             for file in &files {
                 read.extend(read_workflows(file).await?.into_iter().map(|bytes| (file.as_str(), bytes)));
