@@ -6,6 +6,8 @@ use fleet_core::JobId;
 use fleet_core::limits::CONTINUED_RECORDS_MAX;
 use fleet_store::record::{JobState, JournalMark, JournalRecord};
 use fleet_store::state::jobs;
+use fleet_store::state::tables::{CONTINUING_JOBS, FIRST_JOBS};
+use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
 use super::submit::{is_known, submit};
@@ -37,6 +39,42 @@ pub(super) fn copy_records(scope: &mut Scope<'_, '_>, submission: &Submission, l
     }
     transition.append(scope, &JournalRecord::continued(ended, created_at)?)?;
     transition.save(scope)?;
+
+    // Before the timeline has begun, some nodes may lack these tables.
+    if scope.timeline.is_some() {
+        let first = first_job(scope, ended)?;
+        scope.transaction.put(&FIRST_JOBS, &submission.job, &first)?;
+        scope.transaction.put(&CONTINUING_JOBS, &(first, submission.job), &())?;
+    }
+    Ok(())
+}
+
+/// The job that `job` continues, directly or through others; otherwise `job` itself.
+pub(super) fn first_job(scope: &Scope<'_, '_>, job: JobId) -> Result<JobId, Error> {
+    Ok(scope.transaction.get(&FIRST_JOBS, &job)?.unwrap_or(job))
+}
+
+/// Whether a step of `first` can still run again with the same idempotency key, in that job or in one that continues it.
+pub(super) fn can_repeat_steps(scope: &Scope<'_, '_>, first: JobId) -> Result<bool, Error> {
+    let mut current = first;
+    let mut after = None;
+    loop {
+        if jobs::job(scope.transaction, current)?.is_some_and(|job| job.state != JobState::Completed) {
+            return Ok(true);
+        }
+        let Some((pair, ())) = scope.transaction.scan(&CONTINUING_JOBS, &first, after.as_ref(), 1)?.pop() else {
+            return Ok(false);
+        };
+        current = pair.1;
+        after = Some(pair);
+    }
+}
+
+/// Removes the deleted `job` from its chain.
+pub(super) fn forget(scope: &mut Scope<'_, '_>, job: JobId) -> Result<(), Error> {
+    if let Some(first) = scope.transaction.take(&FIRST_JOBS, &job)? {
+        scope.transaction.remove(&CONTINUING_JOBS, &(first, job))?;
+    }
     Ok(())
 }
 

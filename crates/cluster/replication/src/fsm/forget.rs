@@ -16,7 +16,7 @@ use fleet_store::state::{jobs, members, moves};
 use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
-use super::{approvals, definitions, drafts, mirrors, runs, terms};
+use super::{approvals, batches, continuation, definitions, drafts, mirrors, runs, terms};
 use crate::command::{Outcome, Refusal};
 
 /// Deletes data that ended before `before`, within the limits of one entry.
@@ -31,6 +31,7 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, before: Timestamp) -> Result<Out
     forgotten += mirrors.0;
     more |= runs::forget(scope, before)?;
     drafts::forget(scope, before, &mut rows_left)?;
+    batches::forget(scope, before, &mut rows_left)?;
     forget_tokens(scope, before, rows_left)?;
     Ok(Outcome::Forgotten { jobs: forgotten, more })
 }
@@ -142,6 +143,9 @@ fn remove_contents(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
     scope.remove_ending(id)?;
     if let Some(spec) = scope.transaction.take(&JOB_SPECS, &id)? {
         definitions::release(scope, spec.definition)?;
+        if spec.retry_of.is_some() {
+            continuation::forget(scope, id)?;
+        }
     }
     Ok(())
 }

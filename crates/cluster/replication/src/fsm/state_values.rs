@@ -4,17 +4,16 @@
 //! deletes values and receipts.
 
 use fleet_core::Timestamp;
-use fleet_store::record::JobState;
 use fleet_store::record::state_value::{
     KEYS_MAX, NAMESPACE_BYTES_MAX, NAMESPACES_MAX, RECEIPTS_MAX, SITE_BYTES_MAX, StateExpiry, StateReceipt, StateUsage,
     StateValue,
 };
-use fleet_store::state::jobs;
 use fleet_store::state::tables::{
     STATE_EXPIRIES, STATE_RECEIPT_TIMES, STATE_RECEIPTS, STATE_TOTALS, STATE_USAGE, STATE_VALUES,
 };
 use fleet_store::{Error, StateRead};
 
+use super::continuation::{can_repeat_steps, first_job};
 use super::scope::{Halt, Scope};
 use crate::command::{Outcome, Refusal, StateCommand, StateEdit};
 
@@ -51,7 +50,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &StateCommand) -> Result
     let is_sum = is_changed && matches!(command.edit, StateEdit::Add(_));
     let receipt = StateReceipt {
         namespace: command.namespace.clone(),
-        job: command.job,
+        job: command.job.map(|job| first_job(scope, job)).transpose()?,
         is_changed,
         version: wanted.as_ref().map_or(0, |value| value.version),
         sum: wanted.filter(|_| is_sum).map(|value| value.json),
@@ -195,9 +194,7 @@ pub(super) fn purge(scope: &mut Scope<'_, '_>, limit: usize) -> Result<(), Error
         scope.transaction.remove(&STATE_RECEIPT_TIMES, &(due_ms, request))?;
         let Some(receipt) = scope.transaction.get(&STATE_RECEIPTS, &request)? else { continue };
 
-        // The retry of a job that has failed or was stopped repeats a step with the same key.
-        let job = receipt.job.map(|job| jobs::job(scope.transaction, job)).transpose()?.flatten();
-        if job.is_some_and(|job| job.state != JobState::Completed) {
+        if receipt.job.map_or(Ok(false), |job| can_repeat_steps(scope, job))? {
             scope.transaction.put(&STATE_RECEIPT_TIMES, &(counted_ms + RECEIPT_EXTENDED_MS, request), &())?;
         } else {
             scope.transaction.remove(&STATE_RECEIPTS, &request)?;

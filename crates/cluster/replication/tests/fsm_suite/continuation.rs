@@ -11,7 +11,7 @@ use fleet_store::state::{jobs, queue};
 use crate::fsm_suite::test_site::{TestSite, check_consistency, complete, job_id, record, submission};
 
 /// Job `number` as a retry of `ended` that keeps `length` records.
-fn continues(number: u8, ended: JobId, length: u32) -> Action {
+pub(crate) fn continues(number: u8, ended: JobId, length: u32) -> Action {
     let mut submission = submission(number);
     submission.spec.retry_of = Some(ended);
     submission.definition = None;

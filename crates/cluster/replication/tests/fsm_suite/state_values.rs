@@ -5,9 +5,13 @@ use fleet_replication::command::{Action, Outcome, Refusal, StateCommand, StateEd
 use fleet_store::StateRead;
 use fleet_store::record::JobState;
 use fleet_store::record::state_value::{NAMESPACE_BYTES_MAX, StateReceipt};
-use fleet_store::state::tables::{STATE_EXPIRIES, STATE_RECEIPTS, STATE_TOTALS, STATE_USAGE, STATE_VALUES};
+use fleet_store::state::jobs;
+use fleet_store::state::tables::{
+    CONTINUING_JOBS, STATE_EXPIRIES, STATE_RECEIPTS, STATE_TOTALS, STATE_USAGE, STATE_VALUES,
+};
 
-use crate::fsm_suite::test_site::TestSite;
+use crate::fsm_suite::continuation::continues;
+use crate::fsm_suite::test_site::{TestSite, complete, job_id, record};
 use crate::fsm_suite::time::{accept_gap, begin_timeline, set_back, timeline};
 
 const DAY_MS: u64 = 86_400_000;
@@ -150,6 +154,30 @@ fn receipt_stays_while_its_job_can_repeat_the_step() {
         count_time(&mut site, 365 * DAY_MS);
         assert_eq!(site.reader().get(&STATE_RECEIPTS, &Digest::of(&[1])).unwrap().is_some(), stays, "{state}");
     }
+}
+
+#[test]
+fn receipt_of_a_deleted_job_stays_for_its_waiting_retry() {
+    let delete_ended = |site: &mut TestSite| {
+        count_time(site, 365 * DAY_MS);
+        site.must(Action::Forget { before: Timestamp(u64::MAX) });
+        count_time(site, 365 * DAY_MS);
+    };
+    let mut site = new_site();
+    let (failed, _) = site.job_in(1, JobState::Failed);
+    apply(&mut site, StateCommand { job: Some(failed), ..add(1, "1") });
+    site.must(continues(2, failed, 0));
+    let retry = job_id(2);
+
+    delete_ended(&mut site);
+    assert_eq!(jobs::job(&site.reader(), failed).unwrap(), None);
+    assert_eq!(apply(&mut site, StateCommand { job: Some(retry), ..add(1, "1") }).sum.unwrap(), "1");
+
+    let fence = site.assign(retry, 1, 1);
+    site.must(record(retry, fence, site.job(retry).journal_length, &["done"], complete()));
+    delete_ended(&mut site);
+    assert_eq!(site.reader().get(&STATE_RECEIPTS, &Digest::of(&[1])).unwrap(), None);
+    assert_eq!(site.reader().get(&CONTINUING_JOBS, &(failed, retry)).unwrap(), None);
 }
 
 #[test]

@@ -3,10 +3,12 @@
 use fleet_core::{Digest, GroupId, JobId, NodeId, SessionId, Timestamp};
 
 use crate::codec::Record;
+use crate::record::batch::{Batch, BatchRow, RowPlace};
 use crate::record::graph::{
     Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
 };
 use crate::record::poll::{PollProgress, PolledItem};
+use crate::record::queue::NoRetryStatuses;
 use crate::record::run::RunMark;
 use crate::record::schedule::DroppedTimes;
 use crate::record::state_value::{StateReceipt, StateTotals, StateUsage, StateValue};
@@ -220,6 +222,10 @@ pub const STATE_RECEIPT_TIMES: StateTable<(u64, Digest), ()> = StateTable::new(1
 pub const STATE_USAGE: StateTable<String, StateUsage> = StateTable::new(146, "state_usage");
 /// What the values of all namespaces have together.
 pub const STATE_TOTALS: StateTable<(), StateTotals> = StateTable::new(147, "state_totals");
+/// For each job that continues an ended one, the first job of that chain. They share their idempotency keys.
+pub const FIRST_JOBS: StateTable<JobId, JobId> = StateTable::new(148, "first_jobs");
+/// The same pairs, by (first job, continuing job).
+pub const CONTINUING_JOBS: StateTable<(JobId, JobId), ()> = StateTable::new(149, "continuing_jobs");
 
 /// The site's record of time.
 pub const TIMELINE: StateTable<(), Timeline> = StateTable::new(150, "timeline");
@@ -239,6 +245,18 @@ pub const DROPPED_TIMES: StateTable<String, DroppedTimes> = StateTable::new(157,
 pub const DELETED_EVENTS: StateTable<u64, DeletedEvent> = StateTable::new(158, "deleted_events");
 /// Has a row only on a node that keeps an excerpt instead of the whole state.
 pub const EXCERPT: StateTable<(), ExcerptMark> = StateTable::new(159, "excerpt");
+/// The files that were added to queues.
+pub const BATCHES: StateTable<JobId, Batch> = StateTable::new(160, "batches");
+/// Those of each queue, by the time of their creation.
+pub const BATCHES_BY_QUEUE: StateTable<(String, Timestamp, JobId), ()> = StateTable::new(161, "batches_by_queue");
+/// Those without a stored job, by the time of their creation. Only they can expire.
+pub const JOBLESS_BATCHES: StateTable<(Timestamp, JobId), ()> = StateTable::new(162, "jobless_batches");
+/// The rows of each batch, by line.
+pub const BATCH_ROWS: StateTable<(JobId, u64), BatchRow> = StateTable::new(163, "batch_rows");
+/// The row that a job runs.
+pub const ROWS_OF_JOBS: StateTable<JobId, RowPlace> = StateTable::new(164, "rows_of_jobs");
+/// The statuses that a queue does not retry.
+pub const NO_RETRY_STATUSES: StateTable<String, NoRetryStatuses> = StateTable::new(165, "no_retry_statuses");
 
 impl Record for StateValue {
     const NAME: &'static str = "value of a key";
@@ -534,4 +552,20 @@ impl Record for AuditLog {
 
 impl Record for AuditSender {
     const NAME: &'static str = "sender of audit entries";
+}
+
+impl Record for Batch {
+    const NAME: &'static str = "batch";
+}
+
+impl Record for BatchRow {
+    const NAME: &'static str = "row of a batch";
+}
+
+impl Record for RowPlace {
+    const NAME: &'static str = "place of a row";
+}
+
+impl Record for NoRetryStatuses {
+    const NAME: &'static str = "statuses without retries";
 }
