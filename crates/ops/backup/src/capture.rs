@@ -15,8 +15,8 @@ use fleet_site_access::read_failed;
 use fleet_store::record::{CatalogKey, Payload};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{
-    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, FOLLOWING_SCHEDULES, NODES, PEERS, POLICIES, SITE,
-    STATE_TOTALS,
+    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, FOLLOWING_SCHEDULES, NO_RETRY_STATUSES, NODES, PEERS,
+    POLICIES, SITE,
 };
 use fleet_store::{StateRead, StateReader, codec};
 use tokio::runtime::Handle;
@@ -30,14 +30,14 @@ use crate::{Context, files};
 const ROWS_BYTES: usize = 256 * 1024;
 /// References to blobs that are read at once.
 const BLOBS_PER_READ: usize = 256;
-/// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log, policies, graphs
-/// and the state between jobs.
+/// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log, policies, graphs,
+/// the state between jobs, the site's time and patience, and batches.
 const OPEN_TABLES: [RangeInclusive<u8>; 5] = [
     SITE.number()..=NODES.number(),
     PEERS.number()..=FOLLOWING_SCHEDULES.number(),
     APPROVALS.number()..=APPROVALS_OF_JOB.number(),
     AUDIT.number()..=POLICIES.number(),
-    EVENT_ORIGINS.number()..=STATE_TOTALS.number(),
+    EVENT_ORIGINS.number()..=NO_RETRY_STATUSES.number(),
 ];
 
 /// A written archive.
