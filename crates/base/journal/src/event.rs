@@ -26,6 +26,8 @@ pub enum ProcessWarning {
     KilledDescendants,
     /// The output seems to show a secret in a form that was not masked.
     ShownSecret,
+    /// A text in the result was replaced, because a secret has the same text.
+    MaskedResult,
 }
 
 /// An event in a job's history. Every event carries its wall time, the only time that the interpreter knows.

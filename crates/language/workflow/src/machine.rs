@@ -38,6 +38,8 @@ mod waits;
 pub mod event {
     pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception, RESPONSES_SINCE};
     pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
+
+    pub use super::tool_warnings::warnings_of;
 }
 
 use std::collections::{BTreeMap, BTreeSet};

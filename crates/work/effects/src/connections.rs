@@ -11,7 +11,7 @@ mod xml;
 
 use std::fmt;
 
-use fleet_core::{Digest, Error, JobId};
+use fleet_core::{Digest, Error, ErrorKind, JobId};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::call::McpTransport;
 use fleet_workflow::machine::event::ErrorObject;
@@ -127,7 +127,13 @@ async fn read(
     refused: Option<Digest>,
     mask: &mut Mask,
 ) -> Result<Connection, ErrorObject> {
-    let connection = source.open(job, name, refused).await.map_err(|error| unserved("connection", name, &error))?;
+    let failed = |error: Error| match (error.kind, unserved("connection", name, &error)) {
+        (ErrorKind::InvalidInput, ErrorObject { detail, .. }) => {
+            ErrorObject::standard("configuration", 400, "connection not usable", detail.unwrap_or_default())
+        }
+        (_, error) => error,
+    };
+    let connection = source.open(job, name, refused).await.map_err(failed)?;
     mask.extend(&connection.mask());
     Ok(connection)
 }

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::event::{ErrorObject, ProcessWarning};
+use super::event::{ErrorObject, Event, Outcome, ProcessWarning};
 use crate::dsl::call::tool::FailOnWarnings;
 
 /// The longest text of warnings in a report or an error. The result has all of them.
@@ -36,6 +36,15 @@ pub(super) fn read(result: &Value) -> Vec<ToolWarning> {
     };
     let items = result["warningDetails"].as_array().or(result["warnings"].as_array());
     items.into_iter().flatten().map(warning).collect()
+}
+
+/// The warnings of the effect that `event` ends, as one text. The event does not say whether a tool has run, so plain
+/// `warnings`, which any data may have, do not count.
+pub fn warnings_of(event: &Event) -> Option<String> {
+    let Event::EffectEnded { outcome: Outcome::Ok(result), warnings, .. } = event else { return None };
+    let mut all = if result["warningDetails"].is_array() { read(result) } else { Vec::new() };
+    all.extend(warnings.iter().copied().map(ToolWarning::from));
+    (!all.is_empty()).then(|| summary(&Vec::from_iter(&all)))
 }
 
 /// The error for those `warnings` that `setting` does not accept. One without a kind may be of any kind.
@@ -77,6 +86,10 @@ impl From<ProcessWarning> for ToolWarning {
             ProcessWarning::ShownSecret => (
                 "incomplete",
                 "masking seems to have missed a wrapped or shortened secret; stop printing it, and change the secret",
+            ),
+            ProcessWarning::MaskedResult => (
+                "incomplete",
+                "the result has *** in place of a secret; if that was ordinary text, choose a secret that is no word",
             ),
         };
         Self { kind: Some(kind.to_owned()), text: text.to_owned(), place: None }

@@ -188,10 +188,15 @@ impl Mask {
         self.has_replaced.swap(false, Ordering::Relaxed)
     }
 
-    /// Adds the notice to `report` if a secret was replaced. It is part of the task's output, so every view of a job shows it.
+    /// Adds the notice to `report` if a secret was replaced, and a warning if later tasks get the changed text.
     pub(crate) fn add_notice(&self, report: &mut EffectReport) {
-        if self.take_replacement() {
-            add_line(report, NOTICE);
+        if !self.take_replacement() {
+            return;
+        }
+
+        add_line(report, NOTICE);
+        if matches!(&report.outcome, Ok(Outcome::Ok(result)) if result.to_string().contains(MASKED)) {
+            report.warnings.push(ProcessWarning::MaskedResult);
         }
     }
 
