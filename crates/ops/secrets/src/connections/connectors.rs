@@ -66,13 +66,12 @@ impl ConnectionKeeper {
         let state = self.site().current_reader().await?;
         check_gate(&state, TIME_VERSION, "supports connectors", "deploy a connector")?;
         let known = documents::get::<Deployed>(&state, &name)?;
+        // An earlier job may have been written for a deleted connector with this name, so it gets no first version either.
+        let first_job = jobs::site(&state).map_err(read_failed)?.counters.submitted + 1;
         let version = match &known {
             Some(known) if file(&state, &name, known.newest())?.text == text => return Ok(info(known)),
-            Some(known) => {
-                let accepted = jobs::site(&state).map_err(read_failed)?.counters.submitted;
-                Version { number: known.newest() + 1, first_job: accepted + 1 }
-            }
-            None if documents::count::<Deployed>(&state)? < CONNECTORS_MAX => Version { number: 1, first_job: 0 },
+            Some(known) => Version { number: known.newest() + 1, first_job },
+            None if documents::count::<Deployed>(&state)? < CONNECTORS_MAX => Version { number: 1, first_job },
             None => {
                 return Err(Error::new(
                     ErrorKind::FailedPrecondition,
@@ -158,7 +157,7 @@ pub(super) fn file_for(state: &StateReader, name: &str, job: JobId) -> Result<Op
     let Some(known) = documents::get::<Deployed>(state, name)? else { return Ok(None) };
     let number = jobs::job(state, job).map_err(read_failed)?.ok_or_else(|| not_found("job", &job.to_string()))?.number;
     let version = known.versions.iter().rfind(|version| version.first_job <= number).ok_or_else(|| {
-        let message = format!("the job's version of the connector `{name}` is not among the last {VERSIONS_MAX}");
+        let message = format!("the job is older than every stored version of the connector `{name}`");
         Error::new(ErrorKind::FailedPrecondition, message).with_next_step("Retry the job; it then uses the newest one.")
     })?;
     Ok(Some(file(state, name, version.number)?.value.text))
