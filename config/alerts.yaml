@@ -178,6 +178,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A connection needs a new sign-in or secret; run `fleetctl connection list`"
+      - alert: PollFailing
+        expr: fleet_polls_failing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A polling trigger fails or may miss items; run `fleetctl trigger list`"
       - alert: LogOutputFailing
         expr: fleet_log_output_failing == 1
         for: 5m

@@ -136,6 +136,11 @@ groups:
         expr: fleet_connections_refused > 0 and on (instance) fleet_leader == 1
         labels: { severity: critical }
         annotations: { summary: "A connection needs a new sign-in or secret; run `fleetctl connection list`" }
+      - alert: PollFailing
+        expr: fleet_polls_failing > 0 and on (instance) fleet_leader == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "A polling trigger fails or may miss items; run `fleetctl trigger list`" }
       - alert: LogOutputFailing
         expr: fleet_log_output_failing == 1
         for: 5m

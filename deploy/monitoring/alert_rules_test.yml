@@ -60,6 +60,8 @@ tests:
       - { series: 'fleet_stream_lag{instance="c"}', values: 1001x70 }
       - { series: 'fleet_approvals_expired_total{instance="a"}', values: 0+10x70 }
       - { series: 'fleet_approvals_expired_total{instance="b"}', values: 7x70 }
+      - { series: 'fleet_polls_failing{instance="a"}', values: 1x70 }
+      - { series: 'fleet_polls_failing{instance="b"}', values: 0x70 }
       - { series: 'fleet_connections_refused{instance="a"}', values: 1x70 }
       - { series: 'fleet_connections_refused{instance="b"}', values: 0x70 }
       - { series: 'fleet_backup_failed{instance="a"}', values: 1x70 }
@@ -176,6 +178,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations: { summary: "More than five approvals have expired within 15 minutes" }
+      - alertname: PollFailing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "A polling trigger fails or may miss items; run `fleetctl trigger list`" }
       - alertname: ConnectionRefused
         eval_time: 1m
         exp_alerts:

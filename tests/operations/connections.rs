@@ -1,6 +1,7 @@
 //! Stored connections and deployed connectors, against a service that records what it receives.
 
 mod agent;
+mod approvals;
 pub(crate) mod oauth;
 
 use std::sync::{Arc, Mutex};
@@ -200,9 +201,43 @@ async fn job_keeps_its_version_of_a_connector() {
     store(&operator, deploy, &prying.to_string()).await;
     assert_eq!(called(&operator, "crm.pry", json!({ "connection": "sales" })).await.unwrap(), "/V2/ME BEARER ***");
 
+    let masked = json!([{ "step": { "call": "crm.pry", "with": { "connection": "sales" } } }]);
+    let job = operator.submit(&workflow(&masked)).await;
+    output_of(&cluster.client(), &job).await;
+    assert!(operator.try_run(&["job", "get", &job]).await.unwrap().contains("the result has ***"));
+
+    let job = operator.submit(&workflow(&tasks)).await;
+    until_state(&cluster.client(), &job, "awaiting_approval").await;
     assert!(operator.try_run(&words("connector delete shop/crm")).await.unwrap_err().contains("shop/sales"));
     operator.must(&words("connection delete shop/sales")).await;
     operator.must(&words("connector delete shop/crm")).await;
+
+    store(&operator, deploy, &crm_connector()).await;
+    store(&operator, &format!("connection create shop/sales --type crm --set url={}/v2", crm.url), TOKEN).await;
+    operator.must(&["approval", "grant", &job]).await;
+    let error = String::from_utf8(until_state(&cluster.client(), job, "failed").await.error).unwrap();
+    assert!(error.contains("older than every stored version"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn poll_of_a_cut_list_raises_an_alert() {
+    let (_cluster, operator) = start("connector-poll", 1).await;
+    let crm = Service::start().await;
+    let cutting = crm_connector().replace("pages: {", "pages: {limit: 2, ").replace("found.items", "found");
+    store(&operator, "connector deploy - --namespace shop", &cutting).await;
+    store(&operator, &format!("connection create shop/sales --type crm --set url={}/v2", crm.url), TOKEN).await;
+    let with = json!({ "connection": "sales", "city": "Ulm" });
+    let source =
+        workflow(&json!([{ "find": { "call": "crm.customers", "with": with, "output": { "as": ".items" } } }]));
+    operator.run_with(&words("workflow deploy - -o json"), &source).await.json(0);
+
+    operator.must(&words("trigger create rows --poll shop/connected --item-key . --workflow shop/connected")).await;
+    super::polling::until_error(&operator, "new items may be missed").await;
+    until("the alert to be pending", START_BOUND, || async {
+        let alerts = operator.try_run(&words("alert list")).await?;
+        if alerts.contains("PollFailing") { Ok(()) } else { Err(alerts) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,6 +2,7 @@
 //!
 //! The log has all progress, so a new leader continues the open poll. Only the pauses are local: it begins without one.
 
+mod doubts;
 mod listing;
 mod poll;
 
@@ -31,6 +32,7 @@ pub async fn run(hooks: Hooks) {
         next_beat(LOOK_EVERY).await;
         let mut earlier = std::mem::take(&mut tasks);
         if hooks.site.group().serving_term().is_none() {
+            metrics::gauge!("fleet_polls_failing").set(0);
             continue;
         }
 
@@ -39,6 +41,9 @@ pub async fn run(hooks: Hooks) {
                 tracing::warn!(error = %chain(&error), "cannot read the polling triggers");
                 Arc::default()
             });
+        let failing = triggers.iter().filter(|(_, trigger)| !trigger.stats.error.is_empty());
+        metrics::gauge!("fleet_polls_failing").set(failing.count() as f64);
+
         for (name, trigger) in triggers.iter() {
             let version = (trigger.id, trigger.changed_at);
             let mut task = earlier.remove(&version).unwrap_or_default();

@@ -24,7 +24,7 @@ const DOWN: Range<u64> = 20 * HOUR..21 * HOUR;
 const APPROVALS_EXPIRE: Range<u64> = 12 * HOUR..16 * HOUR;
 
 /// Rule, series, its good and its bad value, and the hours of the bad one.
-const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 23] = [
+const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 24] = [
     ("LowRobotAvailability", "robot_availability", 100.0, 66.0, 20..21),
     ("SiteSilent", "fleet_site_link_up{site=\"south\"}", 1.0, 0.0, 1..3),
     ("HighCPUUsage", "cpu_usage_percent", 85.0, 86.0, 2..4),
@@ -46,6 +46,7 @@ const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 23] = [
     ("BackupFailed", "fleet_backup_failed", 0.0, 1.0, 4..14),
     ("BackupTooOld", "fleet_backup_age_seconds", 8e4, 9e4, 11..18),
     ("ConnectionRefused", "fleet_connections_refused", 0.0, 1.0, 12..13),
+    ("PollFailing", "fleet_polls_failing", 0.0, 1.0, 14..15),
     ("LogOutputFailing", "fleet_log_output_failing{output=\"http\"}", 0.0, 1.0, 15..16),
     ("ReceiverFailing", "fleet_notification_failing{receiver=\"a\"}", 0.0, 1.0, 16..18),
 ];

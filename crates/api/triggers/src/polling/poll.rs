@@ -18,11 +18,12 @@ use fleet_store::record::{Ending, Schedule, Trigger};
 use fleet_store::state::listing::listed;
 use fleet_store::state::tables::POLLED_ITEMS;
 use fleet_store::state::{jobs, triggers};
-use fleet_workflow::machine::event::ErrorObject;
+use fleet_workflow::machine::event::{ErrorObject, Event};
 use fleet_workflow::machine::on_big_stack;
 use serde_json::json;
 use tokio::sync::Semaphore;
 
+use super::doubts::Doubts;
 use super::listing::{Changes, Item, Listing};
 use crate::firing::{ERROR_CHARACTERS_MAX, check, published, starts_directly};
 use crate::{Hooks, own_schedule, report_about};
@@ -82,6 +83,7 @@ impl Poll<'_> {
             Ok(changes) => changes,
             Err(problem) => return self.end(false, &problem).await,
         };
+        let doubt = self.doubts().await?.problem();
         if !progress.has_listed && !self.watch.includes_existing {
             changes.returned.extend(changes.new.drain(..).map(|item| item.digest));
         }
@@ -100,7 +102,31 @@ impl Poll<'_> {
             }
             self.fire(item).await?;
         }
-        self.end(true, &changes.problem).await
+
+        let problems: Vec<String> =
+            doubt.into_iter().chain([changes.problem]).filter(|text| !text.is_empty()).collect();
+        self.end(true, &problems.join("; ")).await
+    }
+
+    async fn doubts(&self) -> Result<Doubts, Error> {
+        let site = &self.hooks.site;
+        let mut doubts = Doubts::default();
+        let mut unread = vec![(self.source_job(), 0)];
+        while let Some((job, position)) = unread.pop() {
+            let record = jobs::journal(&site.reader()?, job, position, 1).map_err(read_failed)?.pop();
+            let Some(record) = record else { continue };
+            let event = serde_json::from_slice(&site.read(record.event).await?).map_err(|source| {
+                Error::new(ErrorKind::Internal, "read the journal of a source").with_source(source)
+            })?;
+
+            doubts.add(&event);
+            unread.push((job, position + 1));
+            if let Event::ChildEnded { job: child, .. } = &event {
+                unread.extend(child.parse().ok().map(|child| (child, 0)));
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(doubts)
     }
 
     fn source_job(&self) -> JobId {

@@ -212,10 +212,13 @@ fn fire(
     if let Some((row, file)) = &file {
         scope.transaction.put(&SEEN_FILES, row, file)?;
     }
-    let stats = TriggerStats { fired: known.stats.fired + 1, last_at: Some(scope.now), error: String::new() };
+    // The error of a poll concerns its whole list, so only the end of a poll replaces it.
+    let error = if known.poll().is_some() { known.stats.error.clone() } else { String::new() };
+    let stats = TriggerStats { fired: known.stats.fired + 1, last_at: Some(scope.now), error };
     scope.transaction.put(&TRIGGERS, &name.to_owned(), &Trigger { stats, ..known.clone() })?;
     if let Some((schedule, input)) = starts {
-        schedules::start_for_events(scope, name, &schedule, place, &[(place, input)])?;
+        let job = known.job_of_event(schedule.id, *key, place.0);
+        schedules::start_for_events(scope, name, &schedule, place, &[(place, input)], |_| job)?;
     }
     Ok(Outcome::Published { place })
 }

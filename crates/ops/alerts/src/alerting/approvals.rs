@@ -78,7 +78,7 @@ fn due(state: &StateReader) -> Result<Due, Error> {
 fn notice(id: JobId, approval: &Approval, now: Timestamp) -> Notice {
     let approvers = line(&approval.approvers().join(", "), TITLE_BYTES_MAX);
     let lines = [
-        Some(bounded(&approval.request.description, TEXT_BYTES_MAX)).filter(|text| !text.is_empty()),
+        Some(bounded(approval.request.details().0, TEXT_BYTES_MAX)).filter(|text| !text.is_empty()),
         (!approvers.is_empty()).then(|| format!("Approvers: {approvers}")),
         approval.due.map(|due| format!("Due: {due}")),
         Some(format!("Details: fleetctl approval get {id}")),
