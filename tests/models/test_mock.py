@@ -188,3 +188,9 @@ class MockTest(ModelCase):
         self.server.respond(irregular("Yes", None))
         warnings = self.call("ask", prompt="word " * 10_000)["warningDetails"]
         self.assertEqual([warning["kind"] for warning in warnings], ["incomplete", "unconfirmed"])
+
+    def test_full_context_of_ollama_has_a_warning(self):
+        for tokens, has_warning in [(4096, True), (4000, False)]:
+            usage = {"prompt_tokens": tokens, "completion_tokens": 1}
+            self.server.respond({**completion("Yes"), "usage": usage, "system_fingerprint": "fp_ollama"})
+            self.assertEqual("warnings" in self.call("ask", prompt="word " * 3_500), has_warning)

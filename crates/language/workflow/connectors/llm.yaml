@@ -128,6 +128,7 @@ operations:
               | if test("^\\s*<think>") then split("</think>")[1:] | join("</think>") | sub("^\\s+"; "") else . end) as $text
             | {
                 exists: ($choice != null),
+                isOllama: ($completion.system_fingerprint == "fp_ollama"),
                 text: (if $text | test("\\S") then $text else null end),
                 calls: ($choice.message.tool_calls // []),
                 reasoning: $choice.message.reasoning_content,
@@ -165,6 +166,8 @@ operations:
         fail:
           message: ${ $item }
       # Ollama shortens a long prompt without saying so. A word has at least one token, so the count reveals a large loss.
+      # A cut message fills the context, whose size is a multiple of 1,024. Dropped messages leave no trace, so only a
+      # conversation that fits the smallest usual context is certain.
       - &describeReply
         name: facts
         set: |-
@@ -174,6 +177,12 @@ operations:
                 (select(.usage != null and .usage.input < $words) | {
                   kind: "incomplete",
                   text: "the server read only \(.usage.input) tokens of a prompt with \($words) words; raise its context size"
+                }),
+                (select(.isOllama and .usage != null and .usage.input >= $words)
+                  | select((.usage.input + 1) % 1024 <= 1
+                    or ($steps.body | (.messages | length) > 2 and ([.messages, .tools] | tojson | utf8bytelength) > 4096)) | {
+                  kind: "unconfirmed",
+                  text: "Ollama read \(.usage.input) tokens, and does not say whether it has shortened the prompt; check its context size"
                 }),
                 (select(.reason == "") | {kind: "unconfirmed", text: "the server did not say whether the reply is complete"})
               ] as $warnings

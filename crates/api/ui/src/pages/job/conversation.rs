@@ -31,10 +31,10 @@ pub(super) fn conversation(request: &Value, result: &Value) -> Markup {
     html! { div.conversation { h3 { "Conversation" } (parts::facts(rows)) } }
 }
 
-/// The tokens of the replies among the `results` of a job's effects. The journal has no tokens of failed calls.
-pub(super) fn total_tokens<'a>(results: impl Iterator<Item = &'a Value>, has_all_results: bool) -> Markup {
+/// The tokens of the replies among the `results` of a job's effects, and what is `uncounted`.
+pub(super) fn total_tokens<'a>(results: impl Iterator<Item = &'a Value>, uncounted: &[&str]) -> Markup {
     let total = tokens(results.filter(|result| is_reply(result)));
-    html! { (total) @if !has_all_results && !total.0.is_empty() { p.quiet { "Later calls are not counted." } } }
+    html! { (total) @if !uncounted.is_empty() && !total.0.is_empty() { p.quiet { "Not counted: " (uncounted.join(", ")) "." } } }
 }
 
 /// The journal does not name the operation of a result, so its members decide.
@@ -156,11 +156,11 @@ mod tests {
             json!({ "data": {}, "model": "small", "usage": { "input": 20, "output": 2 } }),
             json!({ "label": "bill", "model": "small", "usage": null }),
         ];
-        assert_eq!(total_tokens(results[..1].iter(), false).0, "");
-        assert_eq!(visible(&total_tokens(results[..3].iter(), true)), "30 input, 3 output");
+        assert_eq!(total_tokens(results[..1].iter(), &["child jobs"]).0, "");
+        assert_eq!(visible(&total_tokens(results[..3].iter(), &[])), "30 input, 3 output");
         assert_eq!(
-            visible(&total_tokens(results.iter(), false)),
-            "30 input, 3 output|Not reported for 1 call.|Later calls are not counted."
+            visible(&total_tokens(results.iter(), &["failed calls", "child jobs"])),
+            "30 input, 3 output|Not reported for 1 call.|Not counted: failed calls, child jobs."
         );
     }
 }
