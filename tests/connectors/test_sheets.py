@@ -95,6 +95,8 @@ class SheetsTest(ConnectorCase):
             self.assert_has(self.call("google.sheets.upsert", key="id", rows=rows), appended=0)
             self.assertEqual(self.sheets.grid[1:], [[42, 0.0525], [7, 0.0525]])
 
+        kept = self.call("google.sheets.update", key="id", rows=[{"id": 7, "rate": "5%"}])
+        self.assertIn('["rate"] keep their numbers', kept["warnings"][0])
         self.assertNotIn("warnings", self.call("google.sheets.update", key="id", rows=[{"id": "0042", "rate": 1}]))
         self.assertEqual(self.sheets.grid[1], [42, 1])
 

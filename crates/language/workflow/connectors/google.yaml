@@ -246,7 +246,21 @@ operations:
           repeatable: true
           json: {requests: '${ $steps.changes }'}
       - *detectConflicts
-    output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} + $steps.conflicts }'
+      # The text "12" for a cell that displays 12.4 as 12 may be the old value or a new one.
+      - &collectDoubts
+        name: doubts
+        set: |-
+          ${ .key as $key
+            | [ $steps.matched[] | .row as $row | .at[] as $at
+                | $steps.columns | to_entries[] as {key: $column, value: $name}
+                | ($row[$name] | strings | select($name != $key and . == $steps.displayed[$at][$column])) as $text
+                | $steps.grid[$at][$column] | numbers | select(. != (try ($text | tonumber) catch null)) | $name ]
+            | [ unique | select(. != []) | {
+                  kind: "ambiguous",
+                  text: "cells in \(tojson) keep their numbers, because they already display the given text; pass a number to change one"
+                } ] + ($steps.conflicts.warningDetails // [])
+            | if . == [] then {} else {warnings: map(.text), warningDetails: .} end }
+    output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} + $steps.doubts }'
 
   sheets.upsert:
     description: Updates the rows whose key exists, and appends the others. Returns `sheet`, `count`, `updated` and `appended`.
@@ -266,11 +280,12 @@ operations:
       - *planChanges
       - *applyChanges
       - *detectConflicts
+      - *collectDoubts
     output: |-
       ${ { sheet: $steps.sheet.title,
            count: (.rows | length),
            updated: ($steps.matched | map(select(.at != [])) | length),
-           appended: ($steps.matched | map(select(.at == [])) | length) } + $steps.conflicts }
+           appended: ($steps.matched | map(select(.at == [])) | length) } + $steps.doubts }
 
   drive.list:
     description: >-
