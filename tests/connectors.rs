@@ -7,10 +7,30 @@ use std::process::Command;
 use crate::harness::node::binary;
 use crate::harness::tool::Output;
 
+/// Runs its further arguments as a command, in a network namespace that has only loopback.
+fn isolated() -> Command {
+    let mut command = Command::new("unshare");
+    command.args(["--net", "sh", "-ec", r#"ip link set lo up; exec "$@""#, "sh"]);
+    command
+}
+
+/// Runs `body`, which is the ignored test `name`, in a second process that has no outside route.
+pub(crate) async fn without_route(name: &str, body: impl Future<Output = ()>) {
+    if std::env::var_os("FLEET_TEST_IS_ISOLATED").is_some() {
+        return body.await;
+    }
+
+    let mut command = tokio::process::Command::from(isolated());
+    command.arg(std::env::current_exe().expect("it has a path")).args(["--ignored", name]);
+    let output =
+        Output::from(command.env("FLEET_TEST_IS_ISOLATED", "1").output().await.expect("unshare can be started"));
+    assert!(output.stdout.contains("test result: ok. 1 passed"), "{}{}", output.stdout, output.stderr);
+}
+
 /// Runs modules of `unittest` from a folder of the repository, without an outside route. `FLEET_TEST_FLEETCTL` names the program.
 pub(crate) fn run_isolated(folder: &str, modules: &[&str]) {
-    let mut command = Command::new("unshare");
-    command.args(["--net", "sh", "-ec", r#"ip link set lo up; exec python3 -B -m unittest "$@""#, "sh"]).args(modules);
+    let mut command = isolated();
+    command.args(["python3", "-B", "-m", "unittest"]).args(modules);
     command.current_dir(folder).env("FLEET_TEST_FLEETCTL", binary("fleetctl"));
 
     let output = Output::from(command.output().expect("unshare can be started"));
@@ -59,4 +79,10 @@ fn large_files_stream_and_large_tables_fit() {
 #[ignore = "needs root, aiosmtpd and pyftpdlib"]
 fn mail_and_transfers_log_in_with_a_connection() {
     run_isolated("tests/connectors", &["test_logins"]);
+}
+
+#[test]
+#[ignore = "slow: deploys ten workflows; needs root, Python, aiosmtpd and MinIO"]
+fn recipes_do_their_jobs_on_a_fleet() {
+    run_isolated("tests/connectors", &["test_recipes"]);
 }

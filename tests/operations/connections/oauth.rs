@@ -8,6 +8,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
 use super::{called, kill_and_restart, start, store, workflow};
+use crate::connectors::without_route;
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::{output_of, submit, until_state};
 use crate::harness::tool::{Operator, send, words};
@@ -96,8 +97,12 @@ async fn until_alert(operator: &Operator, is_firing: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: kills two leaders; needs node and oidc-provider"]
+#[ignore = "slow: kills two leaders; needs root, node and oidc-provider"]
 async fn parallel_jobs_keep_the_sign_in_or_raise_the_alert() {
+    without_route("parallel_jobs_keep_the_sign_in_or_raise_the_alert", Box::pin(refresh_under_dying_leaders())).await;
+}
+
+async fn refresh_under_dying_leaders() {
     let provider = Provider::start().await;
     let (mut cluster, operator) = start("connection-oauth", 3).await;
     operator.until_accepted(&words("site patience 3")).await;
@@ -128,29 +133,33 @@ async fn parallel_jobs_keep_the_sign_in_or_raise_the_alert() {
     .await;
     cluster.nodes[leader].kill();
     for job in jobs {
-        let error = String::from_utf8(until_state(&cluster.client(), job, "failed").await.error).unwrap();
+        let error = String::from_utf8(until_state(&cluster.client(), job, "failed").await.error).expect("text");
         assert!(error.contains("may have been lost") && error.contains("connection sign-in shop/crm"), "{error}");
     }
     until_alert(&operator, true).await;
 
     provider.sign_in(&operator).await;
-    assert_eq!(called(&operator, "http", who()).await.unwrap(), "ada");
+    assert_eq!(called(&operator, "http", who()).await.expect("it completes"), "ada");
     until_alert(&operator, false).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs node and oidc-provider"]
+#[ignore = "needs root, node and oidc-provider"]
 async fn persons_applications_and_service_accounts_get_tokens() {
+    without_route("persons_applications_and_service_accounts_get_tokens", Box::pin(sign_in_each_way())).await;
+}
+
+async fn sign_in_each_way() {
     let provider = Provider::start().await;
     let (mut cluster, operator) = start("connection-tokens", 1).await;
     create(&operator, &provider.settings(), CLIENT_SECRET).await;
-    assert!(called(&operator, "http", who()).await.unwrap_err().contains("nobody has signed in"));
+    assert!(called(&operator, "http", who()).await.expect_err("it is refused").contains("nobody has signed in"));
     provider.sign_in(&operator).await;
     provider.ask("expire", "").await;
     operator.must(&words("connection test shop/crm")).await;
 
     kill_and_restart(&mut cluster).await;
-    assert_eq!(called(&operator, "http", who()).await.unwrap(), "ada");
+    assert_eq!(called(&operator, "http", who()).await.expect("it completes"), "ada");
     assert_eq!(provider.ask("counts", "").await["refreshes"], 2, "the rotated token has survived the restart");
 
     let application = "auth=client-credentials clientId=basic clientAuth=basic tokenUrl=@/token";
@@ -158,10 +167,10 @@ async fn persons_applications_and_service_accounts_get_tokens() {
     let account = "auth=service-account scopes=sheets subject=ada tokenUrl=@/jwt";
     for (settings, secret) in [(application, CLIENT_SECRET), (account, &key)] {
         create(&operator, &provider.with_api(settings), secret).await;
-        assert_eq!(called(&operator, "http", who()).await.unwrap(), "ada", "{settings}");
+        assert_eq!(called(&operator, "http", who()).await.expect("it completes"), "ada", "{settings}");
     }
 
     create(&operator, &provider.with_api(application), "an expired secret").await;
-    assert!(called(&operator, "http", who()).await.unwrap_err().contains("invalid_client"));
+    assert!(called(&operator, "http", who()).await.expect_err("it is refused").contains("invalid_client"));
     assert_eq!(operator.json(&words("connection get shop/crm")).await["state"], "refused");
 }
