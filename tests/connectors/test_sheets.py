@@ -100,6 +100,11 @@ class SheetsTest(ConnectorCase):
         self.assertNotIn("warnings", self.call("google.sheets.update", key="id", rows=[{"id": "0042", "rate": 1}]))
         self.assertEqual(self.sheets.grid[1], [42, 1])
 
+    def test_key_that_another_row_displays_is_ambiguous(self):
+        self.sheets.grid = [["id", "name"], [7, "a"], ["007", "z"]]
+        self.sheets.displayed = {7: "007"}
+        self.fails("occur more than once", "google.sheets.update", key="id", rows=[{"id": "007", "name": "a"}])
+
     def test_mistakes_change_nothing(self):
         self.sheets.grid.append([0, "Twin"])
         self.fails('lacks the columns ["Name"]', "google.sheets.append", rows=[{"id": 1}, {"Name": "a"}])

@@ -225,7 +225,7 @@ operations:
                  ($steps.grid | places) as $places
                | ($steps.displayed | places) as $displayed
                | .rows | map({row: ., key: (.[$key] | text)}
-                   | .at = ($places[.key] // $displayed[.row[$key] | strings] // [])
+                   | .at = (($places[.key] // []) + ($displayed[.row[$key] | strings] // []) | unique)
                    | if .at == [] then . else .key = ($steps.grid[.at[0]][$column] | tostring) end)
              end }
       - &findRepeatedKeys
@@ -446,7 +446,7 @@ operations:
         subject: {type: string, pattern: '[^\s"]', description: Only messages whose subject contains these whole words.}
         since: {type: string, pattern: '^\d{4}-\d\d-\d\d$', description: 'Only messages from this day (UTC) or later, such as 2025-03-31.'}
         query: {type: string, minLength: 1, description: "Further conditions as in Gmail's search box, such as has:attachment."}
-        limit: {type: integer, minimum: 1, maximum: 500, description: 'The most messages to return. Without it, more than 500 are an error.'}
+        limit: {type: integer, minimum: 1, maximum: 500, description: 'The most messages to return, up to 500. Without it, more than 500 are an error.'}
     steps:
       # A search for a misspelled label would find nothing.
       - name: labels
