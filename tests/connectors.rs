@@ -76,7 +76,7 @@ fn large_files_stream_and_large_tables_fit() {
 }
 
 #[test]
-#[ignore = "needs root, aiosmtpd and pyftpdlib"]
+#[ignore = "needs root, aiosmtpd, pyftpdlib, asyncssh and the feature sftp"]
 fn mail_and_transfers_log_in_with_a_connection() {
     run_isolated("tests/connectors", &["test_logins"]);
 }

@@ -25,16 +25,36 @@ print("ready", flush=True)
 server.serve_forever()
 """
 
+SSH_SERVER = """
+import asyncio, sys, asyncssh
+
+class Server(asyncssh.SSHServer):
+    def password_auth_supported(self):
+        return True
+
+    def validate_password(self, user, password):
+        return (user, password) == ("robot", sys.argv[1])
+
+async def serve():
+    key = asyncssh.generate_private_key("ssh-ed25519")
+    await asyncssh.listen("127.0.0.1", 22, server_factory=Server, server_host_keys=[key], sftp_factory=True, gss_host=None)
+    print(key.get_fingerprint(), flush=True)
+    await asyncio.Future()
+
+asyncio.run(serve())
+"""
+
 
 class Logins(ConnectorCase):
-    def setUp(self):
-        super().setUp()
-        command = ["/usr/bin/python3", "-c", SERVERS, TOKEN]
+    def serve(self, script):
+        """Starts the servers of `script`, and returns its first line."""
+        command = ["/usr/bin/python3", "-c", script, TOKEN]
         servers = self.enterContext(subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE, text=True))
         self.addCleanup(servers.kill)
-        self.assertEqual(servers.stdout.readline(), "ready\n")
+        return servers.stdout.readline().strip()
 
     def test_mail_takes_its_server_and_login(self):
+        self.assertEqual(self.serve(SERVERS), "ready")
         self.settings = {"smtp": "smtp://127.0.0.1:25", "user": "robot", "tls": "false"}
         message = {"from_": "robot@example.com", "to": "ada@example.com", "subject": "Report", "text": "Done."}
         self.call("email.send", **message)
@@ -46,7 +66,13 @@ class Logins(ConnectorCase):
         self.assertIn("Subject: Report", delivered.read_text())
 
     def test_transfer_takes_its_server_and_login(self):
+        self.assertEqual(self.serve(SERVERS), "ready")
         self.settings = {"server": "ftp://127.0.0.1", "user": "robot"}
         self.assertEqual(self.call("ftp.info", ".type", path="."), "folder")
         self.call("ftp.upload", from_=self.file("order.bin"), to="sent.bin")
+        self.assertEqual((self.folder / "sent.bin").read_bytes(), BINARY)
+
+    def test_sftp_takes_its_host_key_and_login(self):
+        self.settings = {"server": "sftp://127.0.0.1", "user": "robot", "hostKey": self.serve(SSH_SERVER)}
+        self.call("sftp.upload", from_=self.file("order.bin"), to="sent.bin")
         self.assertEqual((self.folder / "sent.bin").read_bytes(), BINARY)
