@@ -9,6 +9,9 @@ use fleet_workflow::without_nulls;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+/// The file that packing adds to a program which robots before version 0.5 would load without its project.
+const PROJECT_FILE: &str = ".fleet-project.json";
+
 /// A workflow function with its settings. The reader of the definition checks their values.
 #[derive(Debug, Deserialize)]
 pub struct Description {
@@ -42,6 +45,7 @@ pub fn definition(call: &CodeCall, described: Description) -> Result<Value, Stri
         "tools": (!tools.is_empty()).then_some(tools),
         "children": children.or_else(|| has_any(call, &[".child(", ".child<"]).then(|| vec![ANY_CHILD.to_owned()])),
         "image": call.image,
+        "project": call.files.contains_key(PROJECT_FILE).then_some(true),
         "files": call.files,
     }));
     let metadata = settings.filter(|settings| !settings.is_empty()).map(|settings| json!({ "fleet": settings }));
@@ -92,6 +96,18 @@ fn has_any(call: &CodeCall, texts: &[impl AsRef<str>]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_project_needs_a_new_robot() {
+        for (file, interpreter) in [("b.py", 9), (PROJECT_FILE, 10)] {
+            let files = ["a.py", file].map(|name| (name.to_owned(), "{}".to_owned())).into();
+            let call = CodeCall { main: "a.py".to_owned(), files, ..CodeCall::default() };
+            let described = json!({ "name": "shop/order", "version": "1.0.0" });
+            let definition = definition(&call, serde_json::from_value(described).unwrap()).unwrap();
+            let parsed = fleet_workflow::parse(definition.to_string().as_bytes()).unwrap();
+            assert_eq!(parsed.workflow.interpreter, interpreter);
+        }
+    }
 
     #[test]
     fn definition_needs_what_its_source_names() {

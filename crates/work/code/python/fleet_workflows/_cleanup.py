@@ -1,6 +1,7 @@
-"""Deletes the installations of libraries that no process has used for 30 days.
+"""Deletes the libraries of projects that no process has used for 30 days. Those of scripts stay.
 
-Beside each installation is an empty file. Its time is that of the last use, and each user keeps it open and locked.
+Only days on which a project was loaded count, so a jump of the clock or a long pause is one day. Each such day has a
+file in `days`. Beside each installation is a file with their number at its last use, which each user keeps locked.
 """
 
 import os
@@ -12,7 +13,14 @@ from ._errors import warn
 LISTING = "fleet-requirements.txt"
 """The file that marks a folder in the cache as an installation of this package."""
 
-_UNUSED_SECONDS_MAX = 30 * 24 * 3600
+_UNUSED_DAYS_MAX = 30
+
+
+def _count_days(cache: str) -> int:
+    days = os.path.join(cache, "days")
+    os.makedirs(days, exist_ok=True)
+    with open(os.path.join(days, str(int(time.time() // (24 * 3600)))), "ab"):
+        return len(os.listdir(days))
 
 
 def note_use(folder: str) -> None:
@@ -22,7 +30,7 @@ def note_use(folder: str) -> None:
         import fcntl
 
         fcntl.flock(descriptor, fcntl.LOCK_SH)
-    os.utime(folder + ".used")
+    os.write(descriptor, b"%10d" % _count_days(os.path.dirname(folder)))
 
 
 def delete_unused(cache: str) -> None:
@@ -40,10 +48,15 @@ def _delete_if_unused(folder: str) -> None:
     import shutil
 
     stem = os.path.splitext(folder)[0]
-    # Earlier releases noted no use, so the time of their installations begins now.
-    with open(stem + ".used", "ab") as mark:
-        if not _lock_alone(mark.fileno()) or time.time() - os.path.getmtime(mark.name) < _UNUSED_SECONDS_MAX:
+    if not os.path.isfile(stem + ".used"):
+        return
+    with open(stem + ".used", "r+b") as mark:
+        if not _lock_alone(mark.fileno()):
             return
+        last_use = mark.read().strip()
+        if not last_use.isdigit() or _count_days(os.path.dirname(folder)) - int(last_use) <= _UNUSED_DAYS_MAX:
+            return
+
         # A killed process must leave nothing that looks installed.
         unused = stem + ".unused"
         if os.path.isdir(unused):
@@ -54,7 +67,7 @@ def _delete_if_unused(folder: str) -> None:
 
 
 def _lock_alone(descriptor: int) -> bool:
-    """On Windows, each job starts a process and so notes its use. There, the time decides alone."""
+    """On Windows, each job starts a process and so notes its use. There, the age decides alone."""
     if sys.platform != "win32":
         import fcntl
 

@@ -27,7 +27,7 @@ _SOURCES = {
     ("_uuid", "generate_time_safe"): _RANDOM,
 }
 _GENERATOR_METHODS = ("seed", "random", "getrandbits")
-_NAMES = {name for _, name in _SOURCES} | set(_GENERATOR_METHODS)
+CHANCE_NAMES = {name for _, name in _SOURCES} | set(_GENERATOR_METHODS)
 # These modules call the built-in functions for their caller.
 _INTERMEDIARIES = ("random", "secrets", "uuid", "pydantic", "<string>")
 _MENTION = r"(?<!job\.)\b(time|now|utcnow|today|u?random|uuid[1467]|import secrets|secrets import)\b"
@@ -58,7 +58,7 @@ class _Watch:
         self._is_seeded = False
 
     def observe(self, frame: FrameType, event: str, function: Any) -> None:
-        if event != "c_call" or function.__name__ not in _NAMES or frame.f_code.co_filename.startswith(PACKAGE):
+        if event != "c_call" or function.__name__ not in CHANCE_NAMES or frame.f_code.co_filename.startswith(PACKAGE):
             return
         caller = caller_outside(frame, _INTERMEDIARIES)
         if is_own(caller, self._root) and (source := self._source(frame, function)):

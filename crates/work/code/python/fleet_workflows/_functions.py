@@ -10,7 +10,7 @@ from typing import Any
 
 from ._closures import may_be_in_loop, variables, with_variables
 from ._errors import UsageError
-from ._hints import resolve, shape_of, with_default
+from ._hints import Program, resolve, shape_of, with_default
 from ._shapes import Record, Shape
 from ._step import Step, current_step
 from ._values import Place, require_same
@@ -33,6 +33,9 @@ class Function:
         self.name: str = getattr(self._inner, "__name__", type(self._inner).__name__)
         if inspect.isgeneratorfunction(self._inner) or inspect.isasyncgenfunction(self._inner):
             raise UsageError(f"`{self.name}` is a generator; return a list in place of `yield`")
+        self.file: str | None = getattr(self._inner, "__globals__", {}).get("__file__")
+        if is_workflow:
+            Program.main = self.file
         signature = _signature(function)
         parameters = list(signature.parameters.values())
         self.takes_context = bool(parameters) and (is_workflow or _is_step(parameters[0]))

@@ -1,21 +1,34 @@
 """Replaces the type variables of a generic class or alias, so that the `list[T]` of `Page[Item]` is `list[Item]`."""
 
+import os
 import typing
+from functools import cache
 from typing import Any
 
-_is_enabled = True
+from ._errors import UsageError
+from ._hints import Program
 
 
-def leave_unbound() -> None:
-    """Lets type variables stand for plain JSON. Programs that were packed before version 0.5 rely on that."""
-    global _is_enabled
-    _is_enabled = False
+def _is_enabled() -> bool:
+    """In a script, type variables stand for plain JSON. Programs of earlier releases rely on that."""
+    return _packs_as_project(Program.main) if Program.is_project is None else Program.is_project
+
+
+@cache
+def _packs_as_project(main: str | None) -> bool:
+    from ._pack import choose_layout, needs_manifest
+
+    try:
+        return main is not None and needs_manifest(choose_layout(os.path.realpath(main)))
+    except (UsageError, SyntaxError):
+        # It cannot be deployed, so no robot treats it differently.
+        return False
 
 
 def bound(inner: Any, outer: Any) -> Any:
     """The hint `inner`, which appears in the definition of `outer`, with the arguments of `outer`."""
     variables = getattr(typing.get_origin(outer), "__parameters__", ())
-    if not _is_enabled or not variables or not all(isinstance(each, typing.TypeVar) for each in variables):
+    if not variables or not all(isinstance(each, typing.TypeVar) for each in variables) or not _is_enabled():
         return inner
 
     arguments = dict(zip(variables, typing.get_args(outer), strict=False))

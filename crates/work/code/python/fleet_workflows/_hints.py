@@ -3,17 +3,22 @@
 import types
 import typing
 from collections import abc
-from enum import Enum
 from itertools import combinations
 from typing import Any
 
 from ._errors import UsageError
-from ._generics import bound, declaring
 from ._shapes import Choice, Described, Items, Positions, Record, Recursive, Scalar, Shape, Union
-from ._values import is_of_pydantic, text_class
 
 # The hints that enclose the current one.
-_Parents = tuple[Any, ...]
+Parents = tuple[Any, ...]
+
+
+class Program:
+    """What shapes know about the program. A robot sets `is_project`. Elsewhere, the workflow's file decides."""
+
+    is_project: bool | None = None
+    main: str | None = None
+    is_tool_server = False
 
 
 def _exact(convert: type) -> abc.Callable[[Any], Any]:
@@ -34,7 +39,7 @@ _SCALARS: dict[Any, Shape] = {
 }
 
 
-def shape_of(hint: Any, parents: _Parents = ()) -> Shape:
+def shape_of(hint: Any, parents: Parents = ()) -> Shape:
     """The shape for `hint`. Raises `UsageError` if JSON cannot hold such values."""
     hint = types.NoneType if hint is None else hint
     if hint in (Any, object, typing.NoReturn, typing.Never) or isinstance(hint, typing.TypeVar | typing.ForwardRef):
@@ -45,18 +50,20 @@ def shape_of(hint: Any, parents: _Parents = ()) -> Shape:
     origin, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
     if origin is typing.Annotated:
         texts = [text for text in arguments[1:] if isinstance(text, str)]
-        inner = _validated(hint) if _has_model(arguments[0]) else shape_of(arguments[0], parents)
+        inner = validated(hint) if _has_model(arguments[0]) else shape_of(arguments[0], parents)
         return Described(inner, description=" ".join(texts)) if texts else inner
     if origin in (typing.Required, typing.NotRequired, typing.Final):
         return shape_of(arguments[0], parents)
     if origin in (typing.Union, types.UnionType):
         # Models ignore unknown members, so the first one that fits may be the wrong one. Pydantic takes the best.
-        return _validated(hint) if _has_model(hint) else _union(arguments, parents)
+        return validated(hint) if _has_model(hint) else _union(arguments, parents)
     if origin is typing.Literal:
         return Choice(list(arguments))
     if isinstance(origin, typing.NewType):
         return shape_of(origin.__supertype__, parents)
     if type(origin).__name__ == "TypeAliasType":
+        from ._generics import bound
+
         return shape_of(bound(origin.__value__, hint), parents)
     if isinstance(origin, type) and (shape := _container(hint, parents) or _class(hint, parents)):
         return shape
@@ -74,13 +81,13 @@ def _has_model(hint: Any) -> bool:
     return origin in (typing.Union, types.UnionType, list, dict) and any(map(_has_model, typing.get_args(hint)))
 
 
-def _validated(hint: Any) -> Shape:
+def validated(hint: Any) -> Shape:
     from ._pydantic import Validated
 
     return Validated(hint)
 
 
-def _union(hints: tuple[Any, ...], parents: _Parents) -> Shape:
+def _union(hints: tuple[Any, ...], parents: Parents) -> Shape:
     members = [(hint, shape_of(hint, parents)) for hint in hints]
     classes = [(hint, shape) for hint, shape in members if hasattr(hint, "__dataclass_fields__") and shape.schema]
     for (first, one), (second, other) in combinations(classes, 2):
@@ -92,7 +99,7 @@ def _union(hints: tuple[Any, ...], parents: _Parents) -> Shape:
     return Union([shape for _, shape in members])
 
 
-def _container(hint: Any, parents: _Parents) -> Shape | None:
+def _container(hint: Any, parents: Parents) -> Shape | None:
     origin, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
     if origin in (list, abc.Sequence, abc.Iterable, abc.Collection):
         return Items(shape_of(arguments[0] if arguments else Any, parents), list)
@@ -118,95 +125,13 @@ def _container(hint: Any, parents: _Parents) -> Shape | None:
     return None
 
 
-def _class(hint: Any, parents: _Parents) -> Shape | None:
-    cls = typing.get_origin(hint) or hint
-    if cls in _SCALARS:
+def _class(hint: Any, parents: Parents) -> Shape | None:
+    if (cls := typing.get_origin(hint) or hint) in _SCALARS:
         return _SCALARS[cls]
-    if issubclass(cls, Enum):
-        return Choice(list(cls))
-    if hasattr(cls, "__dataclass_fields__"):
-        return _dataclass(cls, _member_hints(hint), parents)
-    if hasattr(cls, "__required_keys__"):
-        return _typed_dict(cls, _member_hints(hint), parents)
-    if issubclass(cls, tuple) and hasattr(cls, "_fields"):
-        named: Any = cls
-        hints = _member_hints(hint)
-        return Positions([shape_of(hints.get(name, Any), parents) for name in named._fields], named._make)
-    return _text(cls) or (_validated(hint) if is_of_pydantic(cls) else None)
 
+    from ._classes import class_shape
 
-def _member_hints(hint: Any) -> dict[str, Any]:
-    cls = typing.get_origin(hint) or hint
-    hints = resolve(cls)
-    if not hasattr(cls, "__orig_bases__"):
-        return hints
-    return {name: bound(member, declaring(hint, name)) for name, member in hints.items()}
-
-
-def _text(cls: Any) -> Shape | None:
-    if cls in (bytes, bytearray):
-        from base64 import b64decode
-
-        schema = {"type": "string", "contentEncoding": "base64"}
-        return Scalar("bytes in Base64", (str,), lambda text: cls(b64decode(text, validate=True)), **schema)
-
-    match text_class(cls):
-        case "datetime":
-            return Scalar("a time such as 2030-01-31T09:00:00Z", (str,), cls.fromisoformat, type="string")
-        case "date":
-            return Scalar("a date such as 2030-01-31", (str,), cls.fromisoformat, type="string", format="date")
-        case "time":
-            return Scalar("a time of day such as 09:00:00", (str,), cls.fromisoformat, type="string")
-        case "timedelta":
-            from ._durations import PATTERN, read_duration
-
-            return Scalar("a duration such as P1DT2H30M", (str,), read_duration, type="string", pattern=PATTERN)
-        case "UUID":
-            return Scalar("a UUID", (str,), cls, type="string", format="uuid")
-        case "PurePath":
-            return Scalar("a path", (str,), cls, type="string")
-        case "Decimal":
-            expected = 'a decimal number such as "19.99", in quotes if it has more than 15 digits'
-            return Scalar(expected, (str, int, float), lambda value: _decimal(cls, value), type=["string", "number"])
-    return None
-
-
-def _decimal(cls: Any, value: str | int | float) -> Any:
-    number = cls(str(value))
-    # A float with more digits may have been rounded already.
-    if not number.is_finite() or (isinstance(value, float) and float(f"{value:.15g}") != value):
-        raise ValueError
-    return number
-
-
-def _dataclass(cls: Any, hints: dict[str, Any], parents: _Parents) -> Shape:
-    from dataclasses import MISSING, fields
-
-    members, required = {}, []
-    for field in fields(cls):
-        shape = shape_of(hints[field.name], parents)
-        members[field.name] = shape if field.default is MISSING else with_default(shape, field.default)
-        if field.init and field.default is MISSING and field.default_factory is MISSING:
-            required.append(field.name)
-    computed = {field.name for field in fields(cls) if not field.init}
-
-    def build(values: dict[str, Any]) -> Any:
-        instance = cls(**{name: value for name, value in values.items() if name not in computed})
-        for name in computed & values.keys():
-            object.__setattr__(instance, name, values[name])
-        return instance
-
-    return Record(members, required, build=build)
-
-
-def _typed_dict(cls: Any, hints: dict[str, Any], parents: _Parents) -> Shape:
-    # `__required_keys__` overlooks these two marks in annotations that are texts.
-    def is_required(name: str) -> bool:
-        hint = hints[name]
-        mark = typing.get_origin(hint.__origin__ if typing.get_origin(hint) is typing.Annotated else hint)
-        return mark is typing.Required or (mark is not typing.NotRequired and name in cls.__required_keys__)
-
-    return Record({name: shape_of(hint, parents) for name, hint in hints.items()}, list(filter(is_required, hints)))
+    return class_shape(hint, parents)
 
 
 def with_default(shape: Shape, default: Any) -> Shape:

@@ -20,7 +20,7 @@ class InstallationError(Exception):
     """The libraries could not be installed. Another attempt or another robot may succeed."""
 
 
-def provide(manifest: Manifest, main: str, installs: bool) -> list[str]:
+def provide(manifest: Manifest, main: str, installs: bool, is_project: bool) -> list[str]:
     """Checks the version of Python, and returns the folder with the libraries, if the program needs any."""
     if manifest.requires_python and not satisfies(sys.version_info[:3], manifest.requires_python):
         program = "python" if sys.platform == "win32" else "python3"
@@ -38,14 +38,18 @@ def provide(manifest: Manifest, main: str, installs: bool) -> list[str]:
     else:
         machine = os.uname().machine
     identity = repr([sys.version, sys.implementation.cache_tag, machine, is_locked, lines])
+    if is_project:
+        identity += "project"
     cache = os.path.join(os.path.expanduser("~"), ".cache", "fleet-workflows")
     folder = os.path.join(cache, hashlib.sha256(identity.encode()).hexdigest()[:32])
     try:
         os.makedirs(cache, exist_ok=True)
-        note_use(folder)
+        if is_project:
+            note_use(folder)
         if not os.path.isdir(folder):
-            delete_unused(cache)
             _install_once(folder, lines, is_locked)
+            # A robot that cannot install could not get the others back either.
+            delete_unused(cache)
     except OSError as error:
         # A cache that is read-only can still be used.
         if not os.path.isdir(folder):

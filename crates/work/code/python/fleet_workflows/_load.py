@@ -2,14 +2,13 @@
 
 import os
 import sys
-from importlib import import_module
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from types import ModuleType
 from typing import Any
 
 from ._definitions import Workflow, defined
 from ._errors import UsageError
-from ._generics import leave_unbound
+from ._hints import Program
 from ._places import MANIFEST
 
 
@@ -37,27 +36,35 @@ def load(root: str, files: dict[str, str], main: str, installs: bool) -> list[Wo
         check_names(files)
     for path, text in files.items():
         _write(root, path, text)
-    if MANIFEST not in files:
-        leave_unbound()
+    is_project = Program.is_project = MANIFEST in files
     modules = []
     libraries = []
-    if MANIFEST in files or "# /// script" in files[main]:
+    if is_project or "# /// script" in files[main]:
         from ._libraries import provide
         from ._manifest import manifest_of
 
         manifest = manifest_of(files, main, installs)
         modules = [os.path.normpath(root + path) for path in manifest.import_paths]
-        libraries = provide(manifest, main, installs)
+        libraries = provide(manifest, main, installs, is_project)
 
     # The files that Fleet adds are in the root.
     modules = list(dict.fromkeys([*modules, os.path.normpath(root)]))
     _extend_path(modules, libraries)
-    if libraries or MANIFEST in files:
+    if libraries or is_project:
         from ._children import share
 
-        share(root, modules, libraries)
+        share(root, modules, libraries, is_project)
 
-    module = _import_packed(modules[0], root + main) if MANIFEST in files else _import(root, main)
+    folder, name = os.path.split(os.path.normpath(root + main))
+    if not is_project:
+        module = _import(root, main)
+    elif folder == modules[0]:
+        module = _import(os.path.join(folder, ""), name)
+    else:
+        from ._packages import import_from_package
+
+        module = import_from_package(modules[0], root + main)
+
     offered = [each for each in defined if each._function.function.__module__ == module.__name__] or defined
     if not offered:
         raise UsageError(f'{main} has no workflow; mark a function with `@workflow("namespace/name")`')
@@ -87,14 +94,6 @@ def _extend_path(modules: list[str], libraries: list[str]) -> None:
 
         # Some libraries need their `.pth` files.
         site.addsitedir(folder)
-
-
-def _import_packed(folder: str, file: str) -> ModuleType:
-    """Imports the main `file` as a part of its package in `folder`, if it has one."""
-    *packages, name = os.path.relpath(file, folder).split(os.sep)
-    if not packages:
-        return _import(os.path.join(folder, ""), name)
-    return import_module(".".join(packages if name == "__init__.py" else [*packages, os.path.splitext(name)[0]]))
 
 
 def _import(root: str, main: str) -> ModuleType:

@@ -4,43 +4,56 @@ import ast
 import re
 import sys
 from collections.abc import Iterator
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 from ._errors import UsageError
 from ._layout import Layout, is_uv_lock, layout_of
-from ._metadata import has_inline_metadata, read_metadata
+from ._metadata import has_inline_metadata
 from ._places import MANIFEST
 from ._project import find_project, read_text
 from ._windows import has_exact_case
 
 _ADVICE = "move it there, or declare it as a library in `dependencies`"
-_GENERIC = re.compile(r"\bGeneric\[|^\s*(class|type) \w+\[", re.MULTILINE)
-# These can use a library without an import statement.
-_INDIRECT_USE = re.compile(r"subprocess|importlib|__import__|zoneinfo|\bos\.(system|popen|exec|spawn)")
 _READS_VERSION = re.compile(r"importlib(\.| import .*)metadata")
 
 
 def choose_layout(path: str) -> Layout:
     """The layout for the main file at the absolute `path`.
 
-    As in uv, a file with inline metadata is a script that stands alone. So is one that needs nothing from its project.
+    As in uv, a file with inline metadata is a script that stands alone. So is one that loads without its project,
+    unless that has `tool.fleet`: earlier releases have deployed it so, and a version never changes.
     """
     main = Path(path)
-    source = read_text(main, main.name)
-    read_metadata(source, main.name)
-    project = None if has_inline_metadata(source) else find_project(main)
-    return layout_of(main, project if project and (project.claims(main) or not _stands_alone(main)) else None)
+    script = layout_of(main, None)
+    if has_inline_metadata(read_text(main, main.name)):
+        return script
 
-
-def _stands_alone(main: Path) -> bool:
-    program = _Program(layout_of(main, None))
     try:
-        program.add(main)
+        project = find_project(main)
+    except UsageError:
+        if _stands_alone(script, []):
+            return script
+        raise
+    if project is None or (not project.has_settings() and _stands_alone(script, project.import_paths(main))):
+        return script
+    return layout_of(main, project)
+
+
+def _stands_alone(script: Layout, project_paths: list[Path]) -> bool:
+    """Whether its unconditional imports find its own modules, or libraries of this machine."""
+    program = _Program(script, is_top_level_only=True)
+    try:
+        _Program(script).add(script.main)
+        program.add(script.main)
     except UsageError:
         # The problem is reported if it remains in the project.
         return False
-    return not program.imports_others and not any(map(_INDIRECT_USE.search, program.files.values()))
+
+    others = [name for name in program.other_imports if not any((script.root / name).glob("*.py"))]
+    is_incomplete = any(_module_file(folder, folder / name) for folder in project_paths for name in others)
+    return not is_incomplete and all(name in sys.modules or find_spec(name) for name in others)
 
 
 def pack(layout: Layout) -> dict[str, Any]:
@@ -54,7 +67,7 @@ def pack(layout: Layout) -> dict[str, Any]:
     if MANIFEST in program.files:
         raise UsageError(f"Fleet needs the name {MANIFEST}; rename that file")
 
-    if _needs_manifest(layout, program.files):
+    if needs_manifest(layout):
         program.files |= _distribution(layout, program.files) | {MANIFEST: layout.manifest.text()}
     elif metadata.lock is not None:
         program.files[metadata.lock] = program.read(program.inside(metadata.lock))
@@ -62,11 +75,10 @@ def pack(layout: Layout) -> dict[str, Any]:
     return packed if metadata.image is None else packed | {"image": metadata.image}
 
 
-def _needs_manifest(layout: Layout, files: dict[str, str]) -> bool:
-    """Other scripts keep the definitions that earlier releases gave them. See also `_generics.leave_unbound`."""
+def needs_manifest(layout: Layout) -> bool:
+    """Other scripts keep the definitions that earlier releases gave them."""
     lock = layout.metadata.lock or ""
-    has_lock_of_project = is_uv_lock(lock) or ".." in Path(lock).parts
-    return layout.project is not None or has_lock_of_project or any(map(_GENERIC.search, files.values()))
+    return layout.project is not None or is_uv_lock(lock) or ".." in Path(lock).parts
 
 
 def _distribution(layout: Layout, files: dict[str, str]) -> dict[str, str]:
@@ -80,14 +92,15 @@ def _distribution(layout: Layout, files: dict[str, str]) -> dict[str, str]:
 
 
 class _Program:
-    def __init__(self, layout: Layout) -> None:
+    def __init__(self, layout: Layout, is_top_level_only: bool = False) -> None:
+        self._is_top_level_only = is_top_level_only
         self._main = layout.main
         self._root = layout.root
         self._folder = layout.project.folder if layout.project else layout.main.parent
         self._home = "the project" if layout.project else f"the folder of {layout.main.name}"
-        self._import_paths = [layout.root / path for path in layout.manifest.import_paths]
+        self._import_paths = [*(layout.root / path for path in layout.manifest.import_paths), layout.main.parent]
         self.files: dict[str, str] = {}
-        self.imports_others = False
+        self.other_imports: set[str] = set()
 
     def inside(self, path: str) -> Path:
         if Path(path).anchor or ".." in Path(path).parts:
@@ -124,13 +137,15 @@ class _Program:
 
     def _imports(self, file: Path, source: str) -> Iterator[Path]:
         # `ast.parse` would appear in the stack trace of a syntax error.
-        for node in ast.walk(compile(source.encode(), str(file), "exec", ast.PyCF_ONLY_AST)):
+        tree = compile(source.encode(), str(file), "exec", ast.PyCF_ONLY_AST)
+        for node in ast.iter_child_nodes(tree) if self._is_top_level_only else ast.walk(tree):
             if isinstance(node, ast.Import | ast.ImportFrom):
                 at = f"{self._name(file)}:{node.lineno}"
                 for parts in self._modules(node, file, at):
                     if self._is_local(parts[0], at, changes_path="sys.path" in source):
                         found = list(self._files(parts))
-                        self.imports_others |= not found
+                        if not found:
+                            self.other_imports.add(parts[0])
                         yield from found
         if file == self._main and (package := file.relative_to(self._import_paths[0]).parts[:-1]):
             if package[0] in sys.stdlib_module_names:

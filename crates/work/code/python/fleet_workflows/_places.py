@@ -6,7 +6,7 @@ from types import FrameType
 # It ends with the separator of `__file__`, which on a robot is always a slash.
 PACKAGE = __file__.removesuffix(os.path.basename(__file__))
 # The file that packing adds to a project; see `_manifest`.
-MANIFEST = "fleet-manifest.json"
+MANIFEST = ".fleet-project.json"
 
 
 def caller_outside(frame: FrameType, modules: tuple[str, ...] = ()) -> FrameType:

@@ -54,9 +54,9 @@ class Project(NamedTuple):
             return [main.parent, sources, top]
         return [packages[-1].parent if top == self.folder else top, sources, top]
 
-    def claims(self, main: Path) -> bool:
-        """Whether it applies to `main` whatever that imports: it has settings for Fleet, or `main` is in a package."""
-        return "fleet" in _table(self.document, "tool") or self.import_paths(main)[0] != main.parent
+    def has_settings(self) -> bool:
+        """Whether it has the table `tool.fleet`, which may be empty."""
+        return "fleet" in _table(self.document, "tool")
 
     def distribution(self) -> tuple[str, str] | None:
         """Its name and version, if it states both."""

@@ -7,12 +7,16 @@ from importlib import import_module
 from typing import Any
 
 from ._errors import UsageError
+from ._factories import UNSTABLE, require_stable_defaults
+from ._hints import Program
 from ._shapes import Schema, Shape
 from ._values import Place, encode, in_fixed_order, refuse
 
 _pydantic = import_module("pydantic")
 _adapter_of_class: Any = lru_cache(maxsize=1024)(_pydantic.TypeAdapter)
 
+# The values that each replay decodes again.
+_REPLAYED = ("the input", "the result of")
 _HIDDEN_SECRET = "**********"
 # The keywords of a schema whose values are data, and those whose values are schemas by their names.
 _DATA = ("const", "default", "enum", "examples")
@@ -37,6 +41,20 @@ class Validated(Shape):
         return inlined
 
     def decode(self, value: Any, place: Place) -> Any:
+        decoded = self._validate(value, place)
+        if Program.is_tool_server or not str(place[0]).startswith(_REPLAYED):
+            return decoded
+
+        require_stable_defaults(decoded, place)
+        # Validators, and dataclasses inside a model, can make up values too.
+        if place[0] == "the input" and self._text(decoded) != self._text(self._validate(value, place)):
+            refuse(place, f"has a member that {UNSTABLE}")
+        return decoded
+
+    def _text(self, value: Any) -> str:
+        return repr(self._adapter.dump_python(value, mode="json", round_trip=True, warnings=False))
+
+    def _validate(self, value: Any, place: Place) -> Any:
         try:
             # A strict model takes a text for a date only from JSON.
             return self._adapter.validate_json(json.dumps(value))

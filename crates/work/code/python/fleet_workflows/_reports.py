@@ -16,7 +16,26 @@ _DATA_BYTES_MAX = 8 << 10
 _DATA_DEPTH_MAX = 20
 _DEBUGGER = "a job has no terminal for `breakpoint()`; debug the workflow with `testing.run`"
 _EXIT = "`sys.exit` is not allowed in a workflow or step; return a value or raise an exception"
-_MISSING_MODULE = "; declare a library in `dependencies`, or put the module into the folder of the main file"
+_MISSING_MODULE = (
+    "; declare a library in `dependencies`, or put the module into the folder of the main file"
+    "; to use a pyproject.toml, add `[tool.fleet]` to it"
+)
+# These headers have credentials in forms that the robot does not know, such as Base64.
+_CREDENTIALS = ("authorization", "proxy-authorization", "cookie", "set-cookie")
+_IN_WORDS = bytes(set(range(256)) - set(b" \t\r\n\"'"))
+# What separates the words of a secret, also after escaping.
+_GAP = r"""(?:\\[nrt]|[\s"'\\])+"""
+
+_secrets: set[str] = set()
+
+
+def note_secrets(value: Any) -> None:
+    """Remembers the secrets in `value`, so that no report cuts them."""
+    if isinstance(value, list | dict):
+        for item in value.values() if isinstance(value, dict) else value:
+            note_secrets(item)
+    elif isinstance(value, str) and (words := list(filter(None, re.split(_GAP, value)))):
+        _secrets.add(" ".join(words))
 
 
 def report(error: BaseException, root: str, *, step: str | None = None, at: str | None = None) -> dict[str, Any]:
@@ -58,7 +77,7 @@ def _data(error: BaseException) -> dict[str, Any]:
     data: dict[str, Any] = {}
     for name in dict.fromkeys(name for name in names if not name.startswith("_")):
         try:
-            extended = data | {name: encode(getattr(error, name), (name,))}
+            extended = data | _without_credentials({name: encode(getattr(error, name), (name,))})
         except Exception:
             # Many exceptions refer to objects that are no data, such as a connection.
             continue
@@ -68,6 +87,12 @@ def _data(error: BaseException) -> dict[str, Any]:
             limits = f"{_DATA_BYTES_MAX} bytes or {_DATA_DEPTH_MAX} levels"
             warn(f"the data of `{type(error).__name__}` lacks `{name}`, because it would have more than {limits}")
     return data
+
+
+def _without_credentials(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: "***" if key.lower() in _CREDENTIALS else _without_credentials(value[key]) for key in value}
+    return list(map(_without_credentials, value)) if isinstance(value, list) else value
 
 
 def _depth(value: Any) -> int:
@@ -105,8 +130,16 @@ def _hide_our_frames(summary: TracebackException) -> None:
 
 
 def _shortened(text: str, limit: int) -> str:
-    """Valid Unicode of about `limit` bytes at most. The start shows the entry point, and the end the cause."""
+    """Valid Unicode of about `limit` bytes at most. The start shows the entry point, and the end the cause.
+
+    If there are secrets, it cuts at spaces and quotes, because the robot cannot mask a part of one.
+    """
     data = text.encode(errors="backslashreplace")
     if len(data) > limit:
-        data = data[: limit // 3] + "\n…\n".encode() + data[-(limit * 2 // 3) :]
+        for secret in sorted((each for each in _secrets if " " in each), key=len, reverse=True):
+            text = re.sub(_GAP.join(map(re.escape, re.split(_GAP, secret))), "***", text, flags=re.IGNORECASE)
+        data = text.encode(errors="backslashreplace")
+    if len(data) > limit:
+        unsafe = _IN_WORDS if _secrets else b""
+        data = data[: limit // 3].rstrip(unsafe) + "\n…\n".encode() + data[-(limit * 2 // 3) :].lstrip(unsafe)
     return data.decode(errors="ignore")

@@ -229,8 +229,9 @@ class Run:
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})
         except BaseException as error:
-            from ._reports import describe, report
+            from ._reports import describe, note_secrets, report
 
+            note_secrets(secrets)
             return {"name": name, "error": report(error, self._root, at=at) | {"exception": describe(error)}}
 
     def _complete(self, coroutine: Coroutine[Any, Any, Any]) -> Any:

@@ -14,6 +14,7 @@ from ._channel import Channel
 from ._definitions import TASK_SETTINGS, task_settings
 from ._errors import UsageError, warn
 from ._functions import Function
+from ._hints import Program
 from ._reports import report
 from ._run import Message
 from ._step import Step
@@ -24,6 +25,7 @@ _VERSIONS = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 
 def serve(*tasks: Callable[..., Any]) -> None:
     """Serves `tasks` until standard input ends. Each tool has the name of its function."""
+    Program.is_tool_server = True
     # All calls share one event loop, so that they can share clients. It starts with the first `async` task.
     runner = asyncio.Runner(loop_factory=new_loop)
     server = _Server(tasks, runner)

@@ -19,6 +19,7 @@ from typing import Any, NoReturn
 
 from ._definitions import Workflow
 from ._errors import CANCELLED, StepError
+from ._hints import Program
 from ._job import Job
 from ._reports import describe
 from ._run import Host, Message, Run
@@ -70,6 +71,7 @@ def run(
 
     Raises `WorkflowFailed` if the workflow fails, and `AssertionError` if it breaks a rule or `results` do not fit.
     """
+    Program.main = workflow._function.file
     start = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
     start["input"] = workflow._input(input, "the input")
     declared = workflow._entry.get("secrets", [])

@@ -16,6 +16,7 @@ sys.path.insert(0, os.environ["FLEET_PROJECTS_PYTHON_DIR"])
 import numpy  # noqa: E402
 from client_fleet import FleetTest  # noqa: E402
 from pydantic import BaseModel, Field, HttpUrl, SecretStr, computed_field, create_model  # noqa: E402
+from robot import ProcessTest  # noqa: E402
 
 
 class Card(BaseModel):
@@ -84,6 +85,21 @@ class Models(unittest.TestCase):
         ticket = create_model("Ticket", id=(UUID, Field(default_factory=uuid4)))
         self.assertRaisesRegex(AssertionError, "draws a random value", run, lambda job: bool(ticket()))
 
+    def test_default_of_an_input_must_be_the_same_in_a_replay(self):
+        def output(factory, given):
+            ticket = create_model("Ticket", id=(object, Field(default_factory=factory)))
+            batch = create_model("Batch", tickets=list[ticket])
+
+            def first(job, batch: batch):
+                return batch.tickets[0].id
+
+            return workflow("t/w")(first)._call(None, {"batch": {"tickets": [given]}})
+
+        for factory in (uuid4, date.today, lambda: date.today().year, lambda data: uuid4().hex):
+            self.assertRaisesRegex(UsageError, r"tickets\[0\].id` would get another", output, factory, {})
+            self.assertEqual(output(factory, {"id": 1}), 1)
+        self.assertEqual(output(lambda: ["a"], {}), ["a"])
+
     def test_numbers_of_numpy_become_plain(self):
         def count() -> tuple[int, float, bool]:
             return numpy.int64(3), numpy.float32(0.5), numpy.bool_(True)
@@ -109,7 +125,23 @@ class Expired(LookupError):
         vars(self).update(page="x" * 9000, code=54, connection=object(), _private=1)
 
 
-class Exceptions(unittest.TestCase):
+class Exceptions(ProcessTest):
+    def test_error_has_no_secret_in_a_form_that_the_robot_cannot_mask(self):
+        process = self.started("""
+            def fail(step):
+                error = ValueError("x" * step.attempt + f" {step.secret('key')}" * 2000)
+                error.request = {"headers": {"Authorization": "Basic QQ=="}}
+                raise error
+
+            workflow("t/w", secrets=["key"])(lambda job: job.step("s", fail))
+        """)
+        process.advance()
+        for secret in ("QabcdefQ", "Qa Qb'cQ"):
+            for attempt in range(1, 10):
+                error = process.run("s", attempt, {"key": secret})["error"]
+                self.assertNotIn("Q", (error["detail"] + error["exception"]["message"]).replace(secret, ""))
+                self.assertEqual(error["exception"]["data"], {"request": {"headers": {"Authorization": "***"}}})
+
     def test_workflow_gets_the_classes_and_data(self):
         def charge():
             raise Expired

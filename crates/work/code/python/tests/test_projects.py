@@ -83,7 +83,7 @@ class Projects(ProcessTest):
     def pins(self, main=MAIN):
         packed = self.pack(main)
         self.assertNotIn("error", packed)
-        lines = json.loads(packed["files"]["fleet-manifest.json"])["requirements"]
+        lines = json.loads(packed["files"][".fleet-project.json"])["requirements"]
         return [line.partition("--hash")[0].strip() for line in lines]
 
     def loaded(self, packed):
@@ -140,23 +140,50 @@ class Projects(ProcessTest):
             self.write("shop/jobs/a.py", source)
             self.assertIn("tax==19", self.pins("jobs/a.py"))
 
-    def test_type_variables_stay_unbound_in_programs_of_earlier_releases(self):
-        self.write("shop/a.py", GENERIC)
-        for packed, name in [(self.pack("a.py"), "tuple"), ({"main": "a.py", "files": {"a.py": GENERIC}}, "list")]:
-            self.assertEqual(self.end(packed, {"box": {"item": []}}), {"value": name})
+    def test_file_that_loads_alone_is_packed_as_in_earlier_releases(self):
+        source = GENERIC + "import subprocess, pip, sibling\ndef later(): import tax"
+        self.write("shop/src/shop/a.py", source)
+        self.write("shop/src/shop/sibling.py", "")
+        (self.folder / "shop/uv.lock").rename(self.folder / "shop/poetry.lock")
+        for ending in ("", "[invalid"):
+            self.write("shop/pyproject.toml", ending, "a")
+            self.assertEqual(self.pack("src/shop/a.py")["files"], {"a.py": source, "sibling.py": ""})
+
+    def test_only_projects_bind_type_variables_and_all_find_siblings(self):
+        self.write("shop/src/shop/a.py", GENERIC + "import sibling")
+        self.write("shop/src/shop/sibling.py", "")
+        test = "import a, fleet_workflows.testing as t; print(t.run(a.w, {'box': {'item': []}}).output)"
+        options = {"cwd": self.folder / "shop/src/shop", "env": {"PYTHONPATH": str(PROJECT)}, "text": True}
+        for ending, name in [("", "list"), ("[tool.fleet]", "tuple")]:
+            self.write("shop/pyproject.toml", ending, "a")
+            self.assertEqual(self.end(self.pack("src/shop/a.py"), {"box": {"item": []}}), {"value": name})
+            self.assertEqual(subprocess.check_output([sys.executable, "-Bc", test], **options).strip(), name)
+
+    def test_script_prefers_the_commands_of_the_machine(self):
+        self.publish("echo", 1)
+        source = "# /// script\n# dependencies = ['echo']\n# ///\nimport subprocess, fleet_workflows\n"
+        source += "fleet_workflows.workflow('t/w')(lambda job: subprocess.check_output(['echo', 'a'], text=True))"
+        self.assertEqual(self.end({"main": "a.py", "files": {"a.py": source}}), {"value": "a\n"})
+        self.assertEqual(list(self.folder.glob(".cache/*/*.used")), [])
 
     def test_only_old_and_unused_installations_are_deleted(self):
         cache = self.folder / ".cache/fleet-workflows"
         self.loaded(self.pack())
-        [running] = cache.glob("*.used")
         for name in ("old", "old.partial", "recent", "released"):
             self.write(cache / name / "fleet-requirements.txt", "")
-        for name in ("old.used", "recent.used", "npm.used", "npm/package.json"):
-            self.write(cache / name, "")
-        for name in (running, "old.used", "npm.used", "released"):
-            os.utime(cache / name, (0, 0))
-
+        for name in ("old.used", "npm.used", "npm/package.json", *(f"days/{day}" for day in range(40))):
+            self.write(cache / name, "1")
+        self.write(cache / "recent.used", "20")
         before = set(cache.iterdir())
+        for path in before:
+            os.utime(path, (0, 0))
+
         self.uv("add", "--no-sync", "linter")
-        self.loaded(self.pack())
+        packed = self.pack()
+        offline = (self.folder / "index").rename(self.folder / "offline")
+        self.assertIn("error", self.process().load(packed["files"], packed["main"]))
+        self.assertLessEqual(before, set(cache.iterdir()))
+
+        offline.rename(self.folder / "index")
+        self.loaded(packed)
         self.assertEqual({path.name for path in before - set(cache.iterdir())}, {"old", "old.partial"})

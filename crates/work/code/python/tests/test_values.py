@@ -14,12 +14,17 @@ from enum import Enum
 from http import HTTPMethod, HTTPStatus
 from pathlib import Path
 from typing import Annotated, Any, Generic, Literal, NamedTuple, NewType, NotRequired, TypedDict, TypeVar
+from unittest.mock import patch
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from fleet_workflows import UsageError
-from fleet_workflows._hints import shape_of
+from fleet_workflows._hints import Program, shape_of
 from fleet_workflows._values import encode, require_same
+
+
+def setUpModule():
+    unittest.enterModuleContext(patch.object(Program, "is_project", True))
 
 
 class Color(Enum):

@@ -3,6 +3,7 @@
 import { UsageError } from './errors.ts';
 import type { Job } from './job.ts';
 import { checkDefaults } from './runtime/defaults.ts';
+import { withoutChance } from './runtime/determinism.ts';
 import { callers, place } from './runtime/traces.ts';
 import type { Duration } from './settings.ts';
 import type { Schema } from './tasks/schema.ts';
@@ -123,9 +124,10 @@ function parsingWorkflow(
     throw new UsageError(`the schema of ${owner} fills in its own defaults; remove \`fillDefaults\``);
   }
 
-  const input = jsonSchemaOf(schema, owner) as Schema;
+  const subject = `the schema of ${owner}`;
+  const input = withoutChance(subject, () => jsonSchemaOf(schema, owner)) as Schema;
   return workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) =>
-    body(job, (await parse(schema, given, `wrong input for ${owner}`)) as never),
+    body(job, (await withoutChance(subject, () => parse(schema, given, `wrong input for ${owner}`))) as never),
   );
 }
 

@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, statSync, utimesSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
+import { PROJECT_MARK } from '../src/robot/load.ts';
 import { pack } from '../src/robot/pack.ts';
 import { folderWith, Process } from './support/robot.ts';
 import { MODULES, requireTool } from './support/tools.ts';
@@ -72,8 +73,9 @@ test('a program joins the project above it only if it needs it', () => {
     return Object.keys(pack(join(folderWith(files), 'src/a.ts'), String).files);
   };
   assert.deepEqual(namesWith({ dependencies: { unused: '1' } }, "import './b.ts';"), ['a.ts', 'b.ts']);
-  assert.deepEqual(namesWith({}, "import '../c.js';"), ['src/a.ts', 'c.ts']);
-  assert.deepEqual(namesWith({ fleet: { image: 'own' } }, ''), ['src/a.ts']);
+  assert.deepEqual(namesWith({}, "import '../c.js';"), ['src/a.ts', 'c.ts', PROJECT_MARK]);
+  assert.deepEqual(namesWith({ fleet: { image: 'own' } }, ''), ['a.ts']);
+  assert.deepEqual(namesWith({ fleet: { project: true } }, ''), ['src/a.ts', PROJECT_MARK]);
   assert.throws(() => namesWith({ fleet: { files: ['c.js'] } }, "import '../c.js';"), /both c.js and c.ts/);
 });
 
@@ -106,8 +108,9 @@ test('libraries are installed as by npm, and old ones are removed', async (t) =>
     { 'tool.js': "#!/usr/bin/env node\nconsole.log(require('./built.json'));" },
   );
   const optionalDependencies = { foreign: await library({ name: 'foreign', os: ['aix'] }) };
+  const manifest = { dependencies: { tool }, optionalDependencies, allowScripts: { [tool]: true } };
   const project = folderWith({
-    'package.json': JSON.stringify({ dependencies: { tool }, optionalDependencies, allowScripts: { [tool]: true } }),
+    'package.json': JSON.stringify({ ...manifest, fleet: { project: true } }),
     '.npmrc': '//127.0.0.1/:_authToken=private\r\nlegacy-peer-deps = true ; private\r\n',
     'main.ts': `${IMPORT} import { execSync } from 'node:child_process';
       workflow('t/a', '1.0.0', (job) => job.step('s', () => Number(execSync('tool'))));`,
@@ -117,21 +120,46 @@ test('libraries are installed as by npm, and old ones are removed', async (t) =>
   assert.doesNotMatch(JSON.stringify(files), /private/);
   assert.deepEqual(JSON.parse(files['package.json']).allowScripts, { [tool]: true });
 
-  const cached = ['package-lock.json', 'package-lock.json', 'fleet-requirements.txt'].map(
+  const cached = ['package-lock.json', 'package-lock.json', 'package-lock.json', 'fleet-requirements.txt'].map(
     (name, index) => `.cache/fleet-workflows/${String(index).repeat(64)}/${name}`,
   );
-  const home = homeFor(tool, Object.fromEntries(cached.map((name) => [name, ''])));
-  const [old, recent, python] = cached.map((name) => dirname(join(home, name)));
-  for (const folder of [old, python]) utimesSync(folder, 0, 0);
+  const days = Array.from({ length: 40 }, (_, day) => `.cache/fleet-workflows/days/${day}`);
+  const home = homeFor(tool, Object.fromEntries([...cached, ...days].map((name) => [name, ''])));
+  const [old, recent, released, python] = cached.map((name) => dirname(join(home, name)));
+  for (const folder of [old, recent, python]) writeFileSync(`${folder}.used`, folder === recent ? '20' : '1');
+  for (const path of [recent, `${recent}.used`, released]) utimesSync(path, 0, 0);
 
   const robot = new Process(t, { home });
   assert.equal((await robot.load(files)).error, undefined);
   await robot.start('a');
   assert.equal((await robot.run('s')).value, 42);
-  assert.deepEqual([old, recent, python].map(existsSync), [false, true, true]);
+  assert.deepEqual([old, recent, released, python].map(existsSync), [false, true, true, true]);
 
   const installed = dirname(globSync(join(home, '.cache/fleet-workflows/*/package.json'))[0]);
-  utimesSync(installed, 0, 0);
+  writeFileSync(`${installed}.used`, '1');
   await new Process(t, { home }).load(files);
-  assert.notEqual(statSync(installed).mtimeMs, 0);
+  assert.ok(Number(readFileSync(`${installed}.used`, 'utf8')) > 40);
+});
+
+test('a program of an earlier release keeps its files, and the commands of the machine', async (t) => {
+  const library = { 'package.json': '{"name": "uname", "version": "1.0.0", "bin": "run"}', run: '#!/bin/sh\necho own' };
+  const dependencies = { uname: await publish(t, folderWith(library)) };
+  const project = folderWith({
+    'package.json': JSON.stringify({ optionalDependencies: dependencies, allowScripts: {}, patchedDependencies: {} }),
+    '.npmrc': 'legacy-peer-deps=true',
+    'main.ts': `${IMPORT} import { execSync } from 'node:child_process'; import './x.js';
+      workflow('t/a', '1.0.0', (job) => job.step('s', () => String(execSync('uname'))));`,
+    'x.js': '',
+    'x.ts': '',
+  });
+  const home = homeFor(dependencies.uname);
+  await execute(project, home, 'npm', 'install', '--package-lock-only');
+  const { files } = pack(join(project, 'main.ts'), String);
+  assert.deepEqual(Object.keys(files), ['main.ts', 'x.js', 'package.json', 'package-lock.json']);
+  assert.equal(files['package.json'], JSON.stringify({ type: 'module', dependencies }));
+
+  const robot = new Process(t, { home });
+  await robot.load(files);
+  await robot.start('a');
+  assert.equal((await robot.run('s')).value, String(execFileSync('uname')));
 });

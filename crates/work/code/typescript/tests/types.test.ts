@@ -22,6 +22,34 @@ test('Zod parses the input of a workflow, and describes it', async () => {
   assert.throws(() => workflow('t/a', { version, input, fillDefaults: false }, () => 1), /remove `fillDefaults`/);
 });
 
+test('a schema must give the same input in a replay', async () => {
+  const flowWith = (input: object) => workflow('t/a', { version, input }, (job) => job.step('s', () => Date.now() > 0));
+  assert.throws(() => flowWith(z.object({ id: z.string().default(() => crypto.randomUUID()) })), /draws a random/);
+
+  const v3 = requireTool('zod/v3');
+  const late = z.any().transform(async (at) => (await at) ?? Date.now());
+  for (const input of [v3.object({ at: v3.number().default(Date.now) }), z.object({ at: late.prefault(null) })]) {
+    await assert.rejects(run(flowWith(input), {}), /the schema of workflow `t\/a` reads the clock/);
+    assert.equal((await run(flowWith(input), { at: 1 })).output, true);
+  }
+});
+
+test('an error has no secret in a form that the robot cannot mask', async () => {
+  const request = { headers: { Authorization: 'Basic QQ==' } };
+  const flow = workflow('t/a', { version, secrets: ['key'] }, (job, message: string) =>
+    job
+      .step('s', () => Promise.reject(Object.assign(new Error(message), { request })))
+      .catch(({ reason, detail, data }) => [reason + detail, data]),
+  );
+  for (const key of ['§abcdef§', "§a §b'c§"]) {
+    for (let shift = 0; shift < 9; shift++) {
+      const { output } = await run(flow, 'x'.repeat(shift) + ` ${key}`.repeat(2000), { secrets: { key } });
+      assert.doesNotMatch(output[0].replaceAll(key, ''), /§/);
+      assert.deepEqual(output[1], { request: { headers: { Authorization: '***' } } });
+    }
+  }
+});
+
 test('a JSON Schema that Zod has written changes no input', async () => {
   const input = z.toJSONSchema(z.object({ name: z.string().trim() }));
   const flow = workflow('t/a', { version, input }, (_, { name }) => name);

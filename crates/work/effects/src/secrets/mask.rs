@@ -367,6 +367,18 @@ mod tests {
     }
 
     #[test]
+    fn secret_is_found_in_the_message_and_data_of_an_exception() {
+        use fleet_workflow::machine::event::{ErrorObject, Exception};
+        let failed = |text: &str| {
+            let exception = Exception { message: text.to_uppercase(), classes: vec![], data: json!({ text: [text] }) };
+            Outcome::Err(ErrorObject { exception: Some(Box::new(exception)), ..ErrorObject::default() })
+        };
+        let mut outcome = failed("no hunter2");
+        Mask::of([json!("hunter2")].iter()).outcome(&mut outcome);
+        assert_eq!(outcome, failed("no ***"));
+    }
+
+    #[test]
     fn secret_is_found_as_the_libraries_of_python_and_javascript_encode_it() {
         for (secret, written) in [
             ("Summer@2024!", "Summer%402024!"),

@@ -11,11 +11,13 @@ use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::task::{self, Task};
 use crate::dsl::tools::{STANDARD_SERVERS, ToolServer};
-use crate::dsl::value::{entries, list, text, word};
+use crate::dsl::value::{boolean, entries, list, text, word};
 use crate::source;
 
 /// The interpreter version that runs code.
 pub(super) const CODE_SINCE: u32 = 9;
+/// The interpreter version whose robots can load a project.
+const PROJECTS_SINCE: u32 = 10;
 
 /// Stands for all workflows in [`CodeCall::children`]. Callers with a scope of namespaces may not use it.
 pub const ANY_CHILD: &str = "*";
@@ -80,6 +82,9 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<CodeCall> {
     }
     let children = fields.optional("children", reader, |place, reader| list(place, reader, child)).unwrap_or_default();
     let image = fields.optional("image", reader, text);
+    if fields.optional("project", reader, boolean).is_some() {
+        reader.requires_interpreter(PROJECTS_SINCE);
+    }
     fields.finish(what, reader);
     let (main, files): (String, BTreeMap<String, String>) = (main?, files?.into_iter().collect());
     if !files.contains_key(&main) {

@@ -1,6 +1,8 @@
 // Installs the libraries of a program once per robot. An installation gets its final name only when it is complete. So
-// concurrent processes need no lock, and a killed one leaves nothing that looks usable. The time of a folder
-// tells when it was last used, and each new installation removes the old ones.
+// concurrent processes need no lock, and a killed one leaves nothing that looks usable.
+//
+// A new installation removes the unused ones of projects. Their age counts only the days on which a project ran, so a
+// jump of the clock or a long pause is one day. Each such day has a file in `days`, as in the package for Python.
 
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path';
@@ -12,32 +14,42 @@ const fs = process.getBuiltinModule('node:fs');
 const INPUTS = ['package.json', 'package-lock.json'];
 const PARTIAL = 'partial-npm-';
 const DAY_MS = 24 * 60 * 60 * 1000;
-const UNUSED_MS_MAX = 30 * DAY_MS;
+const UNUSED_DAYS_MAX = 30;
 
 /** The libraries could not be installed. Another attempt may succeed. */
 class InstallError extends Error {}
 
 /** The `node_modules` of a program: that of the cache if it `installs`, or else that of its image. */
-export function libraryFolder(files: Files, installs: boolean): string | undefined {
+export function libraryFolder(files: Files, installs: boolean, isProject: boolean): string | undefined {
   if (!installs) return nearestLibraries(process.cwd());
   if (!process.env.HOME) throw new InstallError('cannot install the libraries: HOME is not set');
   const identity = [process.version, process.platform, process.arch, ...INPUTS.map((name) => files[name])];
+  if (isProject) identity.push('project');
   const folder = join(process.env.HOME, '.cache', 'fleet-workflows', hash('sha256', JSON.stringify(identity)));
-  markUsed(folder);
+  if (isProject) {
+    markUsed(folder);
+    setInterval(() => markUsed(folder), DAY_MS).unref();
+  }
+
   if (!fs.existsSync(folder)) {
     install(files, folder);
     removeUnused(dirname(folder));
   }
-
-  setInterval(() => markUsed(folder), DAY_MS).unref();
   return join(folder, 'node_modules');
+}
+
+function countDays(cache: string): number {
+  const days = join(cache, 'days');
+  fs.mkdirSync(days, { recursive: true, mode: 0o700 });
+  fs.writeFileSync(join(days, String(Math.floor(Date.now() / DAY_MS))), '');
+  return fs.readdirSync(days).length;
 }
 
 function markUsed(folder: string): void {
   try {
-    fs.utimesSync(folder, new Date(), new Date());
+    fs.writeFileSync(`${folder}.used`, String(countDays(dirname(folder))));
   } catch (error) {
-    // The folder may not exist yet, or the cache may be read-only. Then nothing can be removed either.
+    // The cache may be read-only. Then nothing can be removed either.
     if (!(error instanceof Error && 'syscall' in error)) throw error;
   }
 }
@@ -102,8 +114,12 @@ function removeAbandoned(cache: string): void {
 function removeUnused(cache: string): void {
   for (const name of fs.readdirSync(cache).filter((entry) => /^[0-9a-f]{64}$/.test(entry))) {
     const folder = join(cache, name);
-    if (!fs.existsSync(join(folder, 'package-lock.json')) || ageMs(folder) <= UNUSED_MS_MAX) continue;
+    if (!fs.existsSync(join(folder, 'package-lock.json')) || !fs.existsSync(`${folder}.used`)) continue;
     try {
+      // The file is empty while a process writes it.
+      const lastUse = Number(fs.readFileSync(`${folder}.used`, 'utf8'));
+      if (!lastUse || countDays(cache) - lastUse <= UNUSED_DAYS_MAX) continue;
+
       // A folder that is half removed must not look usable.
       fs.renameSync(folder, join(cache, PARTIAL + name));
       fs.rmSync(join(cache, PARTIAL + name), { recursive: true, force: true });

@@ -17,6 +17,9 @@ const fs = process.getBuiltinModule('node:fs');
 /** The name under which users import this package. */
 export const PACKAGE_NAME = 'fleet-workflows';
 
+/** Marks a program that earlier releases could not pack. Other programs behave as they did there. */
+export const PROJECT_MARK = '.fleet-project.json';
+
 /** Matches the names of a program's modules. */
 export const MODULE = /\.m?[jt]s$/;
 
@@ -49,11 +52,12 @@ export async function load({ files, main, installs }: Program, strip: Strip): Pr
   setRoot(folder);
   if (!installs || 'package-lock.json' in files) {
     const { libraryFolder, link } = await import('./libraries.ts');
-    const libraries = libraryFolder(files, installs);
+    const libraries = libraryFolder(files, installs, PROJECT_MARK in files);
     if (libraries !== undefined) link(libraries, join(folder, 'node_modules'));
-    // As in `npm run`, child processes find the commands of the libraries.
+    // Child processes find the commands of the libraries. Only in a project do they hide those of the machine.
     if (libraries !== undefined && installs) {
-      process.env.PATH = [join(libraries, '.bin'), process.env.PATH].filter(Boolean).join(delimiter);
+      const folders = [process.env.PATH, join(libraries, '.bin')].filter(Boolean);
+      process.env.PATH = (PROJECT_MARK in files ? folders.reverse() : folders).join(delimiter);
     }
   }
   serveModules(folder, files, strip);

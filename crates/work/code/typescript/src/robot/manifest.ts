@@ -25,8 +25,8 @@ export interface Manifest {
   libraries: Record<string, unknown>;
   /** All members of the file. */
   members: Record<string, unknown>;
-  /** Whether it has the member `fleet`. */
-  hasSettings: boolean;
+  /** Otherwise the program is packed as in earlier releases. */
+  isProject: boolean;
   image: string | undefined;
   files: string[];
 }
@@ -44,35 +44,49 @@ interface Locked {
 export function parseManifest(text = '{}'): Manifest {
   const manifest = parseObject(text, 'package.json');
   const fleet = manifest.fleet ?? {};
-  checkSettings(fleet, ['image', 'files'], '`fleet` in package.json');
-  const { image, files = [] } = fleet as Record<string, unknown>;
+  checkSettings(fleet, ['image', 'files', 'project'], '`fleet` in package.json');
+  const { image, files = [], project = true } = fleet as Record<string, unknown>;
+  if (project !== true) throw new UsageError('`fleet.project` in package.json must be true; or remove it');
   if (image !== undefined && typeof image !== 'string')
     throw new UsageError('`fleet.image` in package.json must be a text');
   if (!Array.isArray(files) || files.some((name) => typeof name !== 'string')) {
     throw new UsageError('`fleet.files` in package.json must be a list of paths');
   }
-  return { libraries: librariesOf(manifest), members: manifest, hasSettings: 'fleet' in manifest, image, files };
+  return { libraries: librariesOf(manifest), members: manifest, isProject: false, image, files };
+}
+
+/** Whether `package.json` has `fleet.project`. `read` gives a project's file. */
+export function asksForProject(read: (name: string) => string | undefined): boolean {
+  try {
+    const { fleet } = parseObject(read('package.json') ?? '{}', 'package.json');
+    return isRecord(fleet) && 'project' in fleet;
+  } catch {
+    // The problem is reported if the program needs this file.
+    return false;
+  }
 }
 
 /** The two files from which a robot installs the libraries, or none if it need not. `read` gives a project's file. */
 export function lockedFiles(
-  { libraries, members, image }: Manifest,
+  { libraries, members, image, isProject }: Manifest,
   read: (name: string) => string | undefined,
 ): Files {
   if (image !== undefined || Object.keys(libraries).length === 0) return {};
-  if (members.patchedDependencies) throw new UsageError('robots cannot apply `patchedDependencies`; use an image');
+  const { optionalDependencies, patchedDependencies, allowScripts }: Manifest['members'] = isProject ? members : {};
+  if (patchedDependencies) throw new UsageError('robots cannot apply `patchedDependencies`; use an image');
   const packages = lockedPackages(libraries, read('package-lock.json'));
 
   const entries = Object.entries(libraries);
-  const optional = entries.filter(([name]) => Object.hasOwn(members.optionalDependencies ?? {}, name));
+  const optional = entries.filter(([name]) => Object.hasOwn(optionalDependencies ?? {}, name));
   const root = {
     dependencies: Object.fromEntries(entries.filter((entry) => !optional.includes(entry))),
     optionalDependencies: optional.length > 0 ? Object.fromEntries(optional) : undefined,
   };
 
-  const lines = (read('.npmrc') ?? '').split(/[\r\n]/).map((line) => line.replace(/[;#].*/, '').trim());
+  const settings = isProject ? read('.npmrc') : undefined;
+  const lines = (settings ?? '').split(/[\r\n]/).map((line) => line.replace(/[;#].*/, '').trim());
   const npmrc = lines.filter((line) => NPM_SETTINGS.includes(line.split(/[\s=[]/)[0])).join('\n') || undefined;
-  const { overrides, allowScripts } = members;
+  const { overrides } = members;
   return {
     'package.json': JSON.stringify({ type: 'module', ...root, overrides, allowScripts, npmrc }),
     'package-lock.json': JSON.stringify({ lockfileVersion: 3, packages: { '': root, ...packages } }),

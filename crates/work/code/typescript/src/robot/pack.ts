@@ -8,32 +8,52 @@ import { UsageError } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 import { located, placeInHeader } from './diagnosis.ts';
 import { findImports } from './imports.ts';
-import { compile, MODULE, PACKAGE_NAME, type Strip } from './load.ts';
-import { lockedFiles, type Manifest, parseManifest } from './manifest.ts';
+import { compile, MODULE, PACKAGE_NAME, PROJECT_MARK, type Strip } from './load.ts';
+import { asksForProject, lockedFiles, type Manifest, parseManifest } from './manifest.ts';
 import { candidates, localTarget, sourceOf } from './resolution.ts';
 import { hasExactCase, storedName } from './windows.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
+/** The CommonJS that `tsc` writes, which no robot can load. */
+const COMMON_JS = /^Object.defineProperty\(exports, "__esModule"/m;
+
+interface Packed {
+  main: string;
+  files: Files;
+  image?: string;
+}
 
 /** The files of the program whose main file is at `path`. */
-export function pack(path: string, strip: Strip): { main: string; files: Files; image?: string } {
+export function pack(path: string, strip: Strip): Packed {
   const folder = dirname(resolve(path));
   const name = IS_WINDOWS ? storedName(folder, basename(path)) : basename(path);
   if (!MODULE.test(name)) throw new UsageError(`the name of ${name} must end in .ts, .mts, .js or .mjs`);
   if (!isFile(folder, name)) throw new UsageError(`there is no file ${path}`);
 
   const root = projectRoot(folder) ?? folder;
-  const prefix = root === folder ? '' : `${relative(root, folder).replaceAll(sep, '/')}/`;
-  const read = (file: string): string | undefined => (isFile(root, file) ? readText(root, file) : undefined);
-  const manifest = parseManifest(read('package.json'));
-  const { files, usesLibraries } = collect(root, prefix + name, manifest, strip);
-
-  // A deployed version never changes. So a program that needs nothing from a project above it stays independent of it.
-  const entries = Object.entries(files);
-  if (prefix && !usesLibraries && !manifest.hasSettings && entries.every(([file]) => file.startsWith(prefix))) {
-    return { main: name, files: Object.fromEntries(entries.map(([file, text]) => [file.slice(prefix.length), text])) };
+  if (!asksForProject(reader(root))) {
+    try {
+      return packScript(folder, name, strip);
+    } catch {
+      // The problem is reported if it remains in the project.
+    }
   }
-  return { main: prefix + name, files: { ...files, ...lockedFiles(manifest, read) }, image: manifest.image };
+
+  const main = relative(root, join(folder, name)).replaceAll(sep, '/');
+  const manifest = { ...parseManifest(reader(root)('package.json')), isProject: true };
+  const files = { ...collect(root, main, manifest, strip), ...lockedFiles(manifest, reader(root)) };
+  return { main, files: { ...files, [PROJECT_MARK]: '{}' }, image: manifest.image };
+}
+
+/** Packs by the rules of earlier releases, because a deployed version never changes. */
+function packScript(folder: string, main: string, strip: Strip): Packed {
+  const manifest = parseManifest(reader(folder)('package.json'));
+  const files = { ...collect(folder, main, manifest, strip), ...lockedFiles(manifest, reader(folder)) };
+  return { main, files, image: manifest.image };
+}
+
+function reader(folder: string): (name: string) => string | undefined {
+  return (name) => (isFile(folder, name) ? readText(folder, name) : undefined);
 }
 
 function projectRoot(folder: string): string | undefined {
@@ -42,28 +62,23 @@ function projectRoot(folder: string): string | undefined {
 }
 
 /** Reads `main`, the listed files, and all files that they import. */
-function collect(
-  root: string,
-  main: string,
-  manifest: Manifest,
-  strip: Strip,
-): { files: Files; usesLibraries: boolean } {
+function collect(root: string, main: string, manifest: Manifest, strip: Strip): Files {
   const files: Files = {};
   const names = new Set([main, ...manifest.files.flatMap((pattern) => listed(root, pattern))]);
   const replaced = new Map<string, string>();
-  let usesLibraries = false;
   for (const name of names) {
     files[name] = readText(root, name);
     if (!MODULE.test(name)) continue;
-    for (const { specifier, line } of findImports(compileOrLocate(name, files[name], strip))) {
+    const refusesEnums = !manifest.isProject && name.endsWith('ts');
+    const code = refusesEnums ? strip(files[name], name) : compileOrLocate(name, files[name], strip);
+    for (const { specifier, line } of findImports(code)) {
       if (specifier === PACKAGE_NAME || isBuiltin(specifier)) continue;
       const target = localTarget(specifier, name);
-      const file = target && importedFile(root, target, name);
+      const file = target && manifest.isProject ? importedFile(root, target, name) : target;
       const cause = file === undefined ? libraryObstacle(specifier, manifest) : fileObstacle(root, file);
       if (cause) throw located(new UsageError(`cannot import \`${specifier}\`: ${cause}`), `${name}:${line}`);
 
-      if (file === undefined) usesLibraries = true;
-      else names.add(file);
+      if (file !== undefined) names.add(file);
       if (target && file && file !== target) replaced.set(target, file);
     }
   }
@@ -71,7 +86,7 @@ function collect(
   // A robot would take the file with the exact name.
   const twins = [...replaced].find(([target]) => names.has(target));
   if (twins) throw new UsageError(`the program has both ${twins.join(' and ')}; remove or rename one of them`);
-  return { files, usesLibraries };
+  return files;
 }
 
 /** In TypeScript, `x.js` means `x.ts` even if both exist, because the output of `tsc` may be outdated. */
@@ -119,7 +134,10 @@ function fileObstacle(folder: string, target: string): string | undefined {
     return 'it is outside the folder of the project, which has the nearest package.json, or else the main file';
   if (target.split('/').includes('node_modules')) return 'import a library by its name';
   if (/\.c[jt]s$/.test(target)) return 'local modules must be ES modules';
-  if (isFile(folder, target)) return undefined;
+  if (isFile(folder, target)) {
+    const isOutput = target.endsWith('.js') && isFile(folder, sourceOf(target));
+    return isOutput && COMMON_JS.test(readText(folder, target)) ? 'local modules must be ES modules' : undefined;
+  }
   const stem = target.replace(MODULE, '').replace(/\/$/, '');
   const similar = ['.ts', '.mts', '.js', '.mjs', '/index.ts']
     .map((end) => stem + end)

@@ -7,7 +7,7 @@ import { type Json, toJson } from '../values.ts';
 import { exceptionOf } from './exceptions.ts';
 import type { Execution } from './execution.ts';
 import { type Scope, scopes } from './scope.ts';
-import { describe } from './traces.ts';
+import { describe, noteSecrets } from './traces.ts';
 import { Work } from './unfinished.ts';
 
 /** The function of a step or a task. It may have any effects. */
@@ -114,6 +114,7 @@ export async function runAttempt(
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
+    noteSecrets(attempt.secrets);
     const exception = scopes.run(scope, exceptionOf, error);
     return { error: { ...describe(error, at), exception, ...(isStray ? { final: true } : {}) } };
   } finally {

@@ -1,7 +1,9 @@
 // Notices when a workflow function reads the clock or draws a random value, which a replay would not repeat. Calls by
 // libraries do not count, because most of them, such as the time of a log line, never reach the workflow.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { syncBuiltinESMExports } from 'node:module';
+import { UsageError } from '../errors.ts';
 import { scopes } from './scope.ts';
 import { isOwnFrame, place, rawFrames } from './traces.ts';
 
@@ -11,6 +13,22 @@ const RANDOM = ['draws a random value', 'job.random() or job.uuid()'] as const;
 const INTERMEDIARIES = /[\\/]node_modules[\\/](uuid|nanoid|ulid)[\\/]/;
 
 type Source = typeof CLOCK | typeof RANDOM;
+
+/** Collects such calls of the schema whose code is running. An exception there could be caught or lost. */
+const schemaCalls = new AsyncLocalStorage<Source[]>();
+
+/** Runs `use`, and fails if it made such a call, even in a library. Each replay parses the input again. */
+export function withoutChance<T>(schema: string, use: () => T): T {
+  const calls: Source[] = [];
+  const checked = (value: T): T => {
+    if (calls.length === 0) return value;
+    const [action, replacement] = calls[0];
+    throw new UsageError(`${schema} ${action}, and a replay gets another value; use ${replacement} in the function`);
+  };
+
+  const result = schemaCalls.run(calls, use);
+  return result instanceof Promise ? (result.then(checked) as T) : checked(result);
+}
 
 /** Starts to observe the sources of such values. They work as before. Call it before a test can mock any module. */
 export function watchChance(): void {
@@ -38,7 +56,11 @@ function observe<K extends string>(owner: Record<NoInfer<K>, object>, names: K[]
   }
 }
 
-function report([action, replacement]: Source): void {
+function report(source: Source): void {
+  const calls = schemaCalls.getStore();
+  if (calls !== undefined) return void calls.push(source);
+
+  const [action, replacement] = source;
   const scope = scopes.getStore();
   if (scope === undefined || scope.step !== undefined) return;
   const caller = rawFrames(new Error()).find((frame) => !INTERMEDIARIES.test(frame) && !frame.endsWith('<anonymous>)'));

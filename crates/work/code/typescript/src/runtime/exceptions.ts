@@ -9,6 +9,8 @@ import { asError, MESSAGE_BYTES_MAX, shorten } from './traces.ts';
 const DATA_BYTES_MAX = 8 << 10;
 const DATA_LEVELS_MAX = 20;
 const STANDARD_MEMBERS = ['name', 'message', 'stack'];
+/** These headers have credentials in forms that the robot does not know, such as Base64. */
+const CREDENTIALS = /^((proxy-)?authorization|(set-)?cookie)$/i;
 
 /** The description of `thrown`. */
 export function exceptionOf(thrown: unknown): Exception {
@@ -40,7 +42,8 @@ function dataOf(error: object): Exception['data'] {
     bytesLeft -= bytes;
     members.push([key, value]);
   }
-  return Object.fromEntries(members);
+  const text = JSON.stringify(Object.fromEntries(members));
+  return JSON.parse(text, (key, value: Json) => (CREDENTIALS.test(key) ? '***' : value)) as Exception['data'];
 }
 
 function jsonMember(error: object, key: string): Json | undefined {

@@ -14,7 +14,19 @@ const CAUSES_MAX = 8;
 /** A longer message of an error loses its middle. */
 export const MESSAGE_BYTES_MAX = 2 << 10;
 
+/** What separates the words of a secret, also after escaping. */
+const GAP = /(?:\\[nrt]|[\s"'\\])+/;
+
+/** The patterns of the secrets that have several words. */
+const divisibleSecrets = new Set<string>();
 let roots: string[] = [];
+
+/** Remembers the secrets in `value`, so that no report cuts them. */
+export function noteSecrets(value: unknown): void {
+  if (typeof value === 'object' && value !== null) Object.values(value).forEach(noteSecrets);
+  const words = typeof value === 'string' ? value.split(GAP).filter(Boolean) : [];
+  if (words.length > 1) divisibleSecrets.add(words.map((word) => word.replace(/\W/g, '\\$&')).join(GAP.source));
+}
 
 /** Makes the paths in reports relative to `folder`. */
 export function setRoot(folder: string): void {
@@ -116,7 +128,9 @@ function trace(error: Error): string {
  * robot cannot mask a part of a secret.
  */
 export function shorten(text: string, bytesMax: number): string {
-  const bytes = Buffer.from(text);
+  const secrets = Buffer.byteLength(text) > bytesMax ? [...divisibleSecrets] : [];
+  secrets.sort((one, other) => other.length - one.length);
+  const bytes = Buffer.from(secrets.reduce((rest, secret) => rest.replace(new RegExp(secret, 'gi'), '***'), text));
   if (bytes.length <= bytesMax) return bytes.toString();
   const half = bytesMax / 2 - 16;
   const [head, tail] = [bytes.toString('utf8', 0, half), bytes.subarray(-half).toString()];
