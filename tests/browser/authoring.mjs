@@ -40,6 +40,7 @@ await scenario('refunds with an approval, retries, a schedule and a notice', {},
   await editor.open('/designer');
   await fill('Name', 'refunds');
   await click('button', 'Add the first task');
+  await page.keyboard.type('http');
   await click('button', / http$/);
   await fill('Name', 'fetch');
   await fill('URL', `${address}/refunds`);
@@ -58,7 +59,8 @@ await scenario('refunds with an approval, retries, a schedule and a notice', {},
   await person.sees('= "Refund R-2"');
   await pick(person.find('textbox', 'Data 1', group('Run only if')), '$item.amount');
   await choose('Comparison 1', 'is above');
-  await fill('Value 1', '1000');
+  await person.find('textbox', 'Value 1', group('Run only if')).fill('1000');
+  await page.keyboard.press('Tab');
   await person.sees('= true', group('Run only if'));
   await editor.check('condition');
 
@@ -87,7 +89,7 @@ await scenario('refunds with an approval, retries, a schedule and a notice', {},
   await choose('Time zone', 'Europe/Berlin');
   await person.sees(/^Next: (Mon|Tue|Wed|Thu|Fri) .*08:00 \(Europe\/Berlin\)/);
   await editor.check('start');
-  await click('button', 'Deploy');
+  await editor.deploy();
   const [schedule] = (await api.get('/schedules')).schedules;
   assert.deepEqual([schedule.cron, schedule.zone], ['0 8 * * MON-FRI', 'Europe/Berlin']);
 

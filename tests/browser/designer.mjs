@@ -45,7 +45,7 @@ await inEachView('create, run and deploy a workflow with a loop and a call', asy
   await editor.check('dry-run');
 
   await click('button', 'Run');
-  await person.sees('"price": 20', person.find('group', 'Output of the workflow'));
+  await person.find('cell', '20', person.find('group', 'Output of the workflow')).waitFor();
   assert.deepEqual(requests, ['/prices/1', '/prices/2']);
   await editor.select('price');
   await fill('Try an expression', '$output.price + $item');

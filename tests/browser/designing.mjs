@@ -21,7 +21,18 @@ export function designer(person) {
     async add(word, place) {
       await click('tab', 'Add');
       await person.find('combobox', 'Place').selectOption({ label: place });
+      await person.find('searchbox', 'Search the palette').fill(word);
       await click('button', new RegExp(` ${word}$`));
+    },
+    /** Chooses how jobs start, such as `Webhook`. */
+    async startBy(kind) {
+      if (await person.find('group', 'How jobs start').isHidden()) await click('button', /^Start:/);
+      await person.click('button', kind, person.find('group', 'How jobs start')).then(settled);
+    },
+    /** Deploys a workflow that has a start or a schedule. */
+    async deploy() {
+      await click('button', 'Deploy');
+      await click('button', 'Deploy with these changes');
     },
     async check(name) {
       await person.checkOverflow();

@@ -1,6 +1,7 @@
 //! The catalog's services for clients and for other nodes. Every node responds from its own copy.
 
 pub(crate) mod scheduling;
+mod starting;
 
 use fleet_accounts::audit;
 use fleet_core::{Error, ErrorKind, NodeId};
@@ -90,9 +91,11 @@ impl CatalogService {
         let rows = self.catalog.workflows(None);
         let names: Vec<WorkflowName> = deployed.iter().map(|one| one.name.clone()).collect();
         let pinned = self.fleet.pinned_schedules(&rows, &names)?;
+        let added: Vec<WorkflowName> = deployed.iter().filter(|one| one.is_new).map(|one| one.name.clone()).collect();
         let mut workflows = Vec::with_capacity(deployed.len());
         for ((one, schedule), pinned_schedules) in deployed.into_iter().zip(schedules).zip(pinned) {
             let result = self.schedule(&rows, &one.name, schedule).await;
+            let (declared_start, earlier_start) = self.starts(&rows, &one.name, &added).await?;
             workflows.push(v1::DeployedWorkflow {
                 workflow: one.name.to_string(),
                 digest: one.digest.0.to_vec(),
@@ -100,6 +103,8 @@ impl CatalogService {
                 schedule_error: result.as_ref().err().map(ToString::to_string).unwrap_or_default(),
                 schedule: result.unwrap_or_default(),
                 pinned_schedules,
+                declared_start,
+                earlier_start,
             });
         }
         Ok(v1::DeployResponse { workflows })

@@ -1,5 +1,7 @@
 //! The catalog of workflows, and the workflow in a request.
 
+pub mod start;
+
 use crate::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
@@ -12,7 +14,7 @@ use crate::calls::Calls;
 use crate::declaration::operations;
 
 operations! {
-    /// Deploy workflows, all or none; a `schedule` in them is created or changed
+    /// Deploy workflows, all or none; a `schedule` or `start` in them is created or changed
     DEPLOY: Deployment => DeployedWorkflows = "workflow deploy", CatalogDeploy, Post "/workflows", deploy;
     /// List deployed workflows
     LIST: List => Workflows = "workflow list", CatalogListWorkflows, Get "/workflows", list;
@@ -122,7 +124,16 @@ pub struct Deployment {
 async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflows, Error> {
     let files = deployment.files.into_iter().map(String::into_bytes).collect();
     let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files }).await?;
-    Ok(DeployedWorkflows::from(&response.workflows[..]))
+
+    let mut all = DeployedWorkflows::from(&response.workflows[..]);
+    for (deployed, message) in all.workflows.iter_mut().zip(&response.workflows) {
+        let applied = Box::pin(start::apply(&calls, deployed, &message.declared_start, &message.earlier_start)).await;
+        deployed.start_error = applied.err().map(|error| match &error.next_step {
+            Some(next_step) => format!("{}. {next_step}", error.message),
+            None => error.message.clone(),
+        });
+    }
+    Ok(all)
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -4,6 +4,7 @@
 const UNDO_STEPS_MAX = 100;
 const TYPING_PAUSE_MS = 250;
 const FOLLOW_MS = 1000;
+const LISTEN_MS = 3000;
 
 const byId = id => document.getElementById(id);
 const [root, source, form] = ['designer', 'source', 'task-form'].map(byId);
@@ -24,7 +25,7 @@ function on(type, selector, handle) {
   });
 }
 
-const CONTROLS = '#task-form :is(input, textarea, select):not(.presets *)';
+const CONTROLS = '#task-form :is(input, textarea, select):not(.presets *, .apart *)';
 const unitOf = control => control.closest('[data-cells]') ?? control;
 const cellsOf = unit => ('cells' in unit.dataset ? [...unit.querySelectorAll('input, select')] : [unit]);
 const valuesOf = unit => cellsOf(unit).map(cell => cell.value);
@@ -57,7 +58,11 @@ function fail(message) {
 
 // Drafts
 
-const draftKey = () => `designer:${new URL(location).searchParams.get('workflow') ?? ''}`;
+// A recipe has a draft of its own for each set of answers.
+function draftKey() {
+  const query = new URL(location).searchParams;
+  return `designer:${query.has('recipe') ? query : (query.get('workflow') ?? '')}`;
+}
 
 let lastDraft = '';
 
@@ -100,6 +105,9 @@ function markDeployed(address, text) {
   [state.address, original] = [location.href, text];
 }
 
+// The plan of a deployment is true only for the text that it was made for.
+const dropPlan = () => byId('plan')?.remove();
+
 // The source
 
 const lineAt = offset => source.value.slice(0, offset).split('\n').length;
@@ -136,6 +144,7 @@ function showText(text) {
 // Keys that follow each other quickly are one step.
 function recordStep(isTyped) {
   if (source.value === steps.text) return;
+  dropPlan();
   if (!isTyped || Date.now() - steps.typedAt > 1000) steps.undo = [...steps.undo, steps.text].slice(-UNDO_STEPS_MAX);
   Object.assign(steps, { text: source.value, redo: [], typedAt: isTyped ? Date.now() : 0 });
 }
@@ -152,6 +161,7 @@ let redrawTimer = 0;
 
 // Some input methods send one event for each line of a text, so the slow steps run once after all of them.
 function textChanged() {
+  dropPlan();
   dropUnsent();
   clearTimeout(redrawTimer);
   redrawTimer = setTimeout(() => (drawGutter(), save()));
@@ -222,6 +232,7 @@ function dropUnsent() {
 function leaveTask() {
   dropUnsent();
   selections++;
+  byId('panel-task').scrollTop = 0;
   document.dispatchEvent(new Event('fleet:other-task'));
 }
 
@@ -229,7 +240,7 @@ let followTimer = 0;
 
 function show(view) {
   const hasMoved = view.selected !== state.selected;
-  Object.assign(state, { selected: view.selected, data: view.data, trials: view.trials });
+  Object.assign(state, { selected: view.selected, data: view.data, trials: view.trials, delivery: view.delivery, probe: view.probe });
   Object.assign(marks, { lines: view.lines, errorLines: view.errorLines });
   const place = byId('place').value;
   for (const [id, html] of Object.entries(view.parts)) {
@@ -259,7 +270,8 @@ function show(view) {
   save();
   document.dispatchEvent(new Event('fleet:updated'));
   clearTimeout(followTimer);
-  if (view.isFollowing) followTimer = setTimeout(() => document.hidden || enqueue(exchange), FOLLOW_MS);
+  const pauseMs = view.isFollowing ? FOLLOW_MS : view.isListening && LISTEN_MS;
+  if (pauseMs) followTimer = setTimeout(() => document.hidden || enqueue(exchange), pauseMs);
 }
 
 function openTab(name) {
@@ -269,6 +281,16 @@ function openTab(name) {
     Object.assign(tab, { ariaSelected: isOpen, tabIndex: isOpen ? 0 : -1 });
     byId(`panel-${tab.dataset.open}`).hidden = !isOpen;
   }
+}
+
+// On a phone, the form is below the canvas.
+function revealSide() {
+  if (byId('side').offsetTop > byId('canvas').offsetTop) byId('side').scrollIntoView();
+}
+
+function clearSearch() {
+  byId('palette-search').value = '';
+  byId('palette-search').dispatchEvent(new Event('input'));
 }
 
 // With a `place`, the palette opens to add a task there.
@@ -283,6 +305,7 @@ function select(pointer, place) {
     await exchange();
     byId('place').selectedIndex = place === 'before' ? 1 : 0;
     if (place) byId('palette-search').focus();
+    else revealSide();
     if (marks.lines) scrollToLines(...marks.lines);
   });
 }
@@ -328,11 +351,16 @@ window.fleet.stay = link => {
   return task ? select(task) : enqueue(exchange);
 };
 on('click', '[data-select]', button => select(button.dataset.select));
+on('keydown', '.graph [role=button]', (card, event) => {
+  if (!['Enter', ' '].includes(event.key)) return;
+  event.preventDefault();
+  card.dispatchEvent(new MouseEvent('click', { bubbles: true }));
+});
 on('click', '.graph .place', ({ dataset }) => select(dataset.before ?? dataset.after, dataset.before ? 'before' : 'after'));
 
 on('click', '[data-open]', button => {
   openTab(button.dataset.open);
-  byId(`tab-${state.tab}`).focus();
+  byId(button.closest('.graph') ? 'palette-search' : `tab-${state.tab}`).focus();
   enqueue(exchange);
 });
 on('keydown', '[role=tab]', (tab, event) => {
@@ -346,7 +374,7 @@ function send(unit) {
     // An earlier edit may have given the row its name.
     const { command: name, field, key } = unit.dataset;
     const command = 'cells' in unit.dataset ? { do: 'row', field, key, cells: values } : { do: name ?? 'field', field, value: values[0] };
-    if (!['move', 'template'].includes(name)) return exchange({ command, control: unit });
+    if (!['move', 'template', 'pollSource'].includes(name)) return exchange({ command, control: unit });
     unsent.delete(unit);
     requireApplied();
     return exchange({ command });
@@ -371,8 +399,7 @@ on('click', '[data-insert]', ({ dataset }) => {
     requireApplied();
     if (!(await exchange({ command: { do: 'insert', word: dataset.insert, target: JSON.parse(byId('place').value) } }))) return;
     openTab('task');
-    byId('palette-search').value = '';
-    byId('palette-search').dispatchEvent(new Event('input'));
+    clearSearch();
     const first = [...form.querySelectorAll('textarea')].find(area => area.value.includes('example.invalid')) ?? byId('task-name');
     first?.select();
     first?.focus();
@@ -388,6 +415,11 @@ function press(button, work) {
   enqueue(work).then(() => pressed.delete(button));
 }
 
+function revealOutcome() {
+  byId('outcome').scrollIntoView({ block: 'nearest' });
+  byId('confirm-deploy')?.focus();
+}
+
 on('click', '[data-do]', (button, event) => {
   const name = button.dataset.do;
   if (event.detail > 1 && !['up', 'down'].includes(name)) return;
@@ -395,14 +427,38 @@ on('click', '[data-do]', (button, event) => {
     if (name !== 'delete') requireApplied();
     if (['dryRun', 'run'].includes(name)) openTab('test');
     await exchange({ command: { do: name, value: button.dataset.value } });
-    if (name === 'dryRun') byId('result').scrollIntoView({ block: 'nearest' });
+    if (byId('outcome').hasChildNodes()) revealOutcome();
+    else if (['dryRun', 'run'].includes(name)) revealSide();
     if (name === 'delete') byId('tab-task').focus();
   });
 });
 on('click', '[data-deploy-as]', button => {
   const commands = [{ do: 'version', value: button.dataset.deployAs }, { do: 'deploy' }];
-  press(button, async () => (requireApplied(), await exchange({ command: commands[0] })) && exchange({ command: commands[1] }));
+  press(button, async () => (requireApplied(), await exchange({ command: commands[0] })) && exchange({ command: commands[1] }).then(revealOutcome));
 });
+on('click', '#confirm-deploy', button => press(button, () => {
+  requireApplied();
+  const plan = byId('plan');
+  const consent = plan && { replaces: 'replaces' in plan.dataset, updates: [...plan.querySelectorAll(':checked')].map(box => box.value) };
+  return exchange({ command: { do: 'deploy', consent } });
+}));
+on('click', '[data-close-outcome]', () => (byId('outcome').replaceChildren(), byId('deploy').focus()));
+on('click', '[data-start]', button => press(button, () => {
+  requireApplied();
+  openTab('task');
+  clearSearch();
+  return exchange({ command: { do: 'start', value: button.dataset.start } });
+}));
+on('click', '#store-account', button => press(button, async () => {
+  const inputs = [...byId('new-account').querySelectorAll('input')];
+  const account = Object.fromEntries(inputs.map(input => [input.name, input.value]));
+  if (!(await exchange({ command: { do: 'storeAccount', ...account } }))) return revealOutcome();
+  for (const input of inputs) input.value = '';
+  byId('new-account').open = false;
+  return exchange({ command: { do: 'field', field: byId('start-account').dataset.field, value: account.name } });
+}));
+document.addEventListener('fleet:refresh', event => enqueue(exchange).then(event.detail));
+byId('inspector').addEventListener('toggle', () => dispatchEvent(new Event('resize')));
 // The draft lacks the text of a field that was not left yet.
 addEventListener('beforeunload', event => unsent.size && event.preventDefault());
 document.addEventListener('visibilitychange', () => document.hidden || enqueue(exchange));
@@ -411,7 +467,7 @@ document.addEventListener('visibilitychange', () => document.hidden || enqueue(e
 
 const draft = loadDraft();
 if (Object.keys(draft).length) lastDraft = JSON.stringify(draft);
-for (const id of ['input', 'samples']) byId(id).value = draft[id] ?? '';
+for (const id of ['input', 'samples']) byId(id).value = draft[id] ?? byId(id).defaultValue;
 if (draft.source !== undefined) {
   source.value = draft.source;
   recordStep(false);

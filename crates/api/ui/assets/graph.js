@@ -5,8 +5,9 @@ const GRAPH_ZOOM = { least: 0.05, readable: 0.75, most: 3, step: 1.25 };
 // Sets the chosen zoom. Without one, the graph is as wide as its box if it stays readable.
 function scaleGraph(drawing) {
   const { width, height } = $('svg', drawing).viewBox.baseVal;
-  const across = Math.min(1, (drawing.clientWidth - 1) / width);
-  const down = (parseFloat(getComputedStyle(drawing).maxHeight) - 1) / height;
+  const style = getComputedStyle(drawing);
+  const across = Math.min(1, (drawing.clientWidth - parseFloat(style.paddingRight) - 1) / width);
+  const down = ((parseFloat(style.maxHeight) || drawing.clientHeight) - 2 * parseFloat(style.paddingTop) - 1) / height;
   const { zoom } = drawing.dataset;
   const wanted = zoom === 'fit' ? Math.min(across, down) : Number(zoom) || Math.max(across, GRAPH_ZOOM.readable);
   drawing.style.setProperty('--zoom', Math.min(Math.max(wanted, GRAPH_ZOOM.least), GRAPH_ZOOM.most));
@@ -57,14 +58,33 @@ function refreshGraph(part) {
   if (first) showInGraph(drawing, first);
 }
 
-on('click', '.graph-part button[data-zoom]', button => {
-  const drawing = $('.drawing', button.closest('.graph-part'));
+// Zooms by a number of steps, or to `fit`, and keeps the center.
+function zoomGraph(drawing, steps) {
   const zoom = () => Number(drawing.style.getPropertyValue('--zoom'));
   const [before, width, height] = [zoom(), drawing.clientWidth, drawing.clientHeight];
   const center = [(drawing.scrollLeft + width / 2) / drawing.scrollWidth, (drawing.scrollTop + height / 2) / drawing.scrollHeight];
-  drawing.dataset.zoom = button.dataset.zoom === 'fit' ? 'fit' : before * GRAPH_ZOOM.step ** Number(button.dataset.zoom);
+  drawing.dataset.zoom = steps === 'fit' ? 'fit' : before * GRAPH_ZOOM.step ** Number(steps);
   scaleGraph(drawing);
   drawing.scrollTo(center[0] * drawing.scrollWidth - width / 2, center[1] * drawing.scrollHeight - drawing.clientHeight / 2);
+}
+
+on('click', '.graph-part button[data-zoom]', button => zoomGraph($('.drawing', button.closest('.graph-part')), button.dataset.zoom));
+
+// On the canvas, the wheel with Ctrl zooms. A touchpad sends the same event for a pinch.
+$('#picture')?.addEventListener('wheel', event => {
+  const drawing = event.target.closest('.drawing');
+  if (!drawing || !event.ctrlKey) return;
+  event.preventDefault();
+  zoomGraph(drawing, -event.deltaY / 100);
+}, { passive: false });
+
+// The mouse drags the ground of a graph.
+on('pointerdown', '.graph-part .drawing', (drawing, event) => {
+  const isOnScrollbar = event.target === drawing && (event.offsetX >= drawing.clientWidth || event.offsetY >= drawing.clientHeight);
+  if (event.pointerType === 'mouse' && !isOnScrollbar && !event.target.closest('g')) drawing.setPointerCapture(event.pointerId);
+});
+on('pointermove', '.graph-part .drawing', (drawing, event) => {
+  if (event.pointerType === 'mouse' && drawing.hasPointerCapture(event.pointerId)) drawing.scrollBy(-event.movementX, -event.movementY);
 });
 
 on('input', '.graph-part input', field => {

@@ -5,12 +5,19 @@
 
 mod adding;
 mod data;
+mod deploying;
 mod draft;
 mod field;
 mod frame;
+mod picks;
+mod plan;
 mod preview;
 mod publish;
+pub(crate) mod recipes;
 mod request;
+mod start;
+mod stored;
+mod summary;
 mod task;
 mod templates;
 mod view;
@@ -30,9 +37,10 @@ use maud::html;
 use serde_json::{Value, json};
 
 use self::data::Data;
-use self::draft::Draft;
+use self::draft::{Draft, Origin};
 use self::preview::Results;
 use self::request::{Command, Request, Tab};
+use self::start::arrivals::Arrivals;
 use self::view::{Facts, View};
 use crate::fields::Fields;
 use crate::heavy;
@@ -53,19 +61,26 @@ do: []
 ";
 
 pub(crate) fn routes() -> Routes {
-    Routes::new().route("/designer", show(page).post(update))
+    Routes::new()
+        .route("/designer", show(page).post(update))
+        .route("/designer/recipes", show(recipes::page))
+        .route("/designer/recipes/{recipe}", axum::routing::get(recipes::questions::page))
 }
 
 async fn page(visit: Visit) -> Result<Page, Error> {
     visit.check(&workflows::GET)?;
-    let (source, data) = (opened_file(&visit).await?, visit.query("job").to_owned());
+    let (samples, source) = match recipes::opened(&visit).await? {
+        Some(recipe) => (recipe.samples()?, recipe.workflow),
+        None => (String::new(), opened_file(&visit).await?),
+    };
+    let data = visit.query("job").to_owned();
     if let Some(code) = Code::of(&workflow::parsed(source.clone()).await?) {
         return Ok(of_code(&visit, &code));
     }
     let job = if data.is_empty() { None } else { visit.glance(jobs::GET, jobs::Which { job: data.clone() }).await };
     let selected = job.map(|job| job.error.text("instance").to_owned()).unwrap_or_default();
-    let request = Request { source: source.clone(), data, selected, ..Request::default() };
-    let view = respond(&visit, request).await?;
+    let request = Request { source: source.clone(), data, selected, samples, ..Request::default() };
+    let view = Box::pin(respond(&visit, request)).await?;
     let deployed = visit.glance(workflows::LIST, workflows::List::default()).await;
     let deployed = deployed.map(|found| found.workflows).unwrap_or_default();
     Ok(Page::new("Designer", frame::render(&visit, &source, &view, &deployed))
@@ -117,7 +132,7 @@ async fn update(visit: Visit, body: Body) -> Response {
         visit.check(&workflows::GET)?;
         let request = serde_json::from_slice(&fleet_http_server::read_body(body).await?)
             .map_err(|error| Error::new(ErrorKind::InvalidInput, format!("cannot read the request: {error}")))?;
-        respond(&visit, request).await
+        Box::pin(respond(&visit, request)).await
     };
     match view.await {
         Ok(view) => {
@@ -128,20 +143,49 @@ async fn update(visit: Visit, body: Body) -> Response {
     }
 }
 
+/// The draft of `request` with its input, after the commands that only concern its start.
+async fn prepare(visit: &Visit, request: Request) -> Result<(Draft, Arrivals, publish::Outcome), Error> {
+    let mut draft = heavy::run(move || Draft::new(request)).await?;
+    let mut outcome = publish::Outcome::default();
+    match &draft.request.command {
+        Some(Command::Deploy { consent }) => {
+            outcome = Box::pin(deploying::deploy(visit, &draft, consent.as_ref())).await
+        }
+        Some(Command::Probe) => {
+            outcome = publish::probe(visit, &draft).await;
+            draft.request.probe = outcome.job.take().unwrap_or_default();
+            draft.request.data.clear();
+        }
+        Some(Command::StoreAccount(account)) => {
+            draft.refusal = publish::store_account(visit, &draft, account).await.err().map(|error| error.message);
+        }
+        _ => {}
+    }
+
+    let mut arrivals = Box::pin(Arrivals::read(visit, &draft)).await;
+    let now_ms = visit.now_ms();
+    heavy::run(move || {
+        arrivals.provide_input(&mut draft, now_ms);
+        (draft, arrivals, outcome)
+    })
+    .await
+}
+
 async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
-    let draft = Arc::new(heavy::run(move || Draft::new(request)).await?);
-    let mut outcome = match draft.request.command {
-        Some(Command::Run) => publish::run(visit, &draft).await,
-        Some(Command::Deploy) => publish::deploy(visit, &draft).await,
-        _ => publish::Outcome::default(),
-    };
+    let (draft, arrivals, mut outcome) = Box::pin(prepare(visit, request)).await?;
+    let draft = Arc::new(draft);
+    if matches!(draft.request.command, Some(Command::Run)) {
+        outcome = publish::run(visit, &draft).await;
+    }
     let data = outcome.job.clone().unwrap_or_else(|| draft.request.data.clone());
     let job = match data.as_str() {
         "" | request::DRY_RUN => Ok(Data::default()),
         job => visit.read(jobs::GET, jobs::Which { job: job.to_owned() }).await.map(Data::of_job),
     };
     let mut trials = if outcome.job.is_some() { Vec::new() } else { draft.request.trials.clone() };
-    let mut results = Box::pin(Results::read(visit, job.as_ref().ok().map(|data| &data.run), &trials)).await;
+    let delivery = arrivals.delivery.as_ref().filter(|_| data.is_empty() && draft.origin == Origin::Delivery);
+    let shown = delivery.or_else(|| job.as_ref().ok().map(|data| &data.run));
+    let mut results = Box::pin(Results::read(visit, shown, &trials)).await;
     if matches!(draft.request.command, Some(Command::RunTask)) {
         outcome = Box::pin(publish::run_task(visit, &draft, results.clone())).await;
         if let Some(trial) = outcome.job.take() {
@@ -158,10 +202,12 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
                 let found = visit.glance(jobs::LIST, jobs::Page::latest(conditions, JOBS_MAX)).await;
                 jobs = found.map(|found| found.jobs).unwrap_or_default();
             }
-            Tab::Changes => deployed = publish::deployed(visit, name).await,
+            Tab::Changes => deployed = deploying::deployed(visit, name).await,
             Tab::Task | Tab::Add => {}
         }
     }
-    let (visit, facts) = (visit.clone(), Facts { outcome, data, job, jobs, deployed, trials, results });
+    let stored = Box::pin(stored::Stored::read(visit, &draft)).await;
+    let (visit, facts) =
+        (visit.clone(), Facts { arrivals, outcome, data, job, jobs, deployed, trials, results, stored });
     heavy::run(move || View::new(&visit, &draft, facts)).await
 }

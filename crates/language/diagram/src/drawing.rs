@@ -2,18 +2,31 @@
 
 use crate::fold::Fold;
 use crate::task::Task;
-use crate::text;
+use crate::{View, text};
 
-/// Width of a task's box.
-pub(crate) const BOX_WIDTH: i32 = 220;
-/// Height of a task's box, and of the heading of a frame.
-pub(crate) const BOX_HEIGHT: i32 = 44;
-/// Length of the arrow between two boxes.
-pub(crate) const GAP: i32 = 26;
 /// Maximum width of a label.
 const LABEL_WIDTH_MAX: i32 = 120;
 
 pub(crate) type Point = (i32, i32);
+
+/// The measures of a task's box.
+#[derive(Clone, Copy)]
+pub(crate) struct Size {
+    pub(crate) width: i32,
+    /// Also the height of the heading of a frame.
+    pub(crate) height: i32,
+    /// Length of the arrow between two boxes.
+    pub(crate) gap: i32,
+}
+
+impl Size {
+    const COMPACT: Self = Self { width: 220, height: 44, gap: 26 };
+    pub(crate) const CANVAS: Self = Self { width: 400, height: 58, gap: 40 };
+
+    pub(crate) fn of(view: &View<'_>) -> Self {
+        if view.canvas.is_some() { Self::CANVAS } else { Self::COMPACT }
+    }
+}
 
 /// A part of a graph. The flow enters at the top and leaves at the bottom, both at `axis`.
 #[derive(Default)]
@@ -37,6 +50,10 @@ pub(crate) enum Shape<'a> {
     Label(String),
     /// The start or an end of the flow. The origin is the center.
     Dot,
+    /// The start on a canvas.
+    Start,
+    /// The place for the first task on a canvas.
+    Invitation,
     /// The place for a new task `before` or `after` this one. The origin is the center.
     Place(&'static str, &'a Task),
 }

@@ -47,8 +47,32 @@ pub struct View<'a> {
     pub toggled: Vec<String>,
     /// Returns the link that adds a key to `toggled`, or removes it. Without it, all groups start open.
     pub toggle_link: Option<&'a dyn Fn(&str) -> String>,
-    /// Whether each place for a new task has a `+`, with the attribute `data-before` or `data-after`.
-    pub offers_places: bool,
+    /// Present if the graph is being edited.
+    pub canvas: Option<&'a Canvas<'a>>,
+}
+
+/// The content of the designer's large cards. On a canvas, each place for a new task has a `+`, with the attribute `data-before` or
+/// `data-after`.
+pub struct Canvas<'a> {
+    /// The card above the first task.
+    pub start: Face,
+    /// Returns the card of a task for its pointer.
+    pub face: &'a dyn Fn(&str) -> Face,
+}
+
+/// The content of one large card.
+#[derive(Clone, Debug, Default)]
+pub struct Face {
+    /// An SVG path in a square of 24 pixels.
+    pub icon: &'static str,
+    /// The icon gets the class `hue-` with this name.
+    pub hue: &'static str,
+    /// What the task does.
+    pub title: String,
+    /// Its main values, in one line.
+    pub summary: String,
+    /// Whether the summary is an error.
+    pub has_error: bool,
 }
 
 /// The state of a task in a job.
@@ -95,7 +119,12 @@ impl Graph {
 
     /// Draws the graph. The result is one `svg` element, for a page or a file.
     pub fn svg(&self, view: &View<'_>) -> String {
-        let options = layout::Options { folding: fold::Folding::new(view, self.len()), is_narrow: self.is_narrow };
+        let options = layout::Options {
+            folding: fold::Folding::new(view, self.len()),
+            is_narrow: self.is_narrow,
+            is_canvas: view.canvas.is_some(),
+            size: drawing::Size::of(view),
+        };
         svg::write(self, &layout::workflow(&self.tasks, &options), view)
     }
 

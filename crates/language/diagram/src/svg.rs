@@ -2,6 +2,7 @@
 //! every background. Pages replace them by class.
 
 mod card;
+mod face;
 mod state;
 
 use crate::drawing::{Drawing, Point, Shape, Stroke, short_label};
@@ -36,12 +37,16 @@ pub(crate) fn write(graph: &Graph, drawing: &Drawing<'_>, view: &View<'_>) -> St
             Shape::Line { points, stroke } => line(points, *origin, *stroke),
             Shape::Label(text) => label(text, *origin),
             Shape::Dot => format!(r#"<circle class="dot" cx="{x}" cy="{y}" r="{DOT_RADIUS}" fill="{QUIET}"/>"#),
+            Shape::Start => {
+                view.canvas.map(|canvas| face::start(canvas, *origin, view.selected.is_none())).unwrap_or_default()
+            }
+            Shape::Invitation => face::invitation(*origin),
             Shape::Place(..) => continue,
         });
         svg.push('\n');
     }
     // They come last, because they cover the lines.
-    for (origin, shape) in drawing.shapes.iter().filter(|_| view.offers_places) {
+    for (origin, shape) in drawing.shapes.iter().filter(|_| view.canvas.is_some()) {
         if let Shape::Place(side, task) = shape {
             svg += &place(side, task, *origin);
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use fleet_diagram::{ELEMENTS_MAX, Graph, Mark, View};
+use fleet_diagram::{Canvas, ELEMENTS_MAX, Face, Graph, Mark, View};
 use serde_json::{Value, json};
 
 /// Left, top, right and bottom.
@@ -259,4 +259,15 @@ fn broken_and_huge_files_are_refused() {
     let long_pointers = json!({"do": [{"x".repeat(100_000): {"do": plain(1000)}}]}).to_string();
     assert!(Graph::from_file(long_pointers.as_bytes()).expect_err("too large")[0].message.contains("too long"));
     check_geometry("empty", &Graph::from_file(b"do: 3").expect("it parses").svg(&View::default()));
+}
+
+#[test]
+fn canvas_has_no_overlaps_and_escapes_its_texts() {
+    let face = |_: &str| Face { title: "<b>".to_owned(), summary: "<b>".repeat(200), ..Face::default() };
+    let canvas = Canvas { start: face(""), face: &face };
+    for seed in 0..40 {
+        let svg = graph(&random_list(&mut { seed }, 2)).narrow().svg(&View { canvas: Some(&canvas), ..linked() });
+        check_geometry(&format!("seed {seed}"), &svg);
+        assert!(svg.contains("&lt;b&gt;") && !svg.contains("<b>"));
+    }
 }

@@ -1,5 +1,7 @@
 //! Workflows of the catalog.
 
+use std::fmt;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -95,6 +97,60 @@ pub struct DeployedWorkflow {
     /// Up to 100 schedules and triggers of the site that keep a lower version. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pinned_schedules: Vec<String>,
+    /// The changes for the `start` in its file. Absent if there are none, or if it is not the latest release.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub start: Vec<StartChange>,
+    /// Why its `start` is not applied. The workflow is deployed nevertheless, and deploying it again repeats the attempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_error: Option<String>,
+}
+
+/// What a deployment has done with a trigger or queue.
+#[derive(Clone, Default, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StartChange {
+    /// `webhook`, `form`, `mail`, `folder`, `poll` or `queue`.
+    pub kind: String,
+    /// Name of the trigger or queue.
+    pub name: String,
+    /// `created`, `changed`, `unchanged` or `removed`.
+    pub change: String,
+    /// The address of a webhook or form; only its path unless `node.public-url` is set.
+    pub address: Option<String>,
+    /// The new secret of a webhook. It is shown only once.
+    pub secret: Option<String>,
+    /// Whether the webhook refuses all calls until `trigger set` gives it the secret of its sender.
+    pub needs_secret: bool,
+    /// Whether somebody has disabled the trigger. A deployment does not enable it.
+    pub disabled: bool,
+}
+
+/// Omits the secret.
+impl fmt::Debug for StartChange {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} {}: {}", self.kind, self.name, self.change)
+    }
+}
+
+/// Sentences for a terminal.
+impl fmt::Display for StartChange {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { name, change, .. } = self;
+        write!(formatter, "The {} {name} is {change}.", crate::workflows::start::noun(&self.kind))?;
+        if let Some(address) = &self.address {
+            write!(formatter, " Its address is {address}.")?;
+        }
+        if self.disabled {
+            write!(formatter, " It is disabled.")?;
+        }
+        if self.needs_secret {
+            write!(
+                formatter,
+                " It refuses all calls until `fleetctl trigger set {name}` gives it the sender's secret."
+            )?;
+        }
+        self.secret.iter().try_for_each(|secret| write!(formatter, " Its secret is shown only once: {secret}"))
+    }
 }
 
 impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
@@ -106,6 +162,8 @@ impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
             schedule: text(&deployed.schedule),
             schedule_error: text(&deployed.schedule_error),
             pinned_schedules: deployed.pinned_schedules.clone(),
+            start: Vec::new(),
+            start_error: None,
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
-use fleet_editor::form::start::{CRON, ZONE};
+use fleet_editor::form::start::{CRON, ZONE, kind};
 use fleet_editor::{Edit, Edited, OutlinedTask, apply, blocks, form, outline, palette};
+use fleet_workflow::dsl::start::{SOURCE, START, default_name};
 use fleet_workflow::source::{self, Content};
 use fleet_workflow::{Problem, Workflow};
 use serde_json::Value;
@@ -11,6 +12,9 @@ use serde_json::Value;
 use super::request::{Command, Request};
 use super::templates;
 use crate::fields::Fields;
+
+/// The times of a new schedule.
+const EVERY_MORNING: &str = "0 8 * * *";
 
 pub(super) struct Draft {
     /// The request, with the new text and selection.
@@ -23,7 +27,31 @@ pub(super) struct Draft {
     /// `None` if the text has errors.
     pub(super) workflow: Option<Workflow>,
     pub(super) problems: Vec<Problem>,
+    /// The text as data; `null` if it has a syntax error.
+    pub(super) file: Value,
     pub(super) input: Result<Value, String>,
+    pub(super) origin: Origin,
+}
+
+/// Where the input of a draft comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Author,
+    Delivery,
+    /// The test run of the source of a poll.
+    Item,
+    Example,
+}
+
+impl Origin {
+    pub(super) fn explanation(self) -> &'static str {
+        match self {
+            Self::Author => "",
+            Self::Delivery => "The workflow's input is that of the latest delivery.",
+            Self::Item => "The workflow's input is the last of the loaded items.",
+            Self::Example => "The workflow's input is an example, until the first delivery.",
+        }
+    }
 }
 
 /// The name in the text. It is shown without the version.
@@ -44,6 +72,10 @@ impl Draft {
         let mut refusal = None;
         match edit(&request) {
             Some(Ok(Edited { text, task })) => {
+                let source_in = |text: &str| Some(source::parse(text.as_bytes()).ok()?.root.at(SOURCE)?.to_value());
+                if !request.probe.is_empty() && source_in(&text) != source_in(&request.source) {
+                    request.probe.clear();
+                }
                 request.source = text;
                 request.selected = task.unwrap_or(request.selected);
             }
@@ -82,7 +114,19 @@ impl Draft {
             Ok(Value::Null) => Ok(Value::Object(serde_json::Map::new())),
             input => input.map_err(|error| format!("the input is invalid at {error}")),
         };
-        Self { request, refusal, tasks, name, workflow, problems, input }
+        let file = root.as_ref().map(source::Node::to_value).unwrap_or_default();
+        Self { request, refusal, tasks, name, workflow, problems, file, input, origin: Origin::Author }
+    }
+
+    /// The name of the trigger or queue, if the text has a start. It may have errors.
+    pub(super) fn start_name(&self) -> Option<String> {
+        let given = self.file.pointer(START)?["name"].as_str().map(str::to_owned);
+        given.or_else(|| self.name.as_ref().map(|name| default_name(&name.namespace, &name.name)))
+    }
+
+    /// The site that the text names.
+    pub(super) fn site(&self) -> Option<&str> {
+        self.file.pointer("/document/metadata/fleet/site")?.as_str()
     }
 
     pub(super) fn selected(&self) -> Option<&OutlinedTask> {
@@ -106,7 +150,7 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
         }
         Command::Up => apply(text, &Edit::MoveUp(whole())),
         Command::Down => apply(text, &Edit::MoveDown(whole())),
-        Command::Delete => apply(text, &Edit::Delete(whole())),
+        Command::Delete => apply(text, &Edit::Delete(whole())).and_then(|edited| form::secrets::follow(text, edited)),
         Command::Move { value } => blocks::move_task(text, &whole(), &serde_json::from_str(value).ok()?),
         Command::Retries { value } => blocks::set_retries(text, task, value.parse().ok()?),
         Command::AddCase => blocks::add_case(text, task),
@@ -117,9 +161,23 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
         }
         Command::Template { value } => with_name_of(text, templates::file(value)?),
         Command::Field { field, value } if task.is_empty() && field == CRON => schedule(text, value, &request.zone),
-        Command::Field { field, value } => form::change(text, task, field, value),
-        Command::Row { field, key, cells } => form::change_row(text, task, field, key.as_deref(), cells),
-        Command::DryRun | Command::Run | Command::RunTask | Command::Deploy => return None,
+        Command::Field { field, value } => {
+            let (task, field) = owner(task, field);
+            form::change(text, task, field, value)
+        }
+        Command::Row { field, key, cells } => {
+            let (task, field) = owner(task, field);
+            form::change_row(text, task, field, key.as_deref(), cells)
+        }
+        Command::Start { value } => start(text, value, &request.zone),
+        Command::PollSource { value } => kind::choose_source(text, value),
+        Command::ReadMail => kind::read_mail(text),
+        Command::DryRun
+        | Command::Run
+        | Command::RunTask
+        | Command::Probe
+        | Command::StoreAccount(_)
+        | Command::Deploy { .. } => return None,
     };
     Some(edited.map_err(|error| error.to_string()))
 }
@@ -130,6 +188,22 @@ fn with_name_of(text: &str, mut template: String) -> Result<Edited, fleet_editor
         template = form::change(&template, "", &field.pointer, &field.value)?.text;
     }
     Ok(Edited { text: template, task: Some(String::new()) })
+}
+
+/// The task that has `field`, and the pointer in it. The form of the start includes that of the source of a poll.
+fn owner<'a>(selected: &'a str, field: &'a str) -> (&'a str, &'a str) {
+    field.strip_prefix(SOURCE).map_or((selected, field), |inner| (SOURCE, inner))
+}
+
+/// Chooses the way in which jobs start, and selects the start.
+fn start(text: &str, chosen: &str, zone: &str) -> Result<Edited, fleet_editor::Error> {
+    let mut edited = kind::choose(text, chosen)?;
+    let lacks_times =
+        form::fields(&edited.text, "")?.iter().any(|field| field.pointer == CRON && field.value.is_empty());
+    if chosen == kind::SCHEDULE && lacks_times {
+        edited = schedule(&edited.text, EVERY_MORNING, zone)?;
+    }
+    Ok(Edited { task: Some(String::new()), ..edited })
 }
 
 /// Sets the cron expression. A new schedule gets the time `zone` of its author.

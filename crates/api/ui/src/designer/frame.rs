@@ -5,8 +5,8 @@ use fleet_operations::views::Workflow;
 use fleet_operations::workflows;
 use maud::{Markup, html};
 
-use super::adding;
 use super::view::View;
+use super::{adding, start};
 use crate::parts::notice;
 use crate::visit::Visit;
 
@@ -32,15 +32,17 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workf
         div #outcome role="status" {}
         // A browser changes the line endings of a text area, so the script restores them.
         div #designer data-crlf[source.contains("\r\n")] data-job=(view.data) data-pointer=(view.selected) {
-            section.sheet aria-labelledby="graph-title" {
-                div.tools { h2 #graph-title { "Graph" } div #shown { (view.part("shown")) } }
-                p #stale.hint hidden { "This is the last graph that could be drawn." }
-                div #start.scripted { (view.part("start")) }
+            section #canvas.sheet aria-label="Canvas" {
                 div #picture { (view.part("picture")) }
+                div.canvas-notes {
+                    a.button.small href="#text" { "Source" }
+                    div #shown { (view.part("shown")) }
+                    p #stale.hint hidden { "This is the last graph that could be drawn." }
+                }
             }
             section #side.sheet.scripted aria-label="Tools" { (side(view, deployed)) }
-            section #inspector.sheet.scripted aria-labelledby="data-title" {
-                div.tools { h2 #data-title { "Data" } }
+            details #inspector.sheet.scripted open {
+                summary { h2 { "Data" } }
                 div #task-data { (view.part("task-data")) }
                 div.field {
                     label for="expression" { "Try an expression" }
@@ -87,7 +89,7 @@ fn side(view: &View, deployed: &[Workflow]) -> Markup {
                 div.field { label for="place" { "Place" } select #place { (view.part("place")) } }
                 input #palette-search type="search" placeholder="Search" aria-label="Search the palette";
             }
-            div #palette { (adding::palette(deployed)) }
+            div #palette { (adding::palette(deployed)) (start::palette()) }
         }))
         (panel("test", test(view)))
         (panel("changes", html! { div #changes {} }))
@@ -96,22 +98,22 @@ fn side(view: &View, deployed: &[Workflow]) -> Markup {
 
 fn test(view: &View) -> Markup {
     html! {
+        div #result aria-live="polite" { (view.part("result")) }
         div.fields {
             div.field { label for="data" { "Show states and data of" } select #data { (view.part("data")) } }
             div.field {
                 label for="input" { "Input" }
                 textarea #input.code rows="3" spellcheck="false" placeholder="{}" aria-describedby="input-hint" {}
-                p #input-hint.hint { "JSON or YAML, for a run and for a dry run." }
+                p #input-hint.hint { "JSON or YAML, for a run and for a dry run. If it is empty, the data of Start is used." }
             }
             div.field {
                 label for="samples" { "Sample responses" }
-                textarea #samples.code rows="5" spellcheck="false" aria-describedby="samples-hint" {}
+                textarea #samples.code rows="5" spellcheck="false" aria-describedby="samples-hint" { (view.samples) }
                 p #samples-hint.hint {
                     "A dry run calls nothing. For each task name, give " code { "output: VALUE" } ", "
                     code { "error: {status: 503}" } " or a list of these."
                 }
             }
         }
-        div #result { (view.part("result")) }
     }
 }

@@ -4,6 +4,7 @@
 //! call returns what it has really returned: in the selected job, or in a later run of that task alone.
 
 use fleet_editor::dry_run::{DryRun, Recorded};
+use fleet_editor::member_path;
 use fleet_operations::jobs;
 use fleet_operations::views::Job;
 use fleet_operations::views::states::JobState;
@@ -24,8 +25,7 @@ use crate::visit::Visit;
 pub(super) const TRIALS_MAX: usize = 8;
 /// A job with more runs of tasks is not replayed: that would happen after every pause in typing.
 const RUNS_MAX: u64 = 5_000;
-/// Items of a list that the tree shows, and values of a whole tree.
-const ITEMS_MAX: usize = 3;
+/// Members of one value that the source offers.
 const VALUES_MAX: usize = 300;
 
 /// A job with all that its replay needs.
@@ -126,7 +126,7 @@ pub(super) struct Preview {
 impl Preview {
     /// Call it on a big stack. `samples` is the text of the sample responses, if a dry run is selected.
     pub(super) fn new(draft: &Draft, results: &Results, samples: Option<&str>, now_ms: u64) -> Self {
-        let typed = draft.input.clone().ok().filter(|_| !draft.request.input.trim().is_empty());
+        let typed = draft.input.clone().ok();
         let of_job = results.selected.as_ref().filter(|_| samples.is_none()).map(|past| past.job.input.clone());
         let mut preview = Self { workflow_input: of_job.or(typed).unwrap_or_else(|| json!({})), ..Self::default() };
         let Some(task) = draft.selected() else {
@@ -213,7 +213,9 @@ impl Preview {
         let mut all = Vec::new();
         for (root, value) in self.roots() {
             all.extend((!root.is_empty()).then(|| root.clone()));
-            all.extend(value.as_object().into_iter().flatten().take(VALUES_MAX).map(|(key, _)| below(&root, key)));
+            all.extend(
+                value.as_object().into_iter().flatten().take(VALUES_MAX).map(|(key, _)| member_path(&root, key)),
+            );
         }
         all
     }
@@ -252,7 +254,7 @@ impl Preview {
             }
             @if let Some(trouble) = &self.trouble { p.warning { "The preview has failed: " (text::message(trouble)) } }
             @if let Some(name) = &self.unknown {
-                p.quiet { "The result of " (text::name(name)) " is not known for this data. Select it and choose “Run this task only”, or run the workflow." }
+                p.quiet { "The result of " (text::name(name)) " is not known for this data. Select it, or the loop around it, and choose “Run this task only”, or run the workflow." }
                 @if is_cut { p.hint { "A job with a result above 1 MiB, or with thousands of steps, is not used whole. Test with less data." } }
             } @else if self.input.is_none() && self.is_incomplete {
                 p.quiet { "The input is larger than 256 KiB, so it is not shown. Test with less data." }
@@ -262,12 +264,13 @@ impl Preview {
                 @for (path, value) in self.roots() {
                     @let title = match path.as_str() { "" if is_task => "Input", "" => "Input of the workflow", other => other };
                     h3 { (title) }
-                    div.tree.picks role="group" aria-label=(title) { (tree(&path, if path.is_empty() { "." } else { &path }, value, &mut { VALUES_MAX })) }
+                    div.tree.picks role="group" aria-label=(title) { (super::picks::pickable(&path, value)) }
                 }
                 p.hint {
                     @if is_task { "A click on a name inserts it into the last field. " } @else { "Enter another one under “Test”. " }
                     @if self.is_recorded { "This data is from the job, before your changes." }
                     @else if draft.request.data == DRY_RUN { "This data is from the dry run." }
+                    @else if draft.input.as_ref() == Ok(&self.workflow_input) { (draft.origin.explanation()) }
                 }
                 @if trial.is_none_or(|trial| trial.error.is_null()) { (data::error(&self.error, false)) }
                 @if let Some(output) = &self.output { (data::value("Output", output)) }
@@ -282,43 +285,6 @@ impl Preview {
 /// The name of the first task whose result is not known.
 fn first_unanswered(run: &DryRun) -> Option<String> {
     run.tasks.iter().find(|task| run.unanswered.contains(&task.pointer)).map(|task| task.name.clone())
-}
-
-/// The path of the member `key` of `path`.
-fn below(path: &str, key: &str) -> String {
-    let is_word = key.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
-        && key.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
-    if is_word {
-        format!("{path}.{key}")
-    } else {
-        format!("{}[{}]", if path.is_empty() { "." } else { path }, json!(key))
-    }
-}
-
-/// `value` as a tree, in which each name is a button for its `path`.
-fn tree(path: &str, name: &str, value: &Value, room: &mut usize) -> Markup {
-    *room = room.saturating_sub(1);
-    let whole = if path.is_empty() { "." } else { path };
-    let (note, members): (String, Vec<(String, String, &Value)>) = match value {
-        Value::Object(members) if !members.is_empty() => (
-            String::new(),
-            members.iter().take(VALUES_MAX).map(|(key, value)| (below(path, key), key.clone(), value)).collect(),
-        ),
-        Value::Array(items) => {
-            let item = |(at, item)| (format!("{whole}[{at}]"), format!("{at}"), item);
-            (
-                format!("list of {}", text::number(items.len() as u64)),
-                items.iter().take(ITEMS_MAX).enumerate().map(item).collect(),
-            )
-        }
-        other => (text::short(&other.to_string(), 120), Vec::new()),
-    };
-    html! {
-        div {
-            button type="button" data-path=(whole) aria-label={ "Insert " (text::short(whole, 200)) } { (text::short(name, 60)) } " " bdi.literal { (note) }
-            @for (path, name, value) in members { @if *room > 0 { (tree(&path, &name, value, room)) } }
-        }
-    }
 }
 
 #[cfg(test)]
@@ -397,6 +363,9 @@ do:
 
     #[test]
     fn any_key_has_a_path() {
-        assert_eq!([below("", "a"), below("", "a b"), below("$item", "1")], [".a", ".[\"a b\"]", "$item[\"1\"]"]);
+        assert_eq!(
+            [member_path("", "a"), member_path("", "a b"), member_path("$item", "1")],
+            [".a", ".[\"a b\"]", "$item[\"1\"]"]
+        );
     }
 }

@@ -1,21 +1,20 @@
-//! Runs and deploys the text of the designer.
+//! The commands of the designer that act on the site without deploying: test runs, and storing a mail account.
 
 use std::sync::Arc;
 
 use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs::SUBMIT;
-use fleet_operations::views::Workflow;
-use fleet_operations::workflows::next_version;
-use fleet_operations::workflows::{self, Deployment, List, Which};
+use fleet_operations::{Nothing, secrets};
+use fleet_workflow::dsl::start::source_workflow;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
-use super::draft::{Draft, Name};
+use super::draft::{Draft, Origin};
 use super::preview::{Preview, Results};
-use super::request::DRY_RUN;
+use super::request::{Account, DRY_RUN};
 use crate::heavy;
-use crate::parts::{notice, text};
+use crate::parts::notice;
 use crate::visit::Visit;
 
 /// The result of a command.
@@ -29,24 +28,27 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    fn failed(error: &Error) -> Self {
+    pub(super) fn failed(error: &Error) -> Self {
         Self { notice: notice::error(error, html! {}), ..Self::default() }
     }
 
-    fn invalid(verb: &str) -> Self {
+    pub(super) fn invalid(verb: &str) -> Self {
         let error = Error::new(ErrorKind::InvalidInput, format!("cannot {verb} a workflow with errors"));
         Self::failed(&error.with_next_step("Correct the errors that are marked in the form and in the source."))
     }
-}
-
-fn success(title: Markup, details: Markup) -> Markup {
-    html! { div.notice.completed { p { strong { (title) } " " (details) } } }
 }
 
 pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
     let input = match (&draft.workflow, &draft.input) {
         (None, _) => return Outcome::invalid("run"),
         (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
+        _ if draft.origin == Origin::Example => {
+            let reason = html! { "Nothing has arrived yet, so “Input” now has an example. Enter real values, and choose Run again." };
+            return Outcome {
+                notice: notice::warning(html! { "The run needs an input" }, reason, html! {}),
+                ..Outcome::default()
+            };
+        }
         (_, Ok(input)) => input,
     };
     submit(visit, draft.workflow.as_ref().map(|workflow| workflow.source.clone()).unwrap_or_default(), input.clone())
@@ -69,10 +71,7 @@ pub(super) async fn run_task(visit: &Visit, draft: &Arc<Draft>, results: Results
     };
     match heavy::run(build).await.and_then(|built| built.map_err(|why| Error::new(ErrorKind::FailedPrecondition, why)))
     {
-        Ok((workflow, input)) => match submit(visit, workflow, input).await {
-            Outcome { job: Some(job), .. } => Outcome { job: Some(job), ..Outcome::default() },
-            failed => failed,
-        },
+        Ok((workflow, input)) => submit(visit, workflow, input).await,
         Err(error) => Outcome::failed(&error),
     }
 }
@@ -84,68 +83,30 @@ async fn submit(visit: &Visit, mut workflow: Value, input: Value) -> Outcome {
     }
     let members = [("file".to_owned(), json!(workflow.to_string())), ("input".to_owned(), input)];
     match visit.submit(SUBMIT, Map::from_iter(members)).await {
-        Ok(job) => {
-            let id = &job.job_id;
-            let link = html! { a href=(visit.to("/jobs").below(id)) { "Open job " (text::short_id(id)) } };
-            Outcome { notice: success(html! { "The job is submitted." }, link), job: Some(job.job_id), deployed: None }
-        }
+        Ok(job) => Outcome { job: Some(job.job_id), ..Outcome::default() },
         Err(error) => Outcome::failed(&error),
     }
 }
 
-pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
-    let (Some(name), Some(_)) = (&draft.name, &draft.workflow) else { return Outcome::invalid("deploy") };
-    let result = match visit.call(workflows::DEPLOY, Deployment { files: vec![draft.request.source.clone()] }).await {
-        Ok(mut deployed) => deployed.workflows.pop(),
-        Err(error) if error.kind == ErrorKind::Conflict => return version_exists(visit, name).await,
-        Err(error) => return Outcome::failed(&error),
-    };
-    let Some(result) = result else {
-        return Outcome::failed(&Error::new(ErrorKind::Internal, "the site has deployed no workflow"));
-    };
-    let title = html! {
-        (text::name(&result.workflow)) @if result.new { " is deployed." } @else { " was already deployed." }
-    };
-    let details = html! {
-        @if let Some(change) = &result.schedule { "Schedule: " (change) ". " }
-        a href=(visit.to("/workflows").below(&name.namespace).below(&name.name)) { "Open the workflow" } " to run it, or to be notified when it fails."
-    };
-    let notice = html! {
-        (success(title, details))
-        @if let Some(error) = &result.schedule_error {
-            (notice::warning(html! { "The schedule is unchanged" }, text::message(error), html! {}))
-        }
-        @if !result.pinned_schedules.is_empty() {
-            (notice::warning(html! { "Schedules or triggers keep an older version" }, html! {
-                @for name in &result.pinned_schedules { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } " " }
-            }, html! {}))
-        }
-    };
-    let address = visit.to("/designer").with("workflow", name).with("version", &name.version);
-    Outcome { notice, job: None, deployed: Some(address.to_string()) }
+/// Runs the source of the poll. The job returns the whole result, so that the author can choose a list in it.
+pub(super) async fn probe(visit: &Visit, draft: &Draft) -> Outcome {
+    let Some(Value::Object(mut workflow)) = source_workflow(&draft.file) else { return Outcome::invalid("run") };
+    workflow.shift_remove("output");
+    submit(visit, workflow.into(), json!({})).await
 }
 
-async fn version_exists(visit: &Visit, name: &Name) -> Outcome {
-    let all = visit.glance(workflows::LIST, List { namespace: name.namespace.clone(), with_files: false }).await;
-    let others = all.iter().flat_map(|all| &all.workflows).filter(|other| other.name == name.name);
-    let next = next_version(others.map(|other| other.version.as_str()).chain([name.version.as_str()]));
-    let buttons = html! {
-        button.main type="button" data-deploy-as=(next) { "Deploy as " (next) }
-        button type="button" data-open="changes" { "Show the changes" }
+/// Stores a new secret for the namespace of `draft`. It never replaces one.
+pub(super) async fn store_account(visit: &Visit, draft: &Draft, account: &Account) -> Result<(), Error> {
+    let Account { name, server, user, password } = account;
+    let is_complete = [name, server, user, password].iter().all(|value| !value.is_empty());
+    let Some(workflow) = draft.name.as_ref().filter(|_| is_complete) else {
+        return Err(Error::new(ErrorKind::InvalidInput, "name the workflow, and fill in all fields of the account"));
     };
-    let title = html! { "Version " (text::name(&name.version)) " exists with other content" };
-    let reason = html! { "A deployed version never changes, because jobs and schedules refer to it." };
-    Outcome { notice: notice::warning(title, reason, buttons), ..Outcome::default() }
-}
-
-/// The deployed file of this version, or else of the latest one.
-pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Option<Workflow>, Error> {
-    for version in [name.version.as_str(), ""] {
-        let which = Which { namespace: name.namespace.clone(), name: name.name.clone(), version: version.to_owned() };
-        match visit.read(workflows::GET, which).await {
-            Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::InvalidInput) => {}
-            result => return result.map(Some),
-        }
+    if visit.read(secrets::LIST, Nothing {}).await?.secrets.iter().any(|secret| secret.name == *name) {
+        return Err(Error::new(ErrorKind::Conflict, format!("secret `{name}` already exists; choose another name")));
     }
-    Ok(None)
+
+    let value = json!({ "server": server, "user": user, "password": password });
+    let new = secrets::NewValue { which: secrets::Which { name: name.clone() }, value };
+    visit.call(secrets::SET, secrets::NewSecret { new, namespaces: vec![workflow.namespace.clone()] }).await.map(drop)
 }

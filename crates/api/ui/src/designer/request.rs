@@ -6,7 +6,7 @@ use serde::Deserialize;
 /// The value of [`Request::data`] that selects a dry run.
 pub(super) const DRY_RUN: &str = "dry-run";
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Request {
     pub(super) source: String,
@@ -23,6 +23,10 @@ pub(super) struct Request {
     pub(super) expression: String,
     /// The ids of the jobs that have run single tasks since the last run of the whole.
     pub(super) trials: Vec<String>,
+    /// The id of the job of the latest delivery, when the start was last selected.
+    pub(super) delivery: String,
+    /// The id of the job that has run the source of the poll.
+    pub(super) probe: String,
     /// The time zone of the browser, for a new schedule.
     pub(super) zone: String,
     pub(super) command: Option<Command>,
@@ -39,7 +43,7 @@ pub(super) enum Tab {
 }
 
 /// Commands for a task apply to the selected one.
-#[derive(Debug, Deserialize)]
+#[derive(Deserialize)]
 #[serde(tag = "do", rename_all = "camelCase")]
 pub(super) enum Command {
     /// Adds the palette's entry with this word, or a call of the deployed workflow `namespace/name`.
@@ -87,5 +91,39 @@ pub(super) enum Command {
     Run,
     /// Runs the selected task alone.
     RunTask,
-    Deploy,
+    /// Chooses the way in which jobs start.
+    Start {
+        value: String,
+    },
+    /// Chooses the task that a poll runs.
+    PollSource {
+        value: String,
+    },
+    /// Runs that task.
+    Probe,
+    /// Adds the task that fetches the message of a mail trigger.
+    ReadMail,
+    StoreAccount(Account),
+    /// Without `consent`, a deployment that changes how jobs start only shows its plan.
+    Deploy {
+        consent: Option<Consent>,
+    },
+}
+
+/// The author's response to the plan of a deployment.
+#[derive(Deserialize)]
+pub(super) struct Consent {
+    /// Whether the plan said that the trigger is deleted and created again.
+    pub(super) replaces: bool,
+    /// The further schedules and triggers that get the new version.
+    pub(super) updates: Vec<String>,
+}
+
+/// The login for a mail trigger, and the name of its secret.
+#[derive(Deserialize)]
+pub(super) struct Account {
+    pub(super) name: String,
+    pub(super) server: String,
+    pub(super) user: String,
+    pub(super) password: String,
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::Error;
+use fleet_diagram::Canvas;
 use fleet_editor::form::{self, Field};
 use fleet_editor::{dry_run, palette};
 use fleet_http_server::Base;
@@ -14,12 +15,14 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::data::{self, Data};
-use super::draft::Draft;
+use super::draft::{Draft, Origin};
 use super::field::Context;
 use super::preview::{Preview, Results};
 use super::publish::Outcome;
 use super::request::{Command, DRY_RUN, Tab};
-use super::{adding, task};
+use super::start::arrivals::Arrivals;
+use super::stored::Stored;
+use super::{adding, start, summary, task};
 use crate::parts::{self, diff, notice, text};
 use crate::visit::Visit;
 
@@ -28,6 +31,7 @@ const PROBLEMS_MAX: usize = 50;
 
 /// What the fleet has responded.
 pub(super) struct Facts {
+    pub(super) arrivals: Arrivals,
     pub(super) outcome: Outcome,
     /// The new value of [`Request::data`](super::request::Request::data).
     pub(super) data: String,
@@ -37,6 +41,7 @@ pub(super) struct Facts {
     /// The new value of [`Request::trials`](super::request::Request::trials).
     pub(super) trials: Vec<String>,
     pub(super) results: Results,
+    pub(super) stored: Stored,
 }
 
 #[derive(Default, Serialize)]
@@ -53,10 +58,14 @@ pub(super) struct View {
     is_drawn: bool,
     /// Whether the selected job may still change.
     is_following: bool,
+    /// Whether the start waits for its first delivery.
+    is_listening: bool,
+    delivery: String,
+    probe: String,
     pub(super) data: String,
     trials: Vec<String>,
     input: String,
-    samples: String,
+    pub(super) samples: String,
     deployed: Option<String>,
     /// The content of elements, by their id.
     parts: BTreeMap<&'static str, String>,
@@ -69,28 +78,39 @@ impl View {
         Self { parts, deployed: self.deployed.map(|path| format!("{}{path}", base.prefix())), ..self }
     }
 
-    pub(super) fn new(visit: &Visit, draft: &Draft, facts: Facts) -> Self {
+    /// The members that depend only on the text.
+    fn of_draft(draft: &Draft) -> Self {
         let request = &draft.request;
         let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error);
-        let mut view = Self {
+        Self {
             source: request.source.clone(),
             selected: request.selected.clone(),
             lines: draft.selected().map(|task| [task.first_line, task.last_line]),
             error_lines: errors.map(|problem| problem.line).collect(),
             refusal: draft.refusal.as_deref().map(text::capital),
             is_drawn: draft.tasks.is_some(),
-            data: facts.data,
-            trials: facts.trials,
             input: request.input.clone(),
             samples: request.samples.clone(),
-            deployed: facts.outcome.deployed,
+            probe: request.probe.clone(),
             ..Self::default()
+        }
+    }
+
+    pub(super) fn new(visit: &Visit, draft: &Draft, facts: Facts) -> Self {
+        let request = &draft.request;
+        let mut view = Self {
+            data: facts.data,
+            trials: facts.trials,
+            deployed: facts.outcome.deployed,
+            is_listening: facts.arrivals.is_listening(),
+            delivery: facts.arrivals.delivery.as_ref().map(Job::id).unwrap_or_default().to_owned(),
+            ..Self::of_draft(draft)
         };
         let (data, trouble) = match view.run(draft, facts.job, visit.now_ms()) {
             Ok(data) => (data, html! {}),
             Err(reason) => (Data::default(), html! { p.refusal { (text::message(&text::capital(&reason))) } }),
         };
-        view.is_following = data.is_unfinished_job() || facts.results.is_running();
+        view.is_following = data.is_unfinished_job() || facts.results.is_running() || facts.arrivals.is_probing();
         let samples = (view.data == DRY_RUN).then_some(view.samples.as_str());
         let preview = Preview::new(draft, &facts.results, samples, visit.now_ms());
         let mut set = |id, markup: Markup| drop(view.parts.insert(id, markup.0));
@@ -110,10 +130,18 @@ impl View {
         if let Some(tasks) = &draft.tasks {
             let selected = draft.selected().map(|task| task.pointer.as_str());
             let fields = form::fields(&request.source, &request.selected).unwrap_or_default();
-            let context = Context { draft, preview: &preview, now_ms: visit.now_ms() };
-            set("start", task::start_node(draft));
-            set("picture", parts::graph::editable(visit, request.source.as_bytes(), data.marks(tasks), selected));
-            set("task-form", task::form(&context, &fields, visit.may(&SUBMIT)));
+            let context = Context { draft, preview: &preview, visit, stored: &facts.stored, now_ms: visit.now_ms() };
+            let face = |task: &str| summary::face(draft, task);
+            let canvas = Canvas { start: start::face(draft), face: &face };
+            let form = match selected {
+                Some(_) => task::form(&context, &fields, visit.may(&SUBMIT)),
+                None => start::form(visit, &context, &fields, &facts.arrivals),
+            };
+            set(
+                "picture",
+                parts::graph::editable(visit, request.source.as_bytes(), data.marks(tasks), selected, &canvas),
+            );
+            set("task-form", form);
             set("task-data", html! { (skip(draft, &data)) (preview.render(visit, draft, &facts.results)) });
             set("words", completions(&fields, &preview));
             set("place", adding::places(draft.selected()));
@@ -128,6 +156,9 @@ impl View {
     /// The selected run. A new dry run takes missing input and samples from the job that was selected before.
     fn run(&mut self, draft: &Draft, job: Result<Data, Error>, now_ms: u64) -> Result<Data, String> {
         let mut input = draft.input.clone();
+        if let (Some(Command::Run), Origin::Example, Ok(example)) = (&draft.request.command, draft.origin, &input) {
+            self.input = format!("{example:#}");
+        }
         if matches!(draft.request.command, Some(Command::DryRun)) {
             let none = Data::default();
             let job = job.as_ref().unwrap_or(&none);
@@ -144,7 +175,10 @@ impl View {
         if self.data == DRY_RUN {
             return Data::of_dry_run(draft, &input?, &self.samples, now_ms);
         }
-        job.map_err(|error| error.message)
+        let mut data = job.map_err(|error| error.message)?;
+        // The reason of a failed job repeats its error.
+        data.run.reason.take_if(|_| !data.run.error.is_null());
+        Ok(data)
     }
 
     pub(super) fn part(&self, id: &str) -> PreEscaped<&str> {

@@ -206,13 +206,14 @@ async fn schedules(visit: &Visit, name: &str) -> Markup {
             @for schedule in &own {
                 li {
                     div {
-                        a href=(visit.to("/schedules").below(&schedule.name)) { (text::name(&schedule.name)) }
+                        a href=(visit.to(if schedule.of_trigger { "/triggers" } else { "/schedules" }).below(&schedule.name)) { (text::name(&schedule.name)) }
                         div.small { (schedules::version(schedule)) }
                     }
                     span.quiet {
-                        @if schedule.paused { (state::badge("paused")) } @else { (time::relative(time_ms(&schedule.next_at), visit.now_ms())) }
+                        @if schedule.paused { (state::badge("paused")) } @else if schedule.of_trigger { "trigger" }
+                        @else { (time::relative(time_ms(&schedule.next_at), visit.now_ms())) }
                     }
-                    (crate::action::button_of("schedule_set", visit, &[("schedule", &schedule.name)], Look::Small))
+                    @if !schedule.of_trigger { (crate::action::button_of("schedule_set", visit, &[("schedule", &schedule.name)], Look::Small)) }
                 }
             }
             @if own.is_empty() {
@@ -220,7 +221,7 @@ async fn schedules(visit: &Visit, name: &str) -> Markup {
             }
         }
     };
-    parts::sheet("Schedules", list)
+    parts::sheet("Schedules and triggers", list)
 }
 
 /// The versions of the workflow, the last deployed one first.

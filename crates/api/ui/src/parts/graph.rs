@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fleet_diagram::{Graph, Mark, View};
+use fleet_diagram::{Canvas, Graph, Mark, View};
 use fleet_operations::views::{Job, Task};
 use fleet_workflow::Problem;
 use maud::{Markup, PreEscaped, html};
@@ -47,8 +47,14 @@ pub(crate) fn drawn(
 }
 
 /// The graph of `file` in the designer, with a `+` at each place for a new task.
-pub(crate) fn editable(visit: &Visit, file: &[u8], marks: BTreeMap<String, Mark>, selected: Option<&str>) -> Markup {
-    let view = View { marks, selected, offers_places: true, ..View::default() };
+pub(crate) fn editable(
+    visit: &Visit,
+    file: &[u8],
+    marks: BTreeMap<String, Mark>,
+    selected: Option<&str>,
+    canvas: &Canvas<'_>,
+) -> Markup {
+    let view = View { marks, selected, canvas: Some(canvas), ..View::default() };
     render(visit, Graph::from_file(file).map(Graph::narrow), view, true)
 }
 
@@ -64,9 +70,8 @@ fn render(visit: &Visit, graph: Result<Graph, Vec<Problem>>, view: View<'_>, lin
     let link = |task: &str| here.clone().with("task", task).to_string();
     let toggle_link = |key: &str| toggle(&here, key).to_string();
     let toggled = here.all(GROUP).take(GROUPS_MAX).map(str::to_owned).collect();
-    let View { marks, selected, offers_places, .. } = view;
-    let view =
-        View { marks, selected, link: links.then_some(&link), toggled, toggle_link: Some(&toggle_link), offers_places };
+    let View { marks, selected, canvas, .. } = view;
+    let view = View { marks, selected, link: links.then_some(&link), toggled, toggle_link: Some(&toggle_link), canvas };
     html! {
         div.graph-part {
             div.graph-tools.scripted {

@@ -290,6 +290,9 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
         if let Some(change) = one.schedule.as_ref().filter(|change| *change != "unchanged") {
             render::say(&render::one_line(&format!("Schedule of {}: {change}.", one.workflow)));
         }
+        for change in &one.start {
+            render::say(&render::one_line(&change.to_string()));
+        }
         if !one.pinned_schedules.is_empty() {
             let (workflow, names) = (&one.workflow, one.pinned_schedules.join(", "));
             render::say(&render::one_line(&format!(
@@ -298,13 +301,18 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
             render::say("Run `fleetctl schedule set NAME --follow-latest` to let one follow the latest release.");
         }
     }
-    let failure = |one: &DeployedWorkflow| Some(format!("{}: {}", one.workflow, one.schedule_error.as_ref()?));
-    let errors: Vec<String> = deployed.iter().filter_map(failure).collect();
+    let errors: Vec<String> = deployed
+        .iter()
+        .flat_map(|one| one.schedule_error.iter().chain(&one.start_error).map(|why| format!("{}: {why}", one.workflow)))
+        .collect();
     if errors.is_empty() {
         return Ok(());
     }
-    let message = format!("the workflows are deployed, but not all schedules: {}", errors.join("; "));
-    let error = Error::new(ErrorKind::Unavailable, message);
+    let (kind, missing) = match deployed.iter().any(|one| one.start_error.is_some()) {
+        true => (ErrorKind::FailedPrecondition, "starts"),
+        false => (ErrorKind::Unavailable, "schedules"),
+    };
+    let error = Error::new(kind, format!("the workflows are deployed, but not all {missing}: {}", errors.join("; ")));
     Err(error.with_next_step("Deploy the same files again after you have removed the cause.").into())
 }
 

@@ -1,9 +1,9 @@
 //! Writes the box of a task or the frame of a group. The elements of nested tasks follow it; they are not its children.
 
 use super::state::State;
-use super::{ACCENT, BORDER, INK, QUIET, RAISED, SHEET, task_count};
+use super::{ACCENT, BORDER, INK, QUIET, RAISED, SHEET, face, task_count};
 use crate::View;
-use crate::drawing::{BOX_HEIGHT, Card, Point};
+use crate::drawing::{Card, Point, Size};
 use crate::text::{NAME_SIZE, NOTE_SIZE, escape, isolated, readable, shorten, width};
 
 /// Space between the edge of a box and its text.
@@ -16,10 +16,13 @@ pub(super) fn write(card: &Card<'_>, (x, y): Point, view: &View<'_>) -> String {
     let is_open = card.fold.as_ref().is_some_and(|fold| fold.is_open);
     let is_selected = card.task.is_some_and(|task| view.selected == Some(task.pointer.as_str()));
     let (name, note) = words(card, is_open);
+    let face = card.task.zip(view.canvas).map(|(task, canvas)| (canvas.face)(&task.pointer));
+    let note = face.as_ref().map_or(note, |face| format!("{}, {}", face.title, face.summary));
+    let radius = if view.canvas.is_some() { 12 } else { 7 };
     let Card { width, height, .. } = *card;
     let color = if state.name == "pending" { BORDER } else { state.color };
     let rectangle = |class: &str, height: i32, rest: &str| {
-        format!(r#"<rect class="{class}" x="{x}" y="{y}" width="{width}" height="{height}" rx="7" {rest}/>"#)
+        format!(r#"<rect class="{class}" x="{x}" y="{y}" width="{width}" height="{height}" rx="{radius}" {rest}/>"#)
     };
     let identity = card.task.map_or_else(
         || " data-run=\"\"".to_owned(),
@@ -43,10 +46,15 @@ pub(super) fn write(card: &Card<'_>, (x, y): Point, view: &View<'_>) -> String {
     svg += &format!("<title>{title}</title>");
     svg += &rectangle(
         if card.fold.is_some() { "task group" } else { "task" },
-        if is_open { BOX_HEIGHT } else { height },
+        if is_open { Size::of(view).height } else { height },
         &paint,
     );
-    svg += &texts(card, (x, y), (&name, &note), (!view.marks.is_empty()).then_some(&state));
+    let state = (!view.marks.is_empty()).then_some(&state);
+    let right = x + width - if card.fold.is_some() { BUTTON + 6 } else { INSET };
+    svg += &match &face {
+        Some(face) => face::content(face, &name, (x, y), right, state),
+        None => texts(card, (x, y), (&name, &note), state),
+    };
     svg += if link.is_some() { "</a>" } else { "" };
     svg += &button(card, (x + width - BUTTON - 2, y + 1), &name, view);
     if !is_open {

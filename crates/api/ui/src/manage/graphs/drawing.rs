@@ -17,6 +17,11 @@ use crate::parts::text;
 const LENGTH: f64 = 120.0;
 const RADIUS: f64 = 9.0;
 const MARGIN: f64 = 70.0;
+/// A narrower picture is stretched towards this width, because labels need more room across than down.
+const WIDTH: f64 = 1_100.0;
+const STRETCH_MAX: f64 = 3.5;
+/// The room for one letter of a label.
+const LETTER: Point = (7.5, 15.0);
 const ROUNDS: usize = 100;
 /// With more edges than this, their labels would cover each other.
 const LABELED_MAX: usize = 30;
@@ -51,7 +56,45 @@ fn layout(count: usize, links: &[(usize, usize)]) -> Vec<Point> {
         }
         places[node] = (sum.0 / weights, sum.1 / weights);
     }
-    places
+
+    let (left, right) = span(places.iter().map(|place| place.0));
+    let stretch = ((WIDTH - 2.0 * MARGIN) / (right - left).max(1.0)).clamp(1.0, STRETCH_MAX);
+    places.into_iter().map(|(x, y)| (x * stretch, y)).collect()
+}
+
+/// The lowest and the highest of `values`.
+fn span(values: impl Iterator<Item = f64>) -> (f64, f64) {
+    values.fold((f64::MAX, f64::MIN), |(low, high), one| (low.min(one), high.max(one)))
+}
+
+/// The texts and circles that are placed, each with the middle of its baseline and its number of letters.
+struct Occupied(Vec<(Point, usize)>);
+
+impl Occupied {
+    fn by_nodes(ids: &[&str], places: &[Point]) -> Self {
+        let parts =
+            |(id, &(x, y)): (&&str, &Point)| [((x, y + 4.0), 3), ((x, y + RADIUS + 15.0), id.chars().count().min(19))];
+        Self(ids.iter().zip(places).flat_map(parts).collect())
+    }
+
+    /// Takes a free place for `label` near the `middle` of the edge between `from` and `to`. Without one, only the tooltip has it.
+    fn place(&mut self, label: &str, middle: Point, from: Point, to: Point) -> Option<Point> {
+        let letters = label.chars().count();
+        let is_free = |place: &Point| {
+            self.0.iter().all(|(other, length)| {
+                (place.0 - other.0).abs() * 2.0 >= LETTER.0 * (letters + length) as f64
+                    || (place.1 - other.1).abs() > LETTER.1
+            })
+        };
+        let along = |down: f64| {
+            [0.0, 0.1, -0.1, 0.2, -0.2, 0.3, -0.3]
+                .map(|part| (middle.0 + part * (to.0 - from.0), middle.1 + part * (to.1 - from.1) + down))
+        };
+
+        let place = [0.0, -8.0, 12.0, -18.0, 22.0].into_iter().flat_map(along).find(is_free)?;
+        self.0.push((place, letters));
+        Some(place)
+    }
 }
 
 /// The path of the edge number `twin` between two places, and the place of its label.
@@ -86,10 +129,8 @@ pub(super) fn draw(sample: &GraphSample, center: &str, link: impl Fn(&str) -> Ad
     let (edges, links): (Vec<&Edge>, Vec<_>) =
         sample.edges.iter().filter_map(|edge| Some((edge, (index(&edge.from)?, index(&edge.to)?)))).unzip();
     let places = layout(ids.len(), &links);
-    let span = |of: fn(&Point) -> f64| {
-        places.iter().map(of).fold((f64::MAX, f64::MIN), |(low, high), one| (low.min(one), high.max(one)))
-    };
-    let ((left, right), (top, bottom)) = (span(|place| place.0), span(|place| place.1));
+    let (left, right) = span(places.iter().map(|place| place.0));
+    let (top, bottom) = span(places.iter().map(|place| place.1));
     let (width, height) = (right - left + 2.0 * MARGIN, bottom - top + 2.0 * MARGIN);
     let mut twins = BTreeMap::new();
     let curves = links.iter().map(|&(from, to)| {
@@ -98,16 +139,19 @@ pub(super) fn draw(sample: &GraphSample, center: &str, link: impl Fn(&str) -> Ad
         curve(places[from], places[to], *twin - 1)
     });
     let curves: Vec<_> = curves.collect();
+    let mut occupied = Occupied::by_nodes(&ids, &places);
+    let labels = edges.iter().zip(&curves).zip(&links).filter_map(|((edge, (_, middle)), &(from, to))| {
+        let label = text::short(edge.label.as_ref().filter(|_| edges.len() <= LABELED_MAX)?, 16);
+        Some((occupied.place(&label, *middle, places[from], places[to])?, label))
+    });
     let whole = |number: f64| format!("{number:.0}");
     html! {
         svg.network viewBox=(format!("{:.0} {:.0} {width:.0} {height:.0}", left - MARGIN, top - MARGIN)) width=(whole(width)) role="group" aria-label="Nodes and edges" {
             defs { marker #tip viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto" { path d="M0,0 L8,4 L0,8 z" {} } }
-            @for (edge, (path, label)) in edges.iter().zip(&curves) {
-                path.link d=(path) marker-end="url(#tip)" { title { (edge.edge_id) ": " (edge.from) " to " (edge.to) } }
-                @if let Some(name) = edge.label.as_ref().filter(|_| edges.len() <= LABELED_MAX) {
-                    text.label x=(whole(label.0)) y=(whole(label.1)) { (text::short(name, 16)) }
-                }
+            @for (edge, (path, _)) in edges.iter().zip(&curves) {
+                path.link d=(path) marker-end="url(#tip)" { title { (edge.edge_id) ": " (edge.from) " to " (edge.to) @if let Some(label) = &edge.label { ", " (label) } } }
             }
+            @for ((x, y), label) in labels { text.label x=(whole(x)) y=(whole(y)) { (label) } }
             @for (number, (id, place)) in ids.iter().zip(&places).enumerate() {
                 @let node = sample.nodes.get(number);
                 a.absent[node.is_none()] href=(link(id)) aria-current=[(*id == center).then_some("true")] {
