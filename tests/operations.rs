@@ -5,6 +5,7 @@ pub(crate) mod backup;
 pub(crate) mod connections;
 mod credentials;
 mod diagnostics;
+pub(crate) mod folders;
 mod functions;
 mod logs;
 mod maintenance;

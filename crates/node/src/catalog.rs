@@ -41,7 +41,6 @@ mod sums;
 mod trust;
 #[cfg(test)]
 mod trust_tests;
-mod version;
 
 pub use comparison::{Comparison, ComparisonStep};
 pub use driver::{CatalogPeers, SyncPolicy, run};

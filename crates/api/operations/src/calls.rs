@@ -139,6 +139,11 @@ impl Calls {
         Ok(Self { site: Some(value), ..self })
     }
 
+    /// The same calls, which the site of the node handles.
+    pub(crate) fn at_own_site(self) -> Self {
+        Self { site: None, ..self }
+    }
+
     /// The site that must handle the calls, if it is not that of the node.
     pub fn site(&self) -> Option<&str> {
         self.site.as_ref().and_then(|site| site.to_str().ok())

@@ -10,7 +10,8 @@ use futures_util::future::BoxFuture;
 use crate::calls::Calls;
 
 /// The beginnings of the names of operations that no command of `fleetctl` has.
-const WITHOUT_COMMAND: &[&str] = &["login", "logout", "lease", "job wait", "job change", "job preview", "announcement"];
+const WITHOUT_COMMAND: &[&str] =
+    &["login", "logout", "lease", "job wait", "job change", "job preview", "apply preview", "announcement"];
 
 /// The HTTP method of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

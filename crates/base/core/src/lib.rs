@@ -19,6 +19,9 @@ pub mod site_clock;
 pub mod text;
 pub mod time;
 pub mod timing;
+pub mod upload;
+pub mod version;
+pub mod wildcard;
 
 pub use error::{Error, ErrorKind};
 pub use fence::Fence;

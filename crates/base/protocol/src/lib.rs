@@ -38,6 +38,7 @@ pub mod text;
 pub mod tls;
 pub mod ui;
 pub mod validity;
+pub mod variables;
 
 pub use api_key::ApiKey;
 pub use chain::{AuthorityMark, Chain, Issuer, Signer, SiteFacts, Voucher};

@@ -101,7 +101,7 @@ pub(crate) struct Global {
 /// All commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write a first workflow file, with comments
+    /// Write a first workflow file, or a recipe with its tests
     Init(crate::commands::init::Flags),
     /// Run a workflow on the fleet, as a job
     Submit(SubmitFlags),
@@ -147,6 +147,13 @@ pub(crate) enum Command {
     Breaker(crate::commands::breaker::Flags),
     /// Commit to versioned graphs, and query them
     Graph(crate::commands::graph::Flags),
+    /// Make sites match the files in a folder
+    Apply(crate::commands::apply::Flags),
+    /// Write a site as a folder for `apply`, without secrets
+    Export(crate::commands::export::Flags),
+    /// Manage the plain settings that jobs read
+    #[command(subcommand)]
+    Variable(crate::commands::variable::Command),
     /// Read and change the values that jobs share
     #[command(subcommand)]
     State(crate::commands::state::Command),

@@ -2,6 +2,7 @@
 
 pub(crate) mod alert;
 pub(crate) mod announce;
+pub(crate) mod apply;
 pub(crate) mod approval;
 pub(crate) mod audit;
 pub(crate) mod backup;
@@ -17,6 +18,7 @@ pub(crate) mod deadletter;
 mod doctor;
 pub(crate) mod event;
 mod explain;
+pub(crate) mod export;
 mod follow;
 pub(crate) mod graph;
 pub(crate) mod health;
@@ -57,6 +59,7 @@ mod top;
 pub(crate) mod trigger;
 pub(crate) mod user;
 mod validate;
+pub(crate) mod variable;
 mod version;
 mod whoami;
 pub(crate) mod workflow;
@@ -107,6 +110,9 @@ async fn dispatch_online(session: Session, command: Command) -> Result<(), Failu
         Command::Service(command) => Box::pin(service::run(&session, command)).await,
         Command::Breaker(flags) => breaker::run(&session, flags).await,
         Command::Graph(flags) => Box::pin(graph::run(&session, flags)).await,
+        Command::Apply(flags) => Box::pin(apply::run(&session, flags)).await,
+        Command::Export(flags) => Box::pin(export::run(&session, flags)).await,
+        Command::Variable(command) => Box::pin(variable::run(&session, command)).await,
         Command::State(command) => Box::pin(state::run(&session, command)).await,
         Command::Contracts(contracts::Flags { command: contracts::Command::Published(command) }) => {
             contracts::run(&session, command).await

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use fleet_core::cache::Cache;
 use fleet_core::limits::{CACHED_DEFINITIONS_BYTES_MAX, CATALOG_CLOCK_AHEAD_MAX};
+use fleet_core::version;
 use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SiteName, Timestamp};
 use fleet_store::CatalogChange;
 use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy, WorkflowName};
@@ -22,7 +23,6 @@ use super::message::{Answer, Request, decode, encode};
 use super::replica::{Admission, Claim, EntryId, EntrySummary, Kind, Merge, Replica};
 use super::row::{self, FILES_BYTES_MAX, Row, SignatureVerifier};
 use super::trust::CatalogTrust;
-use super::version;
 use crate::decisions::site_rules::SiteSet;
 use crate::ports::CatalogRows;
 

@@ -5,6 +5,7 @@ mod following;
 mod input;
 mod needs;
 mod plan;
+pub(super) mod preview;
 mod view;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, Timestamp, limits, site_clock};
@@ -37,6 +38,8 @@ pub(crate) struct WorkflowSchedule {
     /// The site in `metadata.fleet.site`.
     pub(crate) site: Option<SiteName>,
     pub(crate) namespace: String,
+    /// Its `metadata.fleet.start` as JSON; empty if it has none.
+    pub(crate) start: String,
     settings: v1::SchedulePlan,
 }
 
@@ -58,6 +61,7 @@ impl WorkflowSchedule {
         Ok(Self {
             site,
             namespace: parsed.workflow.document.namespace.clone(),
+            start: fleet_workflow::dsl::start::declaration(&parsed.workflow),
             settings: plan::of_workflow(&parsed.workflow),
         })
     }
@@ -98,7 +102,7 @@ pub(super) fn no_jobs() -> JobSpec {
 }
 
 /// The request for a job of `workflow` that is only checked.
-fn job_request(workflow: Vec<u8>) -> v1::SubmitRequest {
+pub(super) fn job_request(workflow: Vec<u8>) -> v1::SubmitRequest {
     v1::SubmitRequest { job_id: JobId::generate().as_bytes().to_vec(), workflow, ..v1::SubmitRequest::default() }
 }
 

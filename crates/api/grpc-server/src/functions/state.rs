@@ -1,4 +1,4 @@
-//! Runs `state.get`, `state.set`, `state.add` and `state.delete`. A job reaches only the keys of its own namespace.
+//! Runs the functions `state.*`. A job reaches only the keys and variables of its own namespace.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use fleet_protocol::scope::Scope;
 use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::check_gate;
 use fleet_trust::principal::{ActingJob, Principal};
-use fleet_workflow::dsl::call::state::{STATE, StateFunction};
+use fleet_workflow::dsl::call::state::{STATE, StateFunction, VARIABLES};
 use serde_json::{Value, json};
 
 use super::{ARRIVES_WITHIN, BuiltInFunctions};
 
-const ACTIONS: [&str; 2] = ["state.get", "state.change"];
+const ACTIONS: [&str; 3] = ["state.get", "state.change", "variable.list"];
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 impl BuiltInFunctions {
@@ -31,7 +31,6 @@ impl BuiltInFunctions {
         function: &StateFunction,
         arguments: Value,
     ) -> Result<Value, Error> {
-        let change = change_of(function, &arguments)?;
         let (_, spec) = until_answered(|| self.rows(job)).await?;
         let check_upgraded =
             || async { check_gate(&self.site.reader()?, TIME_VERSION, "has state between jobs", "use a key") };
@@ -42,6 +41,11 @@ impl BuiltInFunctions {
         let rights = Rights { role: STATE.to_owned(), actions: ACTIONS.map(str::to_owned).into(), scope };
         let principal = Principal::Workflow { name: spec.workflow.to_string() };
         let calls = self.calls_of(ActingJob { job, rights, principal });
+        if function.call == VARIABLES {
+            return variables(&calls, namespace, &arguments["names"]).await;
+        }
+
+        let change = change_of(function, &arguments)?;
         if change.operation == "get" {
             return get(&calls, &Which { namespace, key: change.key }, &arguments["default"]).await;
         }
@@ -53,6 +57,16 @@ impl BuiltInFunctions {
             _ => json!({ "changed": response.changed, "version": response.version }),
         })
     }
+}
+
+async fn variables(calls: &Calls, namespace: String, names: &Value) -> Result<Value, Error> {
+    let names = serde_json::from_value::<Vec<String>>(names.clone()).ok().filter(|names| !names.is_empty());
+    let names =
+        names.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "`names` must be a list with at least one name"))?;
+
+    let request = v1::ListVariablesRequest { namespaces: vec![namespace], names, page: String::new() };
+    let found = until_answered(|| calls.fleet_once(StateClient::list_variables, request.clone())).await?;
+    Ok(Value::Object(found.variables.into_iter().map(|one| (one.name, document(one.value.as_bytes()))).collect()))
 }
 
 async fn get(calls: &Calls, which: &Which, default: &Value) -> Result<Value, Error> {

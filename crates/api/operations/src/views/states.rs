@@ -124,6 +124,25 @@ states! {
         DeadLettered = "dead_lettered",
     }
 
+    /// The state of a row of a batch. Until its job has ended, it is the state of that job.
+    RowState {
+        Queued = "queued",
+        Assigned = "assigned",
+        Running = "running",
+        Waiting = "waiting",
+        AwaitingApproval = "awaiting_approval",
+        Suspended = "suspended",
+        Stopping = "stopping",
+        Completed = "completed",
+        Failed = "failed",
+        Cancelled = "cancelled",
+        Refused = "refused",
+        Skipped = "skipped",
+        Resolved = "resolved",
+        Discarded = "discarded",
+        Retried = "retried",
+    }
+
     /// The state of a task, or of one of its runs. Only a run is `skipped` in a response.
     TaskState {
         Pending = "pending",

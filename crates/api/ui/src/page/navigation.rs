@@ -103,6 +103,8 @@ const AREAS: [Area; 9] = [
             ("/settings", "Settings", &users::WHOAMI.declaration, ","),
             ("/connections", "Connections", &fleet_operations::connections::LIST.declaration, "."),
             ("/secrets", "Secrets", &secrets::LIST.declaration, "x"),
+            ("/variables", "Variables", &fleet_operations::variables::LIST.declaration, "="),
+            ("/folder", "Export and apply", &fleet_operations::folders::EXPORT.declaration, ";"),
             ("/audit", "Audit log", &audit::LIST.declaration, "u"),
         ],
     },

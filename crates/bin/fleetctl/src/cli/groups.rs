@@ -14,6 +14,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "schema",
             "workflow",
             "secret",
+            "variable",
             "connection",
             "connector",
             "state",
@@ -23,7 +24,19 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     (
         "Automation commands",
-        &["schedule", "trigger", "queue", "deadletter", "approval", "event", "streams", "service", "breaker"],
+        &[
+            "apply",
+            "export",
+            "schedule",
+            "trigger",
+            "queue",
+            "deadletter",
+            "approval",
+            "event",
+            "streams",
+            "service",
+            "breaker",
+        ],
     ),
     (
         "Monitoring commands",

@@ -9,7 +9,7 @@ use clap::error::{ContextKind, ErrorKind};
 
 /// Words of other tools, and the commands that people mean by them.
 const PURPOSES: &[(&[&str], &[&str])] = &[
-    (&["deploy", "apply", "publish", "push", "upload"], &["workflow deploy", "service deploy"]),
+    (&["deploy", "publish", "push", "upload"], &["workflow deploy", "service deploy"]),
     (&["retry", "rerun", "replay", "continue"], &["job retry", "deadletter retry"]),
     (&["login", "signin", "sign-in", "auth"], &["open", "whoami"]),
     (&["ui", "web", "dashboard", "designer"], &["open"]),

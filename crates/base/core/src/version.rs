@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 /// Compares two versions. Versions that differ only in build metadata, and invalid versions, are ordered by their text.
 /// The language accepts no invalid version.
-pub(super) fn compare(one: &str, other: &str) -> Ordering {
+pub fn compare(one: &str, other: &str) -> Ordering {
     let (core, pre_release) = parts(one);
     let (other_core, other_pre_release) = parts(other);
     identifiers(core, other_core)
@@ -18,7 +18,7 @@ pub(super) fn compare(one: &str, other: &str) -> Ordering {
 }
 
 /// Whether a version is a release and not a pre-release such as `1.1.0-rc.1`.
-pub(super) fn is_release(version: &str) -> bool {
+pub fn is_release(version: &str) -> bool {
     parts(version).1.is_none()
 }
 

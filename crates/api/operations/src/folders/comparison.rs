@@ -1,0 +1,160 @@
+//! Compares the desired objects with the present ones, and decides what happens to each. Pure.
+//!
+//! Invariant: an object is deleted only if its ownership names this folder and the time of the object's creation. So an object
+//! is safe if it existed before, or if somebody has deleted it and created it again.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::Application;
+use super::declarations::Origin;
+use super::fields::{self, WORKFLOW};
+use super::previews::{Desired, secret_variable};
+use super::reading::{Inventory, Present};
+use crate::views::folder::{FieldChange, ObjectAction, ObjectChange, ObjectId, ObjectKind};
+use crate::workflows::without_version;
+
+/// A line of the plan, with all that its execution needs.
+pub(super) struct Step {
+    pub(super) change: ObjectChange,
+    pub(super) desired: Option<Desired>,
+    /// When the object was created that the plan has seen.
+    pub(super) created_ms: Option<u64>,
+}
+
+impl Step {
+    pub(super) fn new(site: Option<&str>, object: ObjectId, action: ObjectAction, present: Option<&Present>) -> Self {
+        let change =
+            ObjectChange { site: site.map(str::to_owned), object, action, fields: Vec::new(), note: None, done: false };
+        Self { change, desired: None, created_ms: present.map(|present| present.created_ms) }
+    }
+
+    pub(super) fn refuse(&mut self, reason: String) {
+        self.change.action = ObjectAction::Refuse;
+        self.change.fields.clear();
+        self.change.note = Some(reason);
+    }
+}
+
+/// The steps for the `desired` objects in their order, and then those for objects that have left the folder. An `Err` is the
+/// reason why a declaration is invalid.
+pub(super) fn compare(
+    application: &Application,
+    site: Option<&str>,
+    desired: Vec<(ObjectId, Result<Desired, String>)>,
+    inventory: &Inventory,
+) -> Vec<Step> {
+    let folder = application.folder.name.as_str();
+    let declared: BTreeSet<ObjectId> = desired.iter().map(|(id, _)| id.clone()).collect();
+    let mut steps = Vec::new();
+
+    for (id, desired) in desired {
+        let present = inventory.objects.get(&id);
+        let other_owner = inventory.owner(&id).filter(|owner| *owner != folder && !application.take_over);
+        let mut step = Step::new(site, id, ObjectAction::Create, present);
+        match desired {
+            Ok(desired) => decide(&mut step, desired, present, other_owner),
+            Err(reason) => step.refuse(reason),
+        }
+        steps.push(step);
+    }
+
+    // A schedule goes before its queue.
+    for (id, present) in inventory.objects.iter().rev() {
+        if inventory.owner(id) == Some(folder) && !declared.contains(id) {
+            let mut step = Step::new(site, id.clone(), ObjectAction::Delete, Some(present));
+            if !application.prune && !application.prune_all {
+                step.change.action = ObjectAction::Keep;
+                step.change.note = Some("it is no longer in the folder; `--prune` deletes it".to_owned());
+            }
+            steps.push(step);
+        }
+    }
+    steps
+}
+
+fn decide(step: &mut Step, desired: Desired, present: Option<&Present>, other_owner: Option<&str>) {
+    let change = &mut step.change;
+    if let Some(present) = present {
+        let hidden = |field: &String| FieldChange { field: field.clone(), from: Value::Null, to: Value::Null };
+        change.fields = fields::differences(&present.fields, &desired.fields);
+        change.fields.extend(desired.hidden_changes.iter().map(hidden));
+        change.action = if change.fields.is_empty() { ObjectAction::Unchanged } else { ObjectAction::Update };
+    }
+
+    let stopped = if change.object.kind == ObjectKind::Trigger { "disabled" } else { "paused" };
+    let pause = present.filter(|present| present.is_paused).map(|_| format!("it stays {stopped}"));
+    let foreign = other_owner.map(|owner| format!("folder `{owner}` has created it"));
+    change.note = foreign.clone().or(pause).or_else(|| desired.note.clone());
+
+    let foreign = foreign.map(|foreign| format!("{foreign}; change it there, or add `--take-over`"));
+    let reason = obstacle(&change.object, &desired, present).or(foreign).filter(|_| change.action.is_change());
+    if let Some(reason) = reason {
+        step.refuse(reason);
+    }
+    step.desired = Some(desired);
+}
+
+/// Why `present` cannot become `desired`.
+fn obstacle(id: &ObjectId, desired: &Desired, present: Option<&Present>) -> Option<String> {
+    let lacks_secret =
+        desired.secret.is_none() && fields::text(&desired.fields, "auth").is_some_and(|auth| auth != "none");
+    let runs_another = |present: &Present| {
+        fields::text(&present.fields, WORKFLOW).map(without_version)
+            != fields::text(&desired.fields, WORKFLOW).map(without_version)
+    };
+
+    match present {
+        None if lacks_secret => {
+            Some(format!("a new webhook needs its secret, in {} or the parameter `secrets`", secret_variable(&id.name)))
+        }
+        Some(present) if present.origin == Origin::Trigger && desired.origin != Origin::Trigger => {
+            Some("it belongs to a trigger that is not in the folder".to_owned())
+        }
+        Some(present) if desired.origin == Origin::Start && runs_another(present) => {
+            Some("it exists for another workflow; give the start another name".to_owned())
+        }
+        _ => desired.obstacle.clone(),
+    }
+}
+
+/// The ownerships that end: those of this folder whose objects are gone, and those that it takes away from others.
+pub(super) fn released(application: &Application, steps: &[Step], inventory: &Inventory) -> Vec<ObjectId> {
+    let is_declared = |id: &ObjectId| steps.iter().any(|step| step.desired.is_some() && step.change.object == *id);
+    let ending =
+        inventory.ownerships.iter().filter(|(id, ownership)| match ownership.folder == application.folder.name {
+            true => inventory.owner(id).is_none(),
+            false => application.take_over && is_declared(id),
+        });
+    ending.map(|(id, _)| id.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_protocol::pb::v1;
+
+    use super::*;
+
+    #[test]
+    fn only_the_object_that_the_folder_created_is_deleted() {
+        let mut inventory = Inventory::default();
+        for (name, folder, created_ms) in [("own", "shop", 7), ("recreated", "shop", 6), ("foreign", "bank", 7)] {
+            let ownership = v1::Ownership { object: String::new(), folder: folder.to_owned(), created_ms };
+            inventory.ownerships.insert(ObjectKind::Queue.named(name), ownership);
+        }
+        for name in ["own", "recreated", "foreign", "manual"] {
+            inventory.objects.insert(ObjectKind::Queue.named(name), Present { created_ms: 7, ..Present::default() });
+        }
+        let mut application = Application { prune: true, take_over: true, ..Application::default() };
+        application.folder.name = "shop".to_owned();
+
+        let steps = compare(&application, None, Vec::new(), &inventory);
+
+        let changes: Vec<_> = steps.iter().map(|step| &step.change).collect();
+        let expected =
+            r#"[{"site":null,"kind":"queue","name":"own","action":"delete","fields":[],"note":null,"done":false}]"#;
+        assert_eq!(serde_json::to_string(&changes).unwrap(), expected);
+        assert_eq!(released(&application, &steps, &inventory), [ObjectKind::Queue.named("recreated")]);
+    }
+}

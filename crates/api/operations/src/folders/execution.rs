@@ -1,0 +1,180 @@
+//! Carries out a plan, site by site, and stops at the first failure.
+//!
+//! It keeps no state of its own, so the next run continues an interrupted one. An ownership is stored after its object. If the
+//! run ends between the two, the object belongs to no folder, and is never pruned.
+
+use std::time::Duration;
+
+use fleet_core::error::chain;
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::client::until_led;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use futures_util::future::BoxFuture;
+
+use super::comparison::Step;
+use super::declarations::Origin;
+use super::plan::{Plan, SitePlan};
+use super::previews::Desired;
+use super::reading::{Present, find};
+use super::{catalog, fields, located, writing};
+use crate::calls::Calls;
+use crate::views::folder::{ObjectAction, ObjectId, ObjectKind, SiteProgress};
+
+/// The time for a new workflow to reach another site.
+const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
+
+impl Plan {
+    /// Makes the changes. Afterwards, [`Self::report`] shows which were made.
+    ///
+    /// # Errors
+    /// Unless all selected sites now match the folder.
+    pub fn execute(&mut self) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            self.report().check_accepted()?;
+            let deployed: Vec<Vec<u8>> = self
+                .sites
+                .iter()
+                .flat_map(|site| &site.steps)
+                .filter(|step| step.change.object.kind == ObjectKind::Workflow)
+                .filter_map(|step| Some(step.desired.as_ref()?.file.clone()))
+                .collect();
+            let run = Run { folder: &self.folder, home: &self.calls, deployed };
+
+            for site in &mut self.sites {
+                if !site.is_reached() {
+                    continue;
+                }
+                if let Err(error) = Box::pin(run.apply(site)).await {
+                    site.view.state = SiteProgress::Failed;
+                    site.view.error = Some(chain(&error));
+                    return Err(self.stopped(error));
+                }
+                site.view.state = SiteProgress::Applied;
+            }
+            self.report().check_reached()
+        })
+    }
+
+    fn stopped(&self, error: Error) -> Error {
+        let report = self.report();
+        let done = report.changes.iter().filter(|change| change.done).count();
+        let all = report.changes.iter().filter(|change| change.action.is_change()).count();
+
+        let mut sentences = Vec::from_iter(error.next_step.clone());
+        sentences.push("Apply the folder again to make the remaining changes.".to_owned());
+        for (state, words) in
+            [(SiteProgress::Planned, "Sites not begun"), (SiteProgress::Unreachable, "Sites not reached")]
+        {
+            sentences.extend(
+                Some(report.sites_in(state))
+                    .filter(|sites| !sites.is_empty())
+                    .map(|sites| format!("{words}: {sites}.")),
+            );
+        }
+        located(error, &format!("stopped after {done} of {all} changes")).with_next_step(sentences.join(" "))
+    }
+}
+
+struct Run<'a> {
+    folder: &'a str,
+    /// The calls for workflows.
+    home: &'a Calls,
+    /// The workflow files of the folder.
+    deployed: Vec<Vec<u8>>,
+}
+
+impl Run<'_> {
+    async fn apply(&self, site: &mut SitePlan) -> Result<(), Error> {
+        for id in &site.released {
+            let calls = if id.kind == ObjectKind::Workflow { self.home } else { &site.calls };
+            put_ownership(calls, id, "", 0).await?;
+        }
+
+        for step in &mut site.steps {
+            if step.change.action.is_change() {
+                let calls = if step.change.object.kind == ObjectKind::Workflow { self.home } else { &site.calls };
+                let place = format!("{} {}", step.change.action.as_str(), step.change.place());
+                Box::pin(self.take(calls, step)).await.map_err(|error| located(error, &place))?;
+                step.change.done = true;
+            }
+        }
+        Ok(())
+    }
+
+    async fn take(&self, calls: &Calls, step: &Step) -> Result<(), Error> {
+        let id = &step.change.object;
+        let present = find(calls, id).await?;
+        // An earlier step has created the schedule of its workflow or trigger.
+        let is_expected = |present: &Present| match step.created_ms {
+            Some(created_ms) => created_ms == present.created_ms,
+            None => present.origin != Origin::Plain,
+        };
+        if !present.as_ref().is_none_or(is_expected) {
+            return Err(Error::new(ErrorKind::Conflict, "somebody else has created it since the plan was made"));
+        }
+
+        let Some(desired) = &step.desired else {
+            if present.is_some() {
+                writing::delete(calls, id).await?;
+            }
+            return put_ownership(calls, id, "", 0).await;
+        };
+        let is_new =
+            (present.is_none() || step.change.action == ObjectAction::Create) && desired.origin != Origin::Trigger;
+        if is_new {
+            // A caller who may not store ownerships must fail before the object exists.
+            put_ownership(calls, id, "", 0).await?;
+        }
+
+        Box::pin(self.write(calls, id, desired, present)).await?;
+
+        let stored = find(calls, id).await?.ok_or_else(|| Error::new(ErrorKind::Conflict, "it no longer exists"))?;
+        if is_new {
+            put_ownership(calls, id, self.folder, stored.created_ms).await?;
+        }
+        match fields::differences(&stored.fields, &desired.fields).first() {
+            Some(change) => {
+                Err(Error::new(ErrorKind::Conflict, format!("the site has not made this change: {change}")))
+            }
+            None => Ok(()),
+        }
+    }
+
+    async fn write(
+        &self,
+        calls: &Calls,
+        id: &ObjectId,
+        desired: &Desired,
+        mut present: Option<Present>,
+    ) -> Result<(), Error> {
+        if calls.site().is_some() && self.deployed.contains(&desired.file) {
+            until_led(ARRIVES_WITHIN, || Box::pin(check_arrived(calls, &desired.file))).await?;
+        }
+
+        if present.is_none() && desired.origin == Origin::Deployment {
+            if let Some(problem) = writing::deploy(self.home, &desired.file).await? {
+                return Err(Error::new(ErrorKind::FailedPrecondition, problem));
+            }
+            present = find(calls, id).await?;
+        }
+        if desired.hidden_changes.is_empty() && present.as_ref().is_some_and(|present| present.fields == desired.fields)
+        {
+            return Ok(());
+        }
+        Box::pin(writing::put(calls, id, desired, present.as_ref())).await
+    }
+}
+
+async fn check_arrived(calls: &Calls, file: &[u8]) -> Result<(), Error> {
+    if catalog::preview(calls, file.to_vec()).await?.deployed {
+        return Ok(());
+    }
+    Err(Error::new(ErrorKind::Unavailable, "the site has not received the new workflow"))
+}
+
+/// An empty `folder` ends the ownership.
+async fn put_ownership(calls: &Calls, id: &ObjectId, folder: &str, created_ms: u64) -> Result<(), Error> {
+    let ownership = v1::Ownership { object: id.key(), folder: folder.to_owned(), created_ms };
+    calls.fleet(FleetClient::put_ownership, ownership).await.map(drop)
+}

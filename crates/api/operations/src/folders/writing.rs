@@ -1,0 +1,98 @@
+//! Creates, changes and deletes one object with its ordinary operations. None of them ends a pause.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::catalog_client::CatalogClient;
+use serde_json::json;
+
+use super::fields;
+use super::previews::Desired;
+use super::reading::{Present, which_variable, which_workflow};
+use crate::calls::Calls;
+use crate::views::folder::{ObjectId, ObjectKind};
+use crate::workflows::Source;
+use crate::{parse, queues, schedules, triggers, variables, workflows};
+
+/// Deploys `file` without its `start`, which has a step of its own. Returns the problem with its schedule, if there is one.
+pub(super) async fn deploy(calls: &Calls, file: &[u8]) -> Result<Option<String>, Error> {
+    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files: vec![file.to_vec()] }).await?;
+    Ok(response.workflows.into_iter().map(|one| one.schedule_error).find(|problem| !problem.is_empty()))
+}
+
+pub(super) async fn put(
+    calls: &Calls,
+    id: &ObjectId,
+    desired: &Desired,
+    present: Option<&Present>,
+) -> Result<(), Error> {
+    let mut input = desired.fields.clone();
+    let mut clear = Vec::new();
+    for (name, value) in
+        present.iter().flat_map(|one| &one.fields).filter(|(name, _)| !desired.fields.contains_key(*name))
+    {
+        input.extend(fields::removal(id.kind, name, value).map(|removal| (name.clone(), removal)));
+        clear.extend(parse::<queues::Clearable>(json!(if name == "rateCount" { "rate" } else { name.as_str() })).ok());
+    }
+    if input.contains_key("on") {
+        input.shift_remove("input");
+    }
+
+    let calls = calls.clone().without_flags();
+    let name = id.name.clone();
+    let input = json!(input);
+    let source = Source { bytes: Some(desired.file.clone()), ..Source::default() };
+    match (id.kind, present) {
+        // A schedule in the file has a step of its own, which tries again and reports a problem.
+        (ObjectKind::Workflow, _) => match deploy(&calls, &desired.file).await?.filter(|_| !desired.has_schedule) {
+            None => Ok(()),
+            Some(problem) => Err(Error::new(
+                ErrorKind::FailedPrecondition,
+                format!("the schedule of its earlier version remains: {problem}"),
+            )
+            .with_next_step("Delete it with `fleetctl schedule delete`.")),
+        },
+        (ObjectKind::Variable, _) => {
+            let new = variables::NewValue { which: which_variable(&name), value: input["value"].clone() };
+            variables::SET.call(calls, new).await.map(drop)
+        }
+        (ObjectKind::Queue, None) => {
+            queues::CREATE.call(calls, queues::New { name, rules: parse(input)? }).await.map(drop)
+        }
+        (ObjectKind::Queue, Some(_)) => {
+            queues::SET.call(calls, queues::Change { queue: name, rules: parse(input)?, clear }).await.map(drop)
+        }
+        (ObjectKind::Schedule, None) => {
+            schedules::CREATE.call(calls, schedules::New { name, source, settings: parse(input)? }).await.map(drop)
+        }
+        (ObjectKind::Schedule, Some(_)) => schedules::SET
+            .call(calls, schedules::Change { schedule: name, source, settings: parse(input)? })
+            .await
+            .map(drop),
+        (ObjectKind::Trigger, _) => {
+            let settings = triggers::Settings {
+                poll: None,
+                poll_file: desired.poll_file.clone(),
+                secret: desired.secret.clone(),
+                ..parse(input)?
+            };
+            match present {
+                None => triggers::CREATE.call(calls, triggers::New { name, source, settings }).await.map(drop),
+                Some(_) => {
+                    triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await.map(drop)
+                }
+            }
+        }
+    }
+}
+
+pub(super) async fn delete(calls: &Calls, id: &ObjectId) -> Result<(), Error> {
+    let calls = calls.clone();
+    let name = id.name.clone();
+    match id.kind {
+        ObjectKind::Variable => variables::DELETE.call(calls, which_variable(&name)).await.map(drop),
+        ObjectKind::Queue => queues::DELETE.call(calls, queues::Which { queue: name }).await.map(drop),
+        ObjectKind::Workflow => workflows::DELETE.call(calls, which_workflow(&name)).await.map(drop),
+        ObjectKind::Trigger => triggers::DELETE.call(calls, triggers::Which { trigger: name }).await.map(drop),
+        ObjectKind::Schedule => schedules::DELETE.call(calls, schedules::Which { schedule: name }).await.map(drop),
+    }
+}

@@ -1,0 +1,76 @@
+//! Exports the site as one document, and applies such a document after showing its plan.
+
+use fleet_core::Error;
+use fleet_operations::folders::{self, Selection};
+use fleet_operations::views::folder::FolderReport;
+use maud::{Markup, html};
+use serde_json::{Map, Value, json};
+
+use crate::action::{Action, Look, Show};
+use crate::page::Page;
+use crate::parts::{self, notice, text};
+use crate::visit::Visit;
+
+const APPLY: Action = Action {
+    fields: &["folder", "prune"],
+    more_fields: &["sites", "pruneAll", "takeOver"],
+    keywords: || json!({ "folder": { "properties": null, "description": "The content of an exported folder.json." } }),
+    preview: Some(|visit, input| Box::pin(preview(visit, input))),
+    ..Action::new(
+        "apply",
+        &Show(folders::APPLY, |_, report, _| changes(report)),
+        ["Apply a folder", "Apply the folder", "The folder is applied"],
+    )
+};
+pub(super) const ACTIONS: &[Action] = &[APPLY];
+
+pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
+    let export = match visit.query("show") {
+        "" => html! { p { a.button href=(visit.here().with("show", "export")) { "Export this site" } } },
+        _ => export(&visit).await?,
+    };
+    let purpose = "A folder has the workflows, queues, schedules, triggers and variables of a site, without secrets. \
+        To keep it in Git, use `fleetctl export FOLDER` and `fleetctl apply FOLDER`.";
+
+    let content = html! {
+        (parts::heading("Export and apply", html! {}, APPLY.button(&visit, &[], Look::Main)))
+        p { (text::message(purpose)) }
+        (export)
+    };
+    Ok(Page::new("Export and apply", content))
+}
+
+async fn export(visit: &Visit) -> Result<Markup, Error> {
+    let exported = visit.call(folders::EXPORT, Selection::default()).await?;
+    let document = format!("{:#}\n", json!(exported.folder));
+    let download = visit.offer("folder.json", "application/json", || document.clone());
+
+    Ok(html! {
+        @for omitted in exported.omitted.iter().chain(&exported.forbidden) { (notice::warning(html! { "Not in the export" }, text::message(omitted), html! {})) }
+        section.sheet { pre.source tabindex="0" { (document) } div.foot { a.end href=(download) { "Download" } } }
+    })
+}
+
+async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
+    let input = match input {
+        Ok(input) => input,
+        Err(error) => return html! { p.hint { "There is no plan yet. " (text::message(&error.message)) } },
+    };
+    match visit.submit(folders::PREVIEW, input).await {
+        Ok(report) => html! { p { strong { "Plan: " (report.summary()) } } (changes(&report)) },
+        Err(error) => notice::error(&error, html! {}),
+    }
+}
+
+fn changes(report: &FolderReport) -> Markup {
+    html! {
+        @if let Err(error) = report.check_reached() { (notice::error(&error, html! {})) }
+        @for change in report.changes.iter().filter(|change| change.is_notable()) {
+            p {
+                strong { (text::label(change.action.as_str())) } " " (change.place())
+                @for field in &change.fields { br; code { (field.to_string()) } }
+                @if let Some(note) = &change.note { br; (text::message(&fleet_protocol::flags::rewritten(note))) }
+            }
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! The limits of variables. A site enforces them, and the plan of a folder checks them in advance. Pure.
+
+use fleet_core::{Error, ErrorKind};
+
+use crate::names::NAME_BYTES_MAX;
+
+const VALUE_BYTES_MAX: usize = 8 * 1024;
+
+/// Checks the name of a variable, and the size of its value as `json`.
+///
+/// # Errors
+/// `InvalidInput` with the rule.
+pub fn check_variable(namespace: &str, name: &str, json: Option<&str>) -> Result<(), Error> {
+    let is_word = |word: &str, signs: &[u8]| {
+        (1..=NAME_BYTES_MAX).contains(&word.len())
+            && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || signs.contains(&byte))
+    };
+    let bytes = json.map_or(0, str::len);
+
+    let problem = if !is_word(namespace, b"-") {
+        format!("a namespace has 1 to {NAME_BYTES_MAX} letters, digits and hyphens")
+    } else if !is_word(name, b"-_") {
+        format!("the name of a variable has 1 to {NAME_BYTES_MAX} letters, digits, `-` and `_`")
+    } else if json.is_some_and(|json| json.trim() == "null") {
+        "a variable needs a value".to_owned()
+    } else if bytes > VALUE_BYTES_MAX {
+        format!("the value has {bytes} bytes, but at most {VALUE_BYTES_MAX} are allowed")
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(ErrorKind::InvalidInput, problem))
+}
