@@ -3,6 +3,8 @@
 
 #[path = "cli/authoring.rs"]
 mod authoring;
+#[path = "cli/recipes.rs"]
+mod recipes;
 
 use std::io::Write;
 use std::net::TcpListener;
@@ -131,7 +133,7 @@ fn help_lists_every_command() {
     }
     for (noun, verbs) in [
         ("job", "list get watch logs files journal runs definition cancel recall retry pause resume export"),
-        ("queue", "create list get set pause resume delete add"),
+        ("queue", "create list get set pause resume delete add batches rows download"),
         ("deadletter", "list get retry discard resolve"),
         ("schedule", "create list get set pause resume trigger backfill cancel-backfill delete preview"),
         ("trigger", "create list get set enable disable delete"),

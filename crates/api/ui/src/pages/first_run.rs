@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Look, Open, Show};
+use crate::designer::recipes;
 use crate::parts::form::Filled;
 use crate::parts::{self, time};
 use crate::visit::Visit;
@@ -100,6 +101,7 @@ pub(super) fn examples(visit: &Visit) -> Markup {
 pub(super) fn welcome(visit: &Visit) -> Markup {
     let own = html! {
         (examples(visit))
+        div.buttons { (recipes::button(visit)) }
         p { "Or write your own in the " a href=(visit.to("/designer")) { "designer" } ", or submit a file:" }
         (parts::copyable("fleetctl submit workflow.yaml --watch"))
     };

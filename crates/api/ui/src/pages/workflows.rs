@@ -14,6 +14,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::{activity, first_run, jobs, playbooks, workflow};
+use crate::designer::recipes;
 use crate::manage::schedules;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
@@ -115,9 +116,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         (week.total.completed + week.total.failed).saturating_sub(counted)
     });
     let columns = columns(&visit);
-    let new =
-        html! { @if visit.may(&workflows::DEPLOY) { a.button.main href=(visit.to("/designer")) { "New workflow" } } };
-    let next_step = "Create one in the designer, or run `fleetctl workflow deploy FILE`.";
+    let new = html! {
+        (recipes::button(&visit))
+        @if visit.may(&workflows::DEPLOY) { a.button.main href=(visit.to("/designer")) { "New workflow" } }
+    };
+    let next_step = "Begin with a recipe, create one in the designer, or run `fleetctl workflow deploy FILE`.";
     let empty = notice::empty("No workflow is deployed", next_step, html! {});
     let table = Table::new(&visit, "workflows", columns).link(|row| workflow::address(&visit, &row.name)).empty(empty);
     let content = html! {

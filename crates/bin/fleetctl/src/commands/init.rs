@@ -1,4 +1,6 @@
-//! `init`: writes a first workflow, with comments. Needs no fleet.
+//! `init`: writes a first workflow with comments, or a recipe with its tests. Needs no fleet.
+
+mod recipe;
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -6,6 +8,7 @@ use std::path::Path;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
+use fleet_editor::recipes;
 use fleet_effects::language_of;
 use fleet_workflow::dsl::call::code::CodeLanguage;
 use serde::Serialize;
@@ -24,9 +27,19 @@ const NAME_BYTES_MAX: usize = 63;
 /// Flags of `init`.
 #[derive(Args, Debug)]
 pub(crate) struct Flags {
-    /// File to create, such as order.yaml, order.py or order.ts; it also names the workflow. `-` writes to standard output
-    #[arg(value_name = "FILE|-")]
-    file: String,
+    /// File to create, such as order.yaml, order.py or order.ts; it also names the workflow. `-` writes to standard output, without
+    /// tests [default for a recipe: NAME.yaml]
+    #[arg(value_name = "FILE|-", required_unless_present_any = ["recipe", "list"])]
+    file: Option<String>,
+    /// List the recipes for common jobs, or the settings of `--recipe`
+    #[arg(long, conflicts_with_all = ["file", "settings"])]
+    list: bool,
+    /// Write this recipe, and its tests beside it
+    #[arg(long, value_name = "NAME")]
+    recipe: Option<String>,
+    /// A setting or connection of the recipe; can be repeated. At a terminal, missing ones are asked for
+    #[arg(long = "set", value_name = "KEY=VALUE", requires = "recipe")]
+    settings: Vec<String>,
 }
 
 /// The output of `init`.
@@ -36,12 +49,24 @@ struct Created<'a> {
     name: &'a str,
 }
 
-pub(crate) fn run(Flags { file }: &Flags, format: Format) -> Result<(), Failure> {
+pub(crate) fn run(flags: &Flags, format: Format) -> Result<(), Failure> {
+    let chosen = flags.recipe.as_deref().map(recipes::find).transpose()?;
+    let file = &match (&flags.file, &chosen) {
+        (Some(file), _) => file.clone(),
+        (None, Some(chosen)) if flags.list => return Ok(recipe::list_settings(chosen, format)?),
+        (None, Some(chosen)) => format!("{}.yaml", chosen.name),
+        (None, None) => return Ok(recipe::list(format)?),
+    };
+
     let path = Path::new(file);
     if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("json")) {
-        let next_step = format!("Run `fleetctl init {}`.", quoted(&path.with_extension("yaml").to_string_lossy()));
+        let next_step = format!("Name the file {}.", quoted(&path.with_extension("yaml").to_string_lossy()));
         return Err(invalid("the workflow has comments, so it is YAML and not JSON").with_next_step(next_step).into());
     }
+    if let Some(chosen) = &chosen {
+        return Ok(recipe::write(chosen, file, &flags.settings, format)?);
+    }
+
     let name = name_of(path);
     let text = template(file).replace("NAME", &name);
     if file == STDIN {
@@ -77,8 +102,12 @@ fn name_of(file: &Path) -> String {
 fn create(file: &Path, text: &str) -> Result<(), Error> {
     let written = File::create_new(file).and_then(|mut created| created.write_all(text.as_bytes()));
     written.map_err(|source| match source.kind() {
-        io::ErrorKind::AlreadyExists => Error::new(ErrorKind::Conflict, format!("{} already exists", file.display()))
-            .with_next_step("Choose another name, or remove the file first."),
+        io::ErrorKind::AlreadyExists => already_exists(file),
         _ => not_written(file, source).with_next_step("Check that the folder exists, and that you may write to it."),
     })
+}
+
+fn already_exists(file: &Path) -> Error {
+    Error::new(ErrorKind::Conflict, format!("{} already exists", file.display()))
+        .with_next_step("Choose another name, or remove the file first.")
 }

@@ -1,0 +1,89 @@
+title: Collect invoices in a sheet
+summary: Takes a PDF from a public form, lets a language model read it, and adds a row to an Excel file.
+start: {icon: form, text: When a form is sent}
+tasks: [pdf.text, llm.extract, sheet.write]
+notes:
+  - Anybody who reaches the form can send a file, and a model can misread it. Check the rows before you pay.
+  - A scan without text fails the job.
+  - With several robots, keep the spreadsheet in a folder that they share.
+questions:
+  - {key: model, label: Language model, connection: llm, default: model}
+  - {key: file, label: Excel file, help: The robot creates it with the first invoice., example: /srv/data/invoices.xlsx}
+---
+document:
+  dsl: 1.0.3
+  namespace: <<namespace>>
+  name: <<name>>
+  version: 1.0.0
+  title: Send us your invoice
+  metadata:
+    fleet:
+      start:
+        form: {}
+input:
+  schema:
+    document:
+      type: object
+      required: [email, invoice]
+      properties:
+        email: {type: string, format: email, title: Your email address}
+        invoice: {type: string, format: file, contentMediaType: application/pdf, title: Invoice as PDF}
+do:
+  - readPdf:
+      call: pdf.text
+      with:
+        path: ${ .invoice }
+  # Without text, the model would invent an invoice.
+  - refuseScan:
+      if: ${ .text | test("[0-9]") | not }
+      raise:
+        error:
+          type: https://serverlessworkflow.io/spec/1.0.0/errors/validation
+          status: 422
+          title: The PDF has no readable numbers, so it may be a scan
+  - extract:
+      call: llm.extract
+      with:
+        connection: <<model>>
+        system: Extract the data of this invoice. The total includes tax. The currency is a code such as EUR.
+        prompt: ${ .text }
+        schema:
+          type: object
+          required: [supplier, number, total, currency]
+          properties:
+            supplier: {type: string}
+            number: {type: string}
+            total: {type: number}
+            currency: {type: string}
+  - addRow:
+      call: sheet.write
+      with:
+        path: <<file>>
+        append: true
+        rows:
+          - Supplier: ${ .data.supplier }
+            Number: ${ .data.number }
+            Total: ${ .data.total }
+            Currency: ${ .data.currency }
+            Sender: ${ $workflow.input.email }
+            Job: ${ $workflow.id }
+---
+tests:
+  - name: an invoice becomes a row
+    input: {email: ada@example.com, invoice: invoice.pdf}
+    replies:
+      readPdf:
+        output: {text: 'Invoice 2031 of Example Lamps Ltd. Total: 1,250.00 EUR'}
+      extract:
+        output:
+          data: {supplier: Example Lamps Ltd, number: '2031', total: 1250, currency: EUR}
+      addRow: {output: {sheet: Sheet1, range: 'A2:F2', count: 1}}
+    expect:
+      runs: {extract: 1, addRow: 1}
+  - name: a scan does not reach the model
+    input: {email: ada@example.com, invoice: scan.pdf}
+    replies:
+      readPdf: {output: {text: ''}}
+    expect:
+      error: {task: refuseScan}
+      runs: {extract: 0, addRow: 0}
