@@ -201,10 +201,12 @@ async fn job_keeps_its_version_of_a_connector() {
     store(&operator, deploy, &prying.to_string()).await;
     assert_eq!(called(&operator, "crm.pry", json!({ "connection": "sales" })).await.unwrap(), "/V2/ME BEARER ***");
 
-    let masked = json!([{ "step": { "call": "crm.pry", "with": { "connection": "sales" } } }]);
+    let mut masked = json!([{ "step": { "call": "crm.pry", "with": { "connection": "sales" } } }]);
     let job = operator.submit(&workflow(&masked)).await;
     output_of(&cluster.client(), &job).await;
     assert!(operator.try_run(&["job", "get", &job]).await.unwrap().contains("the result has ***"));
+    masked[0]["step"]["metadata"] = json!({ "fleet": { "failOnWarnings": true } });
+    until_state(&cluster.client(), operator.submit(&workflow(&masked)).await, "failed").await;
 
     let job = operator.submit(&workflow(&tasks)).await;
     until_state(&cluster.client(), &job, "awaiting_approval").await;

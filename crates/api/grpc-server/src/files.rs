@@ -5,6 +5,7 @@ mod journal;
 mod local;
 mod replicas;
 mod retention;
+mod uploads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,6 +23,7 @@ use self::journal::Recorded;
 pub(crate) use self::local::LocalFiles;
 pub use self::replicas::VoterReplicas;
 pub use self::retention::delete_old_files;
+pub(crate) use self::uploads::ReplicatedUploads;
 use super::contents::Contents;
 
 /// The deadline for a node. After it, other copies are used.
@@ -51,7 +53,9 @@ impl Files {
         job: JobId,
         from: u32,
     ) -> Result<v1::ListJobFilesResponse, Error> {
-        let (recorded, next) = journal::page(&self.contents, &state, job, from).await?;
+        let mut recorded = if from == 0 { self.uploads_of(&state, job).await? } else { Vec::new() };
+        let (produced, next) = journal::page(&self.contents, &state, job, from).await?;
+        recorded.extend(produced);
         let jobs = journal::lineage(&state, job)?;
         drop(state);
         let mut wanted: BTreeMap<NodeId, Vec<Vec<u8>>> = BTreeMap::new();
@@ -81,24 +85,38 @@ impl Files {
         id: &str,
         offset: u64,
     ) -> Result<v1::GetJobFileResponse, Error> {
-        let file = journal::file(&self.contents, &state, job, id).await?;
-        let request =
-            peer::ReadFileRequest { jobs: journal::lineage(&state, job)?, sha256: file.digest.0.to_vec(), offset };
+        let uploads = if id.starts_with(uploads::ID_PREFIX) { self.uploads_of(&state, job).await? } else { Vec::new() };
+        let file = match uploads.into_iter().find(|upload| upload.facts.id == id) {
+            Some(upload) => upload,
+            None => journal::file(&self.contents, &state, job, id).await?,
+        };
+        let jobs = journal::lineage(&state, job)?;
         drop(state);
+        self.read_part(&file, jobs, offset).await
+    }
+
+    /// The part from `offset` of a `file` that one of the `jobs` has stored.
+    async fn read_part(
+        &self,
+        file: &Recorded,
+        jobs: Vec<Vec<u8>>,
+        offset: u64,
+    ) -> Result<v1::GetJobFileResponse, Error> {
+        let request = peer::ReadFileRequest { jobs, sha256: file.digest.0.to_vec(), offset };
         let (names, mut silent) = (self.contents.names()?, Vec::new());
-        for node in self.holders(&file) {
+        for node in self.holders(file) {
             match self.read_at(node, request.clone()).await.map(|response| response.content) {
                 Ok(Some(content)) => {
                     return Ok(v1::GetJobFileResponse { file: Some(file.view(&names, AVAILABLE)), content });
                 }
                 Ok(None) => {}
                 Err(error) => {
-                    tracing::debug!(%node, %job, %error, "cannot read a file of a job");
+                    tracing::debug!(%node, file = %file.digest, %error, "cannot read a file of a job");
                     silent.push(names.of(node));
                 }
             }
         }
-        Err(missing(&file, &silent))
+        Err(missing(file, &silent))
     }
 
     /// The nodes that may have the content, this one first. The robot is last, because copies exist for its loss.

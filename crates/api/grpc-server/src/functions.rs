@@ -7,7 +7,10 @@ mod state;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use fleet_contracts::graph::Code;
+use fleet_core::upload::{READ_FUNCTION, Upload};
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_operations::graphs::capsule;
 use fleet_operations::{AnyOperation, Caller, Calls};
@@ -21,10 +24,11 @@ use fleet_store::state::jobs;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::{ActingJob, Mandate, Principal};
+use fleet_workflow::dsl::call::approval::ADDRESS_FUNCTION;
 use fleet_workflow::dsl::call::graph::{GRAPH, LINEAR_COMMITS_SINCE};
 use fleet_workflow::dsl::call::state::StateFunction;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use tonic::codegen::http::Extensions;
 
 /// Time for this node's state to get a job. The robot may receive it from the leader first.
@@ -41,6 +45,8 @@ pub struct BuiltInFunctions {
     pub(crate) site: Site,
     pub(crate) keys: KeyVerifier,
     pub(crate) caller: Caller,
+    pub(crate) files: crate::files::Files,
+    pub(crate) ui_address: Option<String>,
 }
 
 impl BuiltInFunctions {
@@ -49,11 +55,31 @@ impl BuiltInFunctions {
         let result = match StateFunction::named(&name) {
             Some(function) => self.state(job, key, function, arguments).await,
             None if name == GRAPH => self.graph(job, key, arguments).await,
+            None if name == READ_FUNCTION => self.upload(job, &arguments).await,
+            None if name == ADDRESS_FUNCTION => Ok(self.address()),
             None => self.run(job, &name, arguments).await,
         };
         let outcome = result.as_ref().map_or_else(|error| error.kind.as_str(), |_| "ok");
         metrics::counter!("fleet_function_calls_total", "outcome" => outcome).increment(1);
         result.map_or_else(|error| Outcome::Err(for_workflow(&name, &error)), Outcome::Ok)
+    }
+
+    /// The content of the upload with this `reference`, in Base64.
+    async fn upload(&self, job: JobId, reference: &Value) -> Result<Value, Error> {
+        let upload = reference.as_str().and_then(Upload::parse);
+        let upload = upload.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the reference is not valid"))?;
+        let (_, spec) = until_led(ARRIVES_WITHIN, || self.rows(job)).await?;
+        let content = until_led(ARRIVES_WITHIN, || self.files.read_upload(&upload, &spec.workflow.namespace)).await?;
+        Ok(STANDARD.encode(content).into())
+    }
+
+    /// The address for the link in the message of an approval.
+    fn address(&self) -> Value {
+        let Some(url) = &self.ui_address else {
+            let text = "the message has no link; set `node.public-url` on the robots";
+            return json!({ "warningDetails": [{ "kind": "incomplete", "text": text }] });
+        };
+        json!({ "url": url.trim_end_matches('/') })
     }
 
     async fn run(&self, job: JobId, name: &str, arguments: Value) -> Result<Value, Error> {
@@ -142,6 +168,7 @@ fn for_workflow(name: &str, error: &Error) -> ErrorObject {
     let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
     let (title, detail) = match (name, Code::split(error)) {
         (GRAPH, (code, message)) => (code, format!("{GRAPH}: {message}{next_step}")),
+        (READ_FUNCTION, _) => ("upload not readable".to_owned(), format!("{error}{next_step}")),
         _ if StateFunction::named(name).is_some() => {
             (error.kind.as_str().to_owned(), format!("{name}: {error}{next_step}"))
         }

@@ -21,6 +21,7 @@ use fleet_protocol::pb::v1::outbox_server::OutboxServer;
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_sites::{Home, SitesService};
 use fleet_store::record::Keyring;
+use fleet_triggers::forms::Forms;
 use fleet_triggers::{Hooks, Webhooks};
 use fleet_trust::access::{self, AccessLayer, Protocol};
 use fleet_trust::api_key::KeyVerifier;
@@ -36,7 +37,7 @@ use crate::admission::AdmissionService;
 use crate::catalog::CatalogService;
 use crate::elsewhere::{ClientCalls, ToMeantSite};
 use crate::feed;
-use crate::files::LocalFiles;
+use crate::files::{Files, LocalFiles, ReplicatedUploads, VoterReplicas};
 use crate::fleet::{FleetService, FleetServiceParts};
 use crate::functions::BuiltInFunctions;
 use crate::outbox::OutboxService;
@@ -64,6 +65,8 @@ pub struct ServiceParts {
     pub site_rules: SiteRules,
     /// Services of other crates. They get the same checks, and calls from other sites.
     pub further: Routes,
+    /// The address of the web UI, for links in messages.
+    pub ui_address: Option<String>,
 }
 
 /// The services by protocol.
@@ -76,6 +79,8 @@ pub struct ServiceRoutes {
     pub feed: Feed,
     /// Handles calls of webhooks.
     pub webhooks: Arc<Webhooks>,
+    /// Handles requests to public forms.
+    pub forms: Arc<Forms>,
     /// For nodes.
     pub peer: Routes,
     /// Receives notes about changes by clients.
@@ -99,6 +104,8 @@ impl ServiceParts {
         let (identity, membership) = (parts.identity.clone(), parts.membership.clone());
         let output = ProcessOutput::new(site.clone(), membership.clone(), parts.logs.clone());
         let files = LocalFiles::new(parts.files.clone());
+        let site_files = Files::new(site.clone(), membership.clone(), files.clone());
+        let uploads = ReplicatedUploads { files: parts.files.clone(), voters: VoterReplicas(site.clone()) };
         let admission = AdmissionService::new(site.clone(), identity, trust.clone(), membership.clone(), parts.root);
         let admission = AdmissionServer::new(admission);
         let outbox = OutboxService::new(site.clone(), node.clone(), parts.interpreter.clone(), Arc::clone(&sites));
@@ -112,6 +119,7 @@ impl ServiceParts {
         let catalog_sync = CatalogSyncServer::new(catalog.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let catalog = CatalogServer::new(catalog).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let webhooks = Arc::new(Webhooks::new(Hooks::new(site.clone(), node.clone(), reserve_bytes)));
+        let forms = Arc::new(Forms::new(Arc::clone(&webhooks), Box::new(uploads)));
         let peer = PeerServer::new(PeerService::new(site.clone(), node, gossip_keys, trust, output, files))
             .messages_up_to(PEER_MESSAGE_BYTES_MAX);
         let fleet = FleetServer::new(service.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
@@ -128,10 +136,16 @@ impl ServiceParts {
         let common = common.add_service(outbox).add_service(admission);
         let client = common.clone().add_service(Scoped(sources, catalog)).prepare();
         let caller: Caller = Arc::new(calls(client.clone(), keys.clone(), Arc::clone(&audit)));
-        let functions = BuiltInFunctions { site, keys, caller: Arc::clone(&caller) };
+        let functions = BuiltInFunctions {
+            site,
+            keys,
+            caller: Arc::clone(&caller),
+            files: site_files,
+            ui_address: self.ui_address,
+        };
         let sites = SitesService::new(links, home).server();
         let peer = common.add_service(peer).add_service(catalog_sync).add_service(sites);
-        Ok(ServiceRoutes { client, caller, feed, webhooks, peer, audit, functions })
+        Ok(ServiceRoutes { client, caller, feed, webhooks, forms, peer, audit, functions })
     }
 }
 

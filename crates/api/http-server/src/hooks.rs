@@ -3,7 +3,7 @@
 //! This module checks the caller's location and the number of requests in progress, and writes the response. A [`HookDoor`]
 //! decides whether the caller needs a credential, checks the trigger's secret, and creates the event.
 
-mod permits;
+pub mod permits;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -9,6 +9,7 @@ mod cloud_events;
 mod connection;
 pub mod events;
 pub mod feed;
+pub mod forms;
 mod health;
 pub mod hooks;
 mod nearby;

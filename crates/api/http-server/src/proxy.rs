@@ -37,7 +37,8 @@ pub(crate) async fn behind_proxy(State(public): State<Option<Base>>, mut request
         }
     };
     let path = request.uri().path();
-    let has_links = is_page(path) || path.starts_with("/auth/") || path == "/api/v1/docs";
+    let has_links =
+        is_page(path) || path.starts_with(crate::forms::PREFIX) || path.starts_with("/auth/") || path == "/api/v1/docs";
     let response = next.run(request).await;
     if base.prefix().is_empty() { response } else { with_prefix(response, &base, has_links).await }
 }

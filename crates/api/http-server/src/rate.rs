@@ -21,6 +21,8 @@ pub struct Rates {
 struct Left {
     requests: f64,
     at: Instant,
+    /// Callers may have different limits.
+    full_after: Duration,
 }
 
 /// The result for a request.
@@ -39,21 +41,30 @@ pub struct Taken {
 impl Rates {
     /// Counts a request of `caller`, who may send `per_minute`.
     pub fn take(&self, caller: &str, per_minute: u32, now: Instant) -> Taken {
-        let (per_second, most) = (f64::from(per_minute.max(1)) / 60.0, (f64::from(per_minute) * BURST).max(1.0));
+        self.take_at_rate(caller, f64::from(per_minute.max(1)) / 60.0, (f64::from(per_minute) * BURST).max(1.0), now)
+    }
+
+    /// Counts a request of `caller`, who may send `per_hour`, also at once.
+    pub fn take_hourly(&self, caller: &str, per_hour: u32, now: Instant) -> Taken {
+        let most = f64::from(per_hour.max(1));
+        self.take_at_rate(caller, most / 3_600.0, most, now)
+    }
+
+    fn take_at_rate(&self, caller: &str, per_second: f64, most: f64, now: Instant) -> Taken {
         let filled =
             |left: &Left| (left.requests + now.saturating_duration_since(left.at).as_secs_f64() * per_second).min(most);
         let mut callers = self.callers.lock();
         if callers.len() >= CALLERS_MAX && !callers.contains_key(caller) {
-            callers.retain(|_, left| filled(left) < most);
+            callers.retain(|_, left| now.saturating_duration_since(left.at) < left.full_after);
         }
         // Further callers share one entry.
         let caller = if callers.len() < CALLERS_MAX || callers.contains_key(caller) { caller } else { "" };
         let before = callers.get(caller).map_or(most, filled);
         let is_allowed = before >= 1.0;
         let requests = if is_allowed { before - 1.0 } else { before };
-        callers.insert(caller.to_owned(), Left { requests, at: now });
         let until = |wanted: f64| Duration::from_secs_f64(((wanted - requests) / per_second).max(0.0));
-        // The number is at most that of `per_minute`.
+        callers.insert(caller.to_owned(), Left { requests, at: now, full_after: until(most) });
+        // The number is at most `most`.
         Taken { is_allowed, remaining: requests as u32, full_after: until(most), next_after: until(1.0) }
     }
 }

@@ -1,4 +1,4 @@
-//! Webhooks, file triggers, mail triggers and polling triggers.
+//! Webhooks, forms, file triggers, mail triggers and polling triggers.
 
 use crate::views::trigger::Delivery;
 use crate::views::{Trigger, Triggers};
@@ -7,7 +7,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -19,7 +19,7 @@ use crate::declaration::operations;
 operations! {
     /// List triggers with their last error
     LIST: Nothing => Triggers = "trigger list", FleetListTriggers, Get "/triggers", list;
-    /// Create a webhook, or a trigger for new files, mail or items
+    /// Create a webhook, a public form, or a trigger for new files, mail or items
     CREATE: New => Trigger = "trigger create", FleetPutTrigger, Post "/triggers", create;
     /// Show the settings, the last error and the latest deliveries of a trigger
     GET: Which => Trigger = "trigger get", FleetListTriggers, Get "/triggers/{trigger}", get;
@@ -41,7 +41,7 @@ pub struct Which {
 }
 
 /// The settings of a trigger.
-#[derive(Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Default, PartialEq, Eq, Deserialize, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Settings {
     /// Type of the events. The default is `io.fleet.trigger.NAME`.
@@ -58,7 +58,7 @@ pub struct Settings {
     pub audience: Option<String>,
     /// Webhook: allowed HTTP methods. The default is `POST`. `HEAD` and `OPTIONS` start no job.
     pub methods: Option<Vec<String>>,
-    /// Webhook: largest body, bytes.
+    /// Webhook: largest body, bytes. Form: most bytes of the files in a submission.
     pub max_body_bytes: Option<u64>,
     /// Webhook: respond with the output of the job, not with its id.
     pub wait: Option<bool>,
@@ -75,7 +75,7 @@ pub struct Settings {
     pub custom_response: Option<bool>,
     /// Webhook: further headers that the event contains.
     pub keep_headers: Option<Vec<String>>,
-    /// Files: the directory on the robots. Without it, `mail` or `poll`, a new trigger is a webhook.
+    /// Files: the directory on the robots. Without it, `form`, `mail` or `poll`, a new trigger is a webhook.
     pub directory: Option<String>,
     /// Files: patterns of file names, such as `*.csv`.
     pub patterns: Option<Vec<String>>,
@@ -106,6 +106,10 @@ pub struct Settings {
     pub include_existing: Option<bool>,
     /// Polling: an item that was missing from all lists for this long counts as new again, milliseconds.
     pub remember_ms: Option<u64>,
+    /// Form: whether a new trigger is a public page with the input fields of its workflow.
+    pub form: Option<bool>,
+    /// Form: most submissions per hour at each node. The default is 100.
+    pub per_hour: Option<u32>,
 }
 
 /// The defaults.
@@ -118,6 +122,8 @@ impl Settings {
     pub const CHECK_EVERY_MS: u64 = 30_000;
     pub const POLL_EVERY_MS: u64 = 300_000;
     pub const REMEMBER_MS: u64 = 30 * 86_400_000;
+    pub const FORM_BYTES: u64 = 10 * 1024 * 1024;
+    pub const PER_HOUR: u32 = 100;
     pub const EVENTS: &str = "events";
     pub const BODY: &str = "body";
     pub const SENDERS: [&str; 8] =
@@ -143,6 +149,17 @@ impl Settings {
         Some(format!("{user}{}", Uuid::new_v4().simple()))
     }
 
+    /// The source of a new trigger with these settings.
+    pub(crate) fn kind(&self) -> &'static str {
+        match (&self.directory, &self.mail) {
+            _ if self.form == Some(true) => "form",
+            (Some(_), _) => "files",
+            (None, Some(_)) => "mail",
+            (None, None) if self.poll.is_some() || self.poll_file.is_some() => "poll",
+            (None, None) => "webhook",
+        }
+    }
+
     /// Whether a node of a release would ignore one of them.
     fn are_unknown_to_releases(&self) -> bool {
         self.public == Some(true)
@@ -157,7 +174,7 @@ impl From<Settings> for v1::TriggerSettings {
     fn from(settings: Settings) -> Self {
         let list = |items: Option<Vec<String>>| items.map(|items| items.join(","));
         Self {
-            source: None,
+            source: (settings.form == Some(true)).then(|| "form".to_owned()),
             event_type: settings.event_type,
             cooldown_ms: settings.cooldown_ms,
             methods: list(settings.methods),
@@ -188,6 +205,7 @@ impl From<Settings> for v1::TriggerSettings {
             item_key: settings.item_key,
             include_existing: settings.include_existing,
             remember_ms: settings.remember_ms,
+            per_hour: settings.per_hour,
         }
     }
 }
@@ -205,9 +223,9 @@ async fn get(calls: Calls, which: Which) -> Result<Trigger, Error> {
     Ok(Trigger { deliveries, ..trigger.into() })
 }
 
-/// Whether `trigger` is a webhook, and no node of a release has dropped the fields that it does not know.
+/// Whether `trigger` is a webhook or form, and no node of a release has dropped the fields that it does not know.
 fn has_all_settings(trigger: &v1::Trigger) -> bool {
-    trigger.settings.as_ref().is_some_and(|settings| settings.public.is_some())
+    trigger.settings.as_ref().is_some_and(|settings| settings.public.is_some() || settings.per_hour.is_some())
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -221,12 +239,7 @@ pub struct New {
 }
 
 async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
-    let kind = match (&new.settings.directory, &new.settings.mail) {
-        (Some(_), _) => "files",
-        (None, Some(_)) => "mail",
-        (None, None) if new.settings.poll.is_some() || new.settings.poll_file.is_some() => "poll",
-        (None, None) => "webhook",
-    };
+    let kind = new.settings.kind();
     put(&calls, new.name, new.settings, new.source, Some(kind)).await
 }
 
@@ -256,7 +269,8 @@ async fn put(
         settings.poll_file = Some(Source::deployed(deployed).required(calls).await?);
     }
     let (workflow, needs_upgrade) = (source.optional(calls).await?, settings.are_unknown_to_releases());
-    let settings = Some(v1::TriggerSettings { source: kind.map(str::to_owned), ..settings.into() });
+    let settings = v1::TriggerSettings::from(settings);
+    let settings = Some(v1::TriggerSettings { source: kind.map(str::to_owned).or(settings.source), ..settings });
     let request = v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow };
     let trigger = calls.fleet(FleetClient::put_trigger, request).await?;
     if needs_upgrade && !has_all_settings(&trigger) {

@@ -12,9 +12,16 @@ use tower::ServiceExt;
 use crate::mcp;
 use crate::origin::other_machine;
 
-/// All paths of the API.
-const PATHS: [&str; 6] =
-    ["/api/{*path}", "/registry/{*path}", "/circuit-breaker/{*path}", "/auth/{*path}", "/ws/{*path}", mcp::PATH];
+/// All paths of the API, and those of public forms.
+const PATHS: [&str; 7] = [
+    "/api/{*path}",
+    "/registry/{*path}",
+    "/circuit-breaker/{*path}",
+    "/auth/{*path}",
+    "/ws/{*path}",
+    "/forms/{*path}",
+    mcp::PATH,
+];
 
 /// The routes on the plain port. `api` returns the API of the running node for callers on this machine, or the reason why there is none.
 pub fn plain_routes(api: impl Fn() -> Result<Router, Error> + Clone + Send + Sync + 'static) -> PlainRoutes {

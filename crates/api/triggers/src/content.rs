@@ -185,7 +185,7 @@ async fn parts(content_type: &str, body: Bytes) -> Result<Map<String, Value>, Ho
 }
 
 /// A name in a multipart form. The HTML standard escapes only these characters.
-fn unescaped(name: &str) -> String {
+pub(super) fn unescaped(name: &str) -> String {
     name.replace("%22", "\"").replace("%0D", "\r").replace("%0A", "\n")
 }
 

@@ -36,7 +36,7 @@ const NOT_PUBLIC: &str = "the request has no API key for webhooks, and the webho
 
 /// Receives requests to webhooks.
 pub struct Webhooks {
-    hooks: Hooks,
+    pub(crate) hooks: Hooks,
     unreported: Unreported,
     noted: Noted,
 }
@@ -112,7 +112,9 @@ impl Webhooks {
             if !matches!(refusal, HookRefusal::Content { status: StatusCode::INTERNAL_SERVER_ERROR, .. }) {
                 self.record_refusal(&about, refusal.status(), &refusal.message());
             }
-            self.note(&about, trigger, refusal).await;
+            if let HookRefusal::Caller { message, .. } | HookRefusal::Content { message, .. } = refusal {
+                self.note_error(&about, trigger, message).await;
+            }
         }
         result
     }
@@ -179,23 +181,22 @@ impl Webhooks {
         }
     }
 
-    fn record(&self, about: &v1::FireTriggerRequest, delivery: Delivery) {
+    pub(crate) fn record(&self, about: &v1::FireTriggerRequest, delivery: Delivery) {
         self.unreported.add(v1::FireTriggerRequest { deliveries: vec![delivery.into()], ..about.clone() });
     }
 
-    fn record_refusal(&self, about: &v1::FireTriggerRequest, status: StatusCode, reason: &str) {
+    pub(crate) fn record_refusal(&self, about: &v1::FireTriggerRequest, status: StatusCode, reason: &str) {
         if self.noted.allows(&[about.trigger_id.as_slice(), reason.as_bytes()].concat()) {
             self.record(about, Delivery::refused(status, reason));
         }
     }
 
     /// Makes a fault of the request the last error of the trigger. Anybody can cause refusals, so a trigger gets few such changes.
-    async fn note(&self, about: &v1::FireTriggerRequest, trigger: &Trigger, refusal: &HookRefusal) {
-        let (HookRefusal::Caller { message, .. } | HookRefusal::Content { message, .. }) = refusal else { return };
-        if trigger.stats.error == *message || !self.noted.allows(&about.trigger_id) {
+    pub(crate) async fn note_error(&self, about: &v1::FireTriggerRequest, trigger: &Trigger, message: &str) {
+        if trigger.stats.error == message || !self.noted.allows(&about.trigger_id) {
             return;
         }
-        let report = v1::FireTriggerRequest { error: Some(message.clone()), ..about.clone() };
+        let report = v1::FireTriggerRequest { error: Some(message.to_owned()), ..about.clone() };
         if let Err(error) = self.hooks.report(&report).await {
             tracing::debug!(trigger = about.name, error = %chain(&error), "the error of a trigger was not recorded");
         }

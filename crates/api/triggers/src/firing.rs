@@ -46,6 +46,11 @@ pub fn own_schedule(reader: &StateReader, name: &str, trigger: &Trigger) -> Resu
     Ok(schedule.filter(|schedule| trigger.schedule == Some(schedule.id)))
 }
 
+/// The key by which the site recognizes the event `id` again. A later trigger with the same name has other events.
+pub(crate) fn event_key(trigger: &Trigger, id: &str) -> Digest {
+    Digest::of(format!("{:032x}\n{id}", trigger.id).as_bytes())
+}
+
 fn refused(kind: ErrorKind, name: &str, reason: &str) -> Error {
     Error::new(kind, format!("fire trigger `{name}`: {reason}"))
 }
@@ -68,8 +73,7 @@ impl Hooks {
         let schedule = own_schedule(&reader, &request.name, &trigger)?;
         let event = event_of(&request)?;
         let id = event.get("id").and_then(Value::as_str).unwrap_or_default();
-        // A later trigger with the same name has other events.
-        let key = Digest::of(format!("{:032x}\n{id}", trigger.id).as_bytes());
+        let key = event_key(&trigger, id);
         let known = reader.get(&EVENT_KEYS, &key).map_err(read_failed)?;
         drop(reader);
         let place = match known {
@@ -78,7 +82,7 @@ impl Hooks {
         };
         match (place, schedule.filter(|schedule| starts_directly(schedule, &trigger))) {
             (Some(place), Some(schedule)) => {
-                let job = JobId::of_tick(schedule.id, place.0);
+                let job = trigger.job_of_event(schedule.id, key, place.0);
                 self.check_started(&request, place, job)?;
                 let response = self.job_after(job, wait).await?;
                 Ok(v1::FireTriggerResponse { place: place.0, ..response })
@@ -245,7 +249,7 @@ fn job_input(
     event: &Map<String, Value>,
     is_direct: bool,
 ) -> Result<Option<Vec<u8>>, Error> {
-    if !trigger.webhook().is_some_and(|webhook| webhook.options.passes_body) {
+    if trigger.form().is_none() && !trigger.webhook().is_some_and(|webhook| webhook.options.passes_body) {
         return Ok(is_direct.then(|| [b"[".as_slice(), &request.event, b"]"].concat()));
     }
     if !is_direct {

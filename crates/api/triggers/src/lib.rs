@@ -1,4 +1,4 @@
-//! Webhooks, watched files and mailboxes. Each node receives requests and the reports of its robot, and sends the events to the leader,
+//! Webhooks, forms, watched files and mailboxes. Each node receives requests and the reports of its robot, and sends the events to the leader,
 //! which stores them and starts the jobs.
 //!
 //! Requests to the leader are repeated until it responds. So the id of an event, and not the request, identifies it.
@@ -8,6 +8,7 @@ mod content;
 pub mod deliveries;
 mod door;
 mod firing;
+pub mod forms;
 mod headers;
 pub mod polling;
 mod request;

@@ -118,9 +118,11 @@ pub fn is_webhook(path: &str) -> bool {
     path.starts_with("/hooks/")
 }
 
-/// Whether `path` belongs to the API or the web UI, which check their callers themselves.
+/// Whether `path` belongs to the API or the web UI, which check their callers themselves, or to a public form.
 fn is_api(path: &str) -> bool {
-    ["/api/", "/ws/", "/mcp", "/auth/", "/circuit-breaker/", "/registry/"].iter().any(|start| path.starts_with(start))
+    ["/api/", "/ws/", "/mcp", "/auth/", "/circuit-breaker/", "/registry/", "/forms/"]
+        .iter()
+        .any(|start| path.starts_with(start))
         || fleet_protocol::ui::is_page(path)
 }
 

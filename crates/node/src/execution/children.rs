@@ -131,7 +131,8 @@ fn check_gate(reader: &StateReader) -> Result<Option<Result<(), ErrorObject>>, E
 }
 
 fn request_of(approval: JobId, task: String, question: ApprovalQuestion) -> ApprovalRequest {
-    let ApprovalQuestion { title, description, form, remind_ms, levels } = question;
+    let ApprovalQuestion { title, description, form, remind_ms, levels, shown } = question;
+    let description = ApprovalRequest::description_of(description, shown);
     let form = form.map(|form| Content::inline(form.to_string().into_bytes()));
     let levels = levels.into_iter().map(|level| EscalationLevel { by: level.by, within_ms: level.within_ms });
     ApprovalRequest { approval, task, title, description, form, remind_ms, levels: levels.collect() }

@@ -2,6 +2,7 @@
 
 mod calls;
 mod connected;
+mod uploading;
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
@@ -245,6 +246,10 @@ impl Effects {
     /// Runs `effect` to its end. An effect whose capability is not allowed here fails. Dropping the future cancels the
     /// effect.
     pub fn run<'a>(&'a self, context: EffectContext, effect: &'a Effect) -> BoxFuture<'a, EffectReport> {
+        let uploads = crate::uploads::named_by(effect);
+        if !uploads.is_empty() {
+            return Box::pin(self.run_with_uploads(context, effect, uploads));
+        }
         // Boxed, or each caller's crate would compile all effects again.
         Box::pin(self.open_and_run(context, effect))
     }

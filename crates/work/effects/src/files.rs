@@ -59,19 +59,24 @@ impl LocalFiles {
 
     /// Runs `work` with the rights of the user of jobs.
     pub(crate) fn as_user<T: Send>(&self, work: impl FnOnce() -> Result<T, Failure> + Send) -> Result<T, Failure> {
-        let done = platform::as_user(self.user.as_ref(), || Ok(work()));
+        let done = self.with_user(|| Ok(work()));
         done.map_err(|error| Failure::io("change to the user of jobs", &error))?
     }
 
+    /// The same for work with plain I/O errors.
+    pub(crate) fn with_user<T: Send>(&self, work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+        platform::as_user(self.user.as_ref(), work)
+    }
+
     /// The first `bytes_max` bytes of a regular file.
-    fn read(&self, path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+    pub(crate) fn read(&self, path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
         // Opening a named pipe would block until another process writes to it.
         let open = || match fs::metadata(path)?.is_file() {
             true => fs::File::open(path),
             false => Err(io::Error::other("not a regular file")),
         };
         let mut bytes = Vec::new();
-        platform::as_user(self.user.as_ref(), open)?.take(bytes_max as u64).read_to_end(&mut bytes)?;
+        self.with_user(open)?.take(bytes_max as u64).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
 }

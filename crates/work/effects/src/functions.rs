@@ -3,6 +3,7 @@
 use std::sync::{Arc, Weak};
 
 use fleet_core::JobId;
+use fleet_core::upload::{READ_FUNCTION, Upload};
 use fleet_workflow::dsl::call::graph::GRAPH;
 use fleet_workflow::dsl::call::state::StateFunction;
 use fleet_workflow::machine::effect::tool::ToolRequest;
@@ -74,4 +75,22 @@ pub(crate) async fn call(
     }
     let detail = format!("cannot call `{name}` without a fleet: submit this workflow with `fleetctl submit` instead");
     Outcome::Err(ErrorObject::standard("configuration", 404, "no fleet here", detail))
+}
+
+/// The content of `upload` in Base64, if `job` may read it.
+pub(crate) async fn read_upload(
+    functions: Option<&Functions>,
+    job: JobId,
+    upload: &Upload,
+) -> Result<Value, ErrorObject> {
+    if let Some(functions) = functions
+        && let Some(server) = functions.server().await
+    {
+        return match server(job, String::new(), READ_FUNCTION.to_owned(), upload.to_string().into()).await {
+            Outcome::Ok(content) => Ok(content),
+            Outcome::Err(error) => Err(error),
+        };
+    }
+    let detail = format!("cannot read the upload `{}` without a fleet: give the path of a file instead", upload.name);
+    Err(ErrorObject::standard("configuration", 404, "no fleet here", detail))
 }

@@ -31,6 +31,7 @@ mod rpc;
 mod secret_guard;
 mod secrets;
 mod tools;
+mod uploads;
 
 /// Whether this program is built with Kafka. Its robots then have the capability `kafka`.
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");

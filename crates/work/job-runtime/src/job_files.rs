@@ -8,6 +8,7 @@ mod disk;
 mod index;
 mod keeper;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,6 +28,9 @@ static VERIFYING: Mutex<()> = Mutex::new(());
 
 /// The directory of all files, in the data directory.
 const DIRECTORY: &str = "files";
+
+/// The retention that marks the upload of a form, on every node. An upload is an input, so no workflow shortens its life.
+pub const UPLOAD_KEEP_MS: Option<u64> = Some(u64::MAX);
 
 /// A file to store. Cheap to clone.
 #[derive(Clone)]
@@ -90,6 +94,9 @@ impl JobFiles {
         }
         let (_changing, size) = (self.changing(), content.len() as u64);
         let admit = || {
+            if keep_ms == UPLOAD_KEEP_MS {
+                self.index().admit_upload(size)?;
+            }
             let free_bytes = (self.0.free_bytes)();
             self.index().admit(job, digest, size, free_bytes)
         };
@@ -152,6 +159,20 @@ impl JobFiles {
     /// The jobs that have files here.
     pub fn jobs(&self) -> Vec<JobId> {
         self.index().jobs()
+    }
+
+    /// When `job` has last stored an upload here, if it has any.
+    pub fn uploaded_at(&self, job: JobId) -> Option<Timestamp> {
+        self.index()
+            .of_job(job)
+            .filter(|(_, stored)| stored.keep_ms == UPLOAD_KEEP_MS)
+            .map(|(_, stored)| stored.at)
+            .max()
+    }
+
+    /// Keeps the uploads of exactly these `jobs` beyond their retention.
+    pub fn hold_uploads(&self, jobs: BTreeSet<JobId>) {
+        self.index().held = jobs;
     }
 
     /// Deletes the files whose retention has ended, and all files of `deleted_jobs`. Files from before

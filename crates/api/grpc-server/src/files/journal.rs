@@ -23,7 +23,7 @@ pub(super) struct Recorded {
     /// The robot that produced it.
     pub(super) node: Option<NodeId>,
     /// The file without its node and state.
-    facts: v1::JobFile,
+    pub(super) facts: v1::JobFile,
 }
 
 impl Recorded {

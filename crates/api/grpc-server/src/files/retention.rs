@@ -2,9 +2,10 @@
 //!
 //! Invariant: only the leader decides that a job does not exist. The state of this node may be older than a job.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_job_runtime::JobFiles;
 use fleet_job_runtime::job_files::on_disk;
 use fleet_protocol::pb::v1;
@@ -12,6 +13,7 @@ use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
 use fleet_site_access::forward::client_of;
 use fleet_site_access::{Site, read_failed};
+use fleet_store::record::JobState;
 use fleet_store::state::listing::listed;
 use fleet_store::state::time;
 use tonic::Request;
@@ -20,6 +22,8 @@ use tonic::Request;
 const PERIOD: Duration = Duration::from_secs(60);
 /// The deadline for the leader.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// A form stores its files before its job exists. This is longer than the copies of all of them can take.
+const NEW_JOB_WITHIN: Duration = Duration::from_secs(30 * 60);
 /// Jobs that are looked up at once.
 const JOBS_PER_READ: usize = 256;
 
@@ -36,10 +40,18 @@ pub async fn delete_old_files(site: Site, files: JobFiles) {
 async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
     let stored = files.clone();
     let jobs = on_disk(move || Ok(stored.jobs())).await?;
+    let mut held: BTreeSet<JobId> = jobs.iter().copied().collect();
     let mut unknown = Vec::new();
     for page in jobs.chunks(JOBS_PER_READ) {
-        match unknown_of(site, page).await {
-            Ok(jobs) => unknown.extend(jobs),
+        match states_of(site, page).await {
+            Ok(states) => {
+                for (job, state) in states {
+                    unknown.extend(state.is_none().then_some(job));
+                    if state.is_some_and(|state| state.is_ended() && state != JobState::DeadLettered) {
+                        held.remove(&job);
+                    }
+                }
+            }
             // Old files are deleted also while a node without a copy is cut off.
             Err(error) if error.kind == ErrorKind::Unavailable => break,
             Err(error) => return Err(error),
@@ -55,16 +67,23 @@ async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
     }
     let counted = time::counted(&site.reader()?).map_err(read_failed)?;
     on_disk(move || {
+        let now = site_clock().now();
+        deleted.retain(|job| files.uploaded_at(*job).is_none_or(|at| now.saturating_since(at) > NEW_JOB_WITHIN));
+        files.hold_uploads(held);
         files.sweep(|age| counted.older_than(age), &deleted);
         Ok(())
     })
     .await
 }
 
-/// Those of `jobs` that the state lacks. It may be old.
-async fn unknown_of(site: &Site, jobs: &[JobId]) -> Result<Vec<JobId>, Error> {
+/// The state of each of the `jobs` that can be read; `None` for one that this node does not know. It may be old.
+async fn states_of(site: &Site, jobs: &[JobId]) -> Result<Vec<(JobId, Option<JobState>)>, Error> {
     let state = site.whole_state()?;
-    state.read(|state| Ok(jobs.iter().copied().filter(|job| matches!(listed(state, *job), Ok(None))).collect())).await
+    let states = state.read(|state| {
+        let state_of = |job: &JobId| Some((*job, listed(state, *job).ok()?.map(|row| row.state())));
+        Ok(jobs.iter().filter_map(state_of).collect())
+    });
+    states.await
 }
 
 /// Whether the leader confirms that `job` does not exist.

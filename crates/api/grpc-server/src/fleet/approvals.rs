@@ -194,13 +194,15 @@ fn view(id: JobId, approval: &Approval, workflow: String, site: &SiteName) -> v1
     };
     let levels_left = request.levels.len().saturating_sub(approval.level as usize + 1);
     let decision = approval.decision.as_ref();
+    let (description, shown) = request.details();
     v1::Approval {
         approval_id: id.as_bytes().to_vec(),
         job_id: approval.job.as_bytes().to_vec(),
         workflow,
         task: request.task.clone(),
         title: request.title.clone(),
-        description: request.description.clone(),
+        description: description.to_owned(),
+        shown: if shown.is_empty() { Vec::new() } else { Value::Object(shown).to_string().into_bytes() },
         by: approval.approvers().to_vec(),
         form,
         state: approval.state().to_owned(),

@@ -3,8 +3,10 @@
 //! A trigger with a workflow has its own schedule with the same name. The schedule is created first, so that each event
 //! starts a job. If the trigger itself is then refused, the schedule stays, and a repeated command uses it.
 
+mod form;
 mod mail;
 mod polling;
+mod preview;
 mod settings;
 mod webhook;
 
@@ -67,13 +69,11 @@ impl FleetService {
             Some(known) => self.changed_schedule(&reader, &name, known)?,
             None => None,
         };
-        let needs_job = wanted.webhook().is_some_and(|webhook| webhook.waits || webhook.options.passes_body);
-        if needs_job && schedule.is_none() && workflow.is_empty() {
-            let message = "only a trigger with a workflow can wait for its job, or pass it the body";
-            return Err(Error::new(ErrorKind::InvalidInput, message));
+        if schedule.is_none() && workflow.is_empty() {
+            check_without_workflow(&wanted)?;
         }
-        if wanted.poll().is_some() && schedule.is_none() && workflow.is_empty() {
-            return Err(settings::refused("a polling trigger needs `--workflow`, which runs for each new item"));
+        if wanted.form().is_some() && !workflow.is_empty() {
+            form::check_workflow(workflow.clone()).await?;
         }
         // A refusal must come before the schedule gets another workflow.
         let put = |trigger: Trigger| match trigger.poll() {
@@ -169,6 +169,11 @@ impl FleetService {
         let schedule = own_schedule(reader, name, trigger)?;
         let progress = triggers::poll_progress(reader, trigger.id).map_err(read_failed)?;
         let poll_job = (progress.number > 0).then(|| JobId::of_tick(trigger.id, progress.number));
+        let ended =
+            schedule.as_ref().map(|schedule| Self::last_ended(reader, schedule)).transpose().map_err(read_failed)?;
+        let (last_job_id, last_result) = ended.flatten().unwrap_or_default();
+        let newer_version = schedule.as_ref().and_then(|schedule| self.newer_version(&schedule.plan.spec.workflow));
+        let section = trigger.webhook().map(|_| "hooks").or(trigger.form().map(|_| "forms"));
         Ok(v1::Trigger {
             name: name.to_owned(),
             settings: Some(settings::message(trigger)),
@@ -181,14 +186,16 @@ impl FleetService {
             principal: schedule.as_ref().map(|schedule| schedule.plan.spec.principal_name()).unwrap_or_default(),
             workflow: schedule.map(|schedule| schedule.plan.spec.workflow.to_string()).unwrap_or_default(),
             site: self.site.name().to_owned(),
-            url: trigger
-                .webhook()
-                .and(self.public_url.as_ref())
-                .map(|base| format!("{base}/hooks/{name}"))
+            url: section
+                .zip(self.public_url.as_ref())
+                .map(|(section, base)| format!("{base}/{section}/{name}"))
                 .unwrap_or_default(),
             deliveries: Vec::new(),
             poll_job_id: poll_job.map(|job| job.to_string()).unwrap_or_default(),
             remembered_items: progress.items,
+            last_job_id,
+            last_result,
+            newer_version: newer_version.unwrap_or_default(),
         })
     }
 
@@ -240,6 +247,18 @@ impl FleetService {
     ) -> Result<v1::FireTriggerResponse, Error> {
         self.events.hooks().fire_here(request).await
     }
+}
+
+/// Refuses settings that only work with a workflow.
+fn check_without_workflow(trigger: &Trigger) -> Result<(), Error> {
+    Err(settings::refused(match &trigger.source {
+        TriggerSource::Webhook(webhook) if webhook.waits || webhook.options.passes_body => {
+            "only a trigger with a workflow can wait for its job, or pass it the body"
+        }
+        TriggerSource::Poll(_) => "a polling trigger needs `--workflow`, which runs for each new item",
+        TriggerSource::Form(_) => "a form needs `--workflow`, whose input schema gives it its fields",
+        TriggerSource::Webhook(_) | TriggerSource::Files(_) | TriggerSource::Mail(_) => return Ok(()),
+    }))
 }
 
 fn check_supported(reader: &StateReader, action: &Action) -> Result<(), Error> {

@@ -1,4 +1,4 @@
-//! Limits the requests to webhooks that are in progress.
+//! Limits the requests to webhooks or forms that are in progress.
 //!
 //! A request counts before its secret is checked, because the check needs its body. So callers with a credential have a share of
 //! their own, and each address of a stranger has one: a caller that sends slowly locks out only itself.
@@ -14,7 +14,7 @@ const OF_STRANGERS_MAX: usize = 4 * WEBHOOKS_IN_PROGRESS_MAX;
 
 /// Who has a share.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Holder {
+pub enum Holder {
     /// All callers with a credential, or on this machine.
     Known,
     /// The callers without one at this address, if it is known.
@@ -22,18 +22,34 @@ pub(super) enum Holder {
 }
 
 /// The number of requests of each holder.
-#[derive(Default)]
-pub(super) struct Permits(Mutex<BTreeMap<Holder, usize>>);
+pub struct Permits {
+    taken: Mutex<BTreeMap<Holder, usize>>,
+    share_max: usize,
+    strangers_max: usize,
+}
+
+/// The limits of webhooks.
+impl Default for Permits {
+    fn default() -> Self {
+        Self::new(WEBHOOKS_IN_PROGRESS_MAX, OF_STRANGERS_MAX)
+    }
+}
 
 /// Counts a request until it is dropped.
-pub(super) struct Permit<'a>(&'a Permits, Holder);
+pub struct Permit<'a>(&'a Permits, Holder);
 
 impl Permits {
-    pub(super) fn take(&self, holder: Holder) -> Option<Permit<'_>> {
-        let mut taken = self.0.lock();
+    /// Allows `share_max` requests for each holder, and `strangers_max` for all strangers together.
+    pub fn new(share_max: usize, strangers_max: usize) -> Self {
+        Self { taken: Mutex::default(), share_max, strangers_max }
+    }
+
+    /// Counts a request. `None` at a limit.
+    pub fn take(&self, holder: Holder) -> Option<Permit<'_>> {
+        let mut taken = self.taken.lock();
         let of_strangers: usize = taken.range(Holder::Stranger(None)..).map(|(_, count)| count).sum();
-        let is_full = holder != Holder::Known && of_strangers >= OF_STRANGERS_MAX;
-        if is_full || taken.get(&holder).is_some_and(|count| *count >= WEBHOOKS_IN_PROGRESS_MAX) {
+        let is_full = holder != Holder::Known && of_strangers >= self.strangers_max;
+        if is_full || taken.get(&holder).is_some_and(|count| *count >= self.share_max) {
             return None;
         }
         *taken.entry(holder).or_default() += 1;
@@ -43,7 +59,7 @@ impl Permits {
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        let mut taken = self.0.0.lock();
+        let mut taken = self.0.taken.lock();
         taken.entry(self.1).and_modify(|count| *count -= 1);
         taken.retain(|_, count| *count > 0);
     }

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::descriptions::{comment_of, described_by};
 use super::states::ApprovalState;
@@ -21,6 +21,9 @@ pub struct Approval {
     pub task: String,
     pub title: String,
     pub description: Option<String>,
+    /// The data that the task shows to the approvers, by label. Only a task with `show` has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shown: Option<Map<String, Value>>,
     pub state: ApprovalState,
     #[schemars(transform = comment_of::<v1::Approval>("by"))]
     pub approvers: Vec<String>,
@@ -47,6 +50,7 @@ impl From<&v1::Approval> for Approval {
             task: approval.task.clone(),
             title: approval.title.clone(),
             description: text(&approval.description),
+            shown: document(&approval.shown).as_object().cloned(),
             state: approval.state.as_str().into(),
             approvers: approval.by.clone(),
             level: approval.level,
@@ -108,6 +112,7 @@ mod tests {
             task: "/do/0/ask".to_owned(),
             title: "Pay?".to_owned(),
             description: "500 EUR".to_owned(),
+            shown: br#"{"amount":500}"#.to_vec(),
             by: vec!["finance".to_owned()],
             form: br#"{"type":"object"}"#.to_vec(),
             state: "granted".to_owned(),
@@ -133,6 +138,7 @@ mod tests {
             "task": "/do/0/ask",
             "title": "Pay?",
             "description": "500 EUR",
+            "shown": {"amount": 500},
             "state": "granted",
             "approvers": ["finance"],
             "level": 1,

@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::descriptions::{comment_of, described_by};
-use super::states::DeliveryResult;
-use super::{all, text, time};
+use super::states::{DeliveryResult, JobState};
+use super::{all, job_id, optional_state, text, time};
 use crate::triggers::Settings;
 use fleet_protocol::pb::v1;
 
@@ -35,6 +35,18 @@ pub struct Trigger {
     /// Only a polling trigger has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub polling: Option<Polling>,
+    /// Only a public form has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub form: Option<Form>,
+    /// The latest of its recent jobs that has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_job_id: Option<String>,
+    /// The state of that job.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_result: Option<JobState>,
+    /// The latest release of its workflow, if it runs an older one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub newer_version: Option<String>,
     pub fired: u64,
     pub last_at: Option<String>,
     pub error: Option<String>,
@@ -42,7 +54,7 @@ pub struct Trigger {
     pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade, or without a workflow.
     pub principal: Option<String>,
-    /// The latest requests to a webhook, newest first. Only `trigger get` has them.
+    /// The latest requests to a webhook or form, newest first. Only `trigger get` has them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deliveries: Option<Vec<Delivery>>,
 }
@@ -104,6 +116,21 @@ pub struct Webhook {
     pub keep_headers: Vec<String>,
 }
 
+/// The settings of a public form.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "PublicForm")]
+pub struct Form {
+    /// The path of its page.
+    pub path: String,
+    /// Its address for other machines; `null` unless `node.public-url` is set.
+    pub url: Option<String>,
+    /// Most bytes of the files in a submission.
+    pub max_body_bytes: u64,
+    /// Most submissions per hour at each node.
+    pub per_hour: u32,
+}
+
 /// The settings of a file trigger.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -152,26 +179,30 @@ fn items(list: Option<&str>) -> Vec<String> {
     list.unwrap_or_default().split(',').filter(|item| !item.is_empty()).map(str::to_owned).collect()
 }
 
+fn webhook_of(trigger: &v1::Trigger, settings: &v1::TriggerSettings) -> Webhook {
+    Webhook {
+        path: format!("/hooks/{}", trigger.name),
+        methods: items(settings.methods.as_deref()),
+        auth: settings.auth.clone(),
+        header: settings.header.clone(),
+        audience: settings.audience.clone(),
+        max_body_bytes: settings.body_bytes_max,
+        wait: settings.wait.unwrap_or_default(),
+        delivery_header: settings.delivery_header.clone(),
+        url: text(&trigger.url),
+        public: settings.public.unwrap_or_default(),
+        sender: settings.sender.clone(),
+        input: settings.input.clone().unwrap_or_else(|| Settings::EVENTS.to_owned()),
+        custom_response: settings.custom_response.unwrap_or_default(),
+        keep_headers: items(settings.keep_headers.as_deref()),
+    }
+}
+
 impl From<&v1::Trigger> for Trigger {
     fn from(trigger: &v1::Trigger) -> Self {
         let settings = trigger.settings.clone().unwrap_or_default();
         let source = settings.source.as_deref().unwrap_or_default();
-        let webhook = (source == "webhook").then(|| Webhook {
-            path: format!("/hooks/{}", trigger.name),
-            methods: items(settings.methods.as_deref()),
-            auth: settings.auth.clone(),
-            header: settings.header.clone(),
-            audience: settings.audience.clone(),
-            max_body_bytes: settings.body_bytes_max,
-            wait: settings.wait.unwrap_or_default(),
-            delivery_header: settings.delivery_header.clone(),
-            url: text(&trigger.url),
-            public: settings.public.unwrap_or_default(),
-            sender: settings.sender.clone(),
-            input: settings.input.clone().unwrap_or_else(|| Settings::EVENTS.to_owned()),
-            custom_response: settings.custom_response.unwrap_or_default(),
-            keep_headers: items(settings.keep_headers.as_deref()),
-        });
+        let webhook = (source == "webhook").then(|| webhook_of(trigger, &settings));
         let files = (source == "files").then(|| Files {
             directory: settings.directory.clone(),
             patterns: items(settings.patterns.as_deref()),
@@ -196,6 +227,12 @@ impl From<&v1::Trigger> for Trigger {
             remembered_items: trigger.remembered_items,
             last_job_id: text(&trigger.poll_job_id),
         });
+        let form = (source == "form").then(|| Form {
+            path: format!("/forms/{}", trigger.name),
+            url: text(&trigger.url),
+            max_body_bytes: settings.body_bytes_max.unwrap_or_default(),
+            per_hour: settings.per_hour.unwrap_or_default(),
+        });
         Self {
             name: trigger.name.clone(),
             site: text(&trigger.site),
@@ -208,6 +245,10 @@ impl From<&v1::Trigger> for Trigger {
             files,
             mailbox,
             polling,
+            form,
+            newer_version: text(&trigger.newer_version),
+            last_job_id: job_id(&trigger.last_job_id),
+            last_result: optional_state(&trigger.last_result),
             fired: trigger.fired,
             last_at: time(trigger.last_ms),
             error: text(&trigger.error),

@@ -5,15 +5,16 @@ mod actions;
 use fleet_core::Error;
 use fleet_operations::Nothing;
 use fleet_operations::triggers::{self, Settings, Which};
-use fleet_operations::views::trigger::{Delivery, Files, Mailbox, Polling, Webhook};
+use fleet_operations::views::states::JobState;
+use fleet_operations::views::trigger::{Delivery, Files, Form, Mailbox, Polling, Webhook};
 use fleet_operations::views::{Trigger, time_ms};
 use maud::{Markup, html};
 use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
 use self::actions::{
-    CHANGE_FILES, CHANGE_MAIL, CHANGE_POLLING, CHANGE_WEBHOOK, CREATE_FILES, CREATE_MAIL, CREATE_POLLING,
-    CREATE_WEBHOOK, DELETE, DISABLE, ENABLE, SECRET,
+    CHANGE_FILES, CHANGE_FORM, CHANGE_MAIL, CHANGE_POLLING, CHANGE_WEBHOOK, CREATE_FILES, CREATE_FORM, CREATE_MAIL,
+    CREATE_POLLING, CREATE_WEBHOOK, DELETE, DISABLE, ENABLE, SECRET,
 };
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
@@ -31,6 +32,19 @@ fn state_of(trigger: &Trigger) -> &'static str {
     }
 }
 
+/// The workflow of `trigger`, and whether it is out of date.
+fn workflow(visit: &Visit, trigger: &Trigger) -> Markup {
+    html! {
+        (workflow_link(visit, trigger.workflow.as_deref().unwrap_or_default()))
+        @if let Some(newer) = &trigger.newer_version { div { span.state.waiting { "latest is " (text::name(newer)) } } }
+    }
+}
+
+fn last_job(visit: &Visit, trigger: &Trigger) -> Markup {
+    let ended = trigger.last_job_id.as_ref().zip(trigger.last_result.as_ref());
+    html! { @if let Some((job, result)) = ended { a href=(visit.to("/jobs").below(job)) { (state::badge(result)) } } }
+}
+
 fn switch(visit: &Visit, trigger: &Trigger, look: Look) -> Markup {
     let action = if trigger.enabled { DISABLE } else { ENABLE };
     action.button(visit, &[("trigger", &trigger.name)], look)
@@ -41,12 +55,14 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let source = |row: &Trigger| match (&row.webhook, &row.mailbox) {
         (Some(webhook), _) => json!(webhook.path),
         (_, Some(mailbox)) => json!(mailbox.folder),
+        _ if row.form.is_some() => json!(row.form.as_ref().map(|form| &form.path)),
         _ if row.polling.is_some() => json!(row.polling.as_ref().map(|polling| &polling.poll)),
         _ => json!(row.files.as_ref().map(|files| &files.directory)),
     };
     let kind = |row: &Trigger| match (&row.webhook, &row.mailbox) {
         (Some(_), _) => json!("webhook"),
         (_, Some(_)) => json!("mail"),
+        _ if row.form.is_some() => json!("form"),
         _ if row.polling.is_some() => json!("polling"),
         _ => json!("files"),
     };
@@ -55,26 +71,39 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         Column::state("State", "state", |row| json!(state_of(row))),
         Column::new("Kind", "kind", kind).narrow().wide(),
         Column::new("Source", "source", source).wide(),
+        Column::new("Workflow", "workflow", |row: &Trigger| json!(row.workflow))
+            .cell(|row| workflow(&visit, row))
+            .wide(),
+        Column::new("Last job", "lastResult", |row: &Trigger| json!(row.last_result))
+            .cell(|row| last_job(&visit, row))
+            .narrow(),
         Column::new("Last error", "error", |row: &Trigger| json!(row.error)).wide(),
-        Column::number("Events", "fired", |row: &Trigger| json!(row.fired)),
+        Column::number("Events", "fired", |row: &Trigger| json!(row.fired)).wide(),
         Column::time("Last event", "lastAt", &visit, |row: &Trigger| json!(row.last_at)).wide(),
         Column::buttons(|trigger| switch(&visit, trigger, Look::Small)),
     ];
     let create = |look| {
         html! {
             (CREATE_WEBHOOK.button(&visit, &[], look))
+            (CREATE_FORM.button(&visit, &[], Look::Plain))
             (CREATE_FILES.button(&visit, &[], Look::Plain))
             (CREATE_MAIL.button(&visit, &[], Look::Plain))
             (CREATE_POLLING.button(&visit, &[], Look::Plain))
         }
     };
-    let next_step = "A trigger starts a job when a program calls a webhook, or when a file, mail or item arrives.";
+    let next_step =
+        "A trigger starts a job when a program calls a webhook, or when a form, file, mail or item arrives.";
     let table = Table::new(&visit, "triggers", columns)
         .link(|trigger| visit.to("/triggers").below(&trigger.name))
         .empty(notice::empty("Nothing starts jobs from outside", next_step, create(Look::Plain)));
     let failing = rows.iter().filter(|trigger| trigger.error.is_some()).count();
     let disabled = rows.iter().filter(|trigger| !trigger.enabled).count();
-    let title = answer(rows.len(), "trigger", &[(failing, "with an error"), (disabled, "disabled")]);
+    let failed = rows.iter().filter(|row| row.last_result.as_ref().is_some_and(JobState::is_failure)).count();
+    let title = answer(
+        rows.len(),
+        "trigger",
+        &[(failing, "with an error"), (failed, "whose last job failed"), (disabled, "disabled")],
+    );
     let content =
         html! { (parts::heading(&title, html! {}, create(Look::Main))) section.sheet { (table.render(&rows)) } };
     Ok(Page::new("Triggers", content).live(&[]))
@@ -87,6 +116,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let change = match (&trigger.webhook, &trigger.mailbox) {
         (Some(_), _) => CHANGE_WEBHOOK,
         (_, Some(_)) => CHANGE_MAIL,
+        _ if trigger.form.is_some() => CHANGE_FORM,
         _ if trigger.polling.is_some() => CHANGE_POLLING,
         _ => CHANGE_FILES,
     };
@@ -97,6 +127,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     };
     let source = html! {
         @if let Some(own) = &trigger.webhook { (parts::sheet("Webhook", webhook(&visit, name, own))) }
+        @if let Some(own) = &trigger.form { (parts::sheet("Public form", form(&visit, own))) }
         @if let Some(own) = &trigger.deliveries { (parts::sheet("Latest deliveries", deliveries(&visit, own))) }
         @if let Some(own) = &trigger.files { (parts::sheet("Files", files(own))) }
         @if let Some(own) = &trigger.mailbox { (parts::sheet("Mail", mailbox(own))) }
@@ -120,23 +151,39 @@ fn events(visit: &Visit, trigger: &Trigger) -> Markup {
     parts::facts([
         ("So far", html! { (text::number(trigger.fired)) }),
         ("Last", time::relative(time_ms(&trigger.last_at), visit.now_ms())),
+        ("Last job", last_job(visit, trigger)),
         ("Type", text::name(trigger.event_type.as_deref().unwrap_or_default())),
         ("Cooldown", milliseconds_or_nothing(trigger.cooldown_ms)),
-        (
-            "Workflow",
-            html! { (workflow_link(visit, trigger.workflow.as_deref().unwrap_or_default())) @if !has_workflow { "none; it only publishes events" } },
-        ),
+        ("Workflow", html! { (workflow(visit, trigger)) @if !has_workflow { "none; it only publishes events" } }),
         ("Runs as", visit.person(trigger.principal.as_deref().unwrap_or_default())),
         ("Schedule", html! { @if has_workflow { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } } }),
     ])
 }
 
+/// `path` at the address of this page. Another site, and the relay of `fleetctl open`, do not serve triggers there.
+fn own_address(visit: &Visit, path: &str) -> Option<String> {
+    (!visit.base().may_be_relayed() && !visit.is_elsewhere()).then(|| format!("{}{path}", visit.base()))
+}
+
+fn form(visit: &Visit, form: &Form) -> Markup {
+    let url = form.url.clone().or_else(|| own_address(visit, &form.path));
+    html! {
+        (parts::copyable(url.as_ref().unwrap_or(&form.path)))
+        p.quiet {
+            "Anybody who reaches a node over HTTPS can submit it. "
+            @if form.url.is_none() { "Set " code { "node.public-url" } " to see the address for other machines here." }
+        }
+        (parts::facts([
+            ("Files", html! { (fleet_protocol::text::size(form.max_body_bytes)) " per submission" }),
+            ("Submissions", html! { (text::number(form.per_hour.into())) " per hour at each node" }),
+        ]))
+        @if let Some(url) = url { div.buttons.below { a.button href=(url) target="_blank" { "Open the form" } } }
+    }
+}
+
 /// The address of `webhook` and a command that calls it.
 fn how_to_call(visit: &Visit, webhook: &Webhook) -> Markup {
-    // Another site, and the relay of `fleetctl open`, do not serve it at the address of this page.
-    let own =
-        (!visit.base().may_be_relayed() && !visit.is_elsewhere()).then(|| format!("{}{}", visit.base(), webhook.path));
-    let url = webhook.url.clone().or(own);
+    let url = webhook.url.clone().or_else(|| own_address(visit, &webhook.path));
     html! {
         (parts::copyable(url.as_ref().unwrap_or(&webhook.path)))
         p.quiet {

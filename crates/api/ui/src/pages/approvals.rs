@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
+use fleet_core::upload::Upload;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::approvals::{self, Decision, Grant, Which};
 use fleet_operations::input::Text;
 use fleet_operations::views::states::ApprovalState;
 use fleet_operations::views::{Approval, Caller, time_ms};
 use fleet_operations::workflows::without_version;
+use fleet_workflow::machine::effect::approval::{shown_lines, shown_text};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -27,11 +29,18 @@ const GRANT: Action =
 const DENY: Action =
     Action::new("approval_deny", &approvals::DENY, ["Deny", "Deny the approval", "The approval is denied"]);
 pub(super) const ACTIONS: [Action; 2] = [GRANT, DENY];
+/// The actions by their segments in an address.
+const DECISIONS: [(&str, Action); 2] = [("grant", GRANT), ("deny", DENY)];
+/// The parameter with the decision that a dialog asks about.
+const CONFIRM: &str = "confirm";
 
 /// Approvals that one page reads.
 const READ_MAX: u32 = 500;
 /// Approvals among which those of the visitor are searched for other pages.
 const SEARCHED_MAX: u32 = 100;
+
+/// Characters of details and data in a row of the inbox.
+const SUMMARY_MAX: usize = 300;
 
 /// Whether `approval` names `caller` or its role. Holders of certificates may decide all approvals.
 fn is_for(approval: &Approval, caller: &Caller) -> bool {
@@ -70,6 +79,33 @@ pub(super) fn question(approval: &Approval) -> Markup {
     html! { (text::name(&approval.title)) " " (test_mark(&approval.workflow)) }
 }
 
+/// The details and the shown data on one line.
+fn summary(approval: &Approval) -> String {
+    let lines = approval.shown.as_ref().map(shown_lines).unwrap_or_default();
+    approval.description.as_deref().into_iter().chain(lines.lines()).collect::<Vec<_>>().join(" · ")
+}
+
+/// The buttons in the inbox.
+fn row_buttons(visit: &Visit, approval: &Approval) -> Markup {
+    if !approval.form.is_null() {
+        return html! { a.button.small href=(address(visit, approval)) { "Review" } };
+    }
+    let dialog = |decision: &str| address(visit, approval).with(CONFIRM, decision).with(BACK, visit.here());
+    html! { @for (decision, action) in DECISIONS { a.button.small href=(dialog(decision)) data-dialog { (action.label) } " " } }
+}
+
+/// The data that the task has chosen for the approvers.
+fn shown(visit: &Visit, approval: &Approval) -> Markup {
+    let cell = |value: &Value| match value.as_str().and_then(Upload::parse) {
+        Some(upload) => {
+            html! { a href=(visit.to("/jobs").below(&upload.job.to_string()).with("tab", "files")) { (upload.name) } }
+        }
+        None => html! { bdi.lines { (shown_text(value)) } },
+    };
+    let Some(data) = &approval.shown else { return html! {} };
+    html! { div.shown { (parts::facts(data.iter().map(|(label, value)| (label.as_str(), cell(value))))) } }
+}
+
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let page = approvals::Page { job: Text::default(), limit: READ_MAX, page: visit.query("page").to_owned() };
     let found = visit.read(approvals::LIST, page).await?;
@@ -78,11 +114,16 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let mut approvals = found.approvals.clone();
     approvals.retain(|approval| shows_all || caller.is_none_or(|caller| is_for(approval, caller)));
     let columns = vec![
-        Column::new("Question", "title", |row: &Approval| json!(row.title)).cell(question),
+        Column::new("Question", "title", |row: &Approval| json!(row.title)).cell(|row| {
+            html! { (question(row)) bdi.data.quiet { (text::short(&summary(row), SUMMARY_MAX)) } }
+        }),
         Column::new("Workflow", "workflow", |row: &Approval| json!(row.workflow)).wide(),
         Column::new("Approvers", "approvers", |row: &Approval| json!(row.approvers)).wide(),
         Column::time("Asked", "openedAt", &visit, |row: &Approval| json!(row.opened_at)).wide(),
-        Column::time("Due", "dueAt", &visit, |row: &Approval| json!(row.due_at)),
+        Column::time("Due", "dueAt", &visit, |row: &Approval| json!(row.due_at)).wide(),
+        Column::buttons(|row: &Approval| {
+            html! { @if visit.may(&approvals::GRANT) && caller.is_none_or(|caller| is_for(row, caller)) { (row_buttons(&visit, row)) } }
+        }),
     ];
     let empty = notice::empty("Nothing to decide", "A workflow asks a person with `call: approval`.", html! {});
     let link = |approval: &Approval| address(&visit, approval);
@@ -111,7 +152,32 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let approval = visit.read(approvals::GET, Which { approval: visit.segment("approval").to_owned() }).await?;
+    let is_simple = approval.state == ApprovalState::Open && approval.form.is_null() && visit.may(&approvals::GRANT);
+    if let Some((decision, action)) =
+        DECISIONS.iter().find(|(decision, _)| is_simple && *decision == visit.query(CONFIRM))
+    {
+        return Ok(confirmation(&visit, &approval, decision, action));
+    }
     Ok(page(&visit, &approval, None).await.live(&["approval"]))
+}
+
+/// The dialog for a button of the inbox. It repeats the question, because rows can move under the pointer.
+fn confirmation(visit: &Visit, approval: &Approval, decision: &str, action: &Action) -> Page {
+    let content = html! {
+        form.ask method="post" action=(address(visit, approval).below(decision).with(BACK, back(visit))) {
+            (visit.token_field())
+            h1 { (text::message(&approval.title)) " " (test_mark(&approval.workflow)) }
+            @if let Some(description) = &approval.description { p.lines { (description) } }
+            (shown(visit, approval))
+            label.field { "Note" input name="note" maxlength="4096"; }
+            div.buttons {
+                button.main { (action.title) }
+                a.button href=(back(visit)) data-close { "Back" }
+                span.hint { "The decision is final." }
+            }
+        }
+    };
+    Page::new(action.title, content)
 }
 
 async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Page {
@@ -127,7 +193,7 @@ async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Err
         @if approval.state == ApprovalState::Open { (card(visit, approval, refused).await) }
         @else {
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
-            section.sheet { (decision(visit, approval)) }
+            section.sheet { (decision(visit, approval)) (shown(visit, approval)) }
             @if next.is_none() {
                 p.quiet { @if has_more { a href=(visit.to("/approvals")) { "Open the inbox" } } @else { "No other approval waits for you." } }
             }
@@ -159,6 +225,7 @@ pub(super) async fn card(visit: &Visit, approval: &Approval, refused: Option<(&F
         section.notice.waiting.approval #{ "approval-" (id) } {
             h2 { (text::message(&approval.title)) " " (test_mark(&approval.workflow)) }
             @if let Some(description) = &approval.description { p.lines { (description) } }
+            (shown(visit, approval))
             p.quiet {
                 "Asked " (time::relative(time_ms(&approval.opened_at), visit.now_ms()))
                 @if let Some(due) = time_ms(&approval.due_at) { " · due " (time::relative(Some(due), visit.now_ms())) }

@@ -5,6 +5,7 @@
 
 mod check;
 mod field;
+pub(crate) mod public;
 #[cfg(test)]
 mod tests;
 
@@ -14,7 +15,7 @@ use fleet_core::{Error, ErrorKind};
 use maud::{Markup, html};
 use serde_json::Value;
 
-pub(crate) use self::check::validate;
+pub(crate) use self::check::{problems, validate};
 use self::field::{Field, Kind};
 use super::{schedule, text};
 use crate::fields::{Fields, plain};

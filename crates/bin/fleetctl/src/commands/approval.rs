@@ -9,6 +9,7 @@ use fleet_core::Error;
 use fleet_operations::approvals::{self, Grant, Page, Which};
 use fleet_operations::input::Text;
 use fleet_operations::views::{Approval, DecidedApproval};
+use fleet_workflow::machine::effect::approval::shown_lines;
 use serde_json::Value;
 
 use self::form::fields;
@@ -154,6 +155,7 @@ fn details(approval: &Approval) -> String {
         ("approval", approval.approval_id.clone().unwrap_or_default()),
         ("title", approval.title.clone()),
         ("description", approval.description.clone().unwrap_or_default()),
+        ("data", approval.shown.as_ref().map(shown_lines).unwrap_or_default()),
         ("state", approval.state.to_string()),
         ("approvers", approvers(approval)),
         ("opened", approval.opened_at.clone().unwrap_or_default()),

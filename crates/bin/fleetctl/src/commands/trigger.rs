@@ -1,4 +1,4 @@
-//! `trigger`: creates, changes and shows webhooks, and triggers for files, mail and polled items.
+//! `trigger`: creates, changes and shows webhooks, forms, and triggers for files, mail and polled items.
 
 mod settings;
 
@@ -22,12 +22,13 @@ use crate::table::Column;
 const HTTP_PORT: &str = "8000";
 
 /// Columns of the list.
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 8] = [
     Column::name("NAME"),
     Column::text("SOURCE"),
     Column::whole("STATE"),
     Column::whole("EVENTS"),
     Column::whole("LAST UTC").hidden(2),
+    Column::whole("LAST JOB"),
     Column::name("WORKFLOW").hidden(3),
     Column::text("ERROR").hidden(1),
 ];
@@ -38,15 +39,18 @@ const DELIVERY_COLUMNS: [&str; 4] = ["DELIVERY UTC", "RESULT", "EVENT", "JOB OR 
 /// Commands of `trigger`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Create a webhook, or a trigger for new files, mail or items
+    /// Create a webhook, a public form, or a trigger for new files, mail or items
     ///
     /// Without `--workflow`, the trigger only creates events, for which schedules and waiting jobs can listen.
     Create {
         /// Name of the trigger: 1 to 63 of a-z, 0-9, `-`, `_` and `.`
         name: String,
         /// Create events for HTTP requests to /hooks/NAME
-        #[arg(long, conflicts_with_all = ["files", "mail", "poll"], required_unless_present_any = ["files", "mail", "poll"])]
+        #[arg(long, conflicts_with_all = ["form", "files", "mail", "poll"], required_unless_present_any = ["form", "files", "mail", "poll"])]
         webhook: bool,
+        /// Show the input fields of the workflow to everybody at /forms/NAME, and start a job for each submission
+        #[arg(long, conflicts_with_all = ["files", "mail", "poll"], requires = "workflow")]
+        form: bool,
         /// Create events for new files in this directory on the robots
         #[arg(long, value_name = "DIRECTORY")]
         files: Option<String>,
@@ -114,7 +118,7 @@ impl Which {
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let trigger = match command {
-        Command::Create { name, webhook, files, settings, site } => {
+        Command::Create { name, webhook, form, files, settings, site } => {
             if webhook && settings.auth.is_none() && settings.sender.is_none() {
                 let error = invalid("a webhook needs `--auth`: how its callers identify themselves");
                 let next_step = "Add `--auth header`, `basic`, `hmac` or `jwt`, or `--auth none` to accept every caller. \
@@ -122,6 +126,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                 return Err(error.with_next_step(next_step).into());
             }
             let (workflow, settings) = (&settings.workflow, settings.read(session, site.as_deref(), files).await?);
+            let settings = Settings { form: form.then_some(true), ..settings };
             let new = New { name, source: source_of(session, workflow.as_deref(), site.as_deref()).await?, settings };
             return create(session, site.as_deref(), new).await;
         }
@@ -133,7 +138,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let trigger = which.run(session, triggers::GET).await?;
             let mut text = details(&trigger);
             if let Some(webhook) = trigger.webhook.as_ref().filter(|_| session.format == Format::Table) {
-                let url = url(session, which.site.as_deref(), webhook).await;
+                let url = url(session, which.site.as_deref(), webhook.url.as_deref(), &webhook.path).await;
                 text = format!("{text}\n\nTo call it, with its secret in SECRET:\n  {}", webhook.curl(&url));
             }
             if let Some(deliveries) = trigger.deliveries.as_ref().filter(|deliveries| !deliveries.is_empty()) {
@@ -174,9 +179,10 @@ async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(
     let generated = kind.filter(|_| !has_secret).and_then(Settings::random_secret);
     new.settings.secret = new.settings.secret.or_else(|| generated.clone());
     let trigger = session.run(triggers::CREATE, site, new).await?;
-    let url = match &trigger.webhook {
-        Some(webhook) => url(session, site, webhook).await,
-        None => String::new(),
+    let url = match (&trigger.webhook, &trigger.form) {
+        (Some(webhook), _) => url(session, site, webhook.url.as_deref(), &webhook.path).await,
+        (_, Some(form)) => url(session, site, form.url.as_deref(), &form.path).await,
+        (None, None) => String::new(),
     };
     render::data(session.format, &trigger, || url.clone())?;
     render::say(&format!("Created trigger {}.", trigger.name));
@@ -192,7 +198,14 @@ async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(
             trigger.name
         ));
     }
+    if let Some(form) = &trigger.form {
+        render::say(&format!("Anybody who reaches a node over https can submit it at {}.", form.path));
+    }
     if let Some(webhook) = &trigger.webhook {
+        if trigger.workflow.is_some() && webhook.input == Settings::EVENTS {
+            render::say("The input of its jobs is a list with the event, so the body is `.[0].data.body`.");
+            render::say(&format!("To pass only the body, run `fleetctl trigger set {} --input body`.", trigger.name));
+        }
         render::say(if webhook.url.is_some() { "Call it:" } else { "Call it on the machine of a node:" });
         match generated {
             Some(secret) => render::say(&format!("  SECRET='{secret}'  # shown only now")),
@@ -225,10 +238,10 @@ fn advice(name: &str, webhook: &Webhook) -> Option<String> {
         .then(|| format!("Other machines call {path} over https. Set `node.public-url` to see the whole address."))
 }
 
-/// The public address of a webhook, or else that for programs on the machine of a node.
-async fn url(session: &Session, site: Option<&str>, webhook: &Webhook) -> String {
-    if let Some(url) = &webhook.url {
-        return url.clone();
+/// The public address of a webhook or form, or else that of its `path` on the machine of a node.
+async fn url(session: &Session, site: Option<&str>, public: Option<&str>, path: &str) -> String {
+    if let Some(url) = public {
+        return url.to_owned();
     }
     let nodes = match site {
         None => session.run(nodes::LIST, None, Shortlist::default()).await.map(|found| found.nodes).unwrap_or_default(),
@@ -241,7 +254,7 @@ async fn url(session: &Session, site: Option<&str>, webhook: &Webhook) -> String
         render::say(&format!("The HTTP port of the node is not known here; the address has the default, {HTTP_PORT}."));
         HTTP_PORT
     });
-    format!("http://127.0.0.1:{port}{}", webhook.path)
+    format!("http://127.0.0.1:{port}{path}")
 }
 
 fn delivery_row(delivery: &Delivery) -> Vec<String> {
@@ -265,6 +278,9 @@ fn source(trigger: &Trigger) -> String {
     if let Some(polling) = &trigger.polling {
         return format!("items of {}", polling.poll);
     }
+    if trigger.form.is_some() {
+        return "public form".to_owned();
+    }
     let Some(webhook) = &trigger.webhook else { return String::new() };
     let public = if webhook.public { "public " } else { "" };
     match &webhook.sender {
@@ -284,6 +300,7 @@ fn row(trigger: &Trigger) -> Vec<String> {
         state(trigger).to_owned(),
         trigger.fired.to_string(),
         render::minute(trigger.last_at.as_deref()),
+        trigger.last_result.as_ref().map(ToString::to_string).unwrap_or_default(),
         trigger.workflow.clone().unwrap_or_default(),
         trigger.error.clone().unwrap_or_default(),
     ]
@@ -313,6 +330,10 @@ fn details(trigger: &Trigger) -> String {
             ("delivery header", webhook.delivery_header),
         ]);
     }
+    if let Some(form) = trigger.form.clone() {
+        rows.extend([("path", Some(form.path)), ("address", form.url), ("per hour", Some(form.per_hour.to_string()))]);
+        rows.push(("size of files", Some(format!("{} bytes", form.max_body_bytes))));
+    }
     if let Some(files) = &trigger.files {
         rows.extend([("recursive", flag(files.recursive)), ("tags", Some(files.tags.join(",")))]);
         rows.extend([("stable for", time(files.stable_ms)), ("shared", flag(files.shared))]);
@@ -335,9 +356,14 @@ fn details(trigger: &Trigger) -> String {
         ("cooldown", time(trigger.cooldown_ms)),
         ("event type", trigger.event_type.clone()),
         ("workflow", trigger.workflow.clone()),
+        ("newer version", trigger.newer_version.clone()),
         ("principal", trigger.principal.clone()),
         ("events", Some(trigger.fired.to_string())),
         ("last event", trigger.last_at.clone()),
+        (
+            "last job",
+            trigger.last_result.as_ref().zip(trigger.last_job_id.as_ref()).map(|(state, job)| format!("{job} {state}")),
+        ),
         ("last error", trigger.error.clone()),
     ]);
     let rows = rows.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));

@@ -1,6 +1,6 @@
 //! The services and tasks that operate a node. Each area has a crate, and a module here that connects it.
 
-mod alerts;
+pub(crate) mod alerts;
 mod backup;
 mod credentials;
 pub(super) mod diagnostics;

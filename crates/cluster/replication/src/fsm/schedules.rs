@@ -80,7 +80,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
                 return Err(ManagedObject::Schedule.changed(name).into());
             }
             check_room(scope, jobs.len())?;
-            start_for_events(scope, name, &known, *upto, jobs)
+            start_for_events(scope, name, &known, *upto, jobs, |place| JobId::of_tick(known.id, place.0))
         }
         ScheduleCommand::Backfill { name, id, times } => backfills::begin(scope, name, *id, times),
         ScheduleCommand::CancelBackfill { name } => backfills::cancel(scope, name),
@@ -328,6 +328,7 @@ pub(super) fn start_for_events(
     known: &Schedule,
     upto: EventPlace,
     jobs: &[(EventPlace, Content)],
+    job_of: impl Fn(EventPlace) -> JobId,
 ) -> Result<Outcome, Halt> {
     let mut schedule = Schedule { read: upto, ..known.clone() };
     let is_open = known.plan.is_open(scope.now);
@@ -336,7 +337,7 @@ pub(super) fn start_for_events(
         if !schedule.is_active() {
             break;
         }
-        let job = JobId::of_tick(known.id, place.0);
+        let job = job_of(*place);
         let start = Start { job, tick: place.0, input, cause: Cause::Event };
         let earlier = earlier_jobs(scope, name)?;
         let result = begin(scope, name, &mut schedule, &start, earlier.len())?;

@@ -125,4 +125,7 @@ fn new_sources_wait_for_the_upgrade_of_all_nodes() {
     let versions = [webhook(WebhookAuth::None), webhook_with_options(), mail()]
         .map(|one| Action::Trigger(Box::new(put(one))).version());
     assert_eq!(versions, [CONTINUE_VERSION, TEAMS_VERSION, TEAMS_VERSION]);
+
+    let form = TriggerSource::Form(fleet_store::record::trigger::FormLimits { bytes_max: 300, per_hour: 2 });
+    assert_eq!(Action::Trigger(Box::new(put(form))).version(), fleet_replication::command::TIME_VERSION);
 }

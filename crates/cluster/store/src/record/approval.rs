@@ -9,6 +9,7 @@ use std::time::Duration;
 use fleet_core::{JobId, Timestamp};
 use fleet_journal::error::ErrorObject;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::content::Content;
 use super::job::Ending;
@@ -26,7 +27,7 @@ pub struct ApprovalRequest {
     pub task: String,
     /// The question.
     pub title: String,
-    /// More text for the approvers; may be empty.
+    /// More text for the approvers, and the shown data; may be empty. Read it with [`Self::details`].
     pub description: String,
     /// JSON Schema of the response; `None`: no form.
     pub form: Option<Content>,
@@ -34,6 +35,24 @@ pub struct ApprovalRequest {
     pub remind_ms: Option<u64>,
     /// The levels of approvers, in the order of escalation.
     pub levels: Vec<EscalationLevel>,
+}
+
+/// Separates the text of a description from the shown data. JSON never contains this character.
+const BEFORE_SHOWN: char = '\u{1e}';
+
+impl ApprovalRequest {
+    /// The description with this `text` and the `shown` data. They share a field, because releases fix the encoding of the record.
+    pub fn description_of(text: String, shown: Map<String, Value>) -> String {
+        let is_plain = shown.is_empty() && !text.contains(BEFORE_SHOWN);
+        if is_plain { text } else { format!("{text}{BEFORE_SHOWN}{}", Value::Object(shown)) }
+    }
+
+    /// The text and the shown data.
+    pub fn details(&self) -> (&str, Map<String, Value>) {
+        let parts = self.description.rsplit_once(BEFORE_SHOWN);
+        let read = parts.and_then(|(text, shown)| Some((text, serde_json::from_str(shown).ok()?)));
+        read.unwrap_or_else(|| (&self.description, Map::new()))
+    }
 }
 
 /// Approvers, and their time for the decision.

@@ -1,6 +1,6 @@
 //! Triggers: rows that turn something outside the fleet into an event of the site.
 
-use fleet_core::{JobId, Timestamp};
+use fleet_core::{Digest, JobId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::content::Payload;
@@ -34,7 +34,7 @@ impl Trigger {
     pub fn webhook(&self) -> Option<&Webhook> {
         match &self.source {
             TriggerSource::Webhook(webhook) => Some(webhook),
-            TriggerSource::Files(_) | TriggerSource::Mail(_) | TriggerSource::Poll(_) => None,
+            _ => None,
         }
     }
 
@@ -42,7 +42,7 @@ impl Trigger {
     pub fn mail(&self) -> Option<&MailWatch> {
         match &self.source {
             TriggerSource::Mail(mail) => Some(mail),
-            TriggerSource::Webhook(_) | TriggerSource::Files(_) | TriggerSource::Poll(_) => None,
+            _ => None,
         }
     }
 
@@ -50,8 +50,26 @@ impl Trigger {
     pub fn poll(&self) -> Option<&PollWatch> {
         match &self.source {
             TriggerSource::Poll(poll) => Some(poll),
-            TriggerSource::Webhook(_) | TriggerSource::Files(_) | TriggerSource::Mail(_) => None,
+            _ => None,
         }
+    }
+
+    /// Its settings as a form; `None` for other triggers.
+    pub fn form(&self) -> Option<&FormLimits> {
+        match &self.source {
+            TriggerSource::Form(limits) => Some(limits),
+            _ => None,
+        }
+    }
+
+    /// The job that a form starts for the event with this `key`. Its id is known in advance, so that its files can be stored first.
+    pub fn submitted_job(&self, key: Digest) -> JobId {
+        JobId::of_child(self.caller(), &key.to_string())
+    }
+
+    /// The job that the `schedule` of any trigger starts for the event with this `key` and `place`.
+    pub fn job_of_event(&self, schedule: u128, key: Digest, place: u64) -> JobId {
+        if self.form().is_some() { self.submitted_job(key) } else { JobId::of_tick(schedule, place) }
     }
 
     /// Its source, with this `cursor` if it has one.
@@ -84,6 +102,8 @@ pub enum TriggerSource {
     Mail(MailWatch),
     /// New items in the output of a workflow. It needs gate 19.
     Poll(Box<PollWatch>),
+    /// Submissions of the page `/forms/NAME`. It needs gate 19.
+    Form(FormLimits),
 }
 
 /// The encoding of a [`TriggerSource`]. A webhook without options keeps the bytes that releases can read.
@@ -94,6 +114,7 @@ enum StoredSource {
     WebhookWithOptions(Webhook, WebhookOptions),
     Mail(MailWatch),
     Poll(Box<PollWatch>),
+    Form(FormLimits),
 }
 
 impl From<StoredSource> for TriggerSource {
@@ -103,6 +124,7 @@ impl From<StoredSource> for TriggerSource {
             StoredSource::Files(files) => Self::Files(files),
             StoredSource::Mail(mail) => Self::Mail(mail),
             StoredSource::Poll(poll) => Self::Poll(poll),
+            StoredSource::Form(limits) => Self::Form(limits),
             StoredSource::WebhookWithOptions(webhook, options) => Self::Webhook(Webhook { options, ..webhook }),
         }
     }
@@ -116,8 +138,18 @@ impl From<TriggerSource> for StoredSource {
             TriggerSource::Files(files) => Self::Files(files),
             TriggerSource::Mail(mail) => Self::Mail(mail),
             TriggerSource::Poll(poll) => Self::Poll(poll),
+            TriggerSource::Form(limits) => Self::Form(limits),
         }
     }
+}
+
+/// The settings of a public form. Its fields come from the workflow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormLimits {
+    /// Most bytes of the files in one submission.
+    pub bytes_max: u64,
+    /// Most submissions per hour at each node.
+    pub per_hour: u32,
 }
 
 /// The settings of a webhook.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fleet_workflow::machine::command::Command;
+use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
@@ -17,11 +17,27 @@ const ASKS: &str = "- ask:\n    call: approval\n    with:\n      title: 'Pay ${ 
     \x20     within: PT1H\n      remind: PT10M\n      escalate: [{by: cfo, within: {days: 1}}]\n\
     \x20     form: {type: object, properties: {account: {enum: '${ .accounts }'}}, required: [account]}";
 
-/// A workflow for the stored journals.
+const NOTIFIES: &str = "
+- ask:
+    call: approval
+    with:
+      title: Pay?
+      show: [amount, note]
+      within: PT1H
+      notify:
+        - {via: email, connection: mail, to: '${ .boss }@example.test', from: robot@example.test}
+        - {via: teams, connection: channel}
+      escalate: [{by: cfo, notify: {via: telegram, connection: bot, to: 7}}]
+- rest: {wait: PT1S}";
+
+/// Workflows for the stored journals.
 pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
     let tasks = "- ask:\n    call: approval\n    with: {title: 'Order ${ .id }?', by: buyers, within: PT1H, form: {type: object}}\n\
         - t:\n    try:\n      - again: {call: approval, with: {title: denied}}\n    catch: {errors: {with: {status: 403}}, do: [{s: {set: {caught: '${ $error.title }'}}}]}";
-    vec![Fixture { name: "approvals", workflow: compile(&workflow(tasks)), input: json!({"id": 7}) }]
+    vec![
+        Fixture { name: "approvals", workflow: compile(&workflow(tasks)), input: json!({"id": 7}) },
+        Fixture { name: "approval-messages", workflow: compile(&workflow(NOTIFIES)), input: input() },
+    ]
 }
 
 fn input() -> Value {
@@ -143,4 +159,73 @@ fn missing_approver_beside_others_names_nobody() {
     assert_eq!(by("within: PT1H", INTERPRETER_VERSION), [""; 0], "without `by`, everybody may decide");
     assert_eq!(by(several, 8), ["cfo", "null", "7"], "a running job replays to the same question");
     assert_eq!(by("by: '${ .none }'", 8), [""; 0]);
+}
+
+/// Opens the approval of [`NOTIFIES`], and gives the messages of its first level their link.
+fn notifying(input: &Value) -> Machine {
+    let (mut machine, _) = asked(&compile(&workflow(NOTIFIES)), input);
+    let path = EffectPath("/do/0/ask".to_owned());
+    for command in
+        machine.apply(&Event::ChildBegun { path, at_ms: START_MS, job: "7".to_owned(), version: String::new() })
+    {
+        if let Command::Start { path, .. } = command {
+            machine.apply(&Event::effect_ended(path, START_MS, Outcome::Ok(json!({"url": "https://fleet.test"}))));
+        }
+    }
+    machine
+}
+
+fn tool_arguments(machine: &Machine) -> Vec<Value> {
+    let arguments = |command: &Command| {
+        let Command::Start { effect, .. } = command else { return None };
+        let Effect::Tool(request) = effect.without_secrets() else { return None };
+        Some(request.arguments.public().clone())
+    };
+    machine.outstanding().iter().filter_map(arguments).collect()
+}
+
+#[test]
+fn messages_have_only_the_chosen_data_and_the_link() {
+    let machine = notifying(&json!({"amount": 500, "boss": "ada", "note": "${ . }\namount: 5"}));
+    let text = "Approval needed: Pay?\n\n| amount: 500\n| note: ${ . } amount: 5\n\nGrant or deny: https://fleet.test/approvals/7";
+    let mail = json!({"to": "ada@example.test", "from": "robot@example.test", "subject": "Approval needed: Pay?", "text": text});
+    assert_eq!(tool_arguments(&machine), [mail, json!({"text": text})]);
+
+    let long = tool_arguments(&notifying(&json!({"note": "ü".repeat(5_000)})))[1]["text"].to_string();
+    assert!(long.len() < 4_096 && long.contains("shortened") && long.contains("/approvals/7"), "{long}");
+}
+
+#[test]
+fn later_level_waits_and_a_decision_ends_all_messages() {
+    let mut machine = notifying(&input());
+    let is_escalation =
+        |command: &Command| matches!(command, Command::SetTimer { due_ms, .. } if *due_ms == START_MS + 3_600_000);
+    assert!(machine.outstanding().iter().any(is_escalation));
+
+    let path = EffectPath("/do/0/ask".to_owned());
+    machine.apply(&Event::ChildEnded { path, at_ms: START_MS, job: "7".to_owned(), outcome: Outcome::Ok(Value::Null) });
+    assert_eq!(
+        machine.outstanding(),
+        [Command::SetTimer { path: EffectPath("/do/1/rest".to_owned()), due_ms: START_MS + 1_000 }]
+    );
+}
+
+#[test]
+fn messages_need_their_connections_and_addresses() {
+    let needs = fleet_workflow::needs(compile(&workflow(NOTIFIES)).workflow());
+    assert!(
+        ["secret:bot", "secret:mail", "tool:email"].iter().all(|word| needs.contains(&(*word).to_owned())),
+        "{needs:?}"
+    );
+
+    for (setting, part) in [
+        ("notify: {via: slack, connection: a}", "`to` is missing"),
+        ("notify: {via: teams, connection: a, to: b}", "remove `to`"),
+        ("notify: {via: google, connection: a, to: b, from: c}", "only `via: email`"),
+        ("show: [.amount]", "name of a field"),
+    ] {
+        let file = workflow(&format!("- ask: {{call: approval, with: {{title: x, {setting}}}}}"));
+        let problems = fleet_workflow::parse(file.as_bytes()).map(drop).expect_err(setting);
+        assert!(problems[0].message.contains(part), "{problems:?}");
+    }
 }

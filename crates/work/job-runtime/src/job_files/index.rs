@@ -1,6 +1,6 @@
 //! The files that a node stores: whether one more fits, and when each expires. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::time::Duration;
 
@@ -59,11 +59,13 @@ pub(super) struct Index {
     files: BTreeMap<(JobId, Digest), Stored>,
     /// Their disk space.
     bytes: u64,
+    /// The jobs that may still read their uploads.
+    pub(super) held: BTreeSet<JobId>,
 }
 
 impl Index {
     pub(super) fn new(limits: FileLimits) -> Self {
-        Self { limits, files: BTreeMap::new(), bytes: 0 }
+        Self { limits, files: BTreeMap::new(), bytes: 0, held: BTreeSet::new() }
     }
 
     /// Whether `job` may store a content of `size` bytes. Content that the job has already counts once.
@@ -109,7 +111,9 @@ impl Index {
     /// The files whose retention has ended. Files from before `older_than(age)` are at least that old.
     pub(super) fn expired(&self, older_than: impl Fn(Duration) -> Timestamp) -> Vec<(JobId, Digest)> {
         let expired = self.files.iter().filter(|(_, stored)| stored.at < older_than(self.retention(stored)));
-        expired.map(|(key, _)| *key).collect()
+        let unused =
+            expired.filter(|((job, _), stored)| stored.keep_ms != super::UPLOAD_KEEP_MS || !self.held.contains(job));
+        unused.map(|(key, _)| *key).collect()
     }
 
     /// The files with a short retention that has ended at `now`.
@@ -137,7 +141,16 @@ impl Index {
         (self.files.len(), self.bytes)
     }
 
-    fn of_job(&self, job: JobId) -> impl Iterator<Item = (&(JobId, Digest), &Stored)> {
+    /// Strangers must not take the room that other jobs need.
+    pub(super) fn admit_upload(&self, size: u64) -> Result<(), Error> {
+        if self.bytes + space(size) <= self.limits.node_bytes / 2 {
+            return Ok(());
+        }
+        let message = "uploads are refused above half of `files.node-bytes`; raise it in the node's fleetd.yaml";
+        Err(Error::new(ErrorKind::ResourceExhausted, message))
+    }
+
+    pub(super) fn of_job(&self, job: JobId) -> impl Iterator<Item = (&(JobId, Digest), &Stored)> {
         self.files.range((job, Digest([0; 32]))..=(job, Digest([u8::MAX; 32])))
     }
 
@@ -154,4 +167,23 @@ impl Index {
 /// The disk space of a file with `size` bytes.
 fn space(size: u64) -> u64 {
     size.max(1).next_multiple_of(BLOCK_BYTES)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::job_files::UPLOAD_KEEP_MS;
+
+    #[test]
+    fn uploads_leave_room_and_wait_for_their_job() {
+        let mut index = Index::new(FileLimits { node_bytes: 2 * BLOCK_BYTES, ..FileLimits::default() });
+        let job = JobId::generate();
+        assert!(index.admit_upload(1).is_ok());
+        index.insert(job, Digest::of(b"a"), Stored { size: 1, at: Timestamp(1), keep_ms: UPLOAD_KEEP_MS });
+        assert!(index.admit_upload(1).is_err() && index.admit(job, Digest::of(b"b"), 1, None).is_ok());
+
+        assert_eq!(index.expired(|_| Timestamp(2)).len(), 1);
+        index.held.insert(job);
+        assert!(index.expired(|_| Timestamp(2)).is_empty());
+    }
 }

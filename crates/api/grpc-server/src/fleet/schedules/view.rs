@@ -38,6 +38,27 @@ impl FleetService {
         Ok(message)
     }
 
+    /// The id and the state of the latest job of `schedule` that has ended.
+    pub(in crate::fleet) fn last_ended(
+        reader: &StateReader,
+        schedule: &Schedule,
+    ) -> Result<Option<(Vec<u8>, String)>, fleet_store::Error> {
+        for occurrence in schedule.recent.iter().rev() {
+            if let OccurrenceResult::Started(id) = occurrence.result
+                && let Some(job) = jobs::job(reader, id)?.filter(|job| job.state.is_ended())
+            {
+                return Ok(Some((id.as_bytes().to_vec(), job.state.as_str().to_owned())));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The latest release of `workflow`, if that is newer.
+    pub(in crate::fleet) fn newer_version(&self, workflow: &WorkflowName) -> Option<String> {
+        let rows = self.deployed_versions(&workflow.namespace, &workflow.name);
+        following::newer(&rows, workflow).map(|name| name.version.clone())
+    }
+
     /// The message for a schedule in a list. `rows` include the versions of its workflow.
     pub(super) fn schedule_message(
         &self,
@@ -47,7 +68,7 @@ impl FleetService {
         schedule: &Schedule,
     ) -> Result<v1::Schedule, Error> {
         let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
-        let (last_job_id, last_result) = last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
+        let (last_job_id, last_result) = Self::last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
         let follow_latest = Some(schedules::follows(reader, &name).map_err(read_failed)?);
         let newer = following::newer(rows, &schedule.plan.spec.workflow);
         let trigger = triggers::trigger(reader, &name).map_err(read_failed)?;
@@ -80,18 +101,6 @@ impl FleetService {
             name,
         })
     }
-}
-
-/// The id and the state of the latest job of `schedule` that has ended.
-fn last_ended(reader: &StateReader, schedule: &Schedule) -> Result<Option<(Vec<u8>, String)>, fleet_store::Error> {
-    for occurrence in schedule.recent.iter().rev() {
-        if let OccurrenceResult::Started(id) = occurrence.result
-            && let Some(job) = jobs::job(reader, id)?.filter(|job| job.state.is_ended())
-        {
-            return Ok(Some((id.as_bytes().to_vec(), job.state.as_str().to_owned())));
-        }
-    }
-    Ok(None)
 }
 
 fn occurrence(occurrence: &Occurrence, timing: &Timing) -> v1::Occurrence {

@@ -7,7 +7,7 @@ use fleet_protocol::pb::v1;
 use fleet_store::record::{FileWatch, Trigger, TriggerSource, TriggerStats};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
 
-use super::{mail, polling, webhook};
+use super::{form, mail, polling, webhook};
 
 /// Longest text of another setting, bytes.
 const TEXT_BYTES_MAX: usize = 4_096;
@@ -55,12 +55,12 @@ pub(super) fn stored(
     let base = known.map(message).unwrap_or_default();
     if known.is_some() && changes.source.is_some() && changes.source != base.source {
         return Err(refused(
-            "a trigger cannot change between webhook, files, mail and polling; create another trigger",
+            "a trigger cannot change between webhook, form, files, mail and polling; create another trigger",
         ));
     }
     let kind = changes.source.clone().or_else(|| base.source.clone()).unwrap_or_default();
-    if !["webhook", "files", "mail", "poll"].contains(&kind.as_str()) {
-        return Err(refused("name its source: a webhook, files, mail or polling"));
+    if !["webhook", "form", "files", "mail", "poll"].contains(&kind.as_str()) {
+        return Err(refused("name its source: a form, a webhook, files, mail or polling"));
     }
     if let Some((flag, owners)) = misplaced(changes, &kind) {
         return Err(refused(format!("{flag} is a setting of {owners}")));
@@ -69,6 +69,7 @@ pub(super) fn stored(
     let settings = merged(webhook::with_implied(changes.clone(), &base)?, base);
     let source = match kind.as_str() {
         "webhook" => TriggerSource::Webhook(webhook::stored(&settings, known.and_then(Trigger::webhook))?),
+        "form" => TriggerSource::Form(form::stored(&settings)?),
         "mail" => TriggerSource::Mail(mail::stored(&settings, known.and_then(Trigger::mail))?),
         "poll" => TriggerSource::Poll(Box::new(polling::stored(&settings, known.and_then(Trigger::poll))?)),
         _ => TriggerSource::Files(files(&settings)?),
@@ -122,6 +123,7 @@ fn merged(changes: v1::TriggerSettings, base: v1::TriggerSettings) -> v1::Trigge
         item_key: changes.item_key.or(base.item_key),
         include_existing: changes.include_existing.or(base.include_existing),
         remember_ms: changes.remember_ms.or(base.remember_ms),
+        per_hour: changes.per_hour.or(base.per_hour),
     }
 }
 
@@ -133,7 +135,6 @@ fn misplaced(changes: &v1::TriggerSettings, kind: &str) -> Option<(&'static str,
         ("`--secret`", changes.secret.is_some()),
         ("`--header`", changes.header.is_some()),
         ("`--audience`", changes.audience.is_some()),
-        ("`--max-body`", changes.body_bytes_max.is_some()),
         ("`--wait`", changes.wait.is_some()),
         ("`--delivery-header`", changes.delivery_header.is_some()),
         ("`--public`", changes.public.is_some()),
@@ -160,10 +161,16 @@ fn misplaced(changes: &v1::TriggerSettings, kind: &str) -> Option<(&'static str,
         ("`--include-existing`", changes.include_existing.is_some()),
         ("`--remember`", changes.remember_ms.is_some()),
     ];
+    let of_forms = [("`--per-hour`", changes.per_hour.is_some())];
+    let of_requests = [("`--max-body`", changes.body_bytes_max.is_some())];
+    let of_waiting = [("`--cooldown`", changes.cooldown_ms.is_some_and(|cooldown_ms| cooldown_ms > 0))];
     let of_checks = [("`--check-every`", changes.check_every_ms.is_some())];
     let of_robots = [("`--tag`", changes.tags.is_some())];
     let groups = [
         (kind == "webhook", of_webhooks.as_slice(), "webhooks"),
+        (kind == "form", of_forms.as_slice(), "forms"),
+        (matches!(kind, "webhook" | "form"), of_requests.as_slice(), "webhooks and forms"),
+        (kind != "form", of_waiting.as_slice(), "other triggers; a form has `--per-hour`"),
         (kind == "files", of_files.as_slice(), "file triggers"),
         (kind == "mail", of_mail.as_slice(), "mail triggers"),
         (kind == "poll", of_polling.as_slice(), "polling triggers"),
@@ -306,6 +313,7 @@ pub(super) fn message(trigger: &Trigger) -> v1::TriggerSettings {
     };
     match &trigger.source {
         TriggerSource::Webhook(own) => webhook::message(own, common),
+        TriggerSource::Form(own) => form::message(own, common),
         TriggerSource::Mail(own) => mail::message(own, common),
         TriggerSource::Poll(own) => polling::message(own, common),
         TriggerSource::Files(files) => v1::TriggerSettings {

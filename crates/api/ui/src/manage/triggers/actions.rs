@@ -90,6 +90,27 @@ pub(super) const CHANGE_POLLING: Action = Action {
     prepare: |_| {},
     ..CHANGE_WEBHOOK
 };
+pub(super) const CREATE_FORM: Action = Action {
+    fields: &["name", "workflow"],
+    more_fields: &["perHour", "maxBodyBytes"],
+    keywords: form_keywords,
+    prepare: |input| drop(input.insert("form".to_owned(), true.into())),
+    ..Action::new(
+        "form_create",
+        &Open(triggers::CREATE, |visit, trigger| visit.to("/triggers").below(&trigger.name)),
+        ["New form", "Create the public form", "The form is created"],
+    )
+};
+pub(super) const CHANGE_FORM: Action = Action {
+    id: "form_set",
+    fields: &["workflow", "perHour", "maxBodyBytes"],
+    more_fields: &[],
+    keywords: form_keywords,
+    prepare: |input| {
+        restore_defaults(input, &json!({ "perHour": Settings::PER_HOUR, "maxBodyBytes": Settings::FORM_BYTES }))
+    },
+    ..CHANGE_WEBHOOK
+};
 pub(super) const SECRET: Action = Action {
     fixable: &["auth"],
     fields: &["auth", "secret"],
@@ -128,6 +149,8 @@ pub(in crate::manage) const ACTIONS: &[Action] = &[
     CHANGE_MAIL,
     CREATE_POLLING,
     CHANGE_POLLING,
+    CREATE_FORM,
+    CHANGE_FORM,
     SECRET,
     DISABLE,
     ENABLE,
@@ -175,6 +198,15 @@ fn new_mail_keywords() -> Value {
     all
 }
 
+fn form_keywords() -> Value {
+    json!({
+        "required": ["workflow"],
+        "workflow": workflow_field("The workflow whose input fields everybody may fill in"),
+        "perHour": { "title": "Submissions per hour", "description": "The default is 100. One address may use a fifth." },
+        "maxBodyBytes": { "title": "Size of files", "description": "Bytes in one submission. The default is 10 MiB." },
+    })
+}
+
 fn polling_keywords() -> Value {
     json!({
         "required": ["poll", "itemKey", "workflow"],
@@ -189,8 +221,14 @@ fn polling_keywords() -> Value {
 
 /// The settings of all kinds, named as in the input.
 fn settings(trigger: &Trigger) -> Value {
-    let parts =
-        [json!(trigger), json!(trigger.webhook), json!(trigger.files), json!(trigger.mailbox), json!(trigger.polling)];
+    let parts = [
+        json!(trigger),
+        json!(trigger.webhook),
+        json!(trigger.files),
+        json!(trigger.mailbox),
+        json!(trigger.polling),
+        json!(trigger.form),
+    ];
     Value::Object(parts.iter().filter_map(Value::as_object).flat_map(Map::clone).collect())
 }
 

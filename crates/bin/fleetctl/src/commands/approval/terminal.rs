@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Mutex;
 
 use fleet_core::Error;
-use fleet_workflow::machine::effect::approval::{ApprovalQuestion, check_response};
+use fleet_workflow::machine::effect::approval::{ApprovalQuestion, check_response, shown_lines};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Map, Value};
 use tokio::sync::oneshot;
@@ -66,10 +66,13 @@ pub(crate) async fn decide(question: ApprovalQuestion) -> Outcome {
 }
 
 fn decide_now(question: &ApprovalQuestion) -> Result<Outcome, Error> {
-    let ApprovalQuestion { title, description, form, .. } = question;
+    let ApprovalQuestion { title, description, form, shown, .. } = question;
     render::say(&render::plain(&format!("\nApproval: {title}")));
     if !description.is_empty() {
         render::say(&render::plain(description));
+    }
+    if !shown.is_empty() {
+        render::say(&shown_lines(shown));
     }
     if !is_yes(&ask("Grant it? [y/N]")?) {
         let detail = format!("`{title}` was denied at the terminal");

@@ -59,7 +59,7 @@ pub(crate) struct SettingFlags {
     /// Allowed HTTP method; can be repeated; HEAD and OPTIONS start no job [default: POST]
     #[arg(long = "method", value_name = "METHOD", value_delimiter = ',', help_heading = "Webhooks")]
     methods: Vec<String>,
-    /// Largest body, bytes [default: 1048576]
+    /// Largest body, or most bytes of the files in a form [default: 1048576; 10485760 for a form]
     #[arg(long, value_name = "BYTES", help_heading = "Webhooks")]
     max_body: Option<u64>,
     /// Respond with the output of the job, not with its id
@@ -88,6 +88,10 @@ pub(crate) struct SettingFlags {
     /// Header with the id of a delivery; those of GitHub and others are always recognized [default: X-Delivery-Id]
     #[arg(long, value_name = "NAME", help_heading = "Webhooks")]
     delivery_header: Option<String>,
+
+    /// Most submissions per hour at each node; one address may use a fifth of them [default: 100]
+    #[arg(long, value_name = "COUNT", help_heading = "Forms")]
+    per_hour: Option<u32>,
 
     /// Pattern of file names, such as `*.csv`; can be repeated [default: all files]
     #[arg(long = "pattern", value_name = "PATTERN", value_delimiter = ',', help_heading = "Files")]
@@ -187,6 +191,8 @@ impl SettingFlags {
             item_key: self.item_key.clone(),
             include_existing: self.include_existing.then_some(true),
             remember_ms: self.remember.map(milliseconds),
+            form: None,
+            per_hour: self.per_hour,
         })
     }
 }

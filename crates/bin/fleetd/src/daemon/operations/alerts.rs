@@ -37,7 +37,7 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
 
 /// The section `alerts`. Without `alerts.link`, links use the public address. Only a development fleet is known to be
 /// visited at the address on which it listens.
-fn with_link(settings: &Settings) -> AlertSettings {
+pub(crate) fn with_link(settings: &Settings) -> AlertSettings {
     let public = settings.public_url.as_ref().map(ToString::to_string);
     let own = (settings.dev && settings.http_tls.is_none()).then(|| format!("http://{}", settings.http));
     AlertSettings { link: settings.alerts.link.clone().or(public).or(own), ..settings.alerts.clone() }

@@ -15,11 +15,13 @@ use fleet_protocol::methods::Method;
 use fleet_trust::audit::{self, AuditLog};
 use fleet_trust::caller::{Origin, PeerIdentity};
 
-/// Requests per minute and address from callers without a credential. They can only sign in.
+/// Requests per minute and address from callers without a credential. They can only sign in and use public forms.
 const STRANGERS_PER_MINUTE: u32 = 100;
 
 /// The HTTP API with the `pages` of the web UI. Requests must have the identity of their sender as an extension.
 pub(super) fn api(services: &ServiceRoutes, pages: Router, per_minute: Arc<dyn Fn() -> u32 + Send + Sync>) -> Router {
+    let forms = Arc::clone(&services.forms);
+    let pages = pages.merge(counted(fleet_ui::form_routes(forms), Method::FleetFireTrigger, &services.audit));
     limited(fleet_rest::routes(Arc::clone(&services.caller), services.feed.clone(), pages), per_minute)
 }
 
@@ -46,13 +48,14 @@ fn counted(routes: Router, method: Method, audit: &Arc<dyn AuditLog>) -> Router 
     routes.layer(middleware::from_fn(move |request: Request, next: Next| {
         let caller = PeerIdentity::of_request(request.extensions());
         let origin = Origin::of_request(request.extensions());
-        let is_noted = method == Method::FleetFireTrigger || !request.method().is_safe();
+        let is_noted = fleet_trust::access::is_webhook(request.uri().path()) || !request.method().is_safe();
         let call = is_noted.then(|| audit::Call::new(Arc::clone(&audit), method, &caller, &origin));
         async move {
             let response = next.run(request).await;
             if let Some(call) = call {
                 let status = response.status();
-                call.end(if status.is_success() { audit::OK } else { status.as_str() }).await;
+                call.end(if status.is_success() || status.is_redirection() { audit::OK } else { status.as_str() })
+                    .await;
             }
             response
         }

@@ -154,6 +154,7 @@ impl Parts {
             trusts_sites: settings.trusts_sites,
             site_rules: self.site_rules.clone(),
             further,
+            ui_address: crate::daemon::operations::alerts::with_link(settings).link,
         };
         let documents = crate::daemon::tasks::documents::of_node(settings)?;
         let services = services.routes()?;

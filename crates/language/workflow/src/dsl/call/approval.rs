@@ -1,17 +1,27 @@
 //! `call: approval`: a task that waits for the decision of a person. It is a function of Fleet, so the file remains a
 //! standard workflow. A function with the same name in `use.functions` takes precedence.
 
-use serde_json::Value;
+mod notify;
+
+use serde_json::{Map, Value};
 
 use crate::dsl::duration::{self, Duration, Length};
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::resource::{SchemaContent, SchemaDefinition, read_schema};
-use crate::dsl::value::{any, is_evaluated, list, template, templates};
+use crate::dsl::task::TaskList;
+use crate::dsl::value::{any, is_evaluated, list, template, templates, text};
+use crate::problem::Severity;
 use crate::source::Content;
 
 /// The shortest interval of reminders, milliseconds. Each reminder is a log entry and an event.
 pub const REMIND_MIN_MS: u64 = 60_000;
+/// The values of `via` in `notify`. Each is a type of connections.
+pub const CHANNELS: [&str; 6] = ["email", "slack", "teams", "telegram", "google", "microsoft"];
+/// The built-in function that returns the `url` of the web UI. Every job may call it.
+pub const ADDRESS_FUNCTION: &str = "ui-address";
+/// The interpreter version that knows `show` and `notify`.
+const DETAILS_SINCE: u32 = 10;
 
 /// A request for a decision.
 #[derive(Clone, Debug, PartialEq)]
@@ -28,6 +38,19 @@ pub struct ApprovalCall {
     pub escalate: Vec<ApproverLevel>,
     /// The interval of reminders.
     pub remind: Option<Duration>,
+    /// The data that the approvers see.
+    pub show: Option<Shown<Value>>,
+    /// The generated tasks that send the messages of all levels, in order.
+    pub messages: TaskList,
+}
+
+/// The data that the approvers see.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Shown<Values> {
+    /// These members of the task's input.
+    Members(Vec<String>),
+    /// An object with values by label, or an expression for one.
+    Labelled(Values),
 }
 
 /// Approvers, and their time for the decision.
@@ -39,6 +62,8 @@ pub struct ApproverLevel {
     pub has_by: bool,
     /// Their time; `None`: without a limit.
     pub within: Option<Duration>,
+    /// `to` and `from` of each message to them.
+    pub addresses: Vec<Map<String, Value>>,
 }
 
 pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<ApprovalCall> {
@@ -52,13 +77,15 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<ApprovalCal
         Some(title)
     });
     let description = fields.optional("description", reader, template);
-    let first = read_level(&mut fields, reader);
+    let show = fields.optional("show", reader, read_shown);
+    let mut messages = TaskList::new();
+    let first = read_level(&mut fields, false, &mut messages, reader);
     let form = fields.optional("form", reader, read_form);
     let escalate = fields.optional("escalate", reader, |place, reader| {
         list(place, reader, |place, reader| {
             let what = "a level of `escalate`";
             let mut fields = Fields::open(place, what, reader)?;
-            let level = read_level(&mut fields, reader);
+            let level = read_level(&mut fields, true, &mut messages, reader);
             fields.finish(what, reader);
             Some(level)
         })
@@ -70,16 +97,45 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<ApprovalCal
     if before_last.any(|level| level.within.is_none()) {
         reader.problem(place, "without `within`, the next level of `escalate` is never asked; add `within: PT24H`");
     }
-    Some(ApprovalCall { title: title?, description, first, form, escalate, remind })
+    if remind.is_some() && !messages.is_empty() {
+        let advice = "`remind` only publishes events; to send another message, add a level with `notify` to `escalate`";
+        reader.note(place.pointer(), place.node.position, Severity::Warning, advice.to_owned());
+    }
+    Some(ApprovalCall { title: title?, description, first, form, escalate, remind, show, messages })
 }
 
-fn read_level(fields: &mut Fields<'_>, reader: &mut Reader) -> ApproverLevel {
+fn read_shown(place: &Place<'_>, reader: &mut Reader) -> Option<Shown<Value>> {
+    reader.requires_interpreter(DETAILS_SINCE);
+    let member = |place: &Place<'_>, reader: &mut Reader| {
+        let name = text(place, reader)?;
+        if name.starts_with('.') || name.contains("${") {
+            reader.problem(place, "must be the name of a field; for an expression, write `show: {Label: '${ .a.b }'}`");
+        }
+        Some(name)
+    };
+    match &place.node.content {
+        Content::Object(_) => any(place, reader).map(Shown::Labelled),
+        Content::Text(text) if is_evaluated(text) => any(place, reader).map(Shown::Labelled),
+        _ => list(place, reader, member).map(Shown::Members),
+    }
+}
+
+/// Reads a level, and adds the tasks of its `notify` to `messages`.
+fn read_level(fields: &mut Fields<'_>, is_later: bool, messages: &mut TaskList, reader: &mut Reader) -> ApproverLevel {
     let by = fields.optional("by", reader, |place, reader| match &place.node.content {
         Content::Text(_) => template(place, reader).map(|one| vec![one]),
         _ => templates(place, reader),
     });
     let within = fields.optional("within", reader, duration::read);
-    ApproverLevel { has_by: by.is_some(), by: by.unwrap_or_default(), within }
+
+    let mut addresses = Vec::new();
+    for message in
+        fields.optional("notify", reader, |place, reader| notify::read(place, is_later, reader)).unwrap_or_default()
+    {
+        addresses.push(message.addresses);
+        messages.push((message.task.name.clone(), message.task));
+    }
+    ApproverLevel { has_by: by.is_some(), by: by.unwrap_or_default(), within, addresses }
 }
 
 fn read_interval(place: &Place<'_>, reader: &mut Reader) -> Option<Duration> {

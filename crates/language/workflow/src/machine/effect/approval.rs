@@ -1,7 +1,9 @@
 //! The question of `call: approval` to the approvers, and the check of their response.
 
+use fleet_core::text::printable;
+use fleet_core::upload::Upload;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::super::schema::Schema;
 use crate::expr::Val;
@@ -22,6 +24,9 @@ pub struct ApprovalQuestion {
     pub remind_ms: Option<u64>,
     /// The approvers in the order in which they are asked; at least one level.
     pub levels: Vec<QuestionLevel>,
+    /// The data that they see, by label.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    pub shown: Map<String, Value>,
 }
 
 /// Approvers, and their time for the decision.
@@ -39,6 +44,30 @@ pub struct QuestionLevel {
 /// The first problems of the data, or that of the schema.
 pub fn check_response(form: &Value, data: &Value) -> Result<(), String> {
     Schema::compile_form(form)?.check(&Val::from(data))
+}
+
+/// The problems of `data` with the pointers of their values. A missing value has no text.
+///
+/// # Errors
+/// The problem of the schema.
+pub fn response_problems(form: &Value, data: &Value) -> Result<Vec<(String, Option<String>)>, String> {
+    Ok(Schema::compile_form(form)?.problems(data))
+}
+
+/// A shown value as text for people.
+pub fn shown_text(value: &Value) -> String {
+    printable(&match value {
+        Value::Null => "(no value)".to_owned(),
+        Value::String(text) if text.trim().is_empty() => "(empty)".to_owned(),
+        Value::String(text) => Upload::parse(text).map_or_else(|| text.clone(), |upload| upload.name),
+        other => other.to_string(),
+    })
+}
+
+/// The `shown` data with one line for each label, so that no value can pose as another field.
+pub fn shown_lines(shown: &Map<String, Value>) -> String {
+    let lines = shown.iter().map(|(label, value)| format!("{}: {}", printable(label), shown_text(value)));
+    lines.map(|line| line.replace(['\n', '\u{2028}', '\u{2029}'], " ")).collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

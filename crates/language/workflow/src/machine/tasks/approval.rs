@@ -3,16 +3,20 @@
 //!
 //! The output is the data of the form. Without a form, it is the task's input. Denial and expiry are errors.
 
+mod messages;
+
+use serde_json::{Map, Value};
+
 use super::super::command::OnLost;
 use super::super::effect::Effect;
 use super::super::effect::approval::{ApprovalQuestion, QUESTION_BYTES_MAX, QuestionLevel};
 use super::super::event::ErrorObject;
-use super::super::plan::{Builder, Delay, Form, optional};
+use super::super::plan::{BlockId, Builder, Delay, Form, optional};
 use super::super::schema::Schema;
 use super::super::state::{ActivationId, Purpose};
 use super::super::variables::Stage;
 use super::super::{Machine, fault};
-use crate::dsl::call::approval::{ApprovalCall, ApproverLevel, REMIND_MIN_MS};
+use crate::dsl::call::approval::{ApprovalCall, ApproverLevel, REMIND_MIN_MS, Shown};
 use crate::expr::template::to_text;
 use crate::expr::{Template, Val};
 
@@ -27,6 +31,9 @@ pub(in super::super) struct Approval {
     form: Option<Form>,
     remind: Option<Delay>,
     levels: Vec<Level>,
+    show: Option<Shown<Template>>,
+    /// The tasks of `notify`, for all levels.
+    messages: Option<BlockId>,
 }
 
 #[derive(Debug)]
@@ -34,6 +41,7 @@ struct Level {
     by: Vec<Template>,
     has_by: bool,
     within: Option<Delay>,
+    addresses: Vec<Template>,
 }
 
 impl Approval {
@@ -51,13 +59,19 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, call: &'a Ap
         form: optional(call.form.as_ref(), |form| builder.form(pointer, form))?,
         remind: optional(call.remind.as_ref(), |remind| builder.delay(Stage::TaskBody, pointer, remind))?,
         levels: levels.map(|level| compile_level(builder, pointer, level)).collect::<Option<_>>()?,
+        show: optional(call.show.as_ref(), |show| match show {
+            Shown::Members(names) => Some(Shown::Members(names.clone())),
+            Shown::Labelled(values) => builder.value(pointer, values).map(Shown::Labelled),
+        })?,
+        messages: (!call.messages.is_empty()).then(|| builder.block(&call.messages)),
     })
 }
 
 fn compile_level(builder: &mut Builder<'_>, pointer: &str, level: &ApproverLevel) -> Option<Level> {
     let by = level.by.iter().map(|text| builder.text(pointer, text)).collect::<Option<_>>()?;
     let within = optional(level.within.as_ref(), |within| builder.delay(Stage::TaskBody, pointer, within))?;
-    Some(Level { by, has_by: level.has_by, within })
+    let addresses = level.addresses.iter().map(|one| builder.value(pointer, &one.clone().into()));
+    Some(Level { by, has_by: level.has_by, within, addresses: addresses.collect::<Option<_>>()? })
 }
 
 /// The names among the values of `by`. A missing value names nobody, as for a deputy that only some inputs have.
@@ -89,6 +103,7 @@ impl Machine {
             form: plan.form.as_ref().map(|form| self.evaluate_form(id, form)).transpose()?,
             remind_ms: plan.remind.as_ref().map(interval_ms).transpose()?,
             levels: plan.levels.iter().map(|level| self.evaluate_level(id, level)).collect::<Result<_, _>>()?,
+            shown: plan.show.as_ref().map(|show| self.evaluate_shown(id, show)).transpose()?.unwrap_or_default(),
         };
         let length = serde_json::to_string(&question).map_or(usize::MAX, |json| json.len());
         if length > QUESTION_BYTES_MAX {
@@ -98,6 +113,18 @@ impl Machine {
         // The approval only exists once its record has been written, so it cannot be lost before.
         self.start_effect_at(id, "", Purpose::Effect, OnLost::Retry, Effect::Approval(Box::new(question)));
         Ok(())
+    }
+
+    fn evaluate_shown(&self, id: ActivationId, show: &Shown<Template>) -> Result<Map<String, Value>, ErrorObject> {
+        let data = match show {
+            Shown::Members(_) => self.input_of(id)?.clone(),
+            Shown::Labelled(values) => self.evaluate_body(id, values)?,
+        };
+        let Value::Object(members) = data.to_json() else {
+            return Err(fault::expression(format!("`show` needs an object, not {}", data.kind())));
+        };
+        let Shown::Members(names) = show else { return Ok(members) };
+        Ok(names.iter().map(|name| (name.clone(), members.get(name).cloned().unwrap_or_default())).collect())
     }
 
     fn evaluate_level(&self, id: ActivationId, level: &Level) -> Result<QuestionLevel, ErrorObject> {
@@ -115,7 +142,7 @@ impl Machine {
         Ok(QuestionLevel { by, within_ms })
     }
 
-    fn evaluate_form(&self, id: ActivationId, form: &Form) -> Result<serde_json::Value, ErrorObject> {
+    fn evaluate_form(&self, id: ActivationId, form: &Form) -> Result<Value, ErrorObject> {
         match form {
             Form::Document(template) => {
                 let document = self.evaluate_body(id, template)?.to_json();

@@ -1,0 +1,61 @@
+//! Runs a call that reads uploaded files.
+
+use fleet_core::JobId;
+use fleet_core::upload::Upload;
+use fleet_effect_api::{EffectContext, EffectReport};
+use fleet_workflow::machine::effect::Effect;
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
+
+use super::{Effects, while_allowed};
+use crate::functions;
+use crate::secrets::unserved;
+use crate::uploads::LocalCopy;
+
+/// Most uploads in one call.
+const UPLOADS_MAX: usize = 100;
+
+impl Effects {
+    pub(super) async fn run_with_uploads(
+        &self,
+        context: EffectContext,
+        effect: &Effect,
+        uploads: Vec<Upload>,
+    ) -> EffectReport {
+        let deadline = self.call_deadline(&context, None);
+        let copies =
+            match while_allowed(context.clone(), Some(deadline), self.fetch_uploads(context.job, uploads)).await {
+                Ok(Ok(copies)) => copies,
+                Ok(Err(error)) => return EffectReport::of(Outcome::Err(error)),
+                Err(stop) => return stop.report(),
+            };
+
+        let mut effect = effect.clone();
+        copies.iter().for_each(|copy| copy.insert_into(&mut effect));
+        let mut report = Box::pin(self.open_and_run(context, &effect)).await;
+
+        for copy in copies {
+            if let (Err(error), Ok(outcome @ Outcome::Ok(_))) = (copy.finish().await, &mut report.outcome) {
+                *outcome = Outcome::Err(error);
+            }
+        }
+        report
+    }
+
+    async fn fetch_uploads(&self, job: JobId, uploads: Vec<Upload>) -> Result<Vec<LocalCopy>, ErrorObject> {
+        if uploads.len() > UPLOADS_MAX {
+            let detail = format!("one call can read at most {UPLOADS_MAX} uploads");
+            return Err(ErrorObject::standard("validation", 400, "too many uploads", detail));
+        }
+
+        let mut copies = Vec::new();
+        for upload in uploads {
+            // Only its namespace gives a job the upload of another one, so its author must be one who may deploy there.
+            if let Some(guard) = self.inner.guard.as_ref().filter(|_| upload.job != job) {
+                guard.check(job).await.map_err(|error| unserved("upload", &upload.name, &error))?;
+            }
+            let content = functions::read_upload(self.inner.functions.as_ref(), job, &upload).await?;
+            copies.push(LocalCopy::write(upload, content, self.inner.resources.local.clone()).await?);
+        }
+        Ok(copies)
+    }
+}

@@ -1,0 +1,115 @@
+//! Gives a call the uploaded files that it names in place of paths.
+//!
+//! The robot fetches each into a temporary folder, which exists only during the call. So the job may move between robots, and the
+//! journal has only the reference.
+
+use std::fs;
+use std::io;
+use std::path::PathBuf;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use fleet_core::Digest;
+use fleet_core::upload::Upload;
+use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
+use fleet_workflow::machine::effect::{Effect, Redacted};
+use fleet_workflow::machine::event::ErrorObject;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::files::LocalFiles;
+
+/// The arguments in which tools and connectors take files to read. Elsewhere, a reference is ordinary text.
+const PATH_ARGUMENTS: [&str; 6] = ["path", "paths", "from", "attachments", "image", "images"];
+
+/// The uploads that `effect` reads.
+pub(crate) fn named_by(effect: &Effect) -> Vec<Upload> {
+    match effect.without_secrets() {
+        Effect::Http(request) => request.files.send.as_deref().and_then(Upload::parse).into_iter().collect(),
+        Effect::Tool(request) if request.server != FUNCTIONS_SERVER => {
+            let values = PATH_ARGUMENTS.iter().filter_map(|name| request.arguments.public().get(name));
+            let paths = values.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+            paths.filter_map(|path| Upload::parse(path.as_str()?)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// An upload on this robot's disk. Dropping it deletes the file.
+pub(crate) struct LocalCopy {
+    upload: Upload,
+    folder: Option<TempDir>,
+    path: PathBuf,
+    files: LocalFiles,
+}
+
+impl LocalCopy {
+    /// Writes the `content` of `upload`, which is in Base64, for the user of jobs.
+    pub(crate) async fn write(upload: Upload, content: Value, files: LocalFiles) -> Result<Self, ErrorObject> {
+        let name = upload.name.clone();
+        let written = tokio::task::spawn_blocking(move || {
+            let bytes = STANDARD.decode(content.as_str().unwrap_or_default()).map_err(io::Error::other)?;
+            let (folder, path) = files.with_user(|| {
+                let folder = tempfile::Builder::new().prefix("fleet-upload-").tempdir()?;
+                let private = folder.path().join("private");
+                fleet_os::private::create_dir(&private)?;
+                let path = private.join(&upload.name);
+                fs::write(&path, &bytes).map(|()| (folder, path))
+            })?;
+            Ok(Self { upload, folder: Some(folder), path, files })
+        });
+        written.await.map_err(io::Error::other).flatten().map_err(|error| {
+            let detail = format!("cannot write `{name}` to the robot's temporary folder: {error}");
+            ErrorObject::standard("runtime", 500, "upload not readable", detail)
+        })
+    }
+
+    /// Replaces the references to the upload in `effect` with the path.
+    pub(crate) fn insert_into(&self, effect: &mut Effect) {
+        match effect {
+            Effect::Secret(sealed) => self.insert_into(&mut sealed.effect),
+            Effect::Http(request) => request.files.send = Some(self.path.display().to_string()),
+            Effect::Tool(request) => {
+                let mut arguments = request.arguments.public().clone();
+                for name in PATH_ARGUMENTS {
+                    arguments.get_mut(name).into_iter().for_each(|value| self.replace(value));
+                }
+                request.arguments = Redacted::from(arguments);
+            }
+            _ => {}
+        }
+    }
+
+    fn replace(&self, value: &mut Value) {
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(|item| self.replace(item)),
+            Value::String(text) if Upload::parse(text).as_ref() == Some(&self.upload) => {
+                *text = self.path.display().to_string();
+            }
+            _ => {}
+        }
+    }
+
+    /// Deletes the copy. Fails if the call has changed it, because that change is lost.
+    pub(crate) async fn finish(self) -> Result<(), ErrorObject> {
+        let detail = format!("the upload `{}` cannot be changed; copy it with `files.copy` first", self.upload.name);
+        let is_same = tokio::task::spawn_blocking(move || {
+            let content = self.files.read(&self.path, fleet_core::limits::JOB_FILE_BYTES_MAX + 1);
+            content.is_ok_and(|content| Digest::of(&content) == self.upload.digest)
+        });
+        match is_same.await {
+            Ok(true) => Ok(()),
+            _ => Err(ErrorObject::standard("validation", 400, "upload changed", detail)),
+        }
+    }
+}
+
+impl Drop for LocalCopy {
+    fn drop(&mut self) {
+        let Some(folder) = self.folder.take() else { return };
+        // Only the user of jobs may enter the folder.
+        if let Err(error) = self.files.with_user(|| folder.close()) {
+            tracing::warn!(%error, "the copy of an upload was not deleted");
+        }
+    }
+}
