@@ -27,6 +27,7 @@ pub mod program;
 mod results;
 mod rewrite;
 pub(crate) mod syntax;
+mod table;
 pub mod template;
 mod update;
 pub mod uri;

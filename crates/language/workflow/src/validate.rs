@@ -1,6 +1,6 @@
 //! Reads a file and returns a valid [`Workflow`], or every problem of the file with its position.
 
-pub(crate) mod credential;
+pub mod credential;
 mod data_flow;
 mod expression;
 mod function;
@@ -83,6 +83,7 @@ fn read(tree: Result<Tree, SyntaxError>, is_for_author: bool) -> Result<Parsed, 
         function::check(&tree.root, workflow, &mut reader);
     }
     schema::check(&mut reader);
+    crate::dsl::start::check(&tree.root, workflow.as_ref(), is_for_author, &mut reader);
     match workflow {
         Some(mut workflow) if !reader.has_problems() => {
             // The texts of code are no templates.

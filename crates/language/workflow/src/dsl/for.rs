@@ -19,6 +19,8 @@ pub struct For {
     pub condition: Option<String>,
     /// How many iterations run at the same time (`metadata.fleet.parallel`). `None` for a sequential loop.
     pub parallel: Option<usize>,
+    /// Whether its output lists each item with its result (`metadata.fleet.collect`).
+    pub collects: bool,
     /// The tasks.
     pub tasks: TaskList,
 }
@@ -30,7 +32,7 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<For> 
         (fields.optional("while", reader, expression), fields.required("do", reader, read_tasks))
     });
     let (each, collection, at) = head?;
-    Some(For { each, collection, at, condition, parallel: None, tasks: tasks? })
+    Some(For { each, collection, at, condition, parallel: None, collects: false, tasks: tasks? })
 }
 
 /// Reads the tasks of a loop, and explains each `exit` in them, because authors may expect it to end the loop.

@@ -37,6 +37,7 @@ fn notes_for_type(workflow: &Workflow, kind: &TaskKind) -> Vec<String> {
             let mut notes = vec![format!("runs for each ${} of {}", each.each, expression_text(&each.collection))];
             notes.extend(each.condition.iter().map(|condition| format!("while {}", expression_text(condition))));
             notes.extend(each.parallel.map(|count| format!("{count} at a time")));
+            notes.extend(each.collects.then(|| "collects the results".to_owned()));
             notes
         }
         TaskKind::Fork(fork) => {

@@ -5,7 +5,7 @@ use jaq_core::native::{Fun, bome, run, unary, v};
 use super::arithmetic::{Error, ValR, fractional_remainder};
 use super::natives::{self, Kind};
 use super::val::Val;
-use super::{meter, update};
+use super::{meter, table, update};
 
 /// The name of the function for `%` as in earlier versions. No author can write it.
 pub(super) const FRACTIONAL_REMAINDER: &str = "%.";
@@ -14,9 +14,9 @@ pub(super) const FRACTIONAL_REMAINDER: &str = "%.";
 const REPLACED: [(&str, &str); 4] =
     [("gmtime", "gmtime_"), ("limit", "limit_"), ("range", "range_"), ("sort_by", "sort_by_")];
 
-/// The functions. They take precedence over others with the same name.
-pub(super) fn functions() -> [Fun<Kind>; 7] {
-    [
+/// The functions, with Fleet's own of the same version. They take precedence over others with the same name.
+pub(super) fn functions() -> Vec<Fun<Kind>> {
+    let of_jq: [Fun<Kind>; 7] = [
         run(("has", v(1), |cv| unary(cv, |value, key| has(&value, &key)))),
         run(("indices", v(1), |cv| unary(cv, |value, part| indices(&value, &part)))),
         run(("join", v(1), |cv| unary(cv, |value, separator| join(&value, &separator)))),
@@ -24,7 +24,8 @@ pub(super) fn functions() -> [Fun<Kind>; 7] {
         run((FRACTIONAL_REMAINDER, v(1), |cv| unary(cv, fractional_remainder))),
         run(("tonumber", v(0), |cv| bome(to_number(cv.1)))),
         update::function(),
-    ]
+    ];
+    of_jq.into_iter().chain(table::functions()).collect()
 }
 
 /// The name of a function of jaq in this library.

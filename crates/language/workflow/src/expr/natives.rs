@@ -90,7 +90,7 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
         run(("toarray", v(0), |cv| bome(to_array(cv.1)))),
     ];
     // If two functions have the same name, the first one is called.
-    let mut functions = if interpreter < EXACT_SINCE { Vec::new() } else { Vec::from(exact::functions()) };
+    let mut functions = if interpreter < EXACT_SINCE { Vec::new() } else { exact::functions() };
     if interpreter >= JQ_SINCE {
         functions.extend(corrected());
     }

@@ -44,7 +44,7 @@ pub struct Program {
     /// Whether its budget grows with its data.
     pub(super) takes_large_data: bool,
     /// Whether it has the results of [`EXACT_SINCE`].
-    is_exact: bool,
+    pub(super) is_exact: bool,
 }
 
 enum Code {

@@ -163,14 +163,14 @@ impl Template {
 
     /// Evaluates on `input`.
     pub fn evaluate(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
-        self.within_limits(self.fill_in(input, scope)?)
+        self.within_limits(self.fill_in("", input, scope)?)
     }
 
     /// Evaluates on `input`. Also tells whether it is a text in which an expression gave `null`, as a mistyped name does.
     pub fn evaluate_noting_null(&self, input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), String> {
         let (value, has_null) = match self {
-            Self::Text(pieces) => join(pieces, input, scope)?,
-            other => (other.fill_in(input, scope)?, false),
+            Self::Text(pieces) => join(pieces, "", input, scope)?,
+            other => (other.fill_in("", input, scope)?, false),
         };
         Ok((self.within_limits(value)?, has_null))
     }
@@ -184,20 +184,22 @@ impl Template {
         Ok(value)
     }
 
-    fn fill_in(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    /// `field` is the key of this value in the object around it, if there is one.
+    fn fill_in(&self, field: &str, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
         match self {
             Self::Literal(value) => Ok(value.clone()),
-            Self::Expression(program) => give(program, input, scope),
+            Self::Expression(program) => give_or_explain(program, field, input, scope),
             Self::Loose(program, text) => Ok(give(program, input, scope).unwrap_or_else(|_| text.clone())),
-            Self::Text(pieces) => join(pieces, input, scope).map(|(text, _)| text),
+            Self::Text(pieces) => join(pieces, field, input, scope).map(|(text, _)| text),
             Self::Array(items) => {
-                let items = items.iter().map(|item| item.fill_in(input, scope)).collect::<Result<Vec<_>, _>>()?;
+                let items =
+                    items.iter().map(|item| item.fill_in(field, input, scope)).collect::<Result<Vec<_>, _>>()?;
                 Ok(Val::from_items(items))
             }
             Self::Object(members) => {
                 let members = members
                     .iter()
-                    .map(|(key, value)| Ok((key.as_str(), value.fill_in(input, scope)?)))
+                    .map(|(key, value)| Ok((key.as_str(), value.fill_in(key, input, scope)?)))
                     .collect::<Result<Vec<_>, String>>()?;
                 Ok(Val::from_members(members))
             }
@@ -206,14 +208,14 @@ impl Template {
 }
 
 /// The text of `pieces`, and whether one of their expressions gave `null`.
-fn join(pieces: &[Piece], input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), String> {
+fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), String> {
     let mut text = String::new();
     let mut has_null = false;
     for piece in pieces {
         match piece {
             Piece::Literal(literal) => text.push_str(literal),
             Piece::Expression(program) => {
-                let value = give(program, input, scope)?;
+                let value = give_or_explain(program, field, input, scope)?;
                 has_null |= matches!(value, Val::Null);
                 text.push_str(&to_text(&value));
             }
@@ -228,6 +230,22 @@ pub(super) fn give(program: &Program, input: &Val, scope: &Scope<'_>) -> Result<
         Some(keys) => (scope.secret)(keys),
         None => program.evaluate(input, scope.variable, scope.now_ms),
     }
+}
+
+/// As [`give`]. An error about `null` names the paths with that value, and the `field`. A job can catch and send its errors,
+/// so those of earlier interpreter versions stay as they are.
+fn give_or_explain(program: &Program, field: &str, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    give(program, input, scope).map_err(|mut message| {
+        if !program.is_exact || !message.starts_with("cannot ") || !message.contains("null") {
+            return message;
+        }
+        if !field.is_empty() {
+            message = format!("{message} in the field `{field}`");
+        }
+        let paths = super::paths::read(program.text(), input, scope.variable);
+        let nulls = paths.into_iter().filter(|(_, value)| matches!(value, Val::Null));
+        nulls.fold(message, |message, (path, _)| format!("{message}; `{path}` is null"))
+    })
 }
 
 /// Converts a value for use in text: strings as they are, other values as JSON.

@@ -57,7 +57,7 @@ pub(super) fn check(root: &Node, workflow: &Workflow, reader: &mut Reader) {
 }
 
 /// Whether the value at `pointer` in a task is a credential.
-pub(crate) fn is_credential(pointer: &str) -> bool {
+pub fn is_credential(pointer: &str) -> bool {
     let last = pointer.rsplit('/').next().unwrap_or_default();
     let name: String =
         last.chars().filter(char::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).collect();

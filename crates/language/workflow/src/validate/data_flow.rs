@@ -102,7 +102,8 @@ impl<'a> Flow<'a> {
             TaskKind::For(each) => {
                 let before = if let Data::Set(_, members) = input { Some(members) } else { None };
                 self.loops.push(Loop::new(self.workflow, task, each, before));
-                self.list(&each.tasks, Data::Iteration, Some(self.loops.len() - 1));
+                let first = if each.collects { Data::Unknown } else { Data::Iteration };
+                self.list(&each.tasks, first, Some(self.loops.len() - 1));
                 Data::Unknown
             }
             kind if passes_data_on(kind) => input,

@@ -131,3 +131,27 @@ fn missing_value_is_no_part_of_a_file_name() {
     let refusal = format!("{:?}", save("nope").unwrap_err());
     assert!(refusal.contains("gives null") && refusal.contains("out/null.pdf"), "{refusal}");
 }
+
+#[test]
+fn collecting_loop_pairs_each_item_with_its_result() {
+    let paths = ["50", "10"];
+    let expected = json!([{"item": "50", "result": [0, "50"]}, {"item": "10", "result": [1, "10"]}]);
+    for (more, at_work) in [("", ["0", "1", ""]), (", parallel: 2", ["01", "0", ""])] {
+        let tasks = calls(&format!("metadata: {{fleet: {{collect: true{more}}}}}")).replace("$input.note", "$input");
+        let run = run_timed(&tasks, &paths);
+        assert_eq!(run.result(), Ok(expected.clone()));
+        assert_eq!(running(&tasks, &run, &paths), at_work);
+        assert_eq!(run_timed(&tasks, &[]).result(), Ok(json!([])));
+    }
+}
+
+#[test]
+fn missing_results_are_named_with_their_field() {
+    let tasks = "- mail: {set: {text: 'All: ${ $context.results | map(.sku) }'}}";
+    let [earlier, detail] = [9, 10].map(|version| {
+        let run = run_with(&super::versions::pinned(tasks, version), &json!({}), Driver::new(START_MS), web);
+        run.result().unwrap_err().detail.unwrap_or_default()
+    });
+    assert_eq!(earlier, "cannot use null as iterable (array or object)");
+    assert!(detail.ends_with("in the field `text`; `$context.results` is null"), "{detail}");
+}

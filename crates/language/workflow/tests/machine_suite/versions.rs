@@ -32,9 +32,12 @@ pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
     let exact = "- a: {set: {check: '${ .id * 13 % 10 }', share: '${ try (.id / 0) catch \"none\" }', \
         code: '${ \"007\" | tonumber }', kept: '${ (.a.b | select(.)) = 1 }'}}\n\
         - t:\n    try: [{b: {call: http, with: {method: delete, endpoint: '${ \"http://h/orders/\" + .id }'}}}]\n    catch: {}";
+    let collecting = "- each:\n    for: {in: .}\n    metadata: {fleet: {collect: true}}\n    \
+        do: [{get: {call: http, with: {method: get, endpoint: 'http://h/{id}'}}}]\n    output: {as: as_lines}";
     vec![
         Fixture { name: "results of version 6", workflow, input: json!({"id": 7}) },
         Fixture { name: "results of version 10", workflow: pinned(exact, EXACT_SINCE), input: json!({"id": 7}) },
+        Fixture { name: "collected", workflow: pinned(collecting, EXACT_SINCE), input: json!([{"id": 7}, {"id": 8}]) },
     ]
 }
 

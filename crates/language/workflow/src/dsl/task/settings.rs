@@ -18,6 +18,8 @@ use crate::platform::{PLATFORMS_SINCE, WindowsShell};
 const PARALLEL_MAX: i64 = 1_000;
 /// The interpreter version that knows `failOnWarnings`.
 const WARNINGS_SINCE: u32 = 10;
+/// The interpreter version that knows `collect`.
+const COLLECT_SINCE: u32 = 10;
 
 /// Returns `onLost` and `tls`, and adds the other settings to `kind`.
 pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &mut Reader) -> (OnLost, Option<bool>) {
@@ -35,6 +37,7 @@ pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &
     let is_asyncapi = matches!(kind, Some(TaskKind::Call(Call::AsyncApi(_))));
     fields.optional("jetstream", reader, |place, reader| read_jetstream(place, is_asyncapi, reader));
     fields.optional("parallel", reader, |place, reader| read_parallel(place, kind.as_deref_mut(), reader));
+    fields.optional("collect", reader, |place, reader| read_collect(place, kind.as_deref_mut(), reader));
     for name in ["sendFile", "saveTo"] {
         fields.optional(name, reader, |place, reader| read_file(place, name, kind.as_deref_mut(), reader));
     }
@@ -50,6 +53,16 @@ fn read_parallel(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Re
     match kind? {
         TaskKind::For(each) => each.parallel = usize::try_from(count).ok(),
         _ => reader.problem(place, "`parallel` is allowed only with `for`"),
+    }
+    Some(())
+}
+
+fn read_collect(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
+    reader.requires_interpreter(COLLECT_SINCE);
+    let collects = boolean(place, reader)?;
+    match kind? {
+        TaskKind::For(each) => each.collects = collects,
+        _ => reader.problem(place, "`collect` is allowed only with `for`"),
     }
     Some(())
 }

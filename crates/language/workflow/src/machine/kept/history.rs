@@ -484,7 +484,9 @@ impl History {
         let (path, first) = self.runs.get(&task).ok_or_else(|| format!("task {} did not run", tasks[task].pointer))?;
         // Its latest run is that of any item, and rarely the one that the operator means.
         if path.0.contains(LANE) {
-            return Err(format!("task `{from}` is in a parallel loop; use `--from failed-task`, or name the loop"));
+            return Err(format!(
+                "task `{from}` is in a collecting or parallel loop; use `--from failed-task`, or name the loop"
+            ));
         }
 
         let failed = self.compensations.iter().find(|place| *place >= first);

@@ -22,6 +22,8 @@ pub(in super::super) struct For {
     pub(super) block: BlockId,
     /// How many iterations run at the same time, if the loop is parallel.
     pub(super) parallel: Option<usize>,
+    /// Whether its output lists each item with its result.
+    pub(super) collects: bool,
 }
 
 pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: &'a Definition) -> Option<For> {
@@ -34,7 +36,15 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: 
     });
     let condition = optional(condition, |compiled| compiled)?;
     let (each, at) = (definition.each.clone(), definition.at.clone());
-    Some(For { each, at, collection: collection?, condition, block, parallel: definition.parallel })
+    Some(For {
+        each,
+        at,
+        collection: collection?,
+        condition,
+        block,
+        parallel: definition.parallel,
+        collects: definition.collects,
+    })
 }
 
 impl Machine {
@@ -43,7 +53,7 @@ impl Machine {
         if items.as_items().is_none() {
             return Err(fault::expression(format!("`for.in` must give an array, not {}", items.kind())));
         }
-        if plan.parallel.is_some() {
+        if plan.parallel.is_some() || plan.collects {
             return self.start_parallel(id, items);
         }
         let activation = self.activation_mut(id)?;

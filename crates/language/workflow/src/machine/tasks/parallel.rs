@@ -3,6 +3,9 @@
 //! Each iteration receives the input of the loop, and the output of the loop has their outputs in the order of the items. If
 //! `while` is false, no further iteration starts. If one fails, the loop fails and the others are cancelled, as in a `fork`.
 //!
+//! A loop with `metadata.fleet.collect` runs in the same way, by default with one iteration at a time. There, an iteration
+//! receives its item, so one whose tasks are all skipped does not return the whole list. The output pairs items and results.
+//!
 //! An iteration runs in a *lane*: an activation of the same task that looks like a sequential loop at that item. So its
 //! variables are the same.
 
@@ -37,7 +40,8 @@ impl Machine {
         let index = all.outputs.len();
         if all.is_stopped || index >= all.items.as_items().map_or(0, <[Val]>::len) {
             if activation.children.is_empty() {
-                let output = Val::from_items(std::mem::take(&mut all.outputs));
+                let outputs = std::mem::take(&mut all.outputs);
+                let output = if plan.collects { with_items(&all.items, outputs) } else { Val::from_items(outputs) };
                 // Further steps of this kind do nothing.
                 activation.running = Running::Single;
                 self.finish(id, output);
@@ -50,7 +54,9 @@ impl Machine {
         let sequence =
             Sequence { block: plan.block, path: format!("{}/{index}{LANE}/do", activation.path), visits: Vec::new() };
         let each = Loop { items: all.items.clone(), index, sequence, is_lane: true };
-        let (lane, input) = (self.state.next_activation, activation.input.clone());
+        let lane = self.state.next_activation;
+        let item = all.items.as_items().and_then(|items| items.get(index)).filter(|_| plan.collects);
+        let input = item.unwrap_or(&activation.input).clone();
         activation.children.push(lane);
         let of_lane = lane_of(id, activation, each);
         self.state.next_activation += 1;
@@ -64,7 +70,9 @@ impl Machine {
         all.is_stopped = !starts;
         all.outputs.extend(starts.then_some(Val::Null));
         let (begun, items) = (all.outputs.len() as u64, all.items.as_items().map_or(0, <[Val]>::len) as u64);
-        self.report(id, |report| report.round = Some(Round { begun, items, first: 0 }));
+        // With one iteration at a time, the runs of the earlier ones are outdated.
+        let first = if starts && plan.parallel.is_none() { self.state.next_activation } else { 0 };
+        self.report(id, |report| report.round = Some(Round { begun, items, first }));
         // Steps are processed last to first, so this iteration begins before the next one.
         self.steps.push(Step::FillLanes { id });
         if starts { self.enter_place(Some(lane), 0, input) } else { self.close(lane) }
@@ -97,6 +105,12 @@ impl Machine {
             _ => None,
         }
     }
+}
+
+/// The output of a collecting loop.
+fn with_items(items: &Val, results: Vec<Val>) -> Val {
+    let pairs = items.as_items().unwrap_or_default().iter().zip(results);
+    Val::from_items(pairs.map(|(item, result)| Val::from_members([("item", item.clone()), ("result", result)])))
 }
 
 /// The lane for the iteration `each` of the loop `id`.
