@@ -19,7 +19,11 @@ async function postInPlace(form, fields) {
   form.ariaBusy = 'true';
   const body = new URLSearchParams([...fields].map(([name, value]) => [name, String(value)]));
   const response = await fetch(form.getAttribute('action') ?? '', { method: 'POST', body }).catch(() => null);
-  if (response?.redirected) return location.assign(response.url);
+  if (response?.redirected) {
+    // A page with unsaved work cancels the event, and stays.
+    if (form.dispatchEvent(new Event('fleet:done', { bubbles: true, cancelable: true }))) location.assign(response.url);
+    return;
+  }
   const fresh = response && (await partOf(response, '.ask, #content > [role=alert]'));
   if (!fresh?.matches('.ask')) {
     const textContent = 'The node did not respond. Check whether the change was made before you repeat it.';

@@ -1,4 +1,4 @@
-// Picking in the designer: a task from the palette, and a path from the data.
+// Picking in the designer: a task from the palette, a value or a list from the data, and a new connection or secret.
 
 const paletteSearch = /** @type {HTMLInputElement} */ (document.querySelector('#palette-search'));
 
@@ -16,9 +16,12 @@ paletteSearch.addEventListener('input', () => {
   const isMeant = entry => wanted.length === 1 && wordsOf(`${entry.dataset.words} ${entry.dataset.insert}`).includes(wanted[0]);
   const hasMeant = entries.some(isMeant);
   for (const entry of entries) {
-    const words = wordsOf(`${entry.textContent} ${entry.dataset.words ?? ''} ${entry.textContent?.replace(/[A-Z]/g, ' $&')}`);
+    const words = wordsOf(`${entry.textContent} ${entry.dataset.words ?? ''} ${entry.dataset.group ?? ''} ${entry.textContent?.replace(/[A-Z]/g, ' $&')}`);
     entry.hidden = hasMeant ? !isMeant(entry) : !wanted.every(part => words.some(word => word.startsWith(part)));
   }
+  for (const group of document.querySelectorAll('#palette .task-group')) group.toggleAttribute('open', wanted.length > 0);
+  // During a search, Tab leads from task to task.
+  for (const title of document.querySelectorAll('#palette summary')) title.setAttribute('tabindex', wanted.length ? '-1' : '0');
   document.querySelector('#no-entry')?.toggleAttribute('hidden', entries.some(entry => !entry.hidden));
 });
 
@@ -32,24 +35,102 @@ let lastField = null;
 
 document.addEventListener('focusin', ({ target }) => {
   const isField = target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement;
-  if (isField) lastField = target.dataset.takes ? target : null;
+  if (isField && !target.closest('.picks')) lastField = target.dataset.takes ? target : null;
 });
 document.addEventListener('fleet:other-task', () => (lastField = lastField?.closest('#task-form') ? null : lastField));
 
-/** @param {Event} event */
-const pathAt = ({ target }) => (target instanceof HTMLElement ? target.dataset.path : undefined);
+/** @param {Element} control */
+function announceChange(control) {
+  for (const type of ['input', 'change']) control.dispatchEvent(new Event(type, { bubbles: true }));
+}
+
+/**
+ * Whether `button` stands for an object or a table.
+ * @param {HTMLElement} button
+ */
+const hasMembers = button => Boolean(button.parentElement?.querySelector(':scope > :is(div, table)'));
+
+/**
+ * The expression that `button` inserts. A list takes the form that suits the field, and data never becomes markup in HTML.
+ * @param {HTMLElement} button
+ * @param {string} pointer of the field
+ */
+function pickedExpression(button, pointer) {
+  const { path = '.', as: form } = button.dataset;
+  const isHtml = pointer.endsWith('/with/html');
+  const isRows = pointer.endsWith('/with/rows');
+  if (!form && !(isRows && hasMembers(button))) return isHtml ? `${path} | @html` : path;
+
+  const boxes = [.../** @type {NodeListOf<HTMLInputElement>} */ (button.parentElement?.querySelectorAll(':scope > table input') ?? [])];
+  const chosen = boxes.filter(box => box.checked).map(box => box.value);
+  const columns = chosen.length < boxes.length ? `(${JSON.stringify(chosen)})` : '';
+  if (form === 'lines') return `${path} | as_lines${columns}${isHtml ? ' | @html | gsub("\\n"; "<br>")' : ''}`;
+  return `${path} | ${isHtml ? 'as_html_table' : isRows ? 'as_rows' : 'as_table'}${columns}`;
+}
+
+/**
+ * The field that receives the value of `button`. An object or a table that is picked for the first cell of a sheet means whole rows.
+ * @param {HTMLElement} button
+ */
+function receivingField(button) {
+  if (!lastField?.checkVisibility()) return /** @type {HTMLInputElement} */ (document.querySelector('#expression'));
+  const rows = lastField.closest('[data-field$="/with/rows"]')?.closest('.field')?.querySelector('textarea');
+  const isWhole = button.dataset.as ? button.dataset.as === 'table' : hasMembers(button);
+  return isWhole && rows && !rows.value ? rows : lastField;
+}
+
+/** @param {HTMLElement} button */
+function insertPicked(button) {
+  const field = receivingField(button);
+  const start = field.selectionStart ?? 0;
+  const isInside = /\$\{[^}]*$/.test(field.value.slice(0, start));
+  const isBare = field.dataset.takes === 'expression' || isInside;
+  // A path replaces a field's only path. Two paths in a row would be a third one.
+  const isReplaced = isBare ? /^[.$][\w.[\]]*$/.test(field.value) : field.value === '${ . }';
+  const expression = pickedExpression(button, field.dataset.field ?? '');
+
+  const name = field.closest('.pair-cells')?.querySelector('input');
+  if (name && !name.value) name.value = button.dataset.member ?? '';
+  field.focus();
+  if (isReplaced) field.select();
+  field.setRangeText(isBare ? expression : `\${ ${expression} }`, field.selectionStart ?? 0, field.selectionEnd ?? 0, 'end');
+  announceChange(field);
+}
 
 // The field keeps the focus, so that its half-written text is not applied.
-document.addEventListener('mousedown', event => pathAt(event) && event.preventDefault());
-document.addEventListener('click', event => {
-  const path = pathAt(event);
-  if (!path) return;
-  const field = lastField?.checkVisibility() ? lastField : /** @type {HTMLInputElement} */ (document.querySelector('#expression'));
-  const [start, end] = [field.selectionStart ?? 0, field.selectionEnd ?? 0];
-  const isBare = field.dataset.takes === 'expression' || /\$\{[^}]*$/.test(field.value.slice(0, start));
-  // A path replaces a field's only path. Two paths in a row would be a third one.
-  const isReplaced = isBare && /^[.$][\w.[\]]*$/.test(field.value);
-  field.focus();
-  field.setRangeText(isBare ? path : `\${ ${path} }`, isReplaced ? 0 : start, isReplaced ? field.value.length : end, 'end');
-  for (const type of ['input', 'change']) field.dispatchEvent(new Event(type, { bubbles: true }));
+document.addEventListener('mousedown', event => event.target instanceof HTMLElement && event.target.dataset.path && event.preventDefault());
+document.addEventListener('click', ({ target }) => target instanceof HTMLElement && target.dataset.path && insertPicked(target));
+
+// A comparison such as "is empty" has no second value. Its hidden cell is filled, because only a full row is sent at once.
+document.addEventListener('change', ({ target }) => {
+  if (!(target instanceof HTMLSelectElement) || !target.dataset.withoutValue) return;
+  const cell = /** @type {HTMLInputElement} */ (target.nextElementSibling);
+  const isUnused = target.dataset.withoutValue.split(' ').includes(target.value);
+  if (isUnused !== cell.classList.contains('unused')) cell.value = isUnused ? '-' : '';
+  cell.classList.toggle('unused', isUnused);
+}, { capture: true });
+
+/** The button of the form that has opened the dialog. @type {Element | null} */
+let dialogButton = null;
+
+document.addEventListener('click', ({ target }) => {
+  if (target instanceof Element && target.matches('[data-dialog]')) dialogButton = target.closest('#task-form a');
+});
+
+// A new connection or secret is chosen in the list beside that button.
+document.addEventListener('fleet:done', event => {
+  const form = event.target;
+  if (!dialogButton || !(form instanceof HTMLFormElement)) return;
+  event.preventDefault();
+  const name = String(new FormData(form).get('/name'));
+  const list = dialogButton.closest('.offer')?.querySelector('select');
+  form.closest('dialog')?.close();
+
+  const choose = () => {
+    const option = [...(list?.options ?? [])].find(({ text, value }) => text === name || value === name);
+    if (!list || !option) return;
+    list.value = option.value;
+    announceChange(list);
+  };
+  document.dispatchEvent(new CustomEvent('fleet:refresh', { detail: choose }));
 });

@@ -33,6 +33,11 @@ pub(crate) fn routes(manual: Manual) -> Routes {
     Routes::new().route(SEARCH, get(results)).route("/ui/help/{*file}", get(file)).layer(Extension(manual))
 }
 
+/// The address of a page or a section, such as `guides/calls.md#http`.
+pub(crate) fn address_of(page: &str) -> String {
+    format!("{ROOT}/{}", markdown::with_prefixed_anchor(page.into()))
+}
+
 /// The field for a search in the manual.
 pub(crate) fn search_form(words: &str) -> Markup {
     html! {

@@ -18,3 +18,14 @@ pub fn evaluate(text: &str, input: &Value, variables: &Map<String, Value>, now_m
     expr::begin_event();
     template.evaluate(&Val::from(input), &scope).map(|value| value.to_json()).map_err(Error::new)
 }
+
+/// The expression for the member `key` of the value at `path`. The path of the input is empty.
+pub fn member_path(path: &str, key: &str) -> String {
+    let is_word = key.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
+        && key.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+    match (is_word, path) {
+        (true, _) => format!("{path}.{key}"),
+        (false, "") => format!(".[{}]", Value::from(key)),
+        (false, _) => format!("{path}[{}]", Value::from(key)),
+    }
+}

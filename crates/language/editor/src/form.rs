@@ -1,6 +1,9 @@
 //! The form of a task. Its fields come from the validator ([`describe`]) or the schema of a tool, and its values from the text.
 
+mod arguments;
+mod notify;
 pub mod rows;
+pub mod secrets;
 pub mod start;
 pub(crate) mod typed;
 mod words;
@@ -11,7 +14,7 @@ use fleet_workflow::source::{Content, Node};
 use self::rows::Rows;
 use self::typed::Meaning;
 use crate::layout::{self, Layout, escape, items, members};
-use crate::{Edit, Edited, Error, apply, fragment, tools};
+use crate::{Edit, Edited, Error, apply, fragment};
 
 const METHODS: [&str; 6] = ["get", "post", "put", "patch", "delete", "head"];
 /// Objects with any names, which are entered as rows.
@@ -37,6 +40,8 @@ pub enum Control {
     Cron,
     /// A time zone.
     Zone,
+    /// The name of a connection with one of these types.
+    Connection(Vec<String>),
 }
 
 /// One field of a form.
@@ -87,7 +92,7 @@ impl Field {
         let is_method = call == "http" && pointer == "/with/method" && METHODS.contains(&value.as_str());
         let is_pairs = PAIRS.contains(&pointer) && (call.is_null() || call == "http");
         let rows = match pointer {
-            "/if" | "/while" => rows::comparisons(&value),
+            "/if" | "/while" | "/catch/when" | "/catch/exceptWhen" => rows::comparisons(&value),
             _ if is_pairs => rows::pairs(node.at(pointer)),
             _ => Rows::None,
         };
@@ -138,11 +143,32 @@ pub fn fields(text: &str, task: &str) -> Result<Vec<Field>, Error> {
         fields.retain(|field| field.pointer != "/switch");
         fields.extend(cases);
     }
-    if let Some(arguments) = tool_fields(&layout, node) {
+    if let Some(arguments) = arguments::of_tool(&layout, node) {
         fields.retain(|field| field.pointer.split('/').nth(1) != Some("with"));
         fields.extend(arguments);
     }
+    if let Some(message) = notify::fields(&layout, node) {
+        fields.retain(|field| !field.pointer.starts_with(notify::NOTIFY));
+        fields.extend(message);
+    }
+    if node.get("for").is_some() {
+        fields.extend(loop_fields(&layout, node));
+    }
+    if let Some(Content::Text(call)) = node.get("call").map(|call| &call.content) {
+        arguments::arrange(&layout, task, call, &mut fields);
+    }
     Ok(fields)
+}
+
+/// Fleet's own settings of the loop `node`.
+fn loop_fields(layout: &Layout<'_>, node: &Node) -> [Field; 2] {
+    let settings = node.at("/metadata/fleet");
+    [("collect", Control::Choice(vec!["true", "false"])), ("parallel", Control::Yaml(Vec::new()))].map(
+        |(key, control)| {
+            let value = shown(layout, settings, key, &control);
+            Field::of_task(node, &format!("/metadata/fleet/{key}"), control, value)
+        },
+    )
 }
 
 /// The places at which a job can continue after `task`, and the `current` one.
@@ -192,43 +218,18 @@ fn shown(layout: &Layout<'_>, parent: Option<&Node>, key: &str, control: &Contro
     }
 }
 
-/// Optional arguments of tools that most calls need.
-const USUAL_ARGUMENTS: [&str; 10] =
-    ["path", "content", "from", "to", "subject", "user", "password", "privateKey", "hostKey", "window"];
-
-/// A field for each argument, if `task` calls a standard tool and has no other arguments, which such fields would hide.
-fn tool_fields(layout: &Layout<'_>, task: &Node) -> Option<Vec<Field>> {
-    let call = task.get("call")?.to_value();
-    let tool = tools::all().iter().find(|tool| call == tool.call)?;
-    let with = task.get("with");
-    let is_known = |key: &str| tool.arguments.iter().any(|argument| argument.name == key);
-    let fits = |with: &Node| {
-        matches!(with.content, Content::Object(_)) && members(with).iter().all(|member| is_known(&member.key))
-    };
-    let field = |argument: &'static tools::Argument| {
-        let value = with.and_then(|with| with.get(argument.name)).map(|value| &value.content);
-        let control = match (&argument.control, value) {
-            (control, None) | (control @ Control::Text, Some(Content::Text(_))) => control.clone(),
-            (Control::Choice(words), Some(Content::Text(word))) if words.contains(&word.as_str()) => {
-                argument.control.clone()
-            }
-            (Control::Choice(words), Some(Content::Boolean(_))) if words.contains(&"true") => argument.control.clone(),
-            (Control::Yaml(keys), _) => Control::Yaml(keys.clone()),
-            _ => Control::Yaml(Vec::new()),
-        };
-        let value = shown(layout, with, argument.name, &control);
-        let field = Field::of_task(task, &format!("/with/{}", argument.name), control, value);
-        let is_usual = field.is_usual || USUAL_ARGUMENTS.contains(&argument.name);
-        Field { is_required: argument.is_required, is_usual, hint: &argument.hint, meaning: argument.meaning, ..field }
-    };
-    with.is_none_or(fits).then(|| tool.arguments.iter().map(field).collect())
-}
-
 /// Sets a field to the text of its control. An empty text removes the field, and the optional objects that become empty.
 pub fn change(text: &str, task: &str, pointer: &str, entered: &str) -> Result<Edited, Error> {
+    secrets::follow(text, set_field(text, task, pointer, entered)?)
+}
+
+fn set_field(text: &str, task: &str, pointer: &str, entered: &str) -> Result<Edited, Error> {
     let field = field_at(text, task, pointer)?;
     if field.value == entered || (field.value.is_empty() && entered.trim().is_empty()) {
         return Ok(Edited { text: text.to_owned(), task: None });
+    }
+    if pointer == notify::VIA {
+        return notify::set_channel(text, task, entered);
     }
     if entered.trim().is_empty() && task.is_empty() {
         return start::remove(text, pointer);
@@ -246,17 +247,30 @@ fn field_at(text: &str, task: &str, pointer: &str) -> Result<Field, Error> {
 
 /// Sets the row of a field that had the name `old`, or a new one. Empty cells remove it. A condition has the cells of all its rows.
 pub fn change_row(text: &str, task: &str, pointer: &str, old: Option<&str>, cells: &[String]) -> Result<Edited, Error> {
+    secrets::follow(text, set_row(text, task, pointer, old, cells)?)
+}
+
+fn set_row(text: &str, task: &str, pointer: &str, old: Option<&str>, cells: &[String]) -> Result<Edited, Error> {
     let (object, is_empty) = (format!("{task}{pointer}"), cells.iter().all(|cell| cell.trim().is_empty()));
     match (field_at(text, task, pointer)?.rows, cells, old) {
         (Rows::Comparisons(_), ..) => change(text, task, pointer, &rows::condition(cells)?),
         (Rows::Inputs(_), [name, ..], None) if name.trim().is_empty() => {
             Ok(Edited { text: text.to_owned(), task: None })
         }
-        (Rows::Inputs(_), [name, kind, need], _) => start::set_input(text, old, [name.trim(), kind, need]),
-        (Rows::Pairs(_), _, None) if is_empty => Ok(Edited { text: text.to_owned(), task: None }),
-        (Rows::Pairs(rows), ..) if is_empty && rows.len() == 1 && pointer != "/set" => change(text, task, pointer, ""),
+        (Rows::Inputs(_), [name, kind, need], _) => {
+            start::set_schema_row(text, &object, old, [name.trim(), kind, need])
+        }
+        (Rows::Items(_), ..) => change(text, task, pointer, &rows::list(cells)),
+        (Rows::Pairs(_) | Rows::Record(_), _, None) if is_empty => Ok(Edited { text: text.to_owned(), task: None }),
+        (Rows::Pairs(rows) | Rows::Record(rows), ..) if is_empty && rows.len() == 1 && pointer != "/set" => {
+            change(text, task, pointer, "")
+        }
         (Rows::Pairs(_), _, Some(old)) if is_empty => apply(text, &Edit::Remove(format!("{object}/{}", escape(old)))),
         (Rows::Pairs(_), [key, value], _) => rows::set_pair(text, &object, old, [key.trim(), value]),
+        (Rows::Record(_), _, Some(old)) if is_empty => {
+            apply(text, &Edit::Remove(format!("{object}/0/{}", escape(old))))
+        }
+        (Rows::Record(_), [key, value], _) => rows::set_column(text, &object, old, [key.trim(), value]),
         _ => Err(Error::missing(&object)),
     }
 }

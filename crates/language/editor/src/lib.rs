@@ -4,6 +4,7 @@
 //! The text is the only model. An edit replaces a few bytes of it, so comments and formatting remain.
 
 pub mod blocks;
+pub mod catalog;
 mod diff;
 pub mod dry_run;
 mod edit;
@@ -14,6 +15,7 @@ mod fragment;
 mod layout;
 mod outline;
 pub mod palette;
+pub mod recipes;
 mod splice;
 pub mod testing;
 mod tools;
@@ -22,6 +24,6 @@ pub mod trial;
 pub use diff::{Change, Line, diff};
 pub use edit::{Edit, Edited, Target, apply};
 pub use error::Error;
-pub use evaluate::evaluate;
+pub use evaluate::{evaluate, member_path};
 pub use fragment::parse as parse_value;
 pub use outline::{OutlinedTask, outline};

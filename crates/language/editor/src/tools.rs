@@ -1,23 +1,35 @@
-//! The standard tools in the designer: a task for the palette and a form for each of them.
+//! The calls whose arguments have a schema: standard tools, built-in connectors and state. Each has a new task and a form.
 
 use std::sync::LazyLock;
 
-use fleet_workflow::dsl::tools::{StandardTool, standard};
-use serde_json::Value;
+use fleet_workflow::connector::{self, built_in_tools};
+use fleet_workflow::dsl::call::connection::{CONNECTED_SERVERS, CONNECTION};
+use fleet_workflow::dsl::call::state::{FUNCTIONS, StateFunction};
+use fleet_workflow::dsl::json_schema::Function;
+use fleet_workflow::dsl::tools::standard;
+use fleet_workflow::source::Node;
+use serde_json::{Value, json};
 
 use crate::form::Control;
+use crate::form::rows::{self, Rows};
 use crate::form::typed::Meaning;
+use crate::{catalog, fragment};
 
-static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| standard().iter().map(Tool::new).collect());
+static STATE: LazyLock<Vec<Function>> = LazyLock::new(|| FUNCTIONS.iter().map(StateFunction::described).collect());
+static OPTIONAL_CONNECTION: LazyLock<Value> = LazyLock::new(
+    || json!({ "type": "string", "description": "It stores the server and the login for all workflows of the namespace." }),
+);
+static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| {
+    let tools = standard().iter().chain(built_in_tools()).map(|tool| Tool::new(tool.call(), &tool.arguments));
+    tools.chain(STATE.iter().map(|function| Tool::new(function.call.clone(), &function.arguments))).collect()
+});
 
-/// A standard tool.
+/// One of these calls.
 #[derive(Debug)]
 pub(crate) struct Tool {
     /// The value of `call`: `SERVER.TOOL`.
     pub(crate) call: String,
-    pub(crate) name: &'static str,
-    pub(crate) description: &'static str,
-    /// The fields of a task with its required arguments, as YAML.
+    /// The fields of a new task, as YAML.
     pub(crate) body: String,
     pub(crate) arguments: Vec<Argument>,
 }
@@ -30,6 +42,8 @@ pub(crate) struct Argument {
     pub(crate) control: Control,
     pub(crate) meaning: Meaning,
     pub(crate) hint: String,
+    /// Gives the rows for its value.
+    pub(crate) rows: fn(Option<&Node>) -> Rows,
 }
 
 pub(crate) fn all() -> &'static [Tool] {
@@ -37,29 +51,49 @@ pub(crate) fn all() -> &'static [Tool] {
 }
 
 impl Tool {
-    fn new(tool: &'static StandardTool) -> Self {
-        let StandardTool { server, name, description, arguments: schema } = tool;
+    fn new(call: String, schema: &'static Value) -> Self {
+        let server = call.split('.').next().unwrap_or_default();
         let is_required = |name: &str| schema["required"].as_array().is_some_and(|names| names.contains(&name.into()));
         let properties = schema["properties"].as_object().into_iter().flatten();
+        let connection = CONNECTED_SERVERS.contains(&server).then(|| (CONNECTION, &*OPTIONAL_CONNECTION));
         let mut arguments: Vec<Argument> = properties
+            .map(|(name, schema)| (name.as_str(), schema))
+            .chain(connection)
             .map(|(name, schema)| Argument {
                 name,
                 is_required: is_required(name),
                 control: control(schema),
                 meaning: meaning(schema),
                 hint: hint(schema),
+                rows: rows_of(name, schema),
             })
             .collect();
         arguments.sort_by_key(|argument| !argument.is_required);
-        let required = arguments.iter().filter(|argument| argument.is_required);
-        let mut with: String = required.map(|Argument { name, .. }| format!("\n  {name}: ${{ .{name} }}")).collect();
+
+        let mut first = catalog::first_arguments(&call);
+        // Without a connection, the file would have an error, and the designer could show no data.
+        if connector::is_built_in(server) {
+            first.insert(CONNECTION.to_owned(), server.into());
+        }
         // A new task should fail rather than guess its element. The default is off for the sake of older workflows.
         if server == "browser" && arguments.iter().any(|argument| argument.name == "strict") {
-            with.push_str("\n  strict: true");
+            first.insert("strict".to_owned(), true.into());
         }
-        let call = tool.call();
+
+        let yaml = |value: &Value| value.as_str().map_or_else(|| value.to_string(), fragment::string);
+        let with: String = first.iter().map(|(name, value)| format!("\n  {name}: {}", yaml(value))).collect();
         let body = if with.is_empty() { format!("call: {call}") } else { format!("call: {call}\nwith:{with}") };
-        Self { call, name, description, body, arguments }
+        Self { call, body, arguments }
+    }
+}
+
+fn rows_of(name: &str, schema: &Value) -> fn(Option<&Node>) -> Rows {
+    match name {
+        "rows" => rows::record,
+        _ if has_type(schema, "string") => |_| Rows::None,
+        _ if has_type(schema, "array") && schema["items"]["type"] == "string" => rows::texts,
+        _ if has_type(schema, "object") && schema["properties"].is_null() => rows::pairs,
+        _ => |_| Rows::None,
     }
 }
 
@@ -68,9 +102,12 @@ fn text(value: &Value) -> &str {
 }
 
 fn hint(schema: &Value) -> String {
-    match &schema["default"] {
-        Value::Null => text(&schema["description"]).to_owned(),
-        default => format!("{} Default: {default}.", text(&schema["description"])),
+    let description = text(&schema["description"]);
+    match schema["default"].to_string().as_str() {
+        "null" | "\"\"" | "[]" | "{}" => description.to_owned(),
+        "true" => format!("{description} Default: yes."),
+        "false" => format!("{description} Default: no."),
+        default => format!("{description} Default: {default}."),
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use fleet_editor::dry_run::{self, DryRun, End, Samples};
 use fleet_editor::form::{self, Control};
 use fleet_editor::{Change, Edit, OutlinedTask, Target, apply, diff, evaluate, outline, palette};
-use fleet_editor::{blocks, trial};
+use fleet_editor::{blocks, catalog, trial};
 use fleet_workflow::machine::on_big_stack;
 use serde_json::{Map, Value, json};
 
@@ -235,7 +235,8 @@ fn every_kind_has_an_example_that_runs() {
 #[test]
 fn standard_tools_have_forms_from_their_schemas() {
     let inserted = |body| edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), body));
-    for entry in palette::tools() {
+    // An agent is valid only with functions.
+    for entry in palette::tools().into_iter().filter(|entry| entry.word != "llm.agent") {
         let (text, task) = inserted(entry.body);
         assert!(matches!(dry(&text, &json!({}), "").end, End::Completed(_)), "{text}");
         let fields = form::fields(&text, &task).unwrap();
@@ -314,7 +315,6 @@ fn examples(help: &str) -> Vec<&str> {
 #[test]
 fn every_example_of_a_help_text_can_be_typed() {
     let structured = [
-        ("[finance]", json!(["finance"])),
         ("with: {status: 503}", json!({"with": {"status": 503}})),
         ("{delay: 5s, limit: {attempt: {count: 3}}}", json!({"delay": "5s", "limit": {"attempt": {"count": 3}}})),
     ];
@@ -331,6 +331,18 @@ fn every_example_of_a_help_text_can_be_typed() {
                         let cells = ["name".to_owned(), example.to_owned()];
                         let new = form::change_row(&text, "/do/0/a", &field.pointer, None, &cells).unwrap().text;
                         (data(&new).pointer(&format!("/do/0/a{}/name", field.pointer)).unwrap().clone(), new)
+                    }
+                    form::rows::Rows::Items(_) if !example.starts_with('[') => {
+                        let new = form::change_row(
+                            &text,
+                            "/do/0/a",
+                            &field.pointer,
+                            None,
+                            &[example, "second"].map(str::to_owned),
+                        )
+                        .unwrap()
+                        .text;
+                        (data(&new).pointer(&format!("/do/0/a{}/0", field.pointer)).unwrap().clone(), new)
                     }
                     _ => typed(body, &field.pointer, example),
                 };
@@ -358,7 +370,7 @@ fn every_example_of_a_help_text_can_be_typed() {
 fn browser_tasks_of_the_palette_are_strict() {
     let body = |call: &str| palette::tools().into_iter().find(|entry| entry.word == call).unwrap().body;
     assert_eq!(body("browser.click"), "call: browser.click\nwith:\n  strict: true");
-    assert_eq!(body("browser.type"), "call: browser.type\nwith:\n  value: ${ .value }\n  strict: true");
+    assert_eq!(body("browser.type"), "call: browser.type\nwith:\n  strict: true");
     assert_eq!(body("browser.open"), "call: browser.open");
 }
 
@@ -491,4 +503,99 @@ fn single_task_runs_with_the_data_of_the_whole() {
         dry(&alone.to_string(), &json!({ "w": 1 }), "").end,
         End::Completed(json!([2.5, tricky, 4, [null], { "w": 1 }]))
     );
+}
+
+/// A file whose only task, `/do/0/a`, is the entry of the palette with this word.
+fn with_new_task(word: &str) -> String {
+    let entry = palette::entries().into_iter().chain(palette::tools()).find(|entry| entry.word == word).expect(word);
+    format!("{HEAD}do:\n  - a:\n      {}\n", entry.body.replace('\n', "\n      "))
+}
+
+fn with_row(text: &str, field: &str, old: Option<&str>, cells: &[&str]) -> String {
+    let cells: Vec<String> = cells.iter().map(|cell| (*cell).to_owned()).collect();
+    form::change_row(text, "/do/0/a", field, old, &cells).unwrap().text
+}
+
+#[test]
+fn catalog_presents_every_task() {
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs");
+    let mut titles = std::collections::BTreeSet::new();
+    for entry in palette::entries().into_iter().chain(palette::tools()) {
+        let look = catalog::look(&data(entry.body));
+        assert_eq!(look, catalog::look_of_word(entry.word));
+        assert!(!look.group.is_empty() && !look.icon.is_empty() && titles.insert(look.title), "{}", entry.word);
+
+        let fields = form::fields(&with_new_task(entry.word), "/do/0/a").unwrap();
+        for name in look.main {
+            let is_argument = |field: &form::Field| field.pointer.split('/').nth(2) == Some(name.as_str());
+            assert!(fields.iter().any(is_argument), "{}: {name}", entry.word);
+        }
+
+        let (page, section) = look.manual.split_once('#').unwrap_or((look.manual, ""));
+        let page = std::fs::read_to_string(docs.join(page)).unwrap().to_lowercase().replace(' ', "-");
+        assert!(section.is_empty() || page.contains(&format!("##-{section}\n")), "{}", look.manual);
+    }
+    assert_eq!(titles.len(), catalog::groups().iter().map(|group| group.tasks.len()).sum::<usize>());
+}
+
+#[test]
+fn mail_comes_first_and_a_connection_replaces_the_login() {
+    let labels = |text: &str| {
+        let fields = form::fields(text, "/do/0/a").unwrap().into_iter();
+        fields
+            .filter(|field| field.is_usual && !field.is_common)
+            .map(|field| field.label)
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let text = with_new_task("email.send");
+    assert_eq!(
+        labels(&text),
+        "To, Subject, Text, Formatted text, Attachments, Connection, Server, User, Password, From"
+    );
+    let text = form::change(&text, "/do/0/a", "/with/connection", "office").unwrap().text;
+    assert_eq!(labels(&text), "To, Subject, Text, Formatted text, Attachments, Connection, From");
+}
+
+#[test]
+fn list_of_secrets_follows_the_fields() {
+    let header = |text: &str, old, value| with_row(text, "/with/headers", old, &["Key", value]);
+    let first = header(&with_new_task("http"), None, "Bearer ${ $secrets.one }");
+    assert_eq!(data(&first)["use"], json!({"secrets": ["one"]}));
+    let second = header(&first, Some("Key"), "${ $secrets[\"t-2\"] }");
+    assert_eq!(data(&second)["use"], json!({"secrets": ["t-2"]}));
+    assert!(data(&header(&second, Some("Key"), "none"))["use"].is_null());
+
+    let shared = first.replace("use:\n", "use:\n  authentications: {own: {bearer: {use: one}}}\n");
+    assert_eq!(data(&header(&shared, Some("Key"), "none"))["use"]["secrets"], json!(["one"]));
+}
+
+#[test]
+fn lists_and_single_rows_are_entered_as_cells() {
+    let arguments = |text: &str| data(text)["do"][0]["a"]["with"].take();
+    let text = with_row(&with_new_task("llm.classify"), "/with/labels", None, &["7", "", "a: b"]);
+    assert_eq!(arguments(&text)["labels"], json!(["7", "a: b"]));
+
+    let text = with_row(&with_new_task("google.sheets.append"), "/with/rows", None, &["Invoice", "007"]);
+    let text = with_row(&text, "/with/rows", None, &["Net / gross", "${ .total }"]);
+    assert_eq!(arguments(&text)["rows"], json!([{"Invoice": "007", "Net / gross": "${ .total }"}]));
+    let text = with_row(&text, "/with/rows", Some("Invoice"), &["", ""]);
+    assert_eq!(arguments(&text)["rows"], json!([{"Net / gross": "${ .total }"}]));
+}
+
+#[test]
+fn comparisons_of_texts_hold_and_stay_rows() {
+    for (sign, right, expected) in [
+        ("contains", "42", [true, false, false]),
+        ("lacks", "42", [false, true, true]),
+        ("begins", "R (", [true, false, false]),
+        ("empty", "", [false, true, true]),
+        ("filled", "", [true, false, false]),
+    ] {
+        let text = with_row(&with_new_task("log"), "/if", None, &[".id", sign, right]);
+        let field = form::fields(&text, "/do/0/a").unwrap().into_iter().find(|field| field.pointer == "/if").unwrap();
+        assert_eq!(field.rows, form::rows::Rows::Comparisons(vec![[".id", sign, right].map(str::to_owned)]));
+        let holds = |id: Value| evaluate(&field.value, &json!({"id": id}), &Map::new(), 0).unwrap() == true;
+        assert_eq!([json!("R (42)"), json!(""), Value::Null].map(holds), expected, "{sign}");
+    }
 }

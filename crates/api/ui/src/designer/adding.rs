@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use fleet_editor::{OutlinedTask, palette};
+use fleet_editor::OutlinedTask;
+use fleet_editor::catalog::{self, Look};
 use fleet_operations::views::Workflow;
 use maud::{Markup, html};
 use serde_json::json;
@@ -55,27 +56,23 @@ pub(super) fn destinations(task: &OutlinedTask, all: &[OutlinedTask]) -> Markup 
     }
 }
 
+/// The icon of a task or a group, on its color.
+pub(super) fn icon(look: Look) -> Markup {
+    html! { svg class={ "task-icon hue-" (look.hue) } viewBox="0 0 24 24" aria-hidden="true" { path d=(look.icon) {} } }
+}
+
 pub(super) fn palette(deployed: &[Workflow]) -> Markup {
-    let entries = [palette::entries(), palette::tools()].concat();
-    let group = |entry: &palette::Entry| match entry.kind {
-        "call" if entry.word.contains('.') => "Tools",
-        "call" => "Calls",
-        "run" => "Programs",
-        _ => "Flow and data",
-    };
     let names: BTreeSet<_> = deployed.iter().map(|one| format!("{}/{}", one.namespace, one.name)).collect();
     html! {
-        @for title in ["Calls", "Flow and data", "Programs", "Tools"] {
-            section {
-                h3 { (title) }
-                @for entry in entries.iter().filter(|entry| group(entry) == title) {
-                    button type="button" data-insert=(entry.word) data-words=(entry.synonyms()) { (entry.summary) " " code { (entry.word) } }
+        @for group in catalog::groups() {
+            details.task-group {
+                summary { (icon(group.look_of(group))) (group.title) }
+                @for task in &group.tasks {
+                    button type="button" data-insert=(task.word) data-words={ (task.words) " " (group.words) } data-group=(group.title) {
+                        (icon(group.look_of(task))) span { (task.title) } " " code { (task.word) }
+                    }
                 }
             }
-        }
-        section {
-            h3 { "Start" }
-            button type="button" data-select="" data-words="cron trigger timer daily morning" { "Set the name, the inputs or a schedule" }
         }
         p #no-entry.quiet hidden { "No task matches. Try another word, or use an HTTP request or a script." }
         @if !names.is_empty() {

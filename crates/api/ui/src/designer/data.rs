@@ -127,7 +127,7 @@ impl Data {
         let is_listed = jobs.iter().any(|job| job.job_id == self.run.job_id);
         let own = Some(&self.run).filter(|job| !is_listed && job.job_id.is_some());
         html! {
-            option value="" selected[chosen.is_empty()] { "Nothing" }
+            option value="" selected[chosen.is_empty()] { "No run, only the input" }
             option value=(DRY_RUN) selected[chosen == DRY_RUN] { "A dry run" }
             @for job in own.into_iter().chain(jobs) {
                 @let age = Duration::from_millis(visit.now_ms().saturating_sub(time_ms(&job.created_at).unwrap_or_default()));
@@ -164,7 +164,15 @@ pub(super) fn dry_run(draft: &Draft, input: &Value, answers: Answers<'_>, now_ms
 }
 
 pub(super) fn value(title: &str, value: &Value) -> Markup {
-    html! { h3 { (title) } pre.tree tabindex="0" role="group" aria-label=(title) { (text::short(&format!("{value:#}"), CHARACTERS_MAX)) } }
+    let json = text::short(&format!("{value:#}"), CHARACTERS_MAX);
+    html! {
+        h3 { (title) }
+        @if let Some(tables) = super::picks::with_tables(value) {
+            div.tree.picks tabindex="0" role="group" aria-label=(title) { (tables) details { summary { "As JSON" } pre { (json) } } }
+        } @else {
+            pre.tree tabindex="0" role="group" aria-label=(title) { (json) }
+        }
+    }
 }
 
 /// The error of a task or a job; nothing for `null`.

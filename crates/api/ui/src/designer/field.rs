@@ -1,7 +1,7 @@
 //! One field of the designer's form: its control or rows, its problem, and the value that it would have. Pure.
 
-use fleet_editor::form::rows::{COMPARISONS, Rows, is_path};
-use fleet_editor::form::start::TYPES;
+use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path};
+use fleet_editor::form::start::{INPUT_TYPES, SCHEMA};
 use fleet_editor::form::{Control, Field};
 use fleet_workflow::Severity;
 use maud::{Markup, html};
@@ -9,7 +9,9 @@ use serde_json::Value;
 
 use super::draft::Draft;
 use super::preview::Preview;
+use super::stored::{Offer, Stored};
 use crate::parts::{schedule, text};
+use crate::visit::Visit;
 
 /// Fields whose expressions read other data than the task's input.
 const NOT_PREVIEWED: [&str; 5] = ["/input", "/output", "/export", "/catch", "/while"];
@@ -20,11 +22,23 @@ const VALUES_MAX: usize = 5;
 pub(super) struct Context<'a> {
     pub(super) draft: &'a Draft,
     pub(super) preview: &'a Preview,
+    pub(super) visit: &'a Visit,
+    pub(super) stored: &'a Stored,
     pub(super) now_ms: u64,
 }
 
 fn choice<'a>(options: impl IntoIterator<Item = (&'a str, &'a str)>, chosen: &str) -> Markup {
     html! { @for (value, label) in options { option value=(value) selected[value == chosen] { (text::short(label, 60)) } } }
+}
+
+/// The types of a member of the schema in `field`. Only the inputs of a workflow can be files.
+fn types(field: &Field, current: &str) -> Vec<(&'static str, &'static str)> {
+    let is_offered = |kind: &str| field.pointer == SCHEMA || kind == current || !["file", "pdf"].contains(&kind);
+    INPUT_TYPES.into_iter().filter(|(kind, _)| is_offered(kind)).collect()
+}
+
+fn id_of(field: &Field) -> String {
+    format!("field{}", field.pointer.replace(|letter: char| !letter.is_alphanumeric(), "-"))
 }
 
 fn next_word(name: &str) -> &str {
@@ -36,9 +50,24 @@ fn next_word(name: &str) -> &str {
     }
 }
 
+/// The label of a fixed choice.
+fn choice_word(value: &str) -> &str {
+    match value {
+        "true" => "Yes",
+        "false" => "No",
+        "email" => "Email",
+        "slack" => "Slack",
+        "teams" => "Teams",
+        "telegram" => "Telegram",
+        "google" => "Gmail",
+        "microsoft" => "Outlook",
+        other => other,
+    }
+}
+
 impl Context<'_> {
     pub(super) fn render(&self, field: &Field) -> Markup {
-        let id = format!("field{}", field.pointer.replace(|letter: char| !letter.is_alphanumeric(), "-"));
+        let id = id_of(field);
         let pointer = format!("{}{}", self.draft.request.selected, field.pointer);
         let is_inside =
             |other: &str| other.strip_prefix(&pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
@@ -47,7 +76,8 @@ impl Context<'_> {
         let notes = html! {
             div #{ (id) "-notes" } {
                 @if let Some(problem) = problem { p.refusal[is_error].warning[!is_error] { (text::message(&text::capital(&problem.message))) } }
-                @if field.rows == Rows::None || matches!(field.rows, Rows::Comparisons(_)) { (self.values(field)) }
+                (self.stored.warnings(self.visit, field))
+                @if matches!(field.rows, Rows::None | Rows::Comparisons(_) | Rows::Items(_)) { (self.values(field)) }
                 @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
                 @else if let Control::Yaml(keys) = &field.control { @if !keys.is_empty() { p.hint { "Keys: " (keys.join(", ")) } } }
             }
@@ -56,15 +86,21 @@ impl Context<'_> {
             @if field.rows == Rows::None {
                 div.field id={ (id) "-box" } {
                     label for=(id) { (text::name(&field.label)) @if field.is_required { span.quiet aria-hidden="true" { " (required)" } } }
-                    (control(field, &id, is_error, None))
-                    (notes)
+                    @if let Some(offer) = self.stored.offer(self.visit, field) {
+                        (offered(field, &id, &offer))
+                        (notes)
+                        @if !matches!(field.control, Control::Connection(_)) { (as_text(field, &format!("{id}-text"), is_error)) }
+                    } @else {
+                        (control(field, &id, is_error, None))
+                        (notes)
+                    }
                 }
             } @else {
                 div.field id={ (id) "-box" } role="group" aria-labelledby={ (id) "-label" } {
                     span #{ (id) "-label" } { (text::name(&field.label)) }
                     (self.rows(field, &id))
                     (notes)
-                    details.as-text { summary { "As text" } (control(field, &id, is_error, Some(format!("{} as text", field.label)))) }
+                    (as_text(field, &id, is_error))
                 }
             }
         }
@@ -80,24 +116,32 @@ impl Context<'_> {
         let remove = |row: usize, is_new: bool| {
             html! { button.small type="button" data-clear disabled[is_new] aria-label={ "Remove row " (row + 1) } { "×" } }
         };
+        let key_title = if matches!(field.rows, Rows::Record(_)) { "Column" } else { "Name" };
         let blank = |cells: [&str; 3]| cells.map(str::to_owned);
         html! {
             @match &field.rows {
-                Rows::Pairs(rows) => @for (at, [key, value]) in rows.iter().chain([&Default::default()]).enumerate() {
+                Rows::Pairs(rows) | Rows::Record(rows) => @for (at, [key, value]) in rows.iter().chain([&Default::default()]).enumerate() {
                     div.unit #{ (id) "-" (at) } data-field=(field.pointer) data-cells data-key=[(at < rows.len()).then_some(key)] {
-                        div.cells.pair-cells { (cell(at, "Name", key, "")) (cell(at, "Value", value, "text")) (remove(at, at == rows.len())) }
+                        div.cells.pair-cells { (cell(at, key_title, key, "")) (cell(at, "Value", value, "text")) (remove(at, at == rows.len())) }
                         @if value.contains("${") { (self.value(value)) }
+                    }
+                },
+                Rows::Items(items) => div.unit #{ (id) "-items" } data-field=(field.pointer) data-cells {
+                    @for (at, item) in items.iter().chain([&String::new()]).enumerate() {
+                        div.cells.item-cells { (cell(at, "Item", item, "text")) (remove(at, at == items.len())) }
                     }
                 },
                 Rows::Comparisons(rows) => div.unit #{ (id) "-rows" } data-field=(field.pointer) data-cells data-whole {
                     @for (at, [left, sign, right]) in rows.iter().chain([&blank(["", "==", ""])]).enumerate() {
                         div.cells {
                             (cell(at, "Data", left, "expression"))
-                            select aria-label={ "Comparison " (at + 1) } { (choice(COMPARISONS, sign)) }
-                            (cell(at, "Value", right, "expression"))
+                            select data-without-value=(WITHOUT_VALUE.join(" ")) aria-label={ "Comparison " (at + 1) } { (choice(COMPARISONS, sign)) }
+                            // A row is sent when both of its cells are filled.
+                            @if WITHOUT_VALUE.contains(&sign.as_str()) { input.code.unused id={ (id) "-" (at) "-Value" } value="-" aria-label={ "Value " (at + 1) } data-takes="expression"; }
+                            @else { (cell(at, "Value", right, "expression")) }
                             (remove(at, at == rows.len()))
                         }
-                        @if self.mixes_text_and_number(left, right) {
+                        @if !sign.starts_with(char::is_alphabetic) && self.mixes_text_and_number(left, right) {
                             p.warning { "This compares a text with a number, so the result never changes. " code { "| tonumber" } " converts a text." }
                         }
                     }
@@ -106,7 +150,7 @@ impl Context<'_> {
                     div.unit #{ (id) "-" (at) } data-field=(field.pointer) data-cells data-key=[(at < rows.len()).then_some(name)] {
                         div.cells {
                             (cell(at, "Name", name, ""))
-                            select aria-label={ "Type " (at + 1) } { (choice(TYPES, kind)) }
+                            select aria-label={ "Type " (at + 1) } { (choice(types(field, kind), kind)) }
                             select aria-label={ "Need " (at + 1) } { (choice([("optional", "optional"), ("required", "required")], need)) }
                             (remove(at, at == rows.len()))
                         }
@@ -144,9 +188,12 @@ impl Context<'_> {
     }
 
     fn value(&self, expression: &str) -> Markup {
+        // The cells of a table tell more than its tags.
+        let readable = expression.replace("| as_html_table", "| as_table");
         html! {
-            @if let Some((value, warnings)) = self.preview.value_of(expression, self.now_ms) {
+            @if let Some((value, warnings)) = self.preview.value_of(&readable, self.now_ms) {
                 @match value {
+                    Ok(Value::String(lines)) if lines.contains('\n') => p.result.lines { bdi { (text::short(&lines, 400)) } },
                     Ok(value) => p.result { "= " bdi { (text::short(&value.to_string(), 160)) } },
                     Err(error) => p.warning { "With this data: " (text::message(&error)) },
                 }
@@ -166,8 +213,27 @@ fn texts(value: &Value, found: &mut Vec<String>) {
     }
 }
 
+/// The list of connections or secrets.
+fn offered(field: &Field, id: &str, offer: &Offer) -> Markup {
+    html! {
+        div.offer {
+            select #(id) data-field=(field.pointer) aria-describedby={ (id) "-notes" } {
+                @if !field.is_required || field.value.is_empty() { option value="" selected[field.value.is_empty()] { "None" } }
+                (choice(offer.options.iter().map(|(value, label)| (value.as_str(), label.as_str())), &field.value))
+            }
+            (offer.button)
+        }
+    }
+}
+
+/// The text of a field that has another control too.
+fn as_text(field: &Field, id: &str, is_error: bool) -> Markup {
+    let control = control(field, id, is_error, Some(format!("{} as text", field.label)));
+    html! { details.as-text { summary { "As text" } (control) } }
+}
+
 fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Markup {
-    let (notes, invalid) = (format!("{id}-notes"), is_error.then_some("true"));
+    let (notes, invalid) = (format!("{}-notes", id_of(field)), is_error.then_some("true"));
     let select = |options: Markup| {
         html! {
             select #(id) data-field=(field.pointer) data-zone[field.control == Control::Zone] aria-describedby=(notes) aria-invalid=[invalid] {
@@ -177,7 +243,7 @@ fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Ma
         }
     };
     match &field.control {
-        Control::Choice(words) => select(choice(words.iter().map(|word| (*word, *word)), &field.value)),
+        Control::Choice(words) => select(choice(words.iter().map(|word| (*word, choice_word(word))), &field.value)),
         Control::Next(names) => select(choice(names.iter().map(|name| (name.as_str(), next_word(name))), &field.value)),
         Control::Zone => {
             let mut zones = schedule::zones();
@@ -187,7 +253,7 @@ fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Ma
         Control::Cron => schedule::picker(html! {
             input.code #(id) data-field=(field.pointer) value=(field.value) placeholder="Cron expression" aria-describedby=(notes) aria-invalid=[invalid];
         }),
-        Control::Text | Control::Expression | Control::Yaml(_) => html! {
+        Control::Text | Control::Expression | Control::Yaml(_) | Control::Connection(_) => html! {
             textarea.code #(id) data-field=(field.pointer) rows=(field.value.lines().count().clamp(1, 12)) aria-label=[label]
                 data-takes=(if field.control == Control::Expression { "expression" } else { "text" }) spellcheck="false" autocapitalize="off"
                 aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }

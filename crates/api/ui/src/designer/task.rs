@@ -1,14 +1,13 @@
-//! The form of the selected task, or of the workflow itself. Pure.
+//! The form of the selected task. Pure.
 
-use fleet_editor::form::start::CRON;
-use fleet_editor::form::{self, Field};
-use fleet_editor::{OutlinedTask, blocks};
+use fleet_editor::form::Field;
+use fleet_editor::{OutlinedTask, blocks, catalog};
 use maud::{Markup, html};
 
+use super::adding;
 use super::draft::Draft;
 use super::field::Context;
-use super::{adding, templates};
-use crate::manage::schedules::words;
+use crate::manual;
 use crate::parts::text;
 
 const RETRIES: [u64; 5] = [0, 1, 3, 5, 10];
@@ -16,15 +15,21 @@ const RETRIES: [u64; 5] = [0, 1, 3, 5, 10];
 /// The form for `fields`. `may_run` tells whether the visitor may submit jobs.
 pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Markup {
     let draft = context.draft;
-    let Some(task) = draft.selected() else { return start(context, fields) };
-    let is_shown =
-        |field: &&Field| field.is_usual || (field.pointer != "/call" && (field.is_required || !field.value.is_empty()));
+    let Some(task) = draft.selected() else { return html! {} };
+    let is_loop = fields.iter().any(|field| field.pointer == "/for/in");
+    let keeping = format!("$context + {{{}: .}}", serde_json::json!(task.name));
+    let has_other_control =
+        |field: &Field| field.pointer == "/call" || is_loop && field.pointer == "/metadata" || field.value == keeping;
+    let is_shown = |field: &&Field| {
+        field.is_usual || (!has_other_control(field) && (field.is_required || !field.value.is_empty()))
+    };
     let (shown, more): (Vec<&Field>, Vec<&Field>) = fields.iter().partition(is_shown);
     let is_switch = fields.iter().any(|field| field.pointer.starts_with("/switch"));
     let (all, whole) =
         (draft.tasks.as_deref().unwrap_or_default(), blocks::with_retries(&draft.request.source, &task.pointer));
     let destinations = adding::destinations(all.iter().find(|other| other.pointer == whole).unwrap_or(task), all);
     html! {
+        (heading(draft, task))
         div.buttons {
             @if may_run && !is_switch { button.small type="button" data-do="runTask" title="Its calls are real" { "Run this task only" } }
             button.small type="button" data-do="up" aria-label="Move up" title="Move up" { "↑" }
@@ -44,16 +49,40 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
                 div.buttons { button.small type="button" data-do="deleteCase" data-value=(case) { "Delete this case" } }
             }
         }
-        @if fields.iter().any(|field| field.pointer == "/for/in") {
+        @if is_loop {
             p.hint { "Add the tasks for each item with a + inside the loop. The first one replaces the placeholder “step”." }
         }
         @if is_switch { div.buttons { button.small type="button" data-do="addCase" { "Add a case" } } }
         hr;
         @for field in shown.iter().filter(|field| field.is_common) { (context.render(field)) }
         (retries(draft, task))
+        @if !is_switch { (keep_result(fields, &keeping)) }
         details #more-fields {
             summary { "More settings" }
             div.fields { @for field in more { (context.render(field)) } }
+        }
+    }
+}
+
+/// The kind of the task, and the link to its part of the manual.
+fn heading(draft: &Draft, task: &OutlinedTask) -> Markup {
+    let look = catalog::look(draft.file.pointer(&task.pointer).unwrap_or(&serde_json::Value::Null));
+    html! {
+        div.task-heading { (adding::icon(look)) h3 { (look.title) } a href=(manual::address_of(look.manual)) target="_blank" { "Manual" } }
+    }
+}
+
+/// The choice that sets `export.as` to the expression `keeping`, unless the author has written another one.
+fn keep_result(fields: &[Field], keeping: &str) -> Markup {
+    let is_free = |field: &&Field| field.pointer == "/export/as" && ["", keeping].contains(&field.value.as_str());
+    let Some(export) = fields.iter().find(is_free) else { return html! {} };
+    html! {
+        div.field #keep-box {
+            label for="keep" { "Give the result to" }
+            select #keep data-field=(export.pointer) {
+                option value="" selected[export.value.is_empty()] { "The next task" }
+                option value=(keeping) selected[!export.value.is_empty()] { "All later tasks" }
+            }
         }
     }
 }
@@ -71,31 +100,4 @@ fn retries(draft: &Draft, task: &OutlinedTask) -> Markup {
             p #retries-hint.hint { "The block around the task has the delays. If the last try fails too, the error stands." }
         }
     }
-}
-
-fn start(context: &Context<'_>, fields: &[Field]) -> Markup {
-    html! {
-        @if context.draft.tasks.as_ref().is_some_and(Vec::is_empty) {
-            div.buttons {
-                button.main type="button" data-open="add" { "Add the first task" }
-                select #template data-command="template" aria-label="Template" {
-                    option value="" selected { "Or use a template…" }
-                    @for (name, title, _) in templates::ALL { option value=(name) { (title) } }
-                }
-            }
-        }
-        @for field in fields { (context.render(field)) }
-    }
-}
-
-/// The node above the graph, which opens the form of the workflow.
-pub(super) fn start_node(draft: &Draft) -> Markup {
-    let fields = form::fields(&draft.request.source, "").unwrap_or_default();
-    let when = match fields.iter().find(|field| field.pointer.starts_with("/schedule") && !field.value.is_empty()) {
-        Some(field) => {
-            words::cron(&field.value).filter(|_| field.pointer == CRON).unwrap_or_else(|| "on a schedule".to_owned())
-        }
-        None => "name, inputs and schedule".to_owned(),
-    };
-    html! { button type="button" data-select="" aria-current=[draft.selected().is_none().then_some("true")] { "Start " span.quiet { (when) } } }
 }

@@ -19,7 +19,7 @@ use crate::visit::{SITE, Visit};
 /// The path to which providers send the browser back.
 pub(super) const RETURN: &str = "/connections/return";
 
-const CREATE: Action = Action {
+pub(super) const CREATE: Action = Action {
     fields: &["namespace", "name", "type", "settings", "secret"],
     more_fields: &["replace"],
     keywords: || {

@@ -92,7 +92,7 @@ pub(super) fn render(markdown: &str) -> Rendered {
     Rendered { html, sections }
 }
 
-fn with_prefixed_anchor(address: CowStr<'_>) -> CowStr<'_> {
+pub(super) fn with_prefixed_anchor(address: CowStr<'_>) -> CowStr<'_> {
     match address.split_once('#') {
         Some((page, anchor)) if !page.contains("://") => format!("{page}#{ID_PREFIX}{anchor}").into(),
         _ => address,

@@ -3,12 +3,33 @@
 use fleet_workflow::source::{Content, Node};
 use serde_json::Value;
 
-use crate::layout::{Layout, escape, members};
+use crate::layout::{Layout, escape, items, members};
 use crate::{Edit, Edited, Error, apply, fragment};
 
 /// The signs of comparisons, with their words.
-pub const COMPARISONS: [(&str, &str); 6] =
-    [("==", "is"), ("!=", "is not"), (">", "is above"), (">=", "is at least"), ("<", "is below"), ("<=", "is at most")];
+pub const COMPARISONS: [(&str, &str); 11] = [
+    ("==", "is"),
+    ("!=", "is not"),
+    (">", "is above"),
+    (">=", "is at least"),
+    ("<", "is below"),
+    ("<=", "is at most"),
+    ("contains", "contains"),
+    ("lacks", "does not contain"),
+    ("begins", "begins with"),
+    ("empty", "is empty"),
+    ("filled", "is not empty"),
+];
+/// The signs that need no second value.
+pub const WITHOUT_VALUE: [&str; 2] = ["empty", "filled"];
+/// The signs that are no operators of jq, each with its text before and after the second value.
+const FILTERS: [(&str, &str, &str); 5] = [
+    ("contains", " // \"\" | contains(", ")"),
+    ("lacks", " // \"\" | contains(", ") | not"),
+    ("begins", " // \"\" | startswith(", ")"),
+    ("empty", " | IN(null, \"\", [], {})", ""),
+    ("filled", " | IN(null, \"\", [], {})", " | not"),
+];
 /// A larger object is edited as text.
 const ROWS_MAX: usize = 40;
 
@@ -20,6 +41,10 @@ pub enum Rows {
     None,
     /// Names and values.
     Pairs(Vec<[String; 2]>),
+    /// Columns and values of the only object in a list.
+    Record(Vec<[String; 2]>),
+    /// The texts of a list.
+    Items(Vec<String>),
     /// Path, sign and value of comparisons that must all hold.
     Comparisons(Vec<[String; 3]>),
     /// Name, type, and `required` or `optional`, for each input of the workflow.
@@ -43,7 +68,7 @@ fn cell_of(value: &Value) -> String {
 }
 
 /// The rows for an object, or for a missing one.
-pub(super) fn pairs(object: Option<&Node>) -> Rows {
+pub(crate) fn pairs(object: Option<&Node>) -> Rows {
     match object {
         None => Rows::Pairs(Vec::new()),
         Some(object) if matches!(object.content, Content::Object(_)) && members(object).len() <= ROWS_MAX => {
@@ -53,6 +78,40 @@ pub(super) fn pairs(object: Option<&Node>) -> Rows {
         }
         Some(_) => Rows::None,
     }
+}
+
+/// The rows for a list with one object, or for a missing list.
+pub(crate) fn record(list: Option<&Node>) -> Rows {
+    let columns = match list.map(items) {
+        None => pairs(None),
+        Some([only]) if !members(only).is_empty() => pairs(Some(only)),
+        Some(_) => Rows::None,
+    };
+    if let Rows::Pairs(columns) = columns { Rows::Record(columns) } else { Rows::None }
+}
+
+/// The rows for a list of texts, or for a missing one.
+pub(crate) fn texts(list: Option<&Node>) -> Rows {
+    let Some(list) = list else { return Rows::Items(Vec::new()) };
+    let is_line = |text: &String| !text.is_empty() && !text.contains(char::is_control);
+    let texts = serde_json::from_value::<Vec<String>>(list.to_value()).ok();
+    texts.filter(|texts| texts.len() <= ROWS_MAX && texts.iter().all(is_line)).map_or(Rows::None, Rows::Items)
+}
+
+/// The YAML for the list of the filled `cells`.
+pub(super) fn list(cells: &[String]) -> String {
+    let lines = cells.iter().filter(|cell| !cell.is_empty()).map(|cell| format!("- {}", fragment::string(cell)));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Sets a member of the only object in `list`. The first one creates the list.
+pub(super) fn set_column(text: &str, list: &str, old: Option<&str>, [key, cell]: [&str; 2]) -> Result<Edited, Error> {
+    let object = format!("{list}/0");
+    if Layout::new(text)?.node(list).is_some() {
+        return set_pair(text, &object, old, [key, cell]);
+    }
+    let begun = apply(text, &Edit::Set { field: list.to_owned(), yaml: format!("- {}: ''", fragment::string(key)) })?;
+    set_pair(&begun.text, &object, Some(key), [key, cell])
 }
 
 /// Gives the member `old` of `object` the `key`, or makes sure that a new member can have it.
@@ -109,15 +168,49 @@ fn operand(sign: &str, cell: &str) -> Result<String, Error> {
     }
 }
 
+fn comparison(left: &str, sign: &str, right: &str) -> Result<String, Error> {
+    let Some((_, before, after)) = FILTERS.iter().find(|filter| filter.0 == sign) else {
+        return Ok(format!("{left} {sign} {}", operand(sign, right)?));
+    };
+    let path = bare(right);
+    let value = match serde_json::from_str::<String>(right) {
+        _ if WITHOUT_VALUE.contains(&sign) => String::new(),
+        Ok(text) => Value::from(text).to_string(),
+        // In the filter, `.` is the left value. And `.pdf` is more likely the end of a name than a path.
+        _ if path.starts_with('.') => {
+            return Err(Error::new(format!(
+                "put `{path}` in quotes if it is a text, or use a path that begins with `$`"
+            )));
+        }
+        _ if is_path(path) => path.to_owned(),
+        _ => Value::from(right).to_string(),
+    };
+    Ok(format!("({left}{before}{value}{after})"))
+}
+
+/// The ways to read `text` as a left value, a sign and a right value.
+fn readings(text: &str) -> Vec<[&str; 3]> {
+    let with_operator = text.match_indices(' ').filter_map(|(at, _)| {
+        let (sign, right) = text[at + 1..].split_once(' ')?;
+        COMPARISONS.iter().any(|(known, _)| *known == sign).then_some([&text[..at], sign, right])
+    });
+    let with_filter = FILTERS.into_iter().filter_map(|(sign, before, after)| {
+        let (left, right) = text.strip_prefix('(')?.strip_suffix(')')?.strip_suffix(after)?.split_once(before)?;
+        Some([left, sign, right])
+    });
+    with_operator.chain(with_filter).collect()
+}
+
 /// The condition for these cells, three for each row. It is empty if they are.
 pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
     let mut comparisons = Vec::new();
     for row in cells.chunks_exact(3) {
         let [left, sign, right] = [0, 1, 2].map(|cell| row[cell].trim());
         let left = bare(left);
+        let needs_value = !WITHOUT_VALUE.contains(&sign);
         match (left, right) {
-            ("", "") => {}
-            ("", _) | (_, "") => {
+            ("", _) if right.is_empty() || !needs_value => {}
+            ("", _) | (_, "") if needs_value => {
                 return Err(Error::new("a comparison needs both values; write `\"\"` for an empty text"));
             }
             _ if !left.contains(['.', '$']) => {
@@ -125,8 +218,8 @@ pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
                     "click a value under “Data”, or write a path such as `.{left}` or `$item.{left}`"
                 )));
             }
-            _ if is_path(left) => comparisons.push(format!("{left} {sign} {}", operand(sign, right)?)),
-            _ => comparisons.push(format!("({left}) {sign} {}", operand(sign, right)?)),
+            _ if is_path(left) => comparisons.push(comparison(left, sign, right)?),
+            _ => comparisons.push(comparison(&format!("({left})"), sign, right)?),
         }
     }
     Ok(comparisons.join(" and "))
@@ -134,22 +227,30 @@ pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
 
 /// The rows for a condition, if they give exactly the same condition.
 pub(super) fn comparisons(text: &str) -> Rows {
-    // Each place of a sign is tried, and counts if the row gives the same comparison.
+    // A reading counts if the row gives the same comparison.
     let row = |comparison: &str| {
-        let places = comparison.match_indices(' ').map(|(at, _)| comparison.split_at(at));
-        places.filter_map(|(left, rest)| Some((left, rest[1..].split_once(' ')?))).find_map(|(left, (sign, right))| {
+        readings(comparison).into_iter().find_map(|[left, sign, right]| {
             let left = left.strip_prefix('(').and_then(|inner| inner.strip_suffix(')')).unwrap_or(left);
             let plain = serde_json::from_str::<String>(right).ok();
-            let is_sign = COMPARISONS.iter().any(|(known, _)| *known == sign);
             let mut rows =
                 plain.into_iter().chain([right.to_owned()]).map(|right| [left.to_owned(), sign.to_owned(), right]);
-            rows.find(|row| is_sign && condition(row).is_ok_and(|again| again == comparison))
+            rows.find(|row| condition(row).is_ok_and(|again| again == comparison))
         })
     };
     let text = bare(text);
     let rows: Option<Vec<_>> = text.split(" and ").filter(|_| !text.is_empty()).map(row).collect();
     rows.filter(|rows| condition(rows.as_flattened()).is_ok_and(|again| again == text))
         .map_or(Rows::None, Rows::Comparisons)
+}
+
+/// A condition in the words of its rows, if it has any.
+pub fn in_words(condition: &str) -> Option<String> {
+    let Rows::Comparisons(rows) = comparisons(condition) else { return None };
+    let words = |[left, sign, right]: &[String; 3]| {
+        let (_, word) = COMPARISONS.into_iter().find(|(known, _)| *known == sign.as_str())?;
+        Some(format!("{left} {word} {right}").trim_end().to_owned())
+    };
+    Some(rows.iter().map(words).collect::<Option<Vec<_>>>()?.join(" and "))
 }
 
 #[cfg(test)]

@@ -25,7 +25,15 @@ pub(super) fn yaml(field: &Field, entered: &str) -> String {
     let trimmed = entered.trim_end();
     let is_yaml = match (field.meaning, &field.control) {
         (Meaning::Transform, control) => is_object(trimmed, matches!(control, Control::Yaml(_))),
-        (_, Control::Text | Control::Expression | Control::Next(_) | Control::Cron | Control::Zone) => {
+        (
+            _,
+            Control::Text
+            | Control::Expression
+            | Control::Next(_)
+            | Control::Cron
+            | Control::Zone
+            | Control::Connection(_),
+        ) => {
             return fragment::string(entered);
         }
         (_, Control::Choice(_)) => true,

@@ -23,17 +23,25 @@ const FIELDS: &[(&str, &str, &str, &str)] = &[
     ("http", "/with/headers", "Headers", "For a token, write `Bearer ${ $secrets.NAME }`."),
     ("http", "/with/query", "Query parameters…", "They are added to the URL."),
     ("http", "/with/output", "Result…", "`content` is the body. `response` also has the status and the headers."),
-    ("http", "/with/connection", "Connection…", "A stored connection. The address may then be a path."),
+    ("http", "/with/connection", "Connection", "It has the server and the credential. The URL may then be a path."),
     ("http", "/with/redirect", "Follow redirects…", "Whether a status from 300 to 399 counts as a success."),
     ("approval", "/with/title", "Question", "What the person decides, for example `Pay ${ $item.amount }?`."),
     ("approval", "/with/description", "Details", "More text below the question."),
-    ("approval", "/with/by", "Approvers", "Users or roles, such as `[finance]`. Without them, every approver may decide."),
+    ("approval", "/with/by", "Approvers", "Users or roles, such as `finance`. Without them, every approver may decide."),
     ("approval", "/with/within", "Decide within", "For example `24h`. After it, the approval expires and the task fails."),
-    ("approval", "/with/form", "Form…", "A schema of the values that the person enters."),
+    ("approval", "/with/form", "Ask for these fields…", "The values that the person enters."),
+    ("approval", "/with/show", "Show these fields", "The data that the person needs for the decision."),
+    ("approval", "/with/notify", "Notify by", "The messages to the approvers."),
+    ("approval", "/with/notify/via", "Notify by", "The message has the question, the shown fields and a link."),
+    ("approval", "/with/notify/connection", "Connection", ""),
+    ("approval", "/with/notify/to", "Send to", "An address, a channel or a chat."),
+    ("approval", "/with/notify/from", "From", "Without it, the sender is the user of the connection."),
     ("log", "/with/message", "Message", "The text for the job's log."),
     ("", "/for/in", "List", "The items, for example `.invoices`, or `.` if the input is the list."),
-    ("", "/for/each", "Name of the item", "The tasks inside read the current item as `$item`, or by this name."),
+    ("", "/for/each", "Name of the item…", "The tasks inside read the current item as `$item`, or by this name."),
     ("", "/for/at", "Name of the position…", "The tasks inside read the position, from 0, as `$index`."),
+    ("", "/metadata/fleet/collect", "Collect the results", "The next task then receives each item with its result, and not only the last result."),
+    ("", "/metadata/fleet/parallel", "Items at the same time…", "Without a number, the items take turns."),
     ("", "/while", "Repeat only while…", "Checked before each item."),
     ("", "/set", "Values", "They replace the data: the next task receives only these."),
     ("", "/wait", "Wait for", "For example `30s`, `5 min` or `2h`."),
@@ -65,6 +73,21 @@ const FIELDS: &[(&str, &str, &str, &str)] = &[
     ("", "/run/workflow/input", "Input of the workflow", "The values that its job receives."),
 ];
 
+/// The end of a call, an argument, and the help that replaces the one from its schema.
+#[rustfmt::skip]
+const ARGUMENTS: &[(&str, &str, &str)] = &[
+    ("mail.send", "html", "HTML, which suits tables. Mail programs show it in place of the text."),
+    ("", "rows", "The columns of one row. For many rows, click into the first value, and insert a list “as a table”."),
+    ("llm.extract", "prompt", "The text in which the model finds the fields."),
+    ("llm.extract", "schema", "The next task receives them below `data`. A model may invent a required field that the text lacks."),
+    ("llm.agent", "tools", "A list with `function` and `description`. Write the functions in the source, below `use.functions`."),
+];
+
+/// The help for an argument, if the designer has its own.
+pub(super) fn of_argument(call: &str, name: &str) -> Option<&'static str> {
+    ARGUMENTS.iter().find(|(end, argument, _)| call.ends_with(end) && *argument == name).map(|(.., help)| *help)
+}
+
 /// Keys that only group others.
 const GROUPS: [&str; 8] = ["with", "run", "for", "fork", "catch", "emit", "raise", "listen"];
 
@@ -85,5 +108,5 @@ fn spelled(pointer: &str) -> String {
         label.extend(letter.is_uppercase().then_some(' '));
         label.push(if label.is_empty() { letter.to_ascii_uppercase() } else { letter.to_ascii_lowercase() });
     }
-    if label == "Url" { "URL".to_owned() } else { label }
+    if ["Url", "Tls", "Css"].contains(&label.as_str()) { label.to_uppercase() } else { label }
 }
