@@ -107,6 +107,12 @@ async fn batch_is_previewed_corrected_added_and_watched() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs chromium, node and playwright-core"]
+async fn failed_rows_are_downloaded_corrected_and_added_again() {
+    run_on_fleet("failed-rows", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn pages_about_work_fit_and_are_accessible() {
     run_on_fleet("busy", 2, json!({ "half": "work" })).await;
 }
@@ -197,4 +203,40 @@ async fn code_is_shown_with_its_steps_traces_and_source() {
     let cluster = Cluster::start("browser-code", 1, SLOTS).await;
     let fleetctl = json!([binary("fleetctl"), "--endpoint", cluster.nodes[0].endpoint()]);
     run("code", &cluster.nodes, json!({ "fleetctl": fleetctl })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn morning_report_is_built_with_forms_alone() {
+    run_on_fleet("morning-report", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn each_new_row_sends_one_chat_message() {
+    run_on_fleet("new-rows", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: tries every start; needs chromium, node and playwright-core"]
+async fn designer_shows_and_updates_every_start() {
+    run_on_fleet("starts", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn recipe_is_connected_tried_and_deployed() {
+    run_on_fleet("recipes", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn payment_waits_for_an_approval_by_chat() {
+    run_on_fleet("approved-payment", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
+async fn uploaded_invoice_becomes_a_row() {
+    run_on_fleet("invoice-form", 1, json!({})).await;
 }

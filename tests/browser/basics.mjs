@@ -26,10 +26,10 @@ await scenario('keys', {}, async person => {
   await page.keyboard.type('gj');
   await page.waitForURL('**/jobs');
   await page.keyboard.press('/');
-  await hasFocus(person.find('searchbox', 'Search reference, workflow, error or id'));
+  await hasFocus(person.find('searchbox', 'Search item, reference, workflow, error or id'));
   // In a field, these letters are text.
   await page.keyboard.type('gj?');
-  assert.equal(await person.find('searchbox', 'Search reference, workflow, error or id').inputValue(), 'gj?');
+  assert.equal(await person.find('searchbox', 'Search item, reference, workflow, error or id').inputValue(), 'gj?');
   await page.keyboard.press('ControlOrMeta+A');
   await page.keyboard.type('stock\n');
   await person.find('row', /shop\/greet/).waitFor({ state: 'hidden' });

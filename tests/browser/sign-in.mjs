@@ -59,7 +59,7 @@ const link = new URL((await once(createInterface(relay.stdout), 'line'))[0]);
 await scenario('the link of fleetctl open leads to the overview', { url: link.origin }, async person => {
   await person.open(link.pathname + link.search);
   await person.click('button', 'Open Fleet');
-  await person.find('heading', 'The fleet is working').waitFor();
+  await person.find('heading', /^The fleet (is working|has \d+ alerts?)$/).waitFor();
   await work(person);
 });
 await finish();

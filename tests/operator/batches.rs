@@ -1,5 +1,7 @@
 //! `queue add` converts and checks all items before it adds one.
 
+mod downloads;
+
 use std::fs;
 
 use serde_json::{Value, json};

@@ -160,9 +160,11 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             let rules = Some(v1::QueueRules { retries: Some(1), ..Default::default() });
             v1::PutQueueRequest { name: text("noise"), rules, clear: vec![text("key")], create: true }.encode_to_vec()
         }
-        Method::FleetListQueues => v1::ListQueuesRequest { name: text("noise") }.encode_to_vec(),
+        Method::FleetListQueues | Method::FleetListBatches | Method::FleetListRows => {
+            v1::ListQueuesRequest { name: text("noise") }.encode_to_vec()
+        }
         Method::FleetControlQueue => v1::ControlQueueRequest { name: text("noise"), action: 1 }.encode_to_vec(),
-        Method::FleetAddJobs => {
+        Method::FleetAddJobs | Method::FleetCorrectRows => {
             let items = vec![v1::JobItem { job_id: id(), input: b"{}".to_vec(), ..Default::default() }];
             v1::AddJobsRequest { queue: text("noise"), workflow: workflows::set_only(), items, ..Default::default() }
                 .encode_to_vec()
@@ -203,6 +205,16 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             v1::SetSecretRequest { name: text("noise"), value: job, namespaces: vec![site] }.encode_to_vec()
         }
         Method::SecretsListSecrets | Method::ServicesListBreakers | Method::GraphsListGraphs => Vec::new(),
+        Method::FleetListOwnerships | Method::StateListVariables => Vec::new(),
+        Method::FleetPreviewObject | Method::FleetPreviewObjectWithSecret => {
+            v1::PreviewObjectRequest { workflow: submit().workflow, ..Default::default() }.encode_to_vec()
+        }
+        Method::FleetPutOwnership => {
+            v1::Ownership { object: text("queue/noise"), folder: text("noise"), created_ms: 7 }.encode_to_vec()
+        }
+        Method::StatePutVariable => {
+            v1::PutVariableRequest { namespace: text("noise"), name: text("a"), value: Some(text("1")) }.encode_to_vec()
+        }
         Method::StateListState => {
             v1::ListStateRequest { prefix: text("a"), limit: 7, ..Default::default() }.encode_to_vec()
         }

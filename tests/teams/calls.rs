@@ -43,7 +43,7 @@ const CLOSED: &str = "
     SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
     PeerRenewCertificate PeerRenewCertificateFor PeerGetKeyring PeerReadOutput PeerKeepOutput PeerKeepAudit
     PeerKeepFile PeerFindFiles PeerReadFile CatalogSyncAsk SitesLink SitesRelay SitesDeliver SitesGetKnownSites
-    SecretValuesOpenConnection
+    FleetPreviewObjectWithSecret SecretValuesOpenConnection
     SecretValuesOpenSecret ReplicasReportReplicas ReplicasOpenReplicaSecrets ReplicasAskAboutReplicas";
 
 /// The service of beta.
@@ -71,6 +71,7 @@ enum Row {
 struct Objects {
     /// A job that waits for an approval.
     job: String,
+    batch: String,
     workflow: Vec<u8>,
 }
 
@@ -155,7 +156,13 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
         Method::FleetPutQueue => foreign(&v1::PutQueueRequest { name, ..Default::default() }),
         Method::FleetListQueues | Method::CatalogListWorkflows => Row::Filtered(Vec::new()),
         Method::FleetControlQueue => foreign(&v1::ControlQueueRequest { name, action: v1::QueueAction::Pause.into() }),
-        Method::FleetAddJobs => {
+        Method::FleetListBatches => {
+            Row::Filtered(v1::ListBatchesRequest { queue: name, page: String::new() }.encode_to_vec())
+        }
+        Method::FleetListRows => {
+            foreign(&v1::ListRowsRequest { queue: name, batch: beta.batch.clone(), ..Default::default() })
+        }
+        Method::FleetAddJobs | Method::FleetCorrectRows => {
             let items = vec![v1::JobItem { job_id: new_id(), ..Default::default() }];
             let request = v1::AddJobsRequest { queue: name, items, ..Default::default() };
             return Some(vec![foreign(&request), foreign(&v1::AddJobsRequest { workflow, ..request })]);
@@ -269,6 +276,20 @@ fn about_graphs(method: Method) -> Option<Vec<Row>> {
 fn about_state(method: Method) -> Option<Vec<Row>> {
     let namespace = "beta".to_owned();
     Some(match method {
+        Method::FleetListOwnerships | Method::StateListVariables => vec![Row::Filtered(Vec::new())],
+        Method::StatePutVariable => vec![foreign(&v1::PutVariableRequest { namespace, ..Default::default() })],
+        Method::FleetPutOwnership => {
+            ["variable/beta/bills", "workflow/beta/bills:1.0.0", "queue/bills", "schedule/bills", "trigger/bills"]
+                .map(|object| foreign(&v1::Ownership { object: object.to_owned(), ..Default::default() }))
+                .into()
+        }
+        Method::FleetPreviewObject => {
+            let bills = v1::PreviewObjectRequest { name: "bills".to_owned(), ..Default::default() };
+            vec![
+                foreign(&v1::PreviewObjectRequest { schedule: Some(Default::default()), ..bills.clone() }),
+                foreign(&v1::PreviewObjectRequest { trigger: Some(Default::default()), ..bills }),
+            ]
+        }
         Method::StateListState => {
             let request = v1::ListStateRequest { namespaces: vec![namespace], ..Default::default() };
             vec![foreign(&request), Row::Filtered(Vec::new())]
@@ -323,7 +344,7 @@ fn rows(method: Method, beta: &Objects) -> Option<Vec<Row>> {
 
 #[test]
 fn every_rpc_has_a_row() {
-    let beta = Objects { job: String::new(), workflow: Vec::new() };
+    let beta = Objects { job: String::new(), batch: String::new(), workflow: Vec::new() };
     let wrong: Vec<_> =
         Method::ALL.iter().filter(|method| is_closed(**method) == rows(**method, &beta).is_some()).collect();
     assert!(wrong.is_empty(), "these methods need exactly one row: {wrong:?}");
@@ -337,13 +358,22 @@ async fn create_objects(teams: &Teams) -> Objects {
     let deployed = teams.beta.run_with(&words("service deploy -"), SERVICE.as_bytes()).await;
     assert_eq!(deployed.code, Some(0), "{deployed:?}");
     teams.beta.must(&words("state set beta bills 1")).await;
+    let folder = crate::operations::folders::Checkout::new(&teams.cluster, &teams.beta, "folder");
+    folder.write("fleet.yaml", "name: bills\nvariables: {beta: {bills: 1}}");
+    folder.apply("").await;
     teams.beta.must(&words("breaker set bills")).await;
     teams.beta.run_with(&words("connector deploy - --namespace beta -o json"), CONNECTOR.as_bytes()).await.json(0);
     teams.beta.must(&words("connection create beta/bills --type bills --set auth=none")).await;
     teams.beta.run_with(&words("graph create - -g beta/a/b/bills"), NODE.as_bytes()).await.json(0);
     let job = submitted(&teams.beta, &format!(r#"submit {file} --queue bills --input {{"iban":"{PRIVATE}"}}"#)).await;
     teams.until(&job, "awaiting_approval").await;
-    Objects { job, workflow: std::fs::read(file).expect("it exists") }
+    let added = teams
+        .beta
+        .run_with(&words("queue add bills --data - --not-before 1d -o json"), b"iban,sum\nDE1,2\n")
+        .await
+        .json(0);
+    let batch = added["batchId"].as_str().expect("the rows form a batch").to_owned();
+    Objects { job, batch, workflow: std::fs::read(file).expect("it exists") }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -385,7 +415,7 @@ async fn no_rpc_reaches_another_team() {
         }
     }
     let jobs = teams.beta.json(&words("job list")).await["jobs"].take();
-    assert!(jobs.as_array().is_some_and(|jobs| jobs.len() == 1) && jobs[0]["state"] == "awaiting_approval", "{jobs}");
+    assert!(jobs.as_array().is_some_and(|jobs| jobs.len() == 2) && jobs[1]["state"] == "awaiting_approval", "{jobs}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -52,7 +52,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("trust", &["core", "protocol", "store"]),
     ("http-server", &["core", "protocol", "operations", "journal"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
-    ("operations", &["core", "contracts", "journal", "protocol", "schedule"]),
+    ("operations", &["core", "contracts", "journal", "protocol", "schedule", "tables"]),
     ("rest", &["core", "contracts", "protocol", "operations", "http-server", "tool-api", "schedule"]),
     ("manual", &[]),
     ("diagram", &["core", "workflow"]),
@@ -89,7 +89,18 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ),
     (
         "triggers",
-        &["contracts", "core", "http-server", "node", "protocol", "replication", "site-access", "store", "workflow"],
+        &[
+            "contracts",
+            "core",
+            "http-server",
+            "node",
+            "protocol",
+            "replication",
+            "site-access",
+            "store",
+            "tool-api",
+            "workflow",
+        ],
     ),
     (
         "watchers",

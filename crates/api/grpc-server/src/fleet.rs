@@ -1,12 +1,15 @@
 //! The service for clients. Each method either responds on this node or has the leader respond.
 
 mod approvals;
+mod batches;
 pub(crate) mod bulk;
 mod jobs;
 mod leases;
 mod names;
+mod ownerships;
 mod pause;
 mod playbooks;
+mod previews;
 mod principals;
 mod queue_reasons;
 mod queues;

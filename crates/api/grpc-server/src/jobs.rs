@@ -7,15 +7,18 @@ mod terms;
 
 use fleet_core::{Error, ErrorKind, JobId, SiteName, Timestamp};
 use fleet_job_runtime::{InterpreterPort, job_logs};
+use fleet_operations::views::batch::first_fields;
+use fleet_operations::views::document;
 use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Ending, Job, JobSpec, JournalMark, Mirror, Reason};
-use fleet_store::state::children;
 use fleet_store::state::jobs as state;
 use fleet_store::state::listing::{Found, Listed, find, listed};
+use fleet_store::state::{children, queues};
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::validate::credential::is_credential;
 use prost::Message;
 
 pub(super) use self::again::terms_again;
@@ -235,8 +238,11 @@ impl Jobs {
             let number = listed.number();
             let (job, elsewhere) = seen(listed);
             let rows = Rows { id, job, spec, elsewhere };
-            let view =
+            let mut view =
                 if request.contents { self.whole(reader, &rows).await? } else { list_item(reader, &rows, &names)? };
+            if let Some(item) = queues::item(reader, id).map_err(read_failed)? {
+                view.first_fields = first_fields(&document(item.as_slice()), is_credential);
+            }
             if !room.takes(view.encoded_len()) {
                 next = last;
                 break;
@@ -427,6 +433,14 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
     };
 
     terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;
+    if let Some(due) = job.retry_due() {
+        let error = match queues::failed_attempts(reader, *id).map_err(read_failed)?.pop().map(|attempt| attempt.error)
+        {
+            Some(Content::Inline(error)) => summary(error.as_slice()),
+            _ => String::new(),
+        };
+        view.retry = Some(v1::NextAttempt { at_ms: due.0, error });
+    }
     Ok(view)
 }
 
@@ -454,11 +468,15 @@ fn needs_error(reason: Option<&Reason>) -> bool {
 
 /// Sets the reason of a failed job to its error's title and detail, if its row has none.
 fn explain(view: &mut v1::Job) {
-    if !view.reason.is_empty() {
-        return;
+    if view.reason.is_empty() {
+        view.reason = summary(&view.error);
     }
-    let Ok(error) = serde_json::from_slice::<ErrorObject>(&view.error) else { return };
-    view.reason = without_trace(&error.summary()).chars().take(REASON_CHARACTERS_MAX).collect();
+}
+
+/// The beginning of the title and detail of an error; empty if it has another form.
+fn summary(error: &[u8]) -> String {
+    let Ok(error) = serde_json::from_slice::<ErrorObject>(error) else { return String::new() };
+    without_trace(&error.summary()).chars().take(REASON_CHARACTERS_MAX).collect()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 //! It reads the objects that a request names from the site that has them, and removes foreign objects from lists. So the
 //! services, the leader and other sites need not know the scope.
 
+mod folders;
 mod jobs;
 mod objects;
 
@@ -62,7 +63,10 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let Some(scope) = request.extensions().get().and_then(PeerIdentity::scope).cloned() else {
+        let scope = request.extensions().get().and_then(PeerIdentity::scope).cloned();
+        // The action that an ownership needs depends on its object, so it is also checked without a scope.
+        let is_ownership = request.uri().path() == Method::FleetPutOwnership.path();
+        let Some(scope) = scope.or_else(|| is_ownership.then(Scope::default)) else {
             return Either::Left(self.1.call(request));
         };
         let answer = check(Arc::clone(&self.0), Transport::new(self.1.clone()), scope, request).boxed();
@@ -94,7 +98,9 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::OutboxRecall => call.about_job(|request: &mut v1::RecallRequest| &mut request.job).await,
         Method::OutboxAbandon => call.about_job(|request: &mut v1::AbandonRequest| &mut request.job).await,
         Method::FleetListJobs => call.list_jobs().await,
-        Method::FleetAddJobs => call.add_jobs().await,
+        Method::FleetAddJobs | Method::FleetCorrectRows => call.add_jobs().await,
+        Method::FleetListBatches => call.list_batches().await,
+        Method::FleetListRows => call.list_rows().await,
         Method::FleetChangeJobs | Method::FleetCorrectJobs | Method::FleetPreviewRetries => call.change_jobs().await,
         Method::FleetClaimJob => call.claim_job().await,
         Method::FleetListApprovals => call.list_approvals().await,
@@ -147,6 +153,10 @@ async fn check_further(call: &Call, method: Method) -> Answer {
         Method::ServicesGetServiceFile => {
             call.within(|request: &mut v1::GetServiceFileRequest| &mut request.within).await
         }
+        Method::FleetListOwnerships => call.list_ownerships().await,
+        Method::StateListVariables => {
+            call.within(|request: &mut v1::ListVariablesRequest| &mut request.namespaces).await
+        }
         Method::StateListState => call.within(|request: &mut v1::ListStateRequest| &mut request.namespaces).await,
         Method::GraphsCommitGraph => call.within(|request: &mut v1::CommitGraphRequest| &mut request.within).await,
         Method::GraphsSetGraphTag | Method::GraphsDeleteGraphTag | Method::GraphsListGraphTags => {
@@ -187,6 +197,11 @@ impl Call {
             Method::FleetListTicks => self.schedule(&self.request::<v1::ListTicksRequest>()?.schedule).await.map(drop),
             Method::FleetPutTrigger => self.file(&self.request::<v1::PutTriggerRequest>()?.workflow).await.map(drop),
             Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),
+            Method::FleetPreviewObject | Method::FleetPreviewObjectWithSecret => {
+                Box::pin(self.preview_object(self.request()?)).await
+            }
+            Method::FleetPutOwnership => self.put_ownership(&self.request()?).await,
+            Method::StatePutVariable => self.own_variable(self.request::<v1::PutVariableRequest>()?.namespace),
             Method::StateChangeState => self.change_state(&self.request()?),
             Method::CatalogGetWorkflow => self.namespace(&self.request::<v1::GetWorkflowRequest>()?.namespace),
             Method::CatalogDeleteWorkflow => self.delete_workflow(self.request()?).await,

@@ -52,7 +52,7 @@ operations! {
     CANCEL: Which => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
     /// Pause a job before its next effect
     PAUSE: Which => Job = "job pause", FleetControlJob, Post "/jobs/{job}/pause", pause;
-    /// Resume a paused job
+    /// Resume a paused job, or start the retry for which a job waits
     RESUME: Which => Job = "job resume", FleetControlJob, Post "/jobs/{job}/resume", resume;
     /// Recall a job that is being sent to another site
     RECALL: Which => MovedJob = "job recall", OutboxRecall, Post "/jobs/{job}/recall", recall;
@@ -159,7 +159,7 @@ pub(crate) async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob
 pub struct Page {
     #[serde(flatten)]
     pub conditions: Conditions,
-    /// Only jobs that have each of these words in their reference, workflow or error, or at the start of their id; case does not matter.
+    /// Only jobs that have each of these words in their item, reference, workflow or error, or at the start of their id; case does not matter.
     #[serde(default)]
     pub search: Text,
     /// Maximum number of jobs, 1 to 1000. The default is 50.

@@ -8,16 +8,18 @@ mod connections;
 mod contracts;
 mod dead_letters;
 mod diagnostics;
+mod folder;
 mod graphs;
 mod incidents;
 mod keys;
 mod logs;
 pub(crate) mod maintenance;
 mod monitoring;
+pub(crate) mod new_connection;
 mod node_logs;
 mod nodes;
 pub(crate) mod notifications;
-mod queues;
+pub(crate) mod queues;
 mod receivers;
 pub(crate) mod schedules;
 mod secrets;
@@ -27,6 +29,7 @@ mod sites;
 mod state;
 mod triggers;
 mod users;
+mod variables;
 
 use fleet_operations::workflows::without_version;
 use maud::{Markup, html};
@@ -47,6 +50,9 @@ pub(crate) fn routes() -> Routes {
         .route("/queues", show(queues::list))
         .route("/queues/{name}", show(queues::one))
         .route("/queues/{name}/add", show(queues::adding::ask).post(queues::adding::run))
+        .route("/queues/{name}/batches", show(queues::batches::list))
+        .route("/queues/{name}/batches/{batch}", show(queues::batches::one))
+        .route("/queues/{name}/batches/{batch}/file", show(queues::batches::download))
         .route("/dead-letters", show(dead_letters::page))
         .route("/schedules", show(schedules::list))
         .route("/schedules/{name}", show(schedules::one))
@@ -56,6 +62,8 @@ pub(crate) fn routes() -> Routes {
         .route("/services/{namespace}/{name}", show(services::one::page))
         .route("/graph", show(graphs::page))
         .route("/state", show(state::page))
+        .route("/variables", show(variables::page))
+        .route("/folder", show(folder::page))
         .route("/contracts", show(contracts::page))
         .route("/alerts", show(alerts::page))
         .route("/incidents", show(incidents::list))
@@ -90,7 +98,9 @@ pub(crate) fn actions() -> Vec<Action> {
         work.concat(),
         access.concat(),
         operations.concat(),
-        [connections::ACTIONS, notifications::ACTIONS, receivers::ACTIONS, state::ACTIONS].concat(),
+        [folder::ACTIONS, variables::ACTIONS].concat(),
+        [connections::ACTIONS, new_connection::ACTIONS, notifications::ACTIONS, receivers::ACTIONS, state::ACTIONS]
+            .concat(),
     ]
     .concat()
 }

@@ -175,6 +175,11 @@ impl Visit {
         status.other_sites.iter().find(|site| site.name == self.query(SITE)).or(status.site.as_ref())
     }
 
+    /// The visitor's calls to the node's own site, whichever site is selected.
+    pub(crate) fn calls(&self) -> &Calls {
+        &self.0.calls
+    }
+
     /// The result of `reading`, within the time of the page.
     pub(crate) async fn in_time<Output>(
         &self,
@@ -269,6 +274,11 @@ impl Visit {
             self.0.download.get_or_init(|| Download { name: name.to_owned(), media_type, content: content().into() });
         }
         self.here().with("export", name)
+    }
+
+    /// Responds with `file` instead of the page.
+    pub(crate) fn deliver(&self, file: Download) {
+        self.0.download.get_or_init(|| file);
     }
 
     pub(crate) fn download(&self) -> Option<&Download> {

@@ -21,6 +21,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("take-over", "takeOver"), ("forget-volumes", "forgetVolumes"),
     // Connections
     ("replace", "replace"),
+    // Folders
+    ("prune", "prune"), ("prune-all", "pruneAll"),
     // Graphs
     ("parent-ref", "parent"),
     // Triggers
@@ -30,7 +32,7 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("wait", "wait"), ("public", "public"), ("sender", "sender"), ("custom-response", "customResponse"),
     ("keep-header", "keepHeaders"), ("mail", "mail"), ("folder", "folder"), ("check-every", "checkEveryMs"),
     ("look-back", "lookBackMs"), ("poll", "poll"), ("item-key", "itemKey"), ("remember", "rememberMs"),
-    ("include-existing", "includeExisting"), ("cooldown", "cooldownMs"),
+    ("include-existing", "includeExisting"), ("cooldown", "cooldownMs"), ("partial", "partial"), ("per-hour", "perHour"),
 ];
 
 /// Phrases about flags without a parameter, and their replacements.

@@ -153,6 +153,9 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListQueues, read("queue.list").by_nodes().remote().scoped()),
     (Method::FleetControlQueue, change("queue.control").by_nodes().remote().idempotent().scoped()),
     (Method::FleetAddJobs, change("queue.add").by_nodes().remote().idempotent().frequent().scoped().patient()),
+    (Method::FleetCorrectRows, change("job.correct").by_nodes().remote().idempotent().scoped().patient()),
+    (Method::FleetListBatches, read("job.list").by_nodes().remote().scoped()),
+    (Method::FleetListRows, read("job.list").by_nodes().remote().scoped()),
     (Method::FleetChangeJobs, change("job.change").by_nodes().remote().idempotent().scoped()),
     // An action of its own, because a role that may only retry must not choose the input of a job.
     (Method::FleetCorrectJobs, change("job.correct").by_nodes().remote().idempotent().scoped()),
@@ -165,6 +168,10 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListTriggers, read("trigger.list").by_nodes().remote()),
     (Method::FleetControlTrigger, change("trigger.control").by_nodes().remote().idempotent()),
     (Method::FleetFireTrigger, change("trigger.fire").by_nodes().idempotent().frequent()),
+    (Method::FleetPreviewObject, read("folder.preview").by_nodes().remote().scoped()),
+    (Method::FleetPreviewObjectWithSecret, change("trigger.set").by_nodes().remote()),
+    (Method::FleetListOwnerships, read("folder.preview").by_nodes().remote().scoped()),
+    (Method::FleetPutOwnership, change("folder.apply").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListApprovals, read("approval.list").by_nodes().remote().scoped()),
     // The site that has the approval verifies the caller itself: a stolen node must not decide.
     (Method::FleetDecideApproval, change("approval.decide").by_nodes().remote().proven().idempotent().scoped()),
@@ -290,6 +297,8 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     // State between jobs
     (Method::StateListState, read("state.get").by_nodes().remote().scoped()),
     (Method::StateChangeState, change("state.change").by_nodes().remote().idempotent().frequent().scoped()),
+    (Method::StateListVariables, read("variable.list").by_nodes().remote().scoped()),
+    (Method::StatePutVariable, change("variable.set").by_nodes().remote().idempotent().scoped()),
     // Contracts
     (Method::SchemasPublishContract, change("contract.publish").by_nodes().remote().idempotent()),
     (Method::SchemasListContracts, read("contract.list").by_nodes().remote().shared()),

@@ -4,12 +4,14 @@ use crate::methods::{Access, Method, Rules, Scoping};
 use crate::scope::Scope;
 
 /// Actions of developers besides reading.
-const DEVELOPER: [&str; 13] = [
+const DEVELOPER: [&str; 15] = [
     "job.*",
     "workflow.*",
     "service.*",
     "graph.*",
     "state.*",
+    "variable.*",
+    "folder.*",
     "contract.*",
     "schedule.*",
     "trigger.*",
@@ -28,7 +30,7 @@ const GRANTING: [&str; 7] =
     ["backup.export", "backup.plan", "key.create", "key.rotate", "role.set", "token.create", "user.set"];
 
 /// Actions that take or return secrets or tokens. A job's journal would keep them.
-const WITH_SECRETS: [&str; 3] = ["secret.*", "trigger.set", "lease.*"];
+const WITH_SECRETS: [&str; 4] = ["secret.*", "trigger.set", "folder.*", "lease.*"];
 
 /// Actions that the jobs of an admin may do. They use only the place in the settings of the site, and return no keys.
 const ADMIN_JOBS: [&str; 2] = ["backup.create", "backup.verify"];
@@ -204,7 +206,10 @@ mod tests {
             .filter(|rules| rights.allow(*rules) && rules.access != Access::Anyone)
             .map(|rules| rules.action)
             .collect();
-        assert_eq!(allowed, ["job.list", "queue.set", "queue.list", "queue.control", "queue.add"]);
+        assert_eq!(
+            allowed,
+            ["job.list", "queue.set", "queue.list", "queue.control", "queue.add", "job.list", "job.list"]
+        );
         assert_eq!(matching("job.fly"), Vec::<String>::new());
         assert_eq!(matching("peer.*"), Vec::<String>::new(), "calls between nodes");
         let unknown = Rights { role: "king".to_owned(), ..Rights::default() };

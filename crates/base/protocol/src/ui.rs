@@ -17,6 +17,7 @@ pub const SECTIONS: &[&str] = &[
     "dead-letters",
     "designer",
     "diagnostics",
+    "folder",
     "graph",
     "incidents",
     "jobs",
@@ -35,6 +36,7 @@ pub const SECTIONS: &[&str] = &[
     "triggers",
     "ui",
     "users",
+    "variables",
     "workflows",
 ];
 

@@ -7,6 +7,7 @@ mod mask;
 mod ods;
 mod package;
 mod recode;
+pub mod write;
 mod xls;
 mod xlsx;
 

@@ -3,6 +3,7 @@
 //! The content determines the format, because exports often have a wrong extension. If a file can be understood in
 //! two ways, the result is an [`Error`] that names the [`Setting`] which decides. A damaged or huge file is an error too.
 
+pub mod annotations;
 pub mod area;
 pub mod book;
 mod budget;

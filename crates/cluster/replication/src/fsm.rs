@@ -14,6 +14,7 @@ mod access;
 mod approvals;
 mod arrivals;
 mod assign;
+mod batches;
 mod children;
 mod continuation;
 mod control;

@@ -6,6 +6,7 @@ mod access;
 mod approvals;
 mod approvals_model;
 mod backfills;
+mod batches;
 mod children;
 mod continuation;
 mod cost;

@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod approval;
+pub mod batch;
 pub mod catalog;
 pub mod child;
 pub mod content;

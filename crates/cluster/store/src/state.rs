@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod approvals;
+pub mod batches;
 pub mod children;
 pub mod documents;
 pub mod events;

@@ -12,7 +12,7 @@ const SHOWN_BYTES_MAX: usize = 60;
 pub type Entry = Result<Item, Refusal>;
 
 /// A job to add.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Item {
     /// Its line or row, from 1; in a list, its position.
     pub line: u64,
@@ -20,6 +20,10 @@ pub struct Item {
     pub input: Value,
     /// The reference of the job; empty if it has none.
     pub reference: String,
+    /// Its values as the data has them, if they differ from the input.
+    pub cells: Option<Value>,
+    /// The original of a downloaded row, as its column `fleet_row` names it; otherwise empty.
+    pub corrects: String,
 }
 
 /// A bad item.
@@ -29,6 +33,8 @@ pub struct Refusal {
     pub line: u64,
     /// At least one.
     pub problems: Vec<Problem>,
+    /// Its values, for the download of the failed rows. `None` for a downloaded row, whose original is still there.
+    pub cells: Option<Box<Value>>,
 }
 
 /// One fault of an item.

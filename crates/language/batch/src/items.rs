@@ -6,11 +6,22 @@ use std::io::BufRead;
 
 use fleet_core::Error;
 use fleet_core::limits::{INPUT_BYTES_MAX, REFERENCE_BYTES_MAX};
-use serde_json::Value;
+use fleet_tables::annotations::{Annotations, NOTATION, ROW, UNREAD};
+use serde_json::{Value, json};
 
 use crate::entry::shown;
 use crate::source::{self, Content, Layout, Record, Records};
-use crate::{Entry, Item, Options, Problem, Refusal, Schema, cell};
+use crate::{Entry, Item, Options, Problem, Refusal, Schema, cell, notation};
+
+const CONVERTED: &str = "a spreadsheet program has converted the values of this file; check its dates, or use xlsx";
+
+/// A record after the checks that need no other record.
+struct Reading {
+    cells: Value,
+    annotations: Annotations,
+    input: Result<Value, Vec<Problem>>,
+    reference: Option<Result<String, Problem>>,
+}
 
 /// Yields an [`Entry`] for each item. After an error, the rest of the data cannot be read.
 pub struct Items<'a> {
@@ -22,6 +33,9 @@ pub struct Items<'a> {
     references: Option<HashMap<String, (u64, u64)>>,
     hasher: RandomState,
     late_warnings: Vec<String>,
+    /// The line of each downloaded row so far, by the name of its original.
+    corrected: HashMap<String, u64>,
+    new_rows: u64,
 }
 
 impl<'a> Items<'a> {
@@ -30,7 +44,12 @@ impl<'a> Items<'a> {
     /// # Errors
     /// If the data is empty, damaged, too large or ambiguous.
     pub fn read(data: impl BufRead + 'a, options: &'a Options, schema: Option<&'a Schema>) -> Result<Self, Error> {
-        let (layout, records) = source::open(data, options)?;
+        let (mut layout, records) = source::open(data, options)?;
+        if let Some(columns) = &mut layout.columns {
+            let mut header = columns.drain(..).map(|name| (name, Value::Null)).collect();
+            Annotations::take(&mut header);
+            columns.extend(header.into_iter().map(|(name, _)| name));
+        }
         Ok(Self {
             records,
             layout,
@@ -39,6 +58,8 @@ impl<'a> Items<'a> {
             references: Some(HashMap::new()),
             hasher: RandomState::new(),
             late_warnings: Vec::new(),
+            corrected: HashMap::new(),
+            new_rows: 0,
         })
     }
 
@@ -58,50 +79,94 @@ impl<'a> Items<'a> {
         Self { references: None, ..self }
     }
 
-    /// `None` if the record is no item.
-    fn check(&mut self, Record { line, content }: Record) -> Option<Entry> {
+    /// The number of valid and bad items so far, without downloaded rows.
+    pub fn new_rows(&self) -> u64 {
+        self.new_rows
+    }
+
+    /// `None` if the content is no item.
+    fn reading(&mut self, content: Content) -> Option<Reading> {
         let field = self.options.reference_field.as_deref();
-        let (input, reference) = match content {
-            Content::Bad(problems) => return Some(Err(Refusal { line, problems })),
+        Some(match content {
             Content::Doubt(warning) => {
                 self.late_warnings.push(warning);
                 return None;
             }
-            Content::Json(input) => {
-                let problems = self.schema.map(|schema| schema.problems(&input)).unwrap_or_default();
-                let reference = field.map(|field| reference(field, input.get(field), ToString::to_string));
-                (if problems.is_empty() { Ok(input) } else { Err(problems) }, reference)
+            Content::Bad(problems, mut cells) => {
+                let unread = cells.shift_remove_entry(UNREAD);
+                let annotations = Annotations::take(&mut cells);
+                cells.extend(unread);
+                Reading { cells: cells.into(), annotations, input: Err(problems), reference: None }
             }
-            // The reference is the cell as it is written, so a change of the schema does not change it.
-            Content::Row(row) => {
+            Content::Json(mut cells) => {
+                let annotations = Annotations::take_from_item(&mut cells);
+                let problems = self.schema.map(|schema| schema.problems(&cells)).unwrap_or_default();
+                let reference = field.map(|field| reference(field, cells.get(field), ToString::to_string));
+                let input = if problems.is_empty() { Ok(cells.clone()) } else { Err(problems) };
+                Reading { cells, annotations, input, reference }
+            }
+            Content::Row(mut row) => {
+                let annotations = Annotations::take(&mut row.cells);
+                let options = notation::apply(&annotations.notation, self.options);
+                // The reference is the cell as it is written, so a change of the schema does not change it.
                 let reference = field.map(|field| reference(field, row.cells.get(field), cell::text_of_number));
-                match self.schema {
-                    Some(schema) => (schema.convert(&row, self.options), reference),
-                    None => (Ok(Value::Object(row.cells)), reference),
+                let input =
+                    self.schema.map_or_else(|| Ok(row.cells.clone().into()), |schema| schema.convert(&row, &options));
+                let note = notation::note(&row, input.as_ref().ok(), &options);
+                row.cells.extend((!note.is_empty()).then(|| (NOTATION.to_owned(), note.into())));
+                Reading { cells: row.cells.into(), annotations, input, reference }
+            }
+        })
+    }
+
+    /// `None` if the record is no item.
+    fn check(&mut self, Record { line, content }: Record) -> Option<Entry> {
+        let Reading { cells, annotations, input, reference } = self.reading(content)?;
+        let restored =
+            |column: &String| format!("numbers in `{column}` have got their original form back, such as leading zeros");
+        let converted = annotations.is_converted.then(|| CONVERTED.to_owned());
+        for warning in converted.into_iter().chain(annotations.restored.iter().map(restored)) {
+            if !self.late_warnings.contains(&warning) {
+                self.late_warnings.push(warning);
+            }
+        }
+
+        let is_new = annotations.row.is_empty();
+        self.new_rows += u64::from(is_new);
+
+        let cells = Some(cells).filter(|cells| cells.to_string().len() <= INPUT_BYTES_MAX);
+        let input = annotations.problem.map_or(input, |problem| Err(vec![Problem::of_item(problem)]));
+        let problems = match (input, reference.unwrap_or(Ok(String::new()))) {
+            (Ok(input), Ok(reference)) => {
+                let item = Item { line, input, reference, cells: None, corrects: annotations.row };
+                match self.admit(&item) {
+                    Ok(()) => return Some(Ok(Item { cells: cells.filter(|cells| *cells != item.input), ..item })),
+                    Err(problem) => vec![problem],
                 }
             }
-        };
-        let problems = match (input, reference.unwrap_or(Ok(String::new()))) {
-            (Ok(input), Ok(reference)) => return Some(self.admit(Item { line, input, reference })),
             (Ok(_), Err(problem)) => vec![problem],
             (Err(mut problems), reference) => {
-                let is_new = |new: &Problem| problems.iter().all(|known| known.field != new.field);
-                let further = reference.err().filter(is_new);
+                let further = reference.err().filter(|new| problems.iter().all(|known| known.field != new.field));
                 problems.extend(further);
                 problems
             }
         };
-        Some(Err(Refusal { line, problems }))
+        let cells =
+            cells.unwrap_or_else(|| json!({ UNREAD: format!("see {} {line} of the original", self.layout.unit) }));
+        Some(Err(Refusal { line, problems, cells: is_new.then(|| Box::new(cells)) }))
     }
 
-    /// Refuses an item that is too large, or that would be lost because a different one has its reference.
-    fn admit(&mut self, item: Item) -> Entry {
-        let refusal = |problem| Err(Refusal { line: item.line, problems: vec![problem] });
+    /// Refuses an item that is too large, or that would be lost because a different one has its reference or its original.
+    fn admit(&mut self, item: &Item) -> Result<(), Problem> {
+        if !item.corrects.is_empty()
+            && let Some(other) = self.corrected.insert(item.corrects.clone(), item.line)
+        {
+            let message = format!("{} {other} has the same value; empty it to add a new row", self.layout.unit);
+            return Err(Problem::of_field(ROW, message));
+        }
         let bytes = item.input.to_string().len();
         if bytes > INPUT_BYTES_MAX {
-            return refusal(Problem::of_item(format!(
-                "the item has {bytes} bytes, at most {INPUT_BYTES_MAX} are allowed"
-            )));
+            return Err(Problem::of_item(format!("the item has {bytes} bytes, at most {INPUT_BYTES_MAX} are allowed")));
         }
         if let (Some(references), Some(field)) = (&mut self.references, &self.options.reference_field) {
             let hash = self.hasher.hash_one(&item.input);
@@ -109,10 +174,10 @@ impl<'a> Items<'a> {
             if first_hash != hash {
                 let (unit, reference) = (self.layout.unit, shown(&item.reference));
                 let message = format!("{unit} {first} has the same reference, {reference}, but other values");
-                return refusal(Problem::of_field(field, message));
+                return Err(Problem::of_field(field, message));
             }
         }
-        Ok(item)
+        Ok(())
     }
 }
 

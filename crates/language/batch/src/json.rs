@@ -23,14 +23,17 @@ pub(crate) fn lines<'a>(mut data: impl BufRead + 'a, warning: Option<String>) ->
             }
             _ => match str::from_utf8(&bytes) {
                 Ok(text) if !shape::has_content(text) => continue,
-                Ok(text) => value(text.trim()).map_or_else(Content::Bad, Content::Json),
-                Err(_) => Content::Bad(vec![Problem::of_item("the line is not UTF-8 text; save the file as UTF-8")]),
+                Ok(text) => value(text.trim()).map_or_else(|problems| Content::unread(problems, text), Content::Json),
+                Err(_) => Content::unread(
+                    vec![Problem::of_item("the line is not UTF-8 text; save the file as UTF-8")],
+                    &String::from_utf8_lossy(&bytes),
+                ),
             },
         };
         return Ok(Some(Record { line, content }));
     };
     let description = "JSON Lines".to_owned();
-    let layout = Layout { description, unit: "line", columns: None, is_json_lines: true, warning };
+    let layout = Layout { description, unit: "line", columns: None, separator: None, is_json_lines: true, warning };
     (layout, Box::new(std::iter::from_fn(move || next().transpose())))
 }
 
@@ -82,7 +85,11 @@ fn elements(language: &str, root: Value, losses: Vec<(u64, Problem)>) -> (Layout
     let records = (1..).zip(values).map(move |(line, value)| {
         let own = std::iter::from_fn(|| losses.next_if(|(position, _)| *position == line));
         let problems: Vec<_> = own.map(|(_, problem)| problem).collect();
-        Ok(Record { line, content: if problems.is_empty() { Content::Json(value) } else { Content::Bad(problems) } })
+        let content = match problems.is_empty() {
+            true => Content::Json(value),
+            false => Content::unread(problems, &format!("see item {line} of the original")),
+        };
+        Ok(Record { line, content })
     });
     (Layout { description, unit: "item", ..Layout::default() }, Box::new(records))
 }

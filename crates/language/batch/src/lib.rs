@@ -5,7 +5,7 @@
 //!
 //! 1. `source` recognizes the format, and yields JSON values or the rows of a table.
 //! 2. [`Schema`] converts the cells of a row to the types that the workflow expects, and validates each input.
-//! 3. [`Items`] checks sizes and references.
+//! 3. [`Items`] checks sizes and references. It keeps the original values, and recognizes rows that were downloaded.
 //!
 //! It opens no file and sends nothing. JSON Lines and CSV are read in parts, so they can have any length.
 
@@ -16,6 +16,7 @@ mod entry;
 mod items;
 mod json;
 mod loss;
+mod notation;
 mod number;
 mod options;
 mod preview;

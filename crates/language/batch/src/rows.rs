@@ -10,6 +10,7 @@ use std::vec;
 
 use fleet_core::Error;
 use fleet_core::limits::INPUT_BYTES_MAX;
+use fleet_tables::annotations::UNREAD;
 use fleet_tables::odd_rows::{self, Decoration, OddRow};
 use fleet_tables::totals::{Totals, Verdict};
 use fleet_tables::{BYTES_MAX, Format, Setting, Table};
@@ -103,6 +104,7 @@ fn layout(table: &Table, spelling: &Spelling) -> Layout {
         description: facts.into_iter().flatten().collect::<Vec<_>>().join(", "),
         unit,
         columns: table.columns.clone(),
+        separator: table.separator,
         is_json_lines: false,
         warning: (!doubts.is_empty()).then(|| doubts.join("; ")),
     }
@@ -132,15 +134,19 @@ fn records(table: Table, skipped_lines: usize, evidence: &mut Evidence) -> Vec<R
         let verdict = totals.judge(&row.cells);
         let number = row.number + skipped_lines;
         *doubtful_end = (verdict == Verdict::Doubtful).then_some(OddRow { number, resembles: Decoration::Total });
+        let bad = |problems| {
+            let unread = (UNREAD.to_owned(), Value::from(row.cells.clone()).to_string().into());
+            Content::Bad(problems, columns.iter().cloned().zip(row.cells.clone()).chain([unread]).collect())
+        };
         // In CSV, a missing separator has moved the later values to the wrong columns.
         let content = if values > names || values < names && table.format == Format::Csv {
-            Content::Bad(vec![Problem::of_item(format!("the header has {names} columns, but this row has {values}"))])
+            bad(vec![Problem::of_item(format!("the header has {names} columns, but this row has {values}"))])
         } else if verdict == Verdict::Total {
-            Content::Bad(vec![Problem::of_item("the row is the total of the rows above; remove it")])
+            bad(vec![Problem::of_item("the row is the total of the rows above; remove it")])
         } else if is_header(&row.cells, &columns) {
-            Content::Bad(vec![Problem::of_item("the row repeats the header; remove it")])
+            bad(vec![Problem::of_item("the row repeats the header; remove it")])
         } else if !losses.is_empty() {
-            Content::Bad(losses)
+            bad(losses)
         } else {
             let cells = row.cells.into_iter().chain(std::iter::repeat(Value::Null));
             let cells = cells.map(|cell| if cell.is_null() { Value::from("") } else { cell });

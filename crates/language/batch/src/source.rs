@@ -6,7 +6,8 @@ use std::io::{self, BufRead, Cursor, Read};
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, text};
 use fleet_tables::BYTES_MAX;
-use serde_json::Value;
+use fleet_tables::annotations::UNREAD;
+use serde_json::{Map, Value};
 
 use crate::options::unreadable;
 use crate::rows::{self, PART_BYTES, Row};
@@ -27,6 +28,8 @@ pub struct Layout {
     pub unit: &'static str,
     /// The names of a table's columns.
     pub columns: Option<Vec<String>>,
+    /// The separator of CSV.
+    pub separator: Option<char>,
     /// Whether the data is JSON Lines, in which each item is complete as soon as its line has arrived.
     pub is_json_lines: bool,
     /// A reason to doubt that the data is meant in this way.
@@ -44,10 +47,17 @@ pub(crate) enum Content {
     Json(Value),
     /// Cells, whose types depend on the schema.
     Row(Row),
-    /// The reasons why it cannot be read.
-    Bad(Vec<Problem>),
+    /// The reasons why it cannot be read, and what is known of its values.
+    Bad(Vec<Problem>, Map<String, Value>),
     /// No item, but a warning that only a later part of the data gives.
     Doubt(String),
+}
+
+impl Content {
+    /// A bad item of which only a `text` is known.
+    pub(crate) fn unread(problems: Vec<Problem>, text: &str) -> Self {
+        Self::Bad(problems, Map::from_iter([(UNREAD.to_owned(), text.trim().into())]))
+    }
 }
 
 pub(crate) type Records<'a> = Box<dyn Iterator<Item = Result<Record, Error>> + 'a>;

@@ -98,7 +98,7 @@ fn items_are_read_in_every_format() {
         ("order,sum\n7,\"1,5\"\n8,é\n".into(), [2, 3]),
         ("\u{feff}order; sum\r\n7;1,5\r\n\r\n8;é\r\n".into(), [2, 4]),
     ] {
-        let item = |line, input| Ok(Item { line, input, reference: String::new() });
+        let item = |line, input| Ok(Item { line, input, ..Item::default() });
         let inputs = [json!({ "order": "7", "sum": "1,5" }), json!({ "order": "8", "sum": "é" })];
         let expected: Vec<Entry> = positions.into_iter().zip(inputs).map(|(line, input)| item(line, input)).collect();
         assert_eq!(entries(&data, &options(), &Value::Null).unwrap(), expected, "{}", data.escape_ascii());
@@ -388,7 +388,7 @@ fn long_csv_is_read_in_parts_without_a_change() {
 
 #[test]
 fn requests_are_limited_in_number_and_size() {
-    let item = |input: Value| Item { line: 1, input, reference: String::new() };
+    let item = |input: Value| Ok(Item { line: 1, input, ..Item::default() });
     let mut batch = Batch::default();
     let full: Vec<_> = (0..1_001).filter_map(|_| batch.push(item(json!(1)))).map(|items| items.len()).collect();
     assert_eq!(full, [500, 500]);
@@ -559,4 +559,25 @@ fn draft_that_checks_formats_keeps_its_checks() {
     assert_refused(&outcomes[0], "email");
     assert_eq!(outcomes[1], json!({"mail": "a@example.test"}));
     assert_eq!(outcomes[2]["day"], "2025-03-04");
+}
+
+#[test]
+fn numbers_that_excel_has_converted_are_restored() {
+    let saved = |zip: &str, card: &str, probe: &str| {
+        let exact = r#""{""zip"":""01067"",""card"":""1234567890123456789""}""#;
+        read(
+            format!(
+                "zip;card;fleet_error;fleet_row;fleet_exact;fleet_probe\r\n{zip};{card};no;a:2;{exact};{probe}\r\n"
+            )
+            .as_str(),
+        )
+    };
+    assert_eq!(saved("1067", "1234567890123456780", "1"), json!([{ "zip": "01067", "card": "1234567890123456780" }]));
+    assert_eq!(saved("10115", "5", "1"), json!([{ "zip": "10115", "card": "5" }]), "corrections stay");
+    assert_eq!(saved("1067", "5", "01"), json!([{ "zip": "1067", "card": "5" }]), "an editor converts nothing");
+    for rounded in ["1,23457E+18", "1234567890123450000"] {
+        assert!(saved("1067", rounded, "1").to_string().contains("has rounded `card`"));
+    }
+    assert!(read("ï»¿city,fleet_row\nKÃ¶ln,a:2\n").to_string().contains("wrong encoding"));
+    assert!(read("id,fleet_row\n1,a:2\n2,a:2\n").to_string().contains("line 2 has the same value"));
 }

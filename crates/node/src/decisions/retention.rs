@@ -10,7 +10,7 @@ use fleet_replication::command::Action;
 use fleet_store::record::{JobState, Site, Timeline};
 use fleet_store::state::queue::{self, Place};
 use fleet_store::state::retention::{ENDED_LOOKED_AT_MAX, Expiry, open_dead_letters};
-use fleet_store::state::{jobs, members, moves, time};
+use fleet_store::state::{batches, jobs, members, moves, time};
 use fleet_store::{Error, StateRead};
 
 /// Most tokens checked.
@@ -91,6 +91,9 @@ impl Retention {
 
 fn has_expired_data(state: &impl StateRead, expiry: Expiry) -> Result<bool, Error> {
     if !expiry.first_jobs(state, 1)?.is_empty() || !moves::ended_before(state, expiry.before, 1)?.is_empty() {
+        return Ok(true);
+    }
+    if batches::first_expired(state, expiry.before)?.is_some() {
         return Ok(true);
     }
     let tokens = members::tokens(state, None, TOKENS_CHECKED_MAX)?;

@@ -2,7 +2,8 @@
 
 use fleet_core::{ErrorKind, JobId};
 use fleet_replication::command::{Action, Outcome, QueueCommand};
-use fleet_store::record::Terms;
+use fleet_store::record::batch::RowPlace;
+use fleet_store::record::{Content, Terms};
 
 use super::{JobRequest, Node, unexpected};
 use crate::Error;
@@ -13,6 +14,16 @@ const OPERATION: &str = "submit a job";
 impl Node {
     /// Submits a job with terms to this site. Returns when a majority has stored it.
     pub async fn enqueue_with_terms(&self, request: JobRequest, terms: Terms) -> Result<JobId, Error> {
+        self.enqueue_item(request, terms, None).await
+    }
+
+    /// The same for a job that may run a `row` of a batch, whose cells may differ from the input.
+    pub async fn enqueue_item(
+        &self,
+        request: JobRequest,
+        terms: Terms,
+        row: Option<(RowPlace, Option<Content>)>,
+    ) -> Result<JobId, Error> {
         self.check_leading(OPERATION)?;
         // Without a requested site, the job stays here.
         if request.site.is_some()
@@ -24,7 +35,10 @@ impl Node {
             return Err(fleet_core::Error::new(ErrorKind::InvalidInput, message).with_next_step(next_step).into());
         }
         let submission = self.store_contents(request).await?;
-        let command = QueueCommand::Submit { submission, terms, kept_records: None };
+        let command = match row {
+            Some((place, cells)) => QueueCommand::SubmitRow { submission, terms, place, cells },
+            None => QueueCommand::Submit { submission, terms, kept_records: None },
+        };
         match self.propose(OPERATION, Action::Queue(Box::new(command))).await? {
             Outcome::Submitted { job, .. } => Ok(job),
             outcome => Err(unexpected(OPERATION, &outcome)),

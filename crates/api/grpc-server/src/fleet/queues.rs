@@ -1,15 +1,18 @@
 //! The methods for queues: their rules, their state, and the jobs that clients add to them.
 
+mod preview;
+mod rows;
 mod rules;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, limits, site_clock};
 use fleet_node::{JobRequest, Node};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION};
+use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::{Site, check_gate, not_found, read_failed};
 use fleet_store::StateReader;
+use fleet_store::record::batch::RowPlace;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{DEFAULT_QUEUE, JobState, Queue, QueueRules, Terms, WorkflowName};
+use fleet_store::record::{Content, DEFAULT_QUEUE, JobState, Queue, QueueRules, Terms, WorkflowName};
 use fleet_store::state::{jobs as state, queues, schedules};
 use futures_util::{StreamExt, TryStreamExt};
 
@@ -23,6 +26,11 @@ const ITEMS_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Most jobs of one request that are proposed at the same time. They share log entries.
 const PROPOSED_AT_ONCE: usize = 128;
 
+/// The job of an item, or the reason why it is refused.
+type Taken = Result<(JobRequest, Terms), Error>;
+/// The row of a batch that a job runs, and its cells if they differ from the input.
+type Row = (RowPlace, Option<Content>);
+
 /// Whether the job of `request` needs terms: it names a queue, a reference or a time.
 pub(super) fn has_terms(request: &v1::SubmitRequest) -> bool {
     !request.queue.is_empty() || !request.reference.is_empty() || request.not_before_ms > 0 || request.deadline_ms > 0
@@ -32,6 +40,9 @@ impl FleetService {
     /// Refuses new rules during an upgrade. The called node checks this, because an older leader would ignore them.
     pub(super) fn check_queue_supported(&self, request: &v1::PutQueueRequest) -> Result<(), Error> {
         let can = match &request.rules {
+            Some(rules) if !rules.no_retry_statuses.is_empty() => {
+                return check_gate(&self.site.reader()?, TIME_VERSION, "skips retries by status", "change a queue");
+            }
             Some(rules) if !rules.namespaces.is_empty() => "limits queues to namespaces",
             Some(rules) if rules.hold_key() => "holds keys",
             _ => return Ok(()),
@@ -57,9 +68,24 @@ impl FleetService {
         rules::check_workflow(&rules, &namespaces)?;
         let held_keys = queues::holds_keys(&reader, &name).map_err(read_failed)?;
         let holds_keys = rules::holds_keys(&rules, asked.hold_key, held_keys && !create)?;
-        let command = match namespaces != limited_to || holds_keys != held_keys {
-            true => QueueCommand::PutLimited { name: name.clone(), rules, is_new: create, namespaces, holds_keys },
-            false => QueueCommand::Put { name: name.clone(), rules, is_new: create },
+        let known_statuses = queues::no_retry_statuses(&reader, &name).map_err(read_failed)?;
+        let statuses = rules::no_retry_statuses(&asked.no_retry_statuses, &clear)?.or_else(|| create.then(Vec::new));
+        let command = match (
+            statuses.filter(|new| *new != known_statuses),
+            namespaces != limited_to || holds_keys != held_keys,
+        ) {
+            (Some(statuses), _) => QueueCommand::PutWithStatuses {
+                name: name.clone(),
+                rules,
+                is_new: create,
+                namespaces,
+                holds_keys,
+                statuses,
+            },
+            (None, true) => {
+                QueueCommand::PutLimited { name: name.clone(), rules, is_new: create, namespaces, holds_keys }
+            }
+            (None, false) => QueueCommand::Put { name: name.clone(), rules, is_new: create },
         };
         self.propose_about_queue(reader, command).await.map_err(|error| match error.kind {
             ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
@@ -132,6 +158,7 @@ impl FleetService {
         let count = |state: JobState| counters.jobs[usize::from(state.number())];
         let namespaces = queues::namespaces(reader, name).map_err(read_failed)?;
         let hold_key = queues::holds_keys(reader, name).map_err(read_failed)?.then_some(true);
+        let no_retry_statuses = queues::no_retry_statuses(reader, name).map_err(read_failed)?;
         let oldest_ms = match count(JobState::Queued) {
             0 => None,
             _ => oldest(reader, name).map_err(read_failed)?,
@@ -139,7 +166,7 @@ impl FleetService {
 
         Ok(v1::Queue {
             name: name.to_owned(),
-            rules: Some(v1::QueueRules { namespaces, hold_key, ..rules::message(&rules) }),
+            rules: Some(v1::QueueRules { namespaces, hold_key, no_retry_statuses, ..rules::message(&rules) }),
             paused: is_paused,
             created_ms: created_at.0,
             changed_ms: changed_at.0,
@@ -150,24 +177,36 @@ impl FleetService {
         })
     }
 
-    pub(super) async fn add_jobs_here(self, request: v1::AddJobsRequest) -> Result<v1::AddJobsResponse, Error> {
+    pub(super) async fn add_jobs_here(self, mut request: v1::AddJobsRequest) -> Result<v1::AddJobsResponse, Error> {
         self.check_reserve()?;
-        let v1::AddJobsRequest { queue: name, workflow, items, deployed } = request;
-        check_items(&items)?;
-        self.preferences.check_workflow(&workflow)?;
-        let rules = self.rules_of(&name)?;
-        let requests = items.into_iter().map(|item| submission(&name, item)).collect();
+        // A response without a batch tells the client that the rows are not kept.
+        if let Some(file) = request.file.take()
+            && self.keeps_rows(&request.queue)?
+        {
+            return Box::pin(self.add_rows(request, file)).await;
+        }
+
+        let taken = futures_util::stream::iter(self.take_items(&request).await?);
+        let added = taken.map(move |job| add(self.node.clone(), self.site.clone(), job, None));
+        Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?, batch_id: Vec::new() })
+    }
+
+    /// The checked jobs for the items of `request`.
+    async fn take_items(&self, request: &v1::AddJobsRequest) -> Result<Vec<Taken>, Error> {
+        let v1::AddJobsRequest { queue: name, workflow, items, deployed, .. } = request;
+        check_items(items)?;
+        self.preferences.check_workflow(workflow)?;
+        let rules = self.rules_of(name)?;
+        let requests = items.iter().map(|item| submission(name, item.clone())).collect();
         let mut taken = match (deployed.is_empty(), workflow.is_empty()) {
-            (false, _) => self.take_named(&deployed, requests, rules).await?,
-            (true, true) => self.take_named(&workflow_of(&name, &rules)?, requests, rules).await?,
-            (true, false) => self.intake.take_queued(workflow, requests, rules, site_clock().now()).await?,
+            (false, _) => self.take_named(deployed, requests, rules).await?,
+            (true, true) => self.take_named(&workflow_of(name, &rules)?, requests, rules).await?,
+            (true, false) => self.intake.take_queued(workflow.clone(), requests, rules, site_clock().now()).await?,
         };
         for (job, _) in taken.iter_mut().flatten() {
             self.admit(job).await?;
         }
-        let (node, site) = (&self.node, &self.site);
-        let added = futures_util::stream::iter(taken).map(move |job| add(node.clone(), site.clone(), job));
-        Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await? })
+        Ok(taken)
     }
 
     /// The jobs of `requests` for the deployed `workflow`. An item that was added before keeps its version.
@@ -176,7 +215,7 @@ impl FleetService {
         workflow: &str,
         requests: Vec<v1::SubmitRequest>,
         rules: QueueRules,
-    ) -> Result<Vec<Result<(JobRequest, Terms), Error>>, Error> {
+    ) -> Result<Vec<Taken>, Error> {
         let named = Named::parse(workflow)?;
         let file = match self.deployed_file(workflow).await {
             Err(error) if error.kind == ErrorKind::NotFound => {
@@ -218,7 +257,7 @@ impl FleetService {
         self.admit(&mut job).await?;
         let mut warnings = self.warnings(&job).await?;
         let input = job.input.clone();
-        let (job, existing) = accept(&self.node, &self.site, job, terms).await?;
+        let (job, existing) = accept(&self.node, &self.site, job, terms, None).await?;
         // The earlier job has its own input.
         warnings.retain(|_| !existing);
         if existing && compared(&self.site, job, input.as_slice()).await?.differs {
@@ -279,7 +318,7 @@ fn check_items(items: &[v1::JobItem]) -> Result<(), Error> {
 
 /// `item` as a submission to `queue`.
 fn submission(queue: &str, item: v1::JobItem) -> v1::SubmitRequest {
-    let v1::JobItem { job_id, input, reference, not_before_ms, deadline_ms, priority } = item;
+    let v1::JobItem { job_id, input, reference, not_before_ms, deadline_ms, priority, .. } = item;
     v1::SubmitRequest {
         job_id,
         input,
@@ -296,10 +335,10 @@ fn submission(queue: &str, item: v1::JobItem) -> v1::SubmitRequest {
 ///
 /// # Errors
 /// Only those after which the client repeats the whole request; that adds no job twice. Others are in the result.
-async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) -> Result<v1::AddedJob, Error> {
+async fn add(node: Node, site: Site, taken: Taken, row: Option<Row>) -> Result<v1::AddedJob, Error> {
     let input = taken.as_ref().map(|(job, _)| job.input.clone()).unwrap_or_default();
     let accepted = match taken {
-        Ok((job, terms)) => accept(&node, &site, job, terms).await,
+        Ok((job, terms)) => accept(&node, &site, job, terms, row).await,
         Err(error) => Err(error),
     };
     match accepted {
@@ -332,9 +371,15 @@ async fn compared(site: &Site, earlier: JobId, input: &[u8]) -> Result<v1::Added
 }
 
 /// Proposes a job. Returns its id, or that of the earlier job of its workflow with its reference, and whether it is that one.
-async fn accept(node: &Node, site: &Site, job: JobRequest, terms: Terms) -> Result<(JobId, bool), Error> {
+async fn accept(
+    node: &Node,
+    site: &Site,
+    job: JobRequest,
+    terms: Terms,
+    row: Option<Row>,
+) -> Result<(JobId, bool), Error> {
     let WorkflowName { namespace, name, .. } = job.spec.workflow.clone();
-    let (earlier, queue, reference) = match node.enqueue_with_terms(job, terms).await {
+    let (earlier, queue, reference) = match node.enqueue_item(job, terms, row).await {
         Ok(job) => return Ok((job, false)),
         Err(fleet_node::Error::Refused { refusal: Refusal::ReferenceTaken { job, queue, reference }, .. }) => {
             (job, queue, reference)

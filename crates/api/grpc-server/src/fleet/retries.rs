@@ -120,9 +120,24 @@ impl FleetService {
             return Ok(Retried { plan, is_new: false });
         }
         self.check_reserve()?;
-        self.create((&rows, last), new, continuation, order).await?;
+        let last = if rows.job.state.is_ended() { last } else { Some(self.end_attempts(&rows).await?) };
+        self.create((&rows, last), new, continuation, order).await.map_err(|error| {
+            match rows.job.state.is_ended() {
+                true => error,
+                false => {
+                    error.with_next_step(format!("Job {ended} is a dead letter now. Remove the cause, and retry it."))
+                }
+            }
+        })?;
         self.note_retry(ended, new_job).await?;
         Ok(Retried { plan: v1::RetryPlan { new_job_id: new_job.as_bytes().to_vec(), ..plan }, is_new: true })
+    }
+
+    /// Ends the job with `rows`, which waits for its next attempt. Returns its id.
+    async fn end_attempts(&self, rows: &Rows) -> Result<JobId, Error> {
+        let action = Action::Queue(Box::new(QueueCommand::EndAttempts { job: rows.id, attempt: rows.job.attempt }));
+        check_gate(&self.site.reader()?, action.version(), "can correct a waiting job", "retry a job")?;
+        self.site.propose(action).await.map(|_| rows.id)
     }
 
     /// The result of a call whose `new_job` exists. It must retry one of the jobs in `retries`, with the corrections
@@ -174,7 +189,9 @@ impl FleetService {
             let reason = format!("it was already retried as job {id}, which is {state}");
             return refused(reason, format!("Run `fleetctl job get {id}`."));
         }
-        if !state.is_ended() {
+        // A correction takes the place of the attempt for which a job waits.
+        let replaces_attempt = rows.job.retry_due().is_some() && (order.has_correction() || order.is_preview);
+        if !state.is_ended() && !replaces_attempt {
             return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
         }
         if let Some(site) = rows.job.declined_by().filter(|_| order.has_correction()) {

@@ -76,10 +76,15 @@ impl Fleet for FleetService {
         list_tokens(ListTokensRequest) -> ListTokensResponse = |here, _| tokens::list(&here.site);
         revoke_token(RevokeTokenRequest) -> RevokeTokenResponse = |here, r| tokens::revoke(&here.site, &r.token_id);
         list_queues(ListQueuesRequest) -> ListQueuesResponse = |here, r| here.list_queues_here(r);
+        list_batches(ListBatchesRequest) -> ListBatchesResponse = |here, r| here.list_batches_here(r);
+        list_rows(ListRowsRequest) -> ListRowsResponse = |here, r| here.list_rows_here(r);
         control_queue(ControlQueueRequest) -> Queue = |here, r| here.control_queue_here(r);
         list_schedules(ListSchedulesRequest) -> ListSchedulesResponse = |here, r| here.list_schedules_here(r);
         list_ticks(ListTicksRequest) -> ListTicksResponse = |here, r| here.list_ticks_here(r);
         list_triggers(ListTriggersRequest) -> ListTriggersResponse = |here, r| here.list_triggers_here(r);
+        preview_object(PreviewObjectRequest) -> ObjectPreview = |here, r| Box::pin(here.preview_without_secret(r));
+        preview_object_with_secret(PreviewObjectRequest) -> ObjectPreview = |here, r| Box::pin(here.preview_here(r));
+        list_ownerships(ListOwnershipsRequest) -> ListOwnershipsResponse = |here, r| here.list_ownerships_here(r.page);
         list_approvals(ListApprovalsRequest) -> ListApprovalsResponse = |here, r| here.list_approvals_here(r);
         claim_job(ClaimJobRequest) -> ClaimJobResponse = |here, r| here.claim_here(r);
         control_lease(ControlLeaseRequest) -> Lease = |here, r| here.control_lease_here(r);
@@ -92,6 +97,7 @@ impl Fleet for FleetService {
         put_schedule(PutScheduleRequest) -> PutScheduleResponse = |here, r| here.put_schedule_of_client(r);
         control_schedule(ControlScheduleRequest) -> ControlScheduleResponse = |here, r| here.control_schedule_here(r);
         put_trigger(PutTriggerRequest) -> Trigger = |here, r| Box::pin(here.put_trigger_here(r));
+        put_ownership(Ownership) -> Ownership = |here, r| here.put_ownership_here(r);
         control_trigger(ControlTriggerRequest) -> Trigger = |here, r| here.control_trigger_here(r);
     }
 
@@ -113,6 +119,20 @@ impl Fleet for FleetService {
         let added = answer(&self.site, request, |request| here.add_jobs_here(request), FleetClient::add_jobs).await?;
         let is_new = |job: &&v1::AddedJob| job.error.is_empty() && !job.existing;
         Ok(about(added, |added| format!("{queue}, items: {}", added.jobs.iter().filter(is_new).count())))
+    }
+
+    async fn correct_rows(
+        &self,
+        mut request: Request<v1::AddJobsRequest>,
+    ) -> Result<Response<v1::AddJobsResponse>, Status> {
+        let v1::AddJobsRequest { queue, deployed, items, .. } = request.get_ref();
+        let object = format!("{}, rows: {}", audited_queue(queue), items.len());
+        let caller = PeerIdentity::of_request(request.extensions());
+        self.accept_name(deployed, &caller).await.map_err(|error| status_of(&error))?;
+
+        let here = self.for_sender(&mut request);
+        let local = |request| Box::pin(here.correct_rows_here(request));
+        Ok(about(answer(&self.site, request, local, FleetClient::correct_rows).await?, |_| object))
     }
 
     async fn get_job(&self, request: Request<v1::GetJobRequest>) -> Result<Response<v1::Job>, Status> {

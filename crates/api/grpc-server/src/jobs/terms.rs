@@ -5,7 +5,7 @@ use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{DEFAULT_QUEUE, JobState, Resolution, ResolutionKind};
-use fleet_store::state::{approvals, queues, schedules};
+use fleet_store::state::{approvals, batches, queues, schedules};
 
 use super::{Jobs, millis};
 
@@ -30,6 +30,11 @@ pub(super) fn add(
         view.schedule = terms.schedule.map(|by| by.schedule).unwrap_or_default();
         view.scheduled_ms = millis(schedules::time_of(reader, id)?);
         view.failures = queues::terms_use(reader, id)?.failures;
+        view.row = batches::origin_of(reader, id)?.map(|(place, file)| v1::JobRow {
+            batch_id: place.batch.as_bytes().to_vec(),
+            file,
+            line: place.line,
+        });
     }
     if now.is_ended() {
         view.resolution = queues::resolution(reader, id)?.map(resolution);

@@ -115,7 +115,24 @@ impl Call {
         }
         self.file(&request.workflow).await?;
         request.items.iter_mut().for_each(|item| self.separate(&mut item.job_id));
+        request.file.iter_mut().for_each(|file| self.separate(&mut file.batch_id));
         Ok(self.pass(&request.encode_to_vec()).await)
+    }
+
+    pub(super) async fn list_batches(&self) -> Answer {
+        self.queue(&self.request::<v1::ListBatchesRequest>()?.queue)?;
+        let keep_own =
+            |page: &mut v1::ListBatchesResponse| page.batches.retain(|batch| self.scope.has_namespace(&batch.workflow));
+        self.edited(&self.message, keep_own).await
+    }
+
+    pub(super) async fn list_rows(&self) -> Answer {
+        let request: v1::ListRowsRequest = self.request()?;
+        self.queue(&request.queue)?;
+        let page: v1::ListRowsResponse = self.read(Method::FleetListRows, request.clone()).await?;
+        let is_own = page.batch.as_ref().is_some_and(|batch| self.scope.has_namespace(&batch.workflow));
+        self.require(is_own, "batch", &request.batch)?;
+        Ok(good(&page.encode_to_vec()))
     }
 
     pub(super) async fn list_jobs(&self) -> Answer {

@@ -24,6 +24,9 @@ pub struct Rules {
     pub retry_jitter_percent: Option<u32>,
     /// Where a retry starts: `failed-task` or `beginning`.
     pub retry_from: Option<String>,
+    /// Statuses of errors that are not retried, such as 422. An empty list means none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub no_retry_statuses: Option<Vec<u32>>,
     /// Most jobs of the queue that run at the same time.
     pub concurrency: Option<u32>,
     /// The same for jobs of one workflow.
@@ -98,6 +101,7 @@ impl From<Rules> for v1::QueueRules {
             run_max_ms: rules.max_run_time_ms,
             lease_ms: rules.lease_ms,
             namespaces: rules.namespaces.unwrap_or_default(),
+            no_retry_statuses: rules.no_retry_statuses.unwrap_or_default(),
         }
     }
 }
@@ -125,6 +129,7 @@ impl From<v1::QueueRules> for Rules {
             max_run_time_ms: rules.run_max_ms,
             lease_ms: rules.lease_ms,
             namespaces: Some(rules.namespaces).filter(|namespaces| !namespaces.is_empty()),
+            no_retry_statuses: Some(rules.no_retry_statuses).filter(|statuses| !statuses.is_empty()),
         }
     }
 }
@@ -146,11 +151,12 @@ pub enum Clearable {
     MaxRunTimeMs,
     LeaseMs,
     Namespaces,
+    NoRetryStatuses,
 }
 
 impl Clearable {
     /// Each rule with its name in `fleetctl queue set --clear` and in the protocol.
-    pub const ALL: [(Self, &str, &str); 13] = [
+    pub const ALL: [(Self, &str, &str); 14] = [
         (Self::Workflow, "workflow", "workflow"),
         (Self::Retries, "retries", "retries"),
         (Self::Concurrency, "concurrency", "running_max"),
@@ -164,6 +170,7 @@ impl Clearable {
         (Self::MaxRunTimeMs, "max-run-time", "run_max_ms"),
         (Self::LeaseMs, "lease", "lease_ms"),
         (Self::Namespaces, "namespaces", "namespaces"),
+        (Self::NoRetryStatuses, "no-retry-statuses", "no_retry_statuses"),
     ];
 }
 

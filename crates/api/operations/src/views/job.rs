@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
+use super::batch::JobRow;
 use super::descriptions::described_by;
 use super::states::{JobState, TaskState};
 use super::{RetryPlan, all, document, job_id, text, time, time_ms};
@@ -48,6 +49,12 @@ pub struct Job {
     pub resolution: Option<Resolution>,
     /// The caller that submitted it, or that created its schedule or trigger; `null` if that was before the upgrade.
     pub principal: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub row: Option<JobRow>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub first_fields: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry: Option<NextAttempt>,
     /// The time at which it continues, if `reason` names one. Older nodes send only `reason`.
     #[serde(skip)]
     pub continues_ms: Option<u64>,
@@ -73,6 +80,11 @@ impl Job {
     /// The version of the workflow.
     pub fn version(&self) -> &str {
         self.workflow.split_once(':').unwrap_or_default().1
+    }
+
+    /// Whether the designer has started it as a test run.
+    pub fn is_test(&self) -> bool {
+        self.version().ends_with(fleet_core::names::TEST_SUFFIX)
     }
 
     /// How long it ran, or has run until `now_ms`. `None` if it has not started.
@@ -116,10 +128,21 @@ impl From<&v1::Job> for Job {
             open_approvals: job.open_approvals,
             resolution: job.resolution.as_ref().map(Resolution::from),
             principal: text(&job.principal),
+            row: job.row.as_ref().map(JobRow::from),
+            first_fields: job.first_fields.clone(),
+            retry: job.retry.as_ref().map(|retry| NextAttempt { at: time(retry.at_ms), error: retry.error.clone() }),
             continues_ms: (job.continues_ms > 0).then_some(job.continues_ms),
             approval_title: text(&job.approval_title),
         }
     }
+}
+
+/// The attempt for which a job waits.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[schemars(transform = described_by::<v1::NextAttempt>)]
+pub struct NextAttempt {
+    pub at: Option<String>,
+    pub error: String,
 }
 
 /// A failed attempt of a job that ran again.

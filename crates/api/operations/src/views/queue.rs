@@ -85,6 +85,12 @@ pub struct AddedJobs {
     pub refused: usize,
     /// The result of each item.
     pub jobs: Vec<AddedJob>,
+    /// The batch, if the items come from a file.
+    #[serde(rename = "batchId", skip_serializing_if = "Option::is_none")]
+    pub batch_id: Option<String>,
+    /// Why the items of a file have no batch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 /// The result of adding one item.
@@ -115,6 +121,8 @@ impl AddedJobs {
             existing: count(|job| job.existing),
             refused: count(|job| job.error.is_some()),
             jobs,
+            batch_id: None,
+            warning: None,
         }
     }
 }
@@ -191,6 +199,7 @@ mod tests {
                 lease_ms: Some(300_000),
                 namespaces: Vec::new(),
                 hold_key: None,
+                no_retry_statuses: Vec::new(),
             }),
             paused: true,
             created_ms: 1_000,

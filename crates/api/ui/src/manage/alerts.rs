@@ -135,20 +135,22 @@ fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Markup {
     Table::new(visit, "rules", columns).render(rules)
 }
 
-/// The most severe alerts that fire and the receivers that fail, for the overview.
-pub(crate) async fn firing(visit: &Visit) -> Markup {
+/// For the overview: the names of all alerts that fire, and notices about the most severe ones and about failing receivers.
+pub(crate) async fn firing(visit: &Visit) -> (Vec<String>, Markup) {
     let found = visit.glance(alerts::LIST, alerts::Listing { local: true }).await;
     let firing: Vec<&Alert> =
         found.iter().flat_map(|found| &found.alerts).filter(|alert| alert.state == AlertState::Firing).collect();
-    html! {
+    let notices = html! {
         @for alert in firing.iter().take(SHOWN_MAX) {
             @let show = if alert.severity == AlertSeverity::Critical { notice::fault } else { notice::warning };
-            @let title = html! { a href=(visit.to("/alerts")) { (alert.name) } ": " (alert.summary) };
+            @let words = if alert.summary.is_empty() { &alert.name } else { &alert.summary };
+            @let title = html! { a href=(visit.to("/alerts")) { (text::message(words)) } };
             (show(title, text::message(alert.description.as_deref().unwrap_or_default()), html! {}))
         }
         @if firing.len() > SHOWN_MAX { p { a href=(visit.to("/alerts")) { "All " (firing.len()) " alerts" } } }
         @if let Some(found) = &found { (failing_receivers(visit, &found.receivers)) }
-    }
+    };
+    (firing.iter().map(|alert| alert.name.clone()).collect(), notices)
 }
 
 /// The announcement of the site of this node, for every page.

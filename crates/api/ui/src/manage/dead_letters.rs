@@ -38,6 +38,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Ok(conditions) if refusal.is_none() => jobs::latest(&visit, conditions, causes::READ_MAX).await,
         _ => None,
     };
+    let files = Box::pin(super::queues::batches::of_jobs(&visit, &rows)).await;
     let listed = visit.glance(queues::LIST, Nothing {}).await;
     let names: Vec<&str> = listed.iter().flat_map(|listed| &listed.queues).map(|queue| queue.name.as_str()).collect();
     let empty = match (&refusal, next.is_some(), is_filtered) {
@@ -65,6 +66,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     filters.extend((!visit.query("workflow").is_empty()).then_some(Filter::Text("workflow", "Workflow")));
     let content = html! {
         (parts::heading(&answer(count, is_partial), html! { @if is_filtered { span.quiet { "for these filters" } } }, html! {}))
+        (files)
         @if groups.len() < count && visit.query("error").is_empty() {
             (parts::sheet("By cause", causes::table(&visit, "Workflow", &groups[..groups.len().min(CAUSES_MAX)], &visit.here().without("page"))))
         }

@@ -2,6 +2,7 @@
 
 mod actions;
 pub(super) mod adding;
+pub(crate) mod batches;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -101,6 +102,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let dead = jobs::latest(&visit, open, causes::READ_MAX).await;
     let notifications = Box::pin(super::notifications::sheet(&visit, "queue", name)).await;
     let fixed = [("queue", name)];
+    let files = Box::pin(batches::latest(&visit, name)).await;
     let buttons = html! {
         (adding::button(&visit, name))
         (switch(&visit, &queue, Look::Plain))
@@ -115,7 +117,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         (adding::outcome(&visit, &queue))
         (numbers(&visit, &queue, &dead_letters(&queue, dead.as_ref())))
         div.columns {
-            div.stack { (waiting) (latest) }
+            div.stack { (files) (waiting) (latest) }
             div.stack { (parts::sheet("Rules", rules(&visit, &queue.rules))) (notifications) }
         }
     };
@@ -143,12 +145,28 @@ fn numbers(visit: &Visit, queue: &Queue, dead_letters: &str) -> Markup {
 /// The reasons of `jobs` with their numbers, the most frequent first.
 fn reasons(jobs: &[Job]) -> Vec<(&str, usize)> {
     let mut counts = BTreeMap::new();
-    for job in jobs {
+    for job in jobs.iter().filter(|job| job.retry.is_none()) {
         *counts.entry(job.reason.as_deref().unwrap_or("it is about to start")).or_insert(0) += 1;
     }
     let mut counts: Vec<_> = counts.into_iter().collect();
     counts.sort_by_key(|(_, count)| Reverse(*count));
     counts
+}
+
+/// One entry for all `jobs` that wait for a retry, with the first time and the different errors.
+fn awaited_retries(visit: &Visit, jobs: &[Job]) -> Markup {
+    let Some(first_ms) = jobs.iter().filter_map(|job| time_ms(&job.retry.as_ref()?.at)).min() else { return html! {} };
+    let with_error = |job: &Job| Some(Job { reason: Some(job.retry.as_ref()?.error.clone()), ..job.clone() });
+    let waiting: Vec<Job> = jobs.iter().filter_map(with_error).collect();
+    html! {
+        li { div {
+            (text::count(waiting.len(), "job")) @if waiting.len() == 1 { " waits" } @else { " wait" }
+            " for a retry " (time::relative(Some(first_ms), visit.now_ms())) ":"
+            @for group in causes::groups(&waiting).iter().take(REASONS_MAX) {
+                p.small { a.quiet href=(jobs::address(visit, group.latest)) { (jobs::cause(group.latest)) } }
+            }
+        } }
+    }
 }
 
 /// Why jobs are queued, and the oldest of them.
@@ -165,6 +183,7 @@ async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
     let oldest = oldest.and_then(|found| Some(jobs::address(visit, found.jobs.first()?)));
     let content = html! {
         ul.list {
+            (awaited_retries(visit, &latest))
             @for (reason, count) in reasons(&latest).into_iter().take(REASONS_MAX) {
                 li { span { (text::message(&text::capital(&reason.replace("`fleetctl queue set`", "“Change”")))) } span.quiet { (text::count(count, "job")) } }
             }
@@ -206,6 +225,7 @@ fn rules(visit: &Visit, rules: &Rules) -> Markup {
             ("Longest delay", milliseconds_or_nothing(rules.retry_max_delay_ms)),
             ("Jitter", percent(rules.retry_jitter_percent)),
             ("Retry from", member(json!(rules.retry_from))),
+            ("Not retried", member(rules.no_retry_statuses.iter().flatten().map(u32::to_string).collect())),
         ]);
     }
     parts::facts(facts)

@@ -54,10 +54,14 @@ pub(super) fn over_time(visit: &Visit, report: &Report) -> Markup {
     chart::bars(&report.periods.iter().map(bar).collect::<Vec<_>>(), &summary(&report.total), &axes)
 }
 
-/// One bar for each of the latest ended `jobs`, with their success rate; nothing if fewer than two have ended.
+/// One bar for each of the latest ended `jobs`, with their success rate; test runs do not count.
 pub(super) fn durations(visit: &Visit, jobs: &[Job]) -> Markup {
-    let has_result = |job: &&Job| job.state == JobState::Completed || job.state.is_failure();
+    let has_result = |job: &&Job| !job.is_test() && (job.state == JobState::Completed || job.state.is_failure());
     let ended: Vec<&Job> = jobs.iter().filter(has_result).take(DURATIONS_MAX).collect();
+    if let [only] = &ended[..] {
+        let percent = if only.state == JobState::Completed { 100 } else { 0 };
+        return html! { p.quiet { (percent) " % of 1 ended job completed." } };
+    }
     let [newest, .., oldest] = &ended[..] else { return html! {} };
     let took = |job: &Job| job.took_ms(visit.now_ms()).unwrap_or_default();
     let bar = |job: &&Job| Bar {

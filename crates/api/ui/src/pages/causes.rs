@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use fleet_operations::filter::Conditions;
 use fleet_operations::views::{Job, Jobs};
-use maud::{Markup, html};
+use maud::Markup;
 use serde::Serialize;
 use serde_json::json;
 
@@ -23,12 +23,14 @@ pub(crate) const READ_MAX: u32 = 1_000;
 pub(crate) struct Group<'a> {
     cause: &'a str,
     count: u64,
-    latest: &'a Job,
+    pub(crate) latest: &'a Job,
 }
 
-/// The latest jobs in one of the `states` about which nobody has decided yet.
+/// The latest jobs in one of the `states` about which nobody has decided yet, without test runs.
 pub(crate) async fn open(visit: &Visit, states: &[&str]) -> Option<Jobs> {
-    jobs::latest(visit, Conditions { unresolved: true, ..jobs::in_states(states) }, READ_MAX).await
+    let mut found = jobs::latest(visit, Conditions { unresolved: true, ..jobs::in_states(states) }, READ_MAX).await?;
+    found.jobs.retain(|job| !job.is_test());
+    Some(found)
 }
 
 /// `201`, or `1,000+` if `found` lacks older jobs.
@@ -77,8 +79,7 @@ pub(crate) fn table(visit: &Visit, title: &str, groups: &[Group<'_>], list: &Add
         1 => jobs::name(group.latest),
         _ => text::name(group.latest.workflow_name()),
     };
-    let why =
-        |group: &Group<'_>| html! { span.whole { (text::name(group.latest.reason.as_deref().unwrap_or_default())) } };
+    let why = |group: &Group<'_>| jobs::cause(group.latest);
     let columns = vec![
         Column::new(title, "workflow", |group: &Group<'_>| json!(group.latest.workflow_name())).cell(name),
         Column::new("Cause", "cause", |group: &Group<'_>| json!(group.cause)).cell(why),

@@ -1,6 +1,7 @@
 //! The page of a job. It opens at the task that failed or runs, with the cause and the next step at the top.
 
 mod conversation;
+mod correction;
 mod events;
 mod files;
 mod history;
@@ -279,7 +280,14 @@ fn tokens(shown: &Shown<'_>, has_all_records: bool) -> Markup {
         run.child.is_none() && !step.is_some_and(Step::is_function)
     };
     let results = shown.history.runs.iter().filter(is_call).filter_map(|run| run.record.result());
-    conversation::total_tokens(results, has_all_records)
+
+    let runs = &shown.history.runs;
+    let uncounted = [
+        runs.iter().any(|run| run.record.error().is_some()).then_some("failed calls"),
+        runs.iter().any(|run| run.child.is_some()).then_some("child jobs"),
+        (!has_all_records).then_some("later calls"),
+    ];
+    conversation::total_tokens(results, &Vec::from_iter(uncounted.into_iter().flatten()))
 }
 
 fn details(shown: &Shown<'_>, approvals: &[Approval], has_all_records: bool) -> Markup {
@@ -299,6 +307,7 @@ fn details(shown: &Shown<'_>, approvals: &[Approval], has_all_records: bool) -> 
         ("Node", link("/nodes", job.node.as_ref())),
         ("Site", link("/sites", Some(&job.site))),
         ("Queue", link("/queues", job.queue.as_ref())),
+        ("Row", crate::manage::queues::batches::row_link(visit, job)),
         ("Schedule", link("/schedules", job.schedule.as_ref())),
         ("Reference", text::name(job.reference.as_deref().unwrap_or_default())),
         ("Parent", link("/jobs", job.parent.as_ref())),

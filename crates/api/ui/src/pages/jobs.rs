@@ -6,7 +6,7 @@ use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::changes::CHANGE;
 use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::{self, LIST};
-use fleet_operations::views::{Job, Jobs};
+use fleet_operations::views::{Job, Jobs, time_ms};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -44,14 +44,28 @@ pub(crate) fn address(visit: &Visit, job: &Job) -> Address {
     visit.to("/jobs").below(job.id())
 }
 
-/// The workflow, and the reference or the beginning of the id.
+/// The workflow, and the reference or the beginning of the id. An item has its values and its line below.
 pub(crate) fn name(job: &Job) -> Markup {
     let own = job.reference.as_deref().unwrap_or_else(|| text::short_id(job.id()));
-    html! { (text::name(job.workflow_name())) " " span.quiet.small { (text::name(own)) } " " (super::workflow::test_mark(&job.workflow)) }
+    html! {
+        // A narrow column cuts off the end.
+        @if job.is_test() { (super::workflow::test_mark(&job.workflow)) " " }
+        (text::name(job.workflow_name())) " " span.quiet.small { (text::name(own)) }
+        @if !job.first_fields.is_empty() { " " span.item { (text::name(&job.first_fields.join(", "))) } }
+        @if let Some(row) = &job.row { " " span.item.quiet { "Line " (row.line) " of " (text::name(&row.file)) } }
+    }
+}
+
+/// The whole reason of a failed job.
+pub(crate) fn cause(job: &Job) -> Markup {
+    html! { span.whole { bdi { (text::message(&text::short(job.reason.as_deref().unwrap_or_default(), 240))) } } }
 }
 
 /// The reason for the state, after the decision of an operator about it.
-fn reason(job: &Job) -> Markup {
+fn reason(job: &Job, now_ms: u64) -> Markup {
+    if let Some(retry) = &job.retry {
+        return html! { "Retry " (time::relative(time_ms(&retry.at), now_ms)) ": " (text::name(&retry.error)) };
+    }
     html! {
         @if let Some(resolution) = &job.resolution { strong { (text::capital(&resolution.kind)) ". " } }
         // Of an approval, the question matters, not its id.
@@ -66,8 +80,7 @@ pub(crate) fn name_column(label: &str) -> Column<'_, Job> {
 
 /// The column with the whole reason of a failed job.
 pub(crate) fn cause_column(label: &str) -> Column<'_, Job> {
-    Column::new(label, "reason", |job: &Job| json!(job.reason))
-        .cell(|job| html! { span.whole { (text::name(job.reason.as_deref().unwrap_or_default())) } })
+    Column::new(label, "reason", |job: &Job| json!(job.reason)).cell(cause)
 }
 
 /// The table for jobs.
@@ -76,7 +89,7 @@ pub(crate) fn table(visit: &Visit) -> Table<'_, Job> {
         name_column("Job"),
         Column::new("Id", "jobId", |job: &Job| json!(job.job_id)).hidden(),
         Column::state("State", "state", |job: &Job| json!(job.state)),
-        Column::new("Reason", "reason", |job: &Job| json!(job.reason)).cell(reason).wide(),
+        Column::new("Reason", "reason", |job: &Job| json!(job.reason)).cell(|job| reason(job, visit.now_ms())).wide(),
         Column::new("Node", "node", |job: &Job| json!(job.node)).narrow().wide(),
         Column::duration("Took", "tookMs", |job: &Job| json!(job.took_ms(visit.now_ms()))).wide(),
         Column::time("Submitted", "createdAt", visit, |job: &Job| json!(job.created_at)),
@@ -156,6 +169,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             notice::empty("No job in this list matches", "It looks like the id of a job.", open)
         }
         (true, _) => notice::empty("No match among 10,000 jobs", "“Next” searches older jobs.", html! {}),
+        (false, false) if conditions.contains_key("search") => notice::empty(
+            "No job matches",
+            "Inputs are searched only for the items of queues, up to 32 KiB each.",
+            html! {},
+        ),
         (false, false) => notice::empty("No job matches", "Change or clear the filters.", html! {}),
         (false, true) => {
             let run = html! { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } };
@@ -224,7 +242,7 @@ async fn states(visit: &Visit, are_all: bool) -> Markup {
 
 fn filters(visit: &Visit) -> Markup {
     let mut filters = vec![
-        Filter::Text("search", "Search reference, workflow, error or id"),
+        Filter::Text("search", "Search item, reference, workflow, error or id"),
         Filter::Choice("since", "Submitted", &RANGES),
     ];
     // Links from other pages set these.

@@ -19,6 +19,7 @@ use crate::page::Page;
 use crate::parts::{self, notice, text, time};
 use crate::visit::{SITE, Visit};
 
+const WORKING: &str = "The fleet is working";
 const DAY_MS: u64 = 24 * 3_600_000;
 /// Entries of each list.
 const LISTED_MAX: usize = 6;
@@ -40,15 +41,15 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Box::pin(approvals::for_visitor(&visit)),
         Box::pin(manage::schedules::all(&visit)),
     );
-    let (alerts, services) =
+    let ((firing, alerts), services) =
         tokio::join!(Box::pin(manage::alerts::firing(&visit)), Box::pin(manage::services::troubles(&visit)));
     let buttons = html! {
         (first_run::ADD_MACHINE.button(&visit, &[], crate::action::Look::Plain))
         @if visit.may(&SUBMIT) { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
     };
     let content = html! {
-        (parts::heading(&answer(&sites::all(&visit)), unfinished(&visit), buttons))
-        (problems(&visit, &alerts.0))
+        (parts::heading(&heading(&sites::all(&visit), firing.len(), !services.0.is_empty()), unfinished(&visit), buttons))
+        (problems(&visit, &firing))
         (alerts)
         (services)
         @if latest.as_ref().is_some_and(|latest| latest.jobs.is_empty()) { (first_run::welcome(&visit)) }
@@ -72,13 +73,23 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Overview", content).live(&["job", "node", "approval", "alert"]))
 }
 
+/// The [`answer`], which must not deny the notices below it.
+fn heading(sites: &[&Site], alerts: usize, has_troubled_service: bool) -> String {
+    match answer(sites) {
+        answer if answer == WORKING && alerts > 0 => format!("The fleet has {}", text::count(alerts, "alert")),
+        answer if answer == WORKING && has_troubled_service => "A service needs attention".to_owned(),
+        answer if alerts > 0 => format!("{answer}, {}", text::count(alerts, "alert")),
+        answer => answer,
+    }
+}
+
 /// The state of all `sites` in one line.
 pub(crate) fn answer(sites: &[&Site]) -> String {
     let number = |is: fn(&Site) -> bool| sites.iter().filter(|site| is(site)).count();
     let (alone, leaderless) = (number(sites::is_disconnected), number(|site| site.state == SiteState::Leaderless));
     match (sites, leaderless) {
         ([], _) => return "Overview".to_owned(),
-        ([_], 0) => return "The fleet is working".to_owned(),
+        ([_], 0) => return WORKING.to_owned(),
         ([_], _) => return "The fleet has no leader".to_owned(),
         _ => {}
     }
@@ -106,8 +117,10 @@ fn unfinished(visit: &Visit) -> Markup {
 }
 
 /// The failed checks of this node, unless the banners of the `alerts` have the same news.
-fn problems(visit: &Visit, alerts: &str) -> Markup {
-    let has_alert = |check: &str| ALERTS_OF_CHECKS.iter().any(|(name, alert)| *name == check && alerts.contains(alert));
+fn problems(visit: &Visit, alerts: &[String]) -> Markup {
+    let has_alert = |check: &str| {
+        ALERTS_OF_CHECKS.iter().any(|(name, alert)| *name == check && alerts.iter().any(|firing| firing == alert))
+    };
     let checks = visit
         .status()
         .into_iter()
@@ -207,6 +220,8 @@ mod tests {
             answer(&sites.iter().collect::<Vec<_>>())
         };
         assert_eq!(of(&["alive"]), "The fleet is working");
+        let alive = Site { state: "alive".into(), ..Site::from(&v1::Site::default()) };
+        assert_eq!(heading(&[&alive], 2, false), "The fleet has 2 alerts");
         assert_eq!(of(&["leaderless"]), "The fleet has no leader");
         assert_eq!(
             of(&["alive", "alive", "silent", "leaderless"]),

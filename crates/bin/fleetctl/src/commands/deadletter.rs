@@ -163,7 +163,7 @@ fn row(job: &Job) -> Vec<String> {
     vec![
         job.id().to_owned(),
         job.queue.clone().unwrap_or_default(),
-        job.reference.clone().unwrap_or_default(),
+        crate::commands::queue::item_name(job),
         job.workflow.clone(),
         render::minute(job.ended_at.as_deref()),
         job.failures.to_string(),

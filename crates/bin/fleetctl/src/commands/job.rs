@@ -146,7 +146,7 @@ pub(crate) enum Command {
     },
     /// Pause a job before its next effect, or all selected ones
     Pause(Targets),
-    /// Resume a paused job, or all selected ones
+    /// Resume a paused job, or all selected ones; a named job that waits for a retry is tried now
     Resume(Targets),
     /// Write jobs with their input, output and error to a file, one JSON object per line
     Export(export::Flags),

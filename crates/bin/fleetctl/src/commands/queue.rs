@@ -1,12 +1,13 @@
 //! `queue`: creates, changes and shows queues, and adds jobs to them.
 
 mod add;
+mod batches;
 mod rules;
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
 use fleet_operations::queues::{self, Change, Clearable, New, Rules};
-use fleet_operations::views::Queue;
+use fleet_operations::views::{Job, Queue};
 use fleet_operations::words;
 use fleet_operations::{Nothing, Operation};
 
@@ -88,6 +89,12 @@ pub(crate) enum Command {
     },
     /// Add jobs to a queue: one for each item of the data
     Add(Box<add::AddFlags>),
+    /// List the files that were added to a queue, with the number of their rows in each state
+    Batches(batches::ListFlags),
+    /// List the rows of such a file with their results and errors
+    Rows(batches::RowsFlags),
+    /// Download its failed rows with their errors, or all rows with their results; the file can be added again
+    Download(batches::DownloadFlags),
 }
 
 impl Which {
@@ -130,11 +137,21 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             return Ok(());
         }
         Command::Add(flags) => return add::run(session, *flags).await,
+        Command::Batches(flags) => return batches::list(session, flags).await,
+        Command::Rows(flags) => return batches::rows(session, flags).await,
+        Command::Download(flags) => return batches::download(session, flags).await,
     };
     for note in &queue.notes {
         render::say(&format!("Note: {note}."));
     }
     Ok(render::data(session.format, &queue, || details(&queue))?)
+}
+
+/// The reference of `job` for a table. An item without one has its first value and its line in parentheses.
+pub(crate) fn item_name(job: &Job) -> String {
+    let place = job.row.as_ref().map(|row| format!("{}:{}", row.file, row.line));
+    let parts: Vec<String> = job.first_fields.first().cloned().into_iter().chain(place).collect();
+    job.reference.clone().or_else(|| (!parts.is_empty()).then(|| format!("({})", parts.join(", ")))).unwrap_or_default()
 }
 
 /// The number of jobs of `queue` in `states`.

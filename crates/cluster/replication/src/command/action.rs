@@ -275,14 +275,12 @@ impl Action {
     /// version.
     pub fn version(&self) -> u32 {
         match self {
-            Self::Queue(command) if matches!(**command, QueueCommand::PutLimited { .. }) => TEAMS_VERSION,
-            Self::Queue(command) if matches!(**command, QueueCommand::ResolveAndFree { .. }) => TEAMS_VERSION,
-            Self::Queue(command) if matches!(**command, QueueCommand::SetKeys(_)) => TIME_VERSION,
+            Self::Queue(command) => command.version(),
             Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
-            Self::Trigger(command) if command.is_about_polling() => TIME_VERSION,
+            Self::Trigger(command) if command.is_about_polling() || command.is_about_form() => TIME_VERSION,
             Self::Trigger(command) if command.is_unknown_to_releases() => TEAMS_VERSION,
             Self::Schedule(command) => command.version(),
-            Self::Continue { .. } | Self::Queue(_) | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
+            Self::Continue { .. } | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
             Self::Graph(command) if matches!(**command, GraphCommand::ChangeOnce { .. }) => TIME_VERSION,

@@ -1,6 +1,7 @@
 //! Commands about queues, schedules, triggers and approvals.
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
+use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace};
 use fleet_store::record::{
     Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
 };
@@ -10,7 +11,6 @@ use super::{CONTINUE_VERSION, PollStep, Publication, Submission, TEAMS_VERSION};
 
 /// A command about queues and their jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "an action has it in a box")]
 pub enum QueueCommand {
     /// Creates a queue, or replaces the rules of one.
     Put {
@@ -71,6 +71,73 @@ pub enum QueueCommand {
     },
     /// Gives jobs of schedules their keys. A job that has a key, or has started, stays as it is.
     SetKeys(Vec<(JobId, String)>),
+    /// Like `PutLimited`, and replaces the statuses of the errors that the queue does not retry.
+    PutWithStatuses {
+        /// Its name.
+        name: String,
+        /// Its rules.
+        rules: QueueRules,
+        /// Whether it must not exist yet.
+        is_new: bool,
+        /// As in `PutLimited`.
+        namespaces: Vec<String>,
+        /// As in `PutLimited`.
+        holds_keys: bool,
+        /// The statuses, sorted.
+        statuses: Vec<u32>,
+    },
+    /// Makes a job that waits for its next attempt a dead letter, so that a corrected job can continue it.
+    EndAttempts {
+        /// The job.
+        job: JobId,
+        /// The number of its assignments. With another number, it has run again, and the command is refused.
+        attempt: u32,
+    },
+    /// Creates a batch, unless it exists.
+    OpenBatch {
+        /// Its id.
+        id: JobId,
+        /// Its file.
+        file: BatchFile,
+    },
+    /// Like `Submit`, for a row of a batch.
+    SubmitRow {
+        /// The job.
+        submission: Submission,
+        /// Its terms.
+        terms: Terms,
+        /// The row.
+        place: RowPlace,
+        /// The values of the row, if they differ from the input.
+        cells: Option<Content>,
+    },
+    /// Stores a row that gets no job.
+    LeaveOutRow {
+        /// Its place.
+        place: RowPlace,
+        /// The row.
+        row: BatchRow,
+    },
+}
+
+impl QueueCommand {
+    /// The version that introduced it.
+    pub(super) fn version(&self) -> u32 {
+        match self {
+            Self::Put { .. }
+            | Self::Pause { .. }
+            | Self::Delete { .. }
+            | Self::Submit { .. }
+            | Self::Resolve { .. } => CONTINUE_VERSION,
+            Self::PutLimited { .. } | Self::ResolveAndFree { .. } => TEAMS_VERSION,
+            Self::SetKeys(_)
+            | Self::PutWithStatuses { .. }
+            | Self::EndAttempts { .. }
+            | Self::OpenBatch { .. }
+            | Self::SubmitRow { .. }
+            | Self::LeaveOutRow { .. } => super::TIME_VERSION,
+        }
+    }
 }
 
 /// A command about schedules.
@@ -307,6 +374,10 @@ pub enum TriggerCommand {
 }
 
 impl TriggerCommand {
+    pub(super) fn is_about_form(&self) -> bool {
+        matches!(self, Self::Put { trigger, .. } if trigger.form().is_some())
+    }
+
     pub(super) fn is_about_polling(&self) -> bool {
         matches!(self, Self::PutPolling { .. } | Self::Poll { .. })
     }

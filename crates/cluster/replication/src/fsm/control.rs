@@ -7,7 +7,7 @@ use fleet_store::state::tables::INBOX;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{children, moves, terms};
-use crate::command::{Outcome, Refusal};
+use crate::command::{Outcome, Refusal, TIME_VERSION};
 
 /// Stops `job`: immediately if no robot holds it, otherwise after its robot has stopped it.
 pub(super) fn stop(scope: &mut Scope<'_, '_>, job: JobId, cause: StopCause) -> Result<Outcome, Halt> {
@@ -68,7 +68,7 @@ fn is_stopped(state: JobState, cause: StopCause) -> bool {
 }
 
 /// Queues a suspended job again, without the rest of a retry delay. If its robot is still stopping it for a pause, the
-/// job is queued after that.
+/// job is queued after that. A job that waits for a retry only loses its delay.
 pub(super) fn resume(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, Halt> {
     let mut transition = Transition::load(scope, job)?;
     let state = transition.job.state;
@@ -82,6 +82,9 @@ pub(super) fn resume(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, H
         (JobState::Suspended, _) => {
             transition.rest(JobState::Queued, None);
             terms::postpone(scope, job, &mut transition.job)?;
+        }
+        _ if transition.job.retry_due().is_some() && scope.site.gate >= TIME_VERSION => {
+            transition.rest(JobState::Queued, None)
         }
         (JobState::Stopping, Some(StopCause::Pause)) => transition.job.stop = Some(StopCause::Drain),
         _ => return Err(Refusal::WrongState { job, state, wanted: JobState::Suspended }.into()),

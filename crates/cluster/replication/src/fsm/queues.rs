@@ -8,18 +8,19 @@ use std::mem::discriminant;
 
 use fleet_core::JobId;
 use fleet_core::limits::{QUEUES_MAX, SCHEDULES_MAX};
+use fleet_store::record::queue::NoRetryStatuses;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, ResolutionKind, SchedulePlan, Terms,
 };
-use fleet_store::state::tables::{KEY_HOLDING_QUEUES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS, TERMS};
+use fleet_store::state::tables::{KEY_HOLDING_QUEUES, NO_RETRY_STATUSES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS, TERMS};
 use fleet_store::state::{jobs, queues, schedules as stored_schedules};
 
 use super::scope::{Halt, Scope};
 use super::submit::{check_room, create, is_known, submit};
 use super::terms::free_reference;
 use super::transition::Transition;
-use super::{Event, continuation, schedules};
+use super::{Event, batches, continuation, retries, schedules};
 use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission, TEAMS_VERSION};
 
 /// Applies a command about queues and their jobs.
@@ -35,6 +36,22 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
         QueueCommand::PutLimited { name, rules, is_new, namespaces, holds_keys } => {
             put_limited(scope, name, rules, *is_new, namespaces, *holds_keys)
         }
+        QueueCommand::PutWithStatuses { name, rules, is_new, namespaces, holds_keys, statuses } => {
+            if *is_new
+                && known(scope, name)?.is_some()
+                && queues::no_retry_statuses(scope.transaction, name)? != *statuses
+            {
+                return Err(ManagedObject::Queue.exists(name).into());
+            }
+            put_limited(scope, name, rules, *is_new, namespaces, *holds_keys)?;
+            set_statuses(scope, name, statuses)
+        }
+        QueueCommand::EndAttempts { job, attempt } => retries::end_attempts(scope, *job, *attempt),
+        QueueCommand::OpenBatch { id, file } => batches::open(scope, *id, file),
+        QueueCommand::SubmitRow { submission, terms, place, cells } => {
+            batches::submit(scope, submission, terms, *place, cells.as_ref())
+        }
+        QueueCommand::LeaveOutRow { place, row } => batches::leave_out(scope, *place, row),
     }
 }
 
@@ -100,6 +117,16 @@ fn put_limited(
     write(scope, name, &Queue { changed_at: scope.now, ..queue })
 }
 
+/// Replaces the statuses that the queue `name` does not retry.
+fn set_statuses(scope: &mut Scope<'_, '_>, name: &str, statuses: &[u32]) -> Result<Outcome, Halt> {
+    match statuses {
+        [] => drop(scope.transaction.remove(&NO_RETRY_STATUSES, &name.to_owned())?),
+        _ => scope.transaction.put(&NO_RETRY_STATUSES, &name.to_owned(), &NoRetryStatuses(statuses.to_vec()))?,
+    }
+    let queue = known(scope, name)?.unwrap_or_default();
+    write(scope, name, &Queue { changed_at: scope.now, ..queue })
+}
+
 fn accepts(namespaces: &[String], namespace: &str) -> bool {
     namespaces.is_empty() || namespaces.iter().any(|one| one == namespace)
 }
@@ -136,6 +163,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
     }
     scope.transaction.remove(&QUEUE_NAMESPACES, &name.to_owned())?;
     scope.transaction.remove(&KEY_HOLDING_QUEUES, &name.to_owned())?;
+    scope.transaction.remove(&NO_RETRY_STATUSES, &name.to_owned())?;
     // Schedules that name no queue need theirs. So it only loses the changes of operators, like the default queue.
     if name == SCHEDULES_QUEUE && !stored_schedules::list(scope.transaction, None, 1)?.is_empty() {
         let (rules, created_at) = (schedules::first_queue_rules(), scope.now);
@@ -183,6 +211,7 @@ pub(super) fn accept(
     check_room(scope, submission)?;
     let submitted = create(scope, submission, Some(terms))?;
     schedules::inherit_time(scope, submission)?;
+    batches::inherit_row(scope, submission)?;
     if let Some(length) = kept_records {
         continuation::copy_records(scope, submission, length)?;
     }
@@ -229,6 +258,7 @@ fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Re
         Some(_) => Err(Refusal::JobResolved(job).into()),
         None => {
             scope.transaction.put(&RESOLUTIONS, &job, resolution)?;
+            batches::job_changed(scope, job)?;
             if let Some(timeline) = scope.timeline.as_mut().filter(|_| state == JobState::DeadLettered) {
                 timeline.decided_dead_letters += 1;
             }
@@ -241,7 +271,11 @@ fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Re
 }
 
 /// Records a decision and frees the reference of the job, also if the same decision was made before.
-fn resolve_and_free(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Result<Outcome, Halt> {
+pub(super) fn resolve_and_free(
+    scope: &mut Scope<'_, '_>,
+    job: JobId,
+    resolution: &Resolution,
+) -> Result<Outcome, Halt> {
     let resolved = resolve(scope, job, resolution)?;
     let is_freed = match queues::terms(scope.transaction, job)? {
         Some(Terms { queue, reference: Some(reference), .. }) => free_reference(scope, job, &queue, &reference)?,

@@ -7,7 +7,7 @@
 
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId, Timestamp};
-use fleet_store::record::queue::{may_have_happened, retried, title_of};
+use fleet_store::record::queue::{may_have_happened, retried, status_of, title_of};
 use fleet_store::record::run::RunStep;
 use fleet_store::record::{
     Content, Ending, FailedAttempt, JobState, JournalMark, Reason, Retries, RetryStart, StopCause,
@@ -20,7 +20,7 @@ use super::holder::obey;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use crate::command::{TEAMS_VERSION, TIME_VERSION};
+use crate::command::{Outcome, Refusal, TEAMS_VERSION, TIME_VERSION};
 
 /// Why a job with attempts left gets none. Every member writes this text into its state, so it must never change.
 const NEEDS_BEGINNING: &str = "the error followed other steps, such as a cleanup, so only a start from the beginning can avoid it; \
@@ -69,7 +69,13 @@ pub(super) fn fault(
     failed: Option<u32>,
 ) -> Result<(), Halt> {
     let id = transition.id;
-    let mut retries = queues::terms(scope.transaction, id)?.unwrap_or_default().retries;
+    let terms = queues::terms(scope.transaction, id)?.unwrap_or_default();
+    let not_retried = queues::no_retry_statuses(scope.transaction, &terms.queue)?;
+    if status_of(error).is_some_and(|status| not_retried.contains(&status)) {
+        return fail(scope, transition, error, None);
+    }
+
+    let mut retries = terms.retries;
     let has_journal = transition.job.worker_lease().is_none();
     if !has_journal {
         retries.from = RetryStart::Beginning;
@@ -164,14 +170,30 @@ pub(super) fn stop_attempts_above(scope: &mut Scope<'_, '_>, child: JobId) -> Re
             continue;
         }
 
-        let mut transition = Transition::load(scope, parent.job)?;
-        let failures = queues::terms_use(scope.transaction, parent.job)?.failures;
-        if let Some(attempt) = scope.transaction.get(&FAILED_ATTEMPTS, &(parent.job, failures))? {
-            transition.leave(scope, &Ending::Error(attempt.error))?;
-        }
-        transition.end(scope, JobState::DeadLettered, Some(repeats_resolved(child)));
-        transition.save(scope)?;
+        end_with_last_error(scope, parent.job, Some(repeats_resolved(child)))?;
     }
+    Ok(())
+}
+
+/// Ends a job that waits for its next attempt, unless it has run again since its assignment number `attempt`.
+pub(super) fn end_attempts(scope: &mut Scope<'_, '_>, job: JobId, attempt: u32) -> Result<Outcome, Halt> {
+    let row = Transition::load(scope, job)?.job;
+    match row.state {
+        JobState::DeadLettered if row.attempt == attempt => Ok(Outcome::Unchanged),
+        JobState::Queued if row.attempt == attempt => end_with_last_error(scope, job, None).map(|()| Outcome::Done),
+        state => Err(Refusal::WrongState { job, state, wanted: JobState::DeadLettered }.into()),
+    }
+}
+
+/// Makes a job that no robot holds a dead letter, with the error of its last attempt.
+fn end_with_last_error(scope: &mut Scope<'_, '_>, job: JobId, reason: Option<Reason>) -> Result<(), Halt> {
+    let mut transition = Transition::load(scope, job)?;
+    let failures = queues::terms_use(scope.transaction, job)?.failures;
+    if let Some(attempt) = scope.transaction.get(&FAILED_ATTEMPTS, &(job, failures))? {
+        transition.leave(scope, &Ending::Error(attempt.error))?;
+    }
+    transition.end(scope, JobState::DeadLettered, reason);
+    transition.save(scope)?;
     Ok(())
 }
 

@@ -14,9 +14,9 @@ use fleet_store::state::tables::{
 };
 use fleet_store::{Error, StateRead};
 
-use super::schedules;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
+use super::{batches, schedules};
 use crate::command::{TEAMS_VERSION, TIME_VERSION};
 
 /// Writes the terms of a new job, before its first save.
@@ -88,6 +88,9 @@ pub(super) fn job_changed(
         change_place(scope, &terms.queue, (id, job.number), before, Some(job.state))?;
     }
     change_limit(scope, id, job, &terms)?;
+    if job.state.is_ended() {
+        batches::job_changed(scope, id)?;
+    }
     if let Some(by) = terms.schedule.filter(|_| job.state.is_ended()) {
         schedules::job_ended(scope, id, &by)?;
     }
@@ -178,6 +181,7 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<
     change_place(scope, &terms.queue, (id, job.number), Some(job.state), None)?;
     scope.transaction.remove(&TERMS_USES, &id)?;
     scope.transaction.remove(&SCHEDULED_TIMES, &id)?;
+    batches::forget_job(scope, id)?;
     let attempts = scope.transaction.scan(&FAILED_ATTEMPTS, &id, None, RETRIES_MAX as usize)?;
     let count = attempts.len();
     for (key, attempt) in attempts {

@@ -1,7 +1,7 @@
 //! Failed jobs of queues: further attempts, and their end as dead letters.
 
 use fleet_core::{Fence, JobId, Timestamp};
-use fleet_replication::command::{Action, Next, Outcome, ReleaseCause};
+use fleet_replication::command::{Action, Next, Outcome, QueueCommand, ReleaseCause};
 use fleet_store::record::queue::{retried, title_of};
 use fleet_store::record::{Content, Ending, JobState, Reason, Retries, RetryStart, StopCause, Terms};
 use fleet_store::state::children::{self, ChildState};
@@ -215,4 +215,18 @@ fn reason_has_a_short_title() {
     assert_eq!(title_of(&Content::inline("{}")), "error");
     let long = format!(r#"{{"type":"x","status":500,"title":"{}"}}"#, "é".repeat(300));
     assert_eq!(title_of(&Content::inline(long.into_bytes())).chars().count(), 100);
+}
+
+#[test]
+fn attempts_end_only_if_the_job_has_not_run_again() {
+    let (mut site, job, fence) = running(RETRIES);
+    let end = |attempt| Action::Queue(Box::new(QueueCommand::EndAttempts { job, attempt }));
+    site.refused(end(1));
+    site.must(record(job, fence, 0, &["start", "a"], fault(Some(1))));
+    site.refused(end(0));
+
+    site.must(end(1));
+    assert_eq!(site.state(job), JobState::DeadLettered);
+    assert_eq!(jobs::ending(&site.reader(), job).unwrap(), Some(Ending::Error(error())));
+    check_consistency(&site.reader());
 }

@@ -301,6 +301,12 @@ impl Job {
         }
     }
 
+    /// The start of its next attempt, if it waits for that after an error.
+    pub fn retry_due(&self) -> Option<Timestamp> {
+        self.wake_at
+            .filter(|_| self.state == JobState::Queued && matches!(self.reason, Some(Reason::RetryAwaited { .. })))
+    }
+
     /// The lease of the worker outside the fleet that has the job.
     pub fn worker_lease(&self) -> Option<&WorkerLease> {
         match &self.reason {

@@ -185,6 +185,11 @@ pub fn may_have_happened(error: &Content) -> bool {
     inline_error(error).is_none_or(|error| is_uncertain(&error))
 }
 
+/// The status of an error, unless the error is a blob.
+pub fn status_of(error: &Content) -> Option<u32> {
+    inline_error(error).map(|error| error.status.into())
+}
+
 fn inline_error(error: &Content) -> Option<ErrorObject> {
     match error {
         Content::Inline(payload) => serde_json::from_slice(payload.as_slice()).ok(),
@@ -229,3 +234,7 @@ pub struct QueueCounters {
     /// The numbers.
     pub jobs: [u64; 12],
 }
+
+/// The statuses of errors after which the jobs of a queue get no further attempt: sorted, and at least one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoRetryStatuses(pub Vec<u32>);

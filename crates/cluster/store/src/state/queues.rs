@@ -7,13 +7,14 @@ mod oldest;
 use fleet_core::JobId;
 use fleet_core::limits::{QUEUES_MAX, RETRIES_MAX};
 
-use super::jobs::{site, spec};
+use super::jobs::{input, site, spec};
 use super::tables::{
-    FAILED_ATTEMPTS, JOBS_BY_QUEUE, KEY_HOLDING_QUEUES, NAMESPACE_REFERENCES, QUEUE_COUNTERS, QUEUE_NAMESPACES, QUEUES,
-    REFERENCES, RESOLUTIONS, TERMS, TERMS_USES,
+    FAILED_ATTEMPTS, JOBS_BY_QUEUE, KEY_HOLDING_QUEUES, NAMESPACE_REFERENCES, NO_RETRY_STATUSES, QUEUE_COUNTERS,
+    QUEUE_NAMESPACES, QUEUES, REFERENCES, RESOLUTIONS, TERMS, TERMS_USES,
 };
 use crate::record::{
-    DEFAULT_QUEUE, FailedAttempt, JobState, Queue, QueueCounters, Resolution, ResolutionKind, Terms, TermsUse,
+    Content, DEFAULT_QUEUE, FailedAttempt, JobState, Payload, Queue, QueueCounters, Resolution, ResolutionKind, Terms,
+    TermsUse,
 };
 use crate::{Error, StateRead};
 
@@ -93,6 +94,22 @@ pub fn namespaces(state: &impl StateRead, queue: &str) -> Result<Vec<String>, Er
 /// Whether the jobs of a queue hold their key from their start to their end.
 pub fn holds_keys(state: &impl StateRead, queue: &str) -> Result<bool, Error> {
     Ok(state.get(&KEY_HOLDING_QUEUES, &queue.to_owned())?.is_some())
+}
+
+/// The statuses of errors that a queue does not retry.
+pub fn no_retry_statuses(state: &impl StateRead, queue: &str) -> Result<Vec<u32>, Error> {
+    Ok(state.get(&NO_RETRY_STATUSES, &queue.to_owned())?.map(|row| row.0).unwrap_or_default())
+}
+
+/// The input of a job that a client has added to a queue, unless it is a blob. Lists show and search it.
+pub fn item(state: &impl StateRead, job: JobId) -> Result<Option<Payload>, Error> {
+    if terms(state, job)?.is_none_or(|terms| terms.schedule.is_some()) {
+        return Ok(None);
+    }
+    Ok(match input(state, job)? {
+        Some(Content::Inline(payload)) => Some(payload),
+        _ => None,
+    })
 }
 
 /// The failed attempts after which a job ran again, oldest first.

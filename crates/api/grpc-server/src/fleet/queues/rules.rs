@@ -22,6 +22,8 @@ const COUNT_MAX: u32 = 100_000;
 const NAMESPACES_MAX: usize = 32;
 /// The name of the rule that limits a queue to namespaces.
 const NAMESPACES: &str = "namespaces";
+/// The name of the rule with the statuses that are not retried.
+const NO_RETRY_STATUSES: &str = "no_retry_statuses";
 
 /// The retries of a new queue.
 const RETRIES_DEFAULT: Retries = Retries {
@@ -120,6 +122,18 @@ pub(super) fn namespaces(name: &str, asked: &[String], clear: &[String]) -> Resu
     Ok(Some(namespaces))
 }
 
+/// The statuses that a queue does not retry after a request, sorted; `None` if the request leaves them.
+pub(super) fn no_retry_statuses(asked: &[u32], clear: &[String]) -> Result<Option<Vec<u32>>, Error> {
+    if asked.is_empty() {
+        return Ok(clear.iter().any(|rule| rule == NO_RETRY_STATUSES).then(Vec::new));
+    }
+    let statuses = 400..600;
+    match asked.iter().find(|status| !statuses.contains(*status)) {
+        Some(wrong) => Err(refused(format!("`{wrong}` is not the status of an error; use 400 to 599"))),
+        None => Ok(Some(statuses.filter(|status| asked.contains(status)).collect())),
+    }
+}
+
 /// Whether a queue with `rules` holds keys after a request.
 pub(super) fn holds_keys(rules: &QueueRules, asked: Option<bool>, known: bool) -> Result<bool, Error> {
     let holds = asked.unwrap_or(known);
@@ -155,7 +169,7 @@ fn remove(rules: &mut QueueRules, name: &str) -> Result<(), Error> {
         "start_within_ms" => rules.start_within_ms = None,
         "run_max_ms" => rules.run_max_ms = None,
         "lease_ms" => rules.lease_ms = None,
-        NAMESPACES => {}
+        NAMESPACES | NO_RETRY_STATUSES => {}
         other => return Err(refused(format!("a queue has no rule `{other}` that can be removed"))),
     }
     Ok(())
@@ -243,6 +257,7 @@ pub(super) fn message(rules: &QueueRules) -> v1::QueueRules {
         lease_ms: rules.lease_ms,
         namespaces: Vec::new(),
         hold_key: None,
+        no_retry_statuses: Vec::new(),
     }
 }
 
@@ -273,6 +288,7 @@ mod tests {
             lease_ms: Some(DAY_MS),
             namespaces: Vec::new(),
             hold_key: None,
+            no_retry_statuses: Vec::new(),
         }
     }
 

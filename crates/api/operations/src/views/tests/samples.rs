@@ -45,6 +45,9 @@ pub(super) fn job() -> v1::Job {
         continues_ms: 8_000,
         approval_title: text("Pay?"),
         scheduled_ms: 0,
+        row: None,
+        first_fields: Vec::new(),
+        retry: None,
     }
 }
 
@@ -194,7 +197,7 @@ pub(super) fn deployed() -> v1::DeployedWorkflow {
         is_new: true,
         schedule: text("created"),
         schedule_error: text("e"),
-        pinned_schedules: Vec::new(),
+        ..Default::default()
     }
 }
 

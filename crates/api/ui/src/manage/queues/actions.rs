@@ -24,10 +24,18 @@ const MORE_RULES: &[&str] = &[
     "namespaces",
 ];
 
+/// The form proposes not to retry these: the service has refused the data, and would do so again.
+const PROPOSED_STATUSES: [u32; 3] = [400, 404, 422];
+
 pub(super) const CREATE: Action = Action {
-    fields: &["name", "workflow", "concurrency", "rateCount", "ratePerMs", "retries"],
+    fields: &["name", "workflow", "concurrency", "rateCount", "ratePerMs", "retries", "noRetryStatuses"],
     more_fields: MORE_RULES,
-    keywords,
+    keywords: || {
+        let mut keywords = keywords();
+        keywords["noRetryStatuses"]["default"] = json!(PROPOSED_STATUSES);
+        keywords
+    },
+    prepare: send_proposed_statuses,
     ..Action::new(
         "queue_create",
         &Open(queues::CREATE, |visit, queue| visit.to("/queues").below(&queue.name)),
@@ -35,7 +43,7 @@ pub(super) const CREATE: Action = Action {
     )
 };
 pub(super) const CHANGE: Action = Action {
-    fields: &["workflow", "concurrency", "rateCount", "ratePerMs", "retries"],
+    fields: &["workflow", "concurrency", "rateCount", "ratePerMs", "retries", "noRetryStatuses"],
     more_fields: MORE_RULES,
     keywords,
     current: Some(&Current(queues::GET, |queue, _| json!(queue.rules))),
@@ -67,6 +75,7 @@ fn keywords() -> Value {
         "ratePerMs": { "title": "Period", "description": "The period of the rate limit." },
         "retryFrom": { "enum": Rules::RETRY_STARTS, "description": "Where a retry starts." },
         "perWorkflow": { "description": "Most jobs of one workflow that run at the same time." },
+        "noRetryStatuses": { "title": "No retry after these statuses", "description": "With 400, 404 or 422, a service refuses the data, so a retry would fail too." },
         "ttlMs": { "title": "Longest wait" },
         "workflow": { "x-choices": "workflows", "description": "The workflow for rows that are added to the queue." },
         "retryDelayMs": { "title": "First retry after" },
@@ -77,6 +86,13 @@ fn keywords() -> Value {
         "agingMs": { "title": "Priority rises after" },
         "maxRunTimeMs": { "title": "Longest run" },
     })
+}
+
+/// A form sends only what was changed, but the operation does not have the proposed statuses as its default.
+fn send_proposed_statuses(input: &mut Map<String, Value>) {
+    if input.entry("noRetryStatuses").or_insert(json!(PROPOSED_STATUSES)).is_null() {
+        input.shift_remove("noRetryStatuses");
+    }
 }
 
 /// An emptied rule gets its default, or else is removed.

@@ -11,7 +11,7 @@ mod progress;
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
-use fleet_batch::Item;
+use fleet_batch::{Entry, Item, Refusal};
 use fleet_core::Error;
 use fleet_operations::input::Text;
 use fleet_operations::queues;
@@ -76,10 +76,20 @@ pub(in crate::manage) async fn run(visit: Visit, body: Body) -> Response {
 async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -> Response {
     let mut stop = Stop { unit: checked.layout.unit, ..Stop::default() };
     (tally.valid, tally.skipped) = (checked.preview.valid, checked.preview.refused);
-    for items in checked.requests {
-        match visit.call(queues::ADD, request(visit, draft, items)).await {
+    let file = queues::AddedFile {
+        file: draft.setting(draft::FILE_NAME).filter(|_| draft.has_file()).unwrap_or_else(|| "Pasted items".to_owned()),
+        total: Some(checked.new_rows),
+        columns: checked.layout.columns.unwrap_or_default(),
+        separator: checked.layout.separator.filter(|_| draft.has_file()),
+        reference_field: draft.field(draft::REFERENCE).to_owned(),
+    };
+    for entries in checked.requests {
+        let last_line = entries.last().map_or(tally.last_line, checking::line_of);
+        match visit.call(queues::ADD, request(visit, draft, file.clone(), entries)).await {
             Ok(added) => {
                 tally.count(&added);
+                tally.last_line = last_line;
+                stop.warning = added.warning.or(stop.warning);
                 stop.refused.extend(added.jobs.into_iter().filter(|job| job.problem().is_some()));
             }
             Err(error) => {
@@ -89,23 +99,29 @@ async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -
         }
     }
     stop.is_finished = stop.error.is_none() && tally.last_line >= checked.last_line;
-    if stop.is_finished && stop.refused.is_empty() && visit.may(&queues::GET) {
+    if stop.is_finished && stop.refused.is_empty() && stop.warning.is_none() && visit.may(&queues::GET) {
         return Redirect::to(&tally.in_address(queue_page(visit)).to_string()).into_response();
     }
     respond(visit, Ok(progress::page(visit, draft, &tally, &stop))).await
 }
 
-fn request(visit: &Visit, draft: &Draft, items: Vec<Item>) -> queues::Items {
-    let job = |Item { line, input, reference }| queues::Item {
+fn request(visit: &Visit, draft: &Draft, file: queues::AddedFile, entries: Vec<Entry>) -> queues::Items {
+    let job = |Item { line, input, reference, cells, corrects }| queues::Item {
         input: Some(input),
         reference,
         line: Some(line),
+        cells,
+        corrects,
         ..queues::Item::default()
     };
+    let bad_row =
+        |bad: &Refusal| Some(queues::BadRow { line: bad.line, cells: *bad.cells.clone()?, error: bad.reason() });
     queues::Items {
         queue: visit.segment("name").to_owned(),
         source: Source { workflow: draft.setting(draft::WORKFLOW).into(), ..Source::default() },
-        items: items.into_iter().map(job).collect(),
+        batch: Some(file),
+        bad_rows: entries.iter().filter_map(|entry| bad_row(entry.as_ref().err()?)).collect(),
+        items: entries.into_iter().flatten().map(job).collect(),
         idempotency_key: Some(Text(draft.key().to_owned())),
         replace_failed: draft.setting(draft::REPLACE_FAILED).is_some(),
     }

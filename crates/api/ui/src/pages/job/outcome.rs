@@ -40,7 +40,9 @@ const RESUME: Action = Action {
 };
 const RECALL: Action =
     Action::new("job_recall", &jobs::RECALL, ["Recall", "Recall the job", "The job is being recalled"]);
-pub(crate) const ACTIONS: [Action; 5] = [RETRY, CANCEL, PAUSE, RESUME, RECALL];
+const TRY_NOW: Action =
+    Action::new("job_try_now", &jobs::RESUME, ["Try now", "Try the job now", "The job is tried now"]);
+pub(crate) const ACTIONS: [Action; 6] = [RETRY, TRY_NOW, CANCEL, PAUSE, RESUME, RECALL];
 
 /// The page of the job that an operation has created.
 pub(super) fn address_of_new(visit: &Visit, submitted: &SubmittedJob) -> Address {
@@ -52,12 +54,17 @@ pub(super) fn error_in(error: &Value) -> ErrorObject {
     ErrorObject::deserialize(error).unwrap_or_default()
 }
 
+/// The error with which `job` has ended, or after which it waits for a retry.
+fn current_error(job: &Job) -> ErrorObject {
+    error_in(job.failed_attempts.last().filter(|_| job.retry.is_some()).map_or(&job.error, |attempt| &attempt.error))
+}
+
 /// The task at which the job failed or stopped, or the innermost one that runs or waits.
 pub(super) fn central_task(job: &Job) -> Option<&Task> {
     let is_open = |task: &&Task| {
         matches!(task.state, TaskState::Running | TaskState::Waiting | TaskState::Suspended | TaskState::Cancelled)
     };
-    let failed = error_in(&job.error).instance.and_then(|pointer| job.tasks.iter().find(|task| task.task == pointer));
+    let failed = current_error(job).instance.and_then(|pointer| job.tasks.iter().find(|task| task.task == pointer));
     failed.or_else(|| job.tasks.iter().rev().find(is_open)).filter(|_| job.state != JobState::Completed)
 }
 
@@ -151,12 +158,29 @@ pub(super) fn notice(shown: &Shown<'_>) -> Markup {
     let is_stuck = !shown.has_ended() && !matches!(job.state, JobState::Waiting | JobState::AwaitingApproval);
     html! {
         @if job.state.is_failure() { (failure(shown)) }
+        @else if let Some(retry) = &job.retry { (awaited_retry(shown, time_ms(&retry.at))) }
         @else if let Some(reason) = job.reason.as_ref().filter(|_| is_stuck) {
             @let title = html! { (text::capital(&state::word(&job.state))) ": " (text::message(reason)) };
             (notice::warning(title, html! {}, html! {}))
         }
         (earlier_attempts(shown))
     }
+}
+
+fn awaited_retry(shown: &Shown<'_>, due_ms: Option<u64>) -> Markup {
+    let Shown { visit, job, .. } = *shown;
+    let error = current_error(job);
+    let title = html! {
+        (text::name(central_task(job).map_or("The job", |task| &task.name))) " failed, and is tried again " (time::relative(due_ms, visit.now_ms()))
+    };
+    let reason = html! { p { (text::message(&text::short(&words(&error), 600))) } p.quiet { (advice(&error)) } };
+    let [correcting, trying] =
+        if matches!(error.status, 400 | 404 | 422) { [Look::Main, Look::Plain] } else { [Look::Plain, Look::Main] };
+    let buttons = html! {
+        (retry::link(visit, job, "Correct and continue", [FAILED_TASK, ""], correcting))
+        (TRY_NOW.button(visit, &[("job", job.id())], trying))
+    };
+    notice::warning(title, reason, buttons)
 }
 
 fn failure(shown: &Shown<'_>) -> Markup {

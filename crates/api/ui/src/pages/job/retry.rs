@@ -3,7 +3,7 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::jobs::{GET, Which};
+use fleet_operations::jobs::{DEFINITION, GET, Which};
 use fleet_operations::retries::{self, Corrections, Options, Preview, Retry};
 use fleet_operations::views::Job;
 use fleet_operations::views::retry::{RetryChoice, RetryPlan, RetrySteps};
@@ -12,11 +12,12 @@ use fleet_operations::workflows;
 use maud::{Markup, html};
 use serde_json::Value;
 
+use super::correction::{Correction, INPUT};
 use super::outcome::{RETRY, address_of_new};
 use crate::action::Look;
 use crate::address::Address;
 use crate::page::{Page, respond};
-use crate::pages::jobs;
+use crate::pages::{jobs, workflow};
 use crate::parts::form::{self, Filled};
 use crate::parts::{self, notice, text};
 use crate::visit::{DONE, Visit};
@@ -69,11 +70,8 @@ fn chosen(filled: &Filled) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// The options that the form sets.
-fn options(job: &Job, filled: &Filled) -> Result<Options, Error> {
-    let not_json = |error| Error::new(ErrorKind::InvalidInput, format!("the input is not JSON: {error}"));
-    let input: Option<Value> =
-        filled.get("input").map(|text| serde_json::from_str(text)).transpose().map_err(not_json)?;
-    let input = input.filter(|input| *input != job.input);
+fn options(job: &Job, schema: &Value, filled: &Filled) -> Result<Options, Error> {
+    let input = Correction { input: &job.input, schema }.read(filled)?;
     if input == Some(Value::Null) {
         return Err(Error::new(ErrorKind::InvalidInput, "the input is null").with_next_step("Write `{}` for no input."));
     }
@@ -98,11 +96,21 @@ fn options(job: &Job, filled: &Filled) -> Result<Options, Error> {
     })
 }
 
+/// The schema of the input of `job`; `null` if it has none.
+async fn schema_of(visit: &Visit, job: &Job) -> Result<Value, Error> {
+    let found = visit.call(DEFINITION, Which { job: job.id().to_owned() }).await?;
+    Ok(workflow::input_schema(&found.definition).clone())
+}
+
 pub(in crate::pages) async fn page(visit: Visit) -> Result<Page, Error> {
     let job = visit.read(GET, Which { job: visit.segment("job").to_owned() }).await?;
     let from = Some(visit.query("from")).filter(|from| !from.is_empty()).unwrap_or(FAILED_TASK);
     let filled = [("from", from), ("version", visit.query("version"))];
-    build(&visit, &job, &filled.map(|(name, text)| (name.to_owned(), text.to_owned())).into(), None).await
+    let mut filled = Filled::from(filled.map(|(name, text)| (name.to_owned(), text.to_owned())));
+    if visit.query(INPUT) == "json" {
+        filled.insert(INPUT.to_owned(), format!("{:#}", job.input));
+    }
+    build(&visit, &job, &filled, None).await
 }
 
 /// Runs the job again, or shows the form with a new preview.
@@ -123,7 +131,14 @@ pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
             );
             return Err(error.with_next_step("Check the new preview, and run the job again."));
         }
-        visit.call(retries::RETRY, Retry { job: job.id().to_owned(), options: options(&job, &filled)? }).await
+        let options = options(&job, &schema_of(&visit, &job).await?, &filled)?;
+        if job.retry.is_some() && options.corrections.input.is_none() && options.corrections.workflow_version.is_empty()
+        {
+            let error =
+                Error::new(ErrorKind::InvalidInput, "nothing is corrected, and the job still waits for its retry");
+            return Err(error.with_next_step("Change the input or the version, or go back and choose “Try now”."));
+        }
+        visit.call(retries::RETRY, Retry { job: job.id().to_owned(), options }).await
     };
     let refused = match if filled.contains_key("run") { Some(Box::pin(run).await) } else { None } {
         Some(Ok(new)) => {
@@ -137,8 +152,9 @@ pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
 
 async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>) -> Result<Page, Error> {
     visit.check(RETRY.operation())?;
+    let schema = schema_of(visit, job).await?;
     let preview = async {
-        let (jobs, options) = (vec![job.id().to_owned()], options(job, filled)?);
+        let (jobs, options) = (vec![job.id().to_owned()], options(job, &schema, filled)?);
         visit.call(retries::PREVIEW, Preview { jobs, options, ..Preview::default() }).await
     };
     let (plan, unplanned) = match Box::pin(preview).await {
@@ -147,7 +163,8 @@ async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>
     };
     // The preview explains a refusal in the words of this form.
     let error = refused.or(unplanned).filter(|_| plan.refusal.is_none());
-    let input = filled.get("input").cloned().unwrap_or_else(|| format!("{:#}", job.input));
+    let as_json = address(visit, job).with("from", field(filled, "from")).with("version", field(filled, "version"));
+    let input = Correction { input: &job.input, schema: &schema }.render(filled, &as_json.with(INPUT, "json"));
     let content = html! {
         form.ask method="post" action=(address(visit, job)) {
             (visit.token_field())
@@ -156,12 +173,9 @@ async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>
             @if job.resolution.is_some() {
                 p { strong { "This job was already run again or resolved. " } "A start at a task or at the beginning repeats effects." }
             }
+            (input)
             (starts(job, field(filled, "from")))
             (versions(visit, job, field(filled, "version")).await)
-            div.field {
-                label for="retry-input" { "Input" }
-                textarea.code #retry-input name="input" rows="6" spellcheck="false" { (input) }
-            }
             input type="hidden" name=(PLANNED) value=(start_and_version(filled));
             (described(&plan))
             (choices(&plan, filled))

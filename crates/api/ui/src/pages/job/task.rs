@@ -132,13 +132,23 @@ fn values(shown: &Shown<'_>, task: &Task, state: &TaskState, effects: &[&Run<'_>
         div.pair {
             (viewer("Input", "task-input", &data.input))
             @if !variables.is_empty() { (viewer("Variables", "task-variables", &variables.into())) }
-            @if has_request { (viewer("Request", "task-request", &data.request)) }
+            @if has_request { (viewer("Request", "task-request", &without_settings(&data.request))) }
             @if !data.error.is_null() { (viewer("Error", "task-error", &data.error)) }
             @else if matches!(state, TaskState::Completed | TaskState::Kept) { (viewer("Output", "task-output", &data.output)) }
         }
         @if !at_the_top.starts_with(detail) { (code::trace(detail)) }
         @if data.partial { p.hint { "Large values are shown as null or left out. “Events” has the complete results." } }
     }
+}
+
+/// The request to a tool without the settings of its server. Other requests stay as they are.
+fn without_settings(request: &Value) -> Value {
+    if request.get("is_stateless").is_none() {
+        return request.clone();
+    }
+    let tool = json!(format!("{}.{}", request.text("server"), request.text("tool")));
+    let others = ["arguments", "connection", "session", "note"].map(|name| Some((name, request.get(name)?.clone())));
+    [("tool", tool)].into_iter().chain(others.into_iter().flatten()).collect()
 }
 
 fn all_runs(shown: &Shown<'_>, runs: &[&TaskRun]) -> Markup {

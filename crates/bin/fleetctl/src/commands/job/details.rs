@@ -21,6 +21,7 @@ pub(super) fn details(job: &Job) -> String {
         ("parent", job.parent.clone()),
         ("queue", job.queue.clone().filter(|queue| queue != "default")),
         ("reference", job.reference.clone()),
+        ("row", job.row.as_ref().map(ToString::to_string)),
         ("schedule", job.schedule.clone()),
         ("scheduled for", job.scheduled_at.clone()),
         ("principal", job.principal.clone()),

@@ -147,7 +147,7 @@ async fn content(client: &FleetConnection, job: &str, file: &JobFile) -> Result<
 }
 
 /// Writes a file that must not exist, and deletes it if it is incomplete.
-fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
+pub(crate) fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
     File::create_new(path)?.write_all(content).inspect_err(|_| drop(fs::remove_file(path)))
 }
 

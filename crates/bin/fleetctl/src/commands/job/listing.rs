@@ -93,7 +93,7 @@ pub(crate) struct Flags {
     /// The conditions
     #[command(flatten)]
     conditions: Conditions,
-    /// Only jobs with this text in their reference, workflow or error, or whose id begins with it; case does not matter
+    /// Only jobs with this text in their item, reference, workflow or error, or whose id begins with it; case does not matter
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     search: Option<String>,
     /// Maximum number of jobs, 1 to 1000
@@ -151,7 +151,7 @@ fn row(job: &Job, now: Timestamp) -> Vec<String> {
     vec![
         job.id().to_owned(),
         job.workflow.clone(),
-        job.reference.clone().unwrap_or_default(),
+        crate::commands::queue::item_name(job),
         job.site.clone(),
         words::state(&job.state),
         job.node.clone().unwrap_or_default(),

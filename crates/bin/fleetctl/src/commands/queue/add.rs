@@ -13,7 +13,7 @@ mod spool;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_batch::{Batch, Entry, Item, Items, Schema, unchecked};
+use fleet_batch::{Batch, Entry, Item, Items, Refusal, Schema, unchecked};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues;
@@ -35,7 +35,9 @@ const AFTER_HELP: &str = "\
 Examples:
   fleetctl queue add orders --data '{\"order\": 7}'
   fleetctl queue add orders --data @orders.xlsx --reference-field order --dry-run
-  cat orders.csv | fleetctl queue add orders --data - --not-before 18:00";
+  cat orders.csv | fleetctl queue add orders --data - --not-before 18:00
+  fleetctl queue download orders --failed
+  fleetctl queue add orders --data @orders-failed.xlsx";
 
 /// Flags of `queue add`.
 #[derive(Args, Debug)]
@@ -78,31 +80,40 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     // Also without items, a wrong name of a site is refused.
     session.client_at(flags.site.as_deref())?;
     let source = source_of(session, flags.workflow.as_deref(), flags.site.as_deref()).await?;
-    let Data { reader, options, is_stream } = flags.data.open()?;
+    let Data { reader, options, is_stream, name } = flags.data.open()?;
     let (schema, warning) =
         match workflow_file(session, &flags, &source).await?.and_then(|file| Schema::of_workflow(&file)) {
             Ok(schema) => (schema, None),
             Err(reason) => (None, Some(unchecked(&reason))),
         };
-    let items = Items::read(reader, &options, schema.as_ref())?;
+    let mut items = Items::read(reader, &options, schema.as_ref())?;
     let warnings: Vec<String> = warning.into_iter().chain(items.layout().warning.clone()).collect();
     warn(&warnings);
     if flags.dry_run {
         return dry_run::run(session.format, &flags.queue, items, &warnings);
     }
     let key = flags.idempotency_key.clone().unwrap_or_else(|| JobId::generate().to_string());
-    let sender = Sender { session, flags: &flags, source, key };
+    let mut sender = Sender { session, flags: &flags, source, key, file: None };
     let mut report = Report::new(items.layout().unit, session.format != Format::Table);
     let sent = if is_stream && items.layout().is_json_lines && !flags.all_or_nothing {
         sender.send_all(items.endless(), &mut report).await
     } else {
-        let valid = check_all(items, &mut report)?;
+        let checked = check_all(&mut items, &mut report)?;
         if report.refused > 0 && flags.all_or_nothing {
             let printed = report.print(session.format, &flags.queue);
             render::say("No job was added. Correct the data, and repeat the command.");
             return printed;
         }
-        sender.send_all(valid.items()?.map(|item| item.map(Ok)), &mut report).await
+        sender.file = name.map(|file| queues::AddedFile {
+            file,
+            total: Some(items.new_rows()),
+            columns: items.layout().columns.clone().unwrap_or_default(),
+            separator: items.layout().separator,
+            reference_field: options.reference_field.clone().unwrap_or_default(),
+        });
+        // The report has the bad items already.
+        let is_needed = |entry: &Result<Entry, Error>| sender.file.is_some() || !matches!(entry, Ok(Err(_)));
+        sender.send_all(checked.items()?.filter(is_needed), &mut report).await
     };
     progress::show("");
     sent.map_err(|error| interrupted(error, &report, &sender.key))?;
@@ -133,17 +144,20 @@ async fn workflow_file(session: &Session, flags: &AddFlags, source: &Source) -> 
     }
 }
 
-/// Reads all data. Returns the valid items, and adds the others to `report`.
-fn check_all(mut items: Items<'_>, report: &mut Report) -> Result<Spool, Error> {
-    let mut valid = Spool::new();
-    for entry in &mut items {
-        match entry? {
-            Ok(item) => valid.push(&item)?,
+/// Reads all data, and adds the bad items to `report`. Returns all items, or none if none is valid.
+fn check_all(items: &mut Items<'_>, report: &mut Report) -> Result<Spool, Error> {
+    let mut checked = Spool::new();
+    let mut has_valid = false;
+    for entry in &mut *items {
+        let entry = entry?;
+        checked.push(&entry)?;
+        match entry {
+            Ok(_) => has_valid = true,
             Err(refusal) => report.refuse(&refusal),
         }
     }
     warn(items.late_warnings());
-    Ok(valid)
+    Ok(if has_valid { checked } else { Spool::new() })
 }
 
 pub(super) fn warn(warnings: &[String]) {
@@ -158,6 +172,8 @@ struct Sender<'a> {
     flags: &'a AddFlags,
     source: Source,
     key: String,
+    /// With a file, the bad items are sent too, so that its batch has all rows.
+    file: Option<queues::AddedFile>,
 }
 
 impl Sender<'_> {
@@ -168,10 +184,13 @@ impl Sender<'_> {
     ) -> Result<(), Error> {
         let mut batch = Batch::default();
         for entry in entries {
-            match entry?.map(|item| batch.push(item)) {
-                Ok(Some(items)) => self.send(items, report).await?,
-                Ok(None) => {}
-                Err(refusal) => report.refuse(&refusal),
+            match entry? {
+                Err(refusal) if self.file.is_none() => report.refuse(&refusal),
+                entry => {
+                    if let Some(entries) = batch.push(entry) {
+                        self.send(entries, report).await?;
+                    }
+                }
             }
         }
         match batch.finish() {
@@ -180,27 +199,36 @@ impl Sender<'_> {
         }
     }
 
-    async fn send(&self, items: Vec<Item>, report: &mut Report) -> Result<(), Error> {
-        let Self { session, flags, source, key } = self;
+    async fn send(&self, entries: Vec<Entry>, report: &mut Report) -> Result<(), Error> {
+        let Self { session, flags, source, key, file } = self;
         let moment = |ms: Option<u64>| Moment(Timestamp(ms.unwrap_or_default()));
-        let job = |Item { line, input, reference }| queues::Item {
+        let job = |Item { line, input, reference, cells, corrects }| queues::Item {
             input: Some(input),
             reference,
             not_before: moment(flags.not_before),
             deadline: moment(flags.deadline),
             priority: flags.priority,
             line: Some(line),
+            cells,
+            corrects,
         };
-        let (items, idempotency_key) = (items.into_iter().map(job).collect(), Some(Text(key.clone())));
+        let bad_row =
+            |bad: &Refusal| Some(queues::BadRow { line: bad.line, cells: *bad.cells.clone()?, error: bad.reason() });
+        let bad_rows = entries.iter().filter_map(|entry| bad_row(entry.as_ref().err()?)).collect();
+        report.has_corrections |= entries.iter().flatten().any(|item| !item.corrects.is_empty());
         let request = queues::Items {
             queue: flags.queue.clone(),
             source: source.clone(),
-            items,
-            idempotency_key,
+            items: entries.into_iter().flatten().map(job).collect(),
+            idempotency_key: Some(Text(key.clone())),
+            batch: file.clone(),
+            bad_rows,
             replace_failed: flags.replace_failed,
         };
         interruption::advise(how_to_continue(report, key))?;
         let added = session.run(queues::ADD, flags.site.as_deref(), request).await?;
+        report.batch_id = added.batch_id.or(report.batch_id.take());
+        report.warning = added.warning.or(report.warning.take());
         added.jobs.into_iter().for_each(|job| report.add(job));
         progress::show(&format!("{} …", report.summary()));
         interruption::advise(how_to_continue(report, key))

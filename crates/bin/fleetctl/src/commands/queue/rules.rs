@@ -37,6 +37,9 @@ pub(crate) struct RuleFlags {
     /// Where a retry starts: with the failed task, or from the beginning
     #[arg(long, value_parser = Rules::RETRY_STARTS, value_name = "TASK")]
     retry_from: Option<String>,
+    /// Do not retry errors with these statuses, such as 400,404,422
+    #[arg(long, value_delimiter = ',', value_name = "STATUSES")]
+    no_retry_statuses: Vec<u32>,
     /// Most jobs of the queue that run at the same time
     #[arg(long, value_name = "COUNT")]
     concurrency: Option<u32>,
@@ -93,6 +96,7 @@ impl RuleFlags {
             retry_max_delay_ms: ms(self.retry_max_delay),
             retry_jitter_percent: self.retry_jitter,
             retry_from: self.retry_from,
+            no_retry_statuses: Some(self.no_retry_statuses).filter(|statuses| !statuses.is_empty()),
             concurrency: self.concurrency,
             per_workflow: self.per_workflow,
             key: self.key,
@@ -126,6 +130,10 @@ pub(super) fn rows(rules: &Rules) -> Vec<(&'static str, String)> {
         ("workflow", rules.workflow.clone()),
         ("namespaces", rules.namespaces.as_ref().map(|names| names.join(", "))),
         ("retries", retries(rules)),
+        (
+            "not retried",
+            rules.no_retry_statuses.as_ref().map(|all| all.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")),
+        ),
         ("concurrency", number(rules.concurrency)),
         ("per workflow", number(rules.per_workflow)),
         ("key", rules.key.clone()),
@@ -173,7 +181,8 @@ mod tests {
         let rules = parse(
             "--workflow a/b --retries 3 --retry-delay 60s --backoff 1.5 --retry-max-delay 1h --retry-jitter 10 \
              --retry-from beginning --concurrency 5 --per-workflow 2 --key .customer --per-key 1 --rate 100/min \
-             --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m --namespaces a,c --hold-key",
+             --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m --namespaces a,c --hold-key \
+             --no-retry-statuses 404,422",
         );
         let expected = Rules {
             workflow: Some("a/b".to_owned()),
@@ -184,6 +193,7 @@ mod tests {
             retry_max_delay_ms: Some(3_600_000),
             retry_jitter_percent: Some(10),
             retry_from: Some("beginning".to_owned()),
+            no_retry_statuses: Some(vec![404, 422]),
             concurrency: Some(5),
             per_workflow: Some(2),
             key: Some(".customer".to_owned()),

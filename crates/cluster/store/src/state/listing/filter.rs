@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Listed;
 use crate::record::{Content, DEFAULT_QUEUE, Ending, JobSpec, JobState, ResolutionKind};
 use crate::state::tables::JOB_SPECS;
-use crate::state::{approvals, children, jobs, queues};
+use crate::state::{approvals, batches, children, jobs, queues};
 use crate::{Error, StateRead};
 
 /// Largest difference between the clocks of two leaders. A leader sets the time of a submission, so a job can have an
@@ -40,7 +40,7 @@ pub struct Filter {
     pub parent: Option<JobId>,
     /// Only jobs whose error or reason contains this text, in lower case. Errors in blobs are not searched.
     pub error: Option<String>,
-    /// Only jobs that have each word of this text, in lower case, in their reference, workflow or error, or at the start of their id.
+    /// Only jobs that have each word of this text, in lower case, in their item, reference, workflow or error, or at the start of their id.
     pub text: Option<String>,
     /// Only jobs of this schedule.
     pub schedule: Option<String>,
@@ -166,7 +166,24 @@ impl Filter {
         Ok(has(&format!("{}/{}", spec.workflow.namespace, spec.workflow.name))
             || (wanted.len() >= ID_DIGITS_MIN && is_id())
             || queues::terms(state, id)?.and_then(|terms| terms.reference).is_some_and(|reference| has(&reference))
-            || (job.state() != JobState::Completed && has_error(state, id, job, wanted)?))
+            || (job.state() != JobState::Completed && has_error(state, id, job, wanted)?)
+            || queues::item(state, id)?.is_some_and(|item| item_has(item.as_slice(), wanted))
+            || batches::origin_of(state, id)?.is_some_and(|(_, file)| has(&file)))
+    }
+}
+
+/// Whether a value in `json` has `wanted`. Most items need not be parsed to deny that.
+fn item_has(json: &[u8], wanted: &str) -> bool {
+    let may_have = json.contains(&b'\\') || String::from_utf8_lossy(json).to_lowercase().contains(wanted);
+    may_have && value_has(&serde_json::from_slice(json).unwrap_or_default(), wanted)
+}
+
+fn value_has(value: &Value, wanted: &str) -> bool {
+    match value {
+        Value::Object(members) => members.values().any(|member| value_has(member, wanted)),
+        Value::Array(elements) => elements.iter().any(|element| value_has(element, wanted)),
+        Value::String(text) => text.to_lowercase().contains(wanted),
+        other => other.to_string().contains(wanted),
     }
 }
 

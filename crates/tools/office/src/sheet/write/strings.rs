@@ -4,6 +4,9 @@
 
 use std::collections::BTreeSet;
 
+pub(super) use fleet_tables::book::write::encoded;
+use fleet_tables::book::write::escape_at;
+
 use super::workbook::Workbook;
 use super::worksheet;
 use crate::ooxml::xml::{Element, Patch};
@@ -72,15 +75,6 @@ fn plain(item: &Element) -> String {
     decoded(&runs.filter_map(|run| run.child("t")).map(Element::text).collect::<String>())
 }
 
-/// In a file, `_x0041_` stands for `A`. So text of this form needs an escaped underscore.
-pub(super) fn encoded(text: &str) -> String {
-    let part = |(at, one): (usize, char)| match escape_at(&text[at..]) {
-        Some(_) => "_x005F_",
-        None => &text[at..at + one.len_utf8()],
-    };
-    text.char_indices().map(part).collect()
-}
-
 /// The reverse of [`encoded`].
 pub(super) fn decoded(text: &str) -> String {
     let (mut result, mut rest) = (String::with_capacity(text.len()), text);
@@ -91,10 +85,4 @@ pub(super) fn decoded(text: &str) -> String {
         rest = &rest[at + length..];
     }
     result + rest
-}
-
-/// The code of the escape at the start of `text`.
-fn escape_at(text: &str) -> Option<u32> {
-    let digits = text.strip_prefix("_x")?.get(..5)?.strip_suffix('_')?;
-    digits.chars().try_fold(0, |code, digit| Some(code * 16 + digit.to_digit(16)?))
 }

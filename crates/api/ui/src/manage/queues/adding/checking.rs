@@ -1,6 +1,6 @@
 //! Reads a draft by the input schema of its workflow.
 
-use fleet_batch::{Batch, Item, Items, Layout, Options, Preview, Schema, unchecked};
+use fleet_batch::{Batch, Entry, Items, Layout, Options, Preview, Schema, unchecked};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::Workflow;
 use fleet_operations::{queues, workflows};
@@ -25,8 +25,10 @@ pub(super) struct Checked {
     pub(super) preview: Preview,
     pub(super) warnings: Vec<String>,
     /// The items of the next step.
-    pub(super) requests: Vec<Vec<Item>>,
-    /// The line of the last valid item.
+    pub(super) requests: Vec<Vec<Entry>>,
+    /// The number of items that are no downloaded rows.
+    pub(super) new_rows: u64,
+    /// The line of the last item to send.
     pub(super) last_line: u64,
     /// `namespace/name` of the workflow, if the visitor may read it.
     pub(super) workflow: Option<String>,
@@ -73,6 +75,10 @@ async fn workflow_of(visit: &Visit, draft: &Draft) -> Result<Result<Workflow, St
     }
 }
 
+pub(super) fn line_of(entry: &Entry) -> u64 {
+    entry.as_ref().map_or_else(|refusal| refusal.line, |item| item.line)
+}
+
 fn read(data: &[u8], options: &Options, schema: Option<&Schema>, added_until: u64) -> Result<Checked, Error> {
     let mut items = Items::read(data, options, schema)?;
     let (layout, mut preview) = (items.layout().clone(), Preview::new(REFUSALS_MAX));
@@ -84,13 +90,24 @@ fn read(data: &[u8], options: &Options, schema: Option<&Schema>, added_until: u6
             let message = format!("the data has more than {}", text::count(ITEMS_MAX, "item"));
             return Err(Error::new(ErrorKind::InvalidInput, message).with_next_step(USE_COMMAND));
         }
-        let Ok(item) = entry else { continue };
-        last_line = item.line;
-        if item.line > added_until && requests.len() < REQUESTS_MAX {
-            requests.extend(batch.push(item));
+        if entry.as_ref().is_err_and(|refusal| refusal.cells.is_none()) {
+            continue;
+        }
+        last_line = line_of(&entry);
+        if last_line > added_until && requests.len() < REQUESTS_MAX {
+            requests.extend(batch.push(entry));
         }
     }
     requests.extend(batch.finish());
     let warnings = layout.warning.iter().chain(items.late_warnings()).cloned().collect();
-    Ok(Checked { warnings, layout, preview, requests, last_line, workflow: None, existing: Existing::default() })
+    Ok(Checked {
+        warnings,
+        layout,
+        preview,
+        requests,
+        new_rows: items.new_rows(),
+        last_line,
+        workflow: None,
+        existing: Existing::default(),
+    })
 }

@@ -158,10 +158,15 @@ fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Markup {
             }
             p.quiet { (origin) " is " (text::message(&layout.description)) "." }
             (references(*existing))
+            @if preview.corrections > 0 {
+                p { "It has " (text::count(preview.corrections, "downloaded row")) ". Those that had failed replace their originals, and run again from the beginning." }
+            }
             @if preview.refused > 0 { (problems(preview, &unit)) }
             div.buttons.below {
                 @if valid > 0 && preview.refused == 0 {
-                    button.main name=(INTENT) value=(draft::ADD) { (adding_label(valid, *existing)) }
+                    button.main name=(INTENT) value=(draft::ADD) {
+                        @if preview.corrections == valid { "Run the failed rows again" } @else { (adding_label(valid, *existing)) }
+                    }
                 } @else if valid > 0 {
                     span { "Correct the data, or" }
                     button name=(INTENT) value=(draft::ADD_VALID) { "Add only " (text::count(valid, "valid item")) }

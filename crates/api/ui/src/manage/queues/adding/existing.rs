@@ -23,14 +23,14 @@ pub(super) struct Existing {
 }
 
 pub(super) async fn find(visit: &Visit, checked: &Checked) -> Existing {
-    if checked.preview.items.iter().all(|item| item.reference.is_empty()) {
+    if checked.preview.corrections > 0 || checked.preview.items.iter().all(|item| item.reference.is_empty()) {
         return Existing::default();
     }
     let mut existing = Existing { count: 0, unchecked: checked.preview.valid };
     let Some(workflow) = &checked.workflow else { return existing };
 
     let references: Vec<&str> =
-        checked.requests.iter().flatten().take(ITEMS_MAX).map(|item| item.reference.as_str()).collect();
+        checked.requests.iter().flatten().flatten().take(ITEMS_MAX).map(|item| item.reference.as_str()).collect();
     for some in references.chunks(READ_AT_ONCE) {
         let found = join_all(some.iter().map(|reference| has_job(visit, workflow, reference))).await;
         for is_taken in found.into_iter().flatten() {

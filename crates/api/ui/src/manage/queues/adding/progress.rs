@@ -37,6 +37,7 @@ pub(super) struct Tally {
 pub(super) struct Stop {
     pub(super) is_finished: bool,
     pub(super) error: Option<Error>,
+    pub(super) warning: Option<String>,
     /// The items that the node has refused or has with other data, and what their numbers count.
     pub(super) refused: Vec<AddedJob>,
     pub(super) unit: &'static str,
@@ -57,7 +58,6 @@ impl Tally {
         self.added += result.added as u64;
         self.existing += result.existing as u64;
         self.refused += result.refused as u64;
-        self.last_line = result.jobs.last().map_or(self.last_line, |job| job.line);
     }
 
     /// The page of the queue with the [`outcome`].
@@ -78,7 +78,7 @@ impl Tally {
                 @for (count, words) in others { @if count > 0 { ", " (text::number(count)) " " (words) } }
             }
             @if self.existing > 0 {
-                p.quiet { "An item adds no job while another job has its reference." }
+                p.quiet { "An item adds no job while another job has its reference. A downloaded row adds one only if it had failed." }
             }
         }
     }
@@ -104,6 +104,7 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
     let content = html! {
         (parts::heading(&title, html! {}, html! { a.button href=(queue_page(visit)) { "Back to the queue" } }))
         @if let Some(error) = &stop.error { (notice::error(error, html! {})) }
+        @if let Some(warning) = &stop.warning { (notice::warning(text::message(&text::capital(warning)), html! {}, html! {})) }
         section.sheet.progress {
             (tally.summary())
             @if !stop.is_finished {

@@ -62,6 +62,8 @@ pub(super) struct Data {
     pub(super) options: Options,
     /// Whether another program writes it while it is read.
     pub(super) is_stream: bool,
+    /// The name of its batch; `None` for text on the command line.
+    pub(super) name: Option<String>,
 }
 
 impl DataFlags {
@@ -97,7 +99,11 @@ impl DataFlags {
             cells_max: None,
             spelling: SPELLING,
         };
-        Ok(Data { reader, options, is_stream })
+        let name = match path.unwrap_or(data) {
+            STDIN => Some("standard input".to_owned()),
+            _ => path.and_then(|path| Path::new(path).file_name()).map(|name| name.to_string_lossy().into_owned()),
+        };
+        Ok(Data { reader, options, is_stream, name })
     }
 }
 

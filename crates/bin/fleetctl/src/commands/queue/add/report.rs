@@ -20,6 +20,10 @@ pub(super) struct Report {
     differing: u64,
     replaceable: u64,
     pub(super) refused: u64,
+    pub(super) batch_id: Option<String>,
+    pub(super) warning: Option<String>,
+    /// Whether the data has downloaded rows.
+    pub(super) has_corrections: bool,
     /// All results, or only the first one and some with a problem.
     results: Vec<AddedJob>,
     keeps_all: bool,
@@ -76,7 +80,11 @@ impl Report {
 
     /// Prints the results. Fails if an item was refused.
     pub(super) fn print(&self, format: Format, queue: &str) -> Result<(), Failure> {
-        render::data(format, &AddedJobs::new(queue, self.results.clone()), || self.text())?;
+        let results = AddedJobs::new(queue, self.results.clone());
+        let view = AddedJobs { batch_id: self.batch_id.clone(), warning: self.warning.clone(), ..results };
+        render::data(format, &view, || self.text())?;
+        super::warn(self.warning.as_slice());
+
         let problems = self.results.iter().filter_map(|result| Some((result.line, result.problem()?)));
         let mut unnamed = self.refused + self.differing;
         for (line, problem) in problems.take(REFUSED_SHOWN_MAX) {
@@ -91,6 +99,8 @@ impl Report {
             render::say(
                 "To run the items of failed jobs with their new data, repeat the command with `--replace-failed`.",
             );
+        } else if self.has_corrections && format == Format::Table {
+            render::say("Downloaded rows run again only if they had failed. They start from the beginning.");
         } else if self.existing > 0 && format == Format::Table {
             render::say("An item adds no job while another job has its reference.");
         }

@@ -1,0 +1,98 @@
+//! Batches: the files that were added to queues, with the fate of each row.
+//!
+//! A row keeps its place when its job is retried or its data is corrected. So a batch always has the latest result of each
+//! row of the original file, including the rows that never became a job.
+
+use fleet_core::{JobId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::content::Content;
+
+/// A file that was added to a queue.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Batch {
+    /// What the client has said about the file.
+    pub file: BatchFile,
+    /// When its first rows arrived.
+    pub created_at: Timestamp,
+    /// The number of stored rows in each [`RowState`].
+    pub rows: [u64; 6],
+    /// The number of rows that have expired.
+    pub deleted: u64,
+    /// The number of those that still needed a correction.
+    pub deleted_failures: u64,
+    /// The number of stored jobs that have run one of its rows.
+    pub jobs: u64,
+}
+
+/// The description of a file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchFile {
+    /// The queue of its jobs.
+    pub queue: String,
+    /// The workflow of its jobs: `namespace/name`.
+    pub workflow: String,
+    /// Its name, without a folder.
+    pub name: String,
+    /// The number of its rows.
+    pub total: u64,
+    /// The columns of a table; empty for JSON.
+    pub columns: Vec<String>,
+    /// The separator of CSV; empty for other formats.
+    pub separator: String,
+    /// The field with the references of its jobs; may be empty.
+    pub reference_field: String,
+}
+
+/// The place of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RowPlace {
+    /// The id of its batch.
+    pub batch: JobId,
+    /// Its line in the file, from 1.
+    pub line: u64,
+}
+
+impl RowPlace {
+    /// Its key in the table of rows.
+    pub fn key(self) -> (JobId, u64) {
+        (self.batch, self.line)
+    }
+}
+
+/// A row of a batch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchRow {
+    /// What has become of it.
+    pub state: RowState,
+    /// Its latest job.
+    pub job: Option<JobId>,
+    /// Its values as the file has them, JSON. `None` if they are the input of the job.
+    pub cells: Option<Content>,
+    /// Why it has no job; otherwise empty.
+    pub reason: String,
+}
+
+/// What has become of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RowState {
+    /// Its job has not ended.
+    Unfinished,
+    /// Its job has completed.
+    Completed,
+    /// Its job has ended with an error, about which nobody has decided.
+    Failed,
+    /// It is not valid, so it has no job.
+    Refused,
+    /// It has no job, because an earlier job has the same reference and data.
+    Skipped,
+    /// An operator has cancelled, resolved or discarded its job.
+    Dismissed,
+}
+
+impl RowState {
+    /// Whether the row waits for a correction.
+    pub fn is_failure(self) -> bool {
+        matches!(self, Self::Failed | Self::Refused)
+    }
+}
