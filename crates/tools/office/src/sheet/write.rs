@@ -27,12 +27,12 @@ mod strings;
 mod styles;
 mod syntax;
 mod table;
+mod turn;
 mod workbook;
 mod worksheet;
 
 use std::path::{Path, PathBuf};
 
-use fleet_tables::BYTES_MAX;
 use fleet_tables::area::{Area, Position};
 use fleet_tool_server::files::disk::{self, refuse};
 use fleet_tool_server::files::table::{Record, keys};
@@ -44,6 +44,7 @@ use serde_json::{Map, Value, json};
 
 use self::changes::{Changes, Rows};
 use self::render::Effects;
+use self::turn::Turn;
 use self::workbook::Workbook;
 use crate::ooxml::package::Package;
 
@@ -75,16 +76,17 @@ pub(super) struct Write {
 
 pub(super) fn write(arguments: Write) -> Result<Value, Failure> {
     let path = arguments.path.clone();
-    let existing = match (disk::extension(&path).as_str(), path.exists()) {
-        ("xlsx" | "xlsm", true) => Some(disk::read(&path, BYTES_MAX)?),
-        ("xlsx", false) => None,
-        _ => return Err(refuse("write", &path, "this tool writes xlsx files; for CSV, use `files.writeCsv`")),
-    };
+    if !matches!((disk::extension(&path).as_str(), path.exists()), ("xlsx", _) | ("xlsm", true)) {
+        return Err(refuse("write", &path, "this tool writes xlsx files; for CSV, use `files.writeCsv`"));
+    }
+
+    let turn = Turn::take(&path)?;
+    let existing = turn.content.clone();
     let (bytes, result) = isolate(&format!("write `{}`", path.display()), DOCUMENT_TIME_MAX, move || {
         let path = arguments.path.clone();
         change(existing.as_deref(), arguments).map_err(|reason| refuse("write", &path, reason))
     })?;
-    disk::write(&path, &bytes)?;
+    turn.replace(&bytes)?;
     Ok(result)
 }
 
@@ -94,7 +96,12 @@ fn change_file(
     path: &Path,
     change: impl FnOnce(&mut Workbook) -> Result<Value, String> + Send + 'static,
 ) -> Result<Value, Failure> {
-    let (old, owned) = (disk::read(path, BYTES_MAX)?, path.to_owned());
+    // A missing file is an error here, and gets no folder.
+    disk::open(path)?;
+    let turn = Turn::take(path)?;
+    let old = turn.content.clone().unwrap_or_default();
+    let owned = path.to_owned();
+
     let (bytes, result) = isolate(&format!("{verb} `{}`", path.display()), DOCUMENT_TIME_MAX, move || {
         let changed = Package::open(&old, "xlsx").and_then(Workbook::open).and_then(|mut book| {
             let result = change(&mut book)?;
@@ -102,7 +109,7 @@ fn change_file(
         });
         changed.map_err(|reason| refuse(verb, &owned, reason))
     })?;
-    disk::write(path, &bytes)?;
+    turn.replace(&bytes)?;
     Ok(result)
 }
 
