@@ -23,6 +23,9 @@ async fn deployment_creates_updates_and_removes_its_trigger() {
         let output = operator.run_with(&words("workflow deploy - -o json"), &file(name, version, start)).await;
         let deployed = output.json(output.code.expect("fleetctl exits"))["workflows"][0].clone();
         assert_eq!(output.code == Some(0), deployed["startError"].is_null(), "{deployed}");
+        if let Some(secret) = deployed["start"][0]["secret"].as_str() {
+            assert!(!output.stderr.contains(secret), "the secret is among the messages");
+        }
         deployed
     };
 
@@ -39,6 +42,8 @@ async fn deployment_creates_updates_and_removes_its_trigger() {
     assert!(deploy("other", "1.0.1", &Value::Null).await["start"].is_null());
     let poll = deploy("pay", "1.2.0", &json!({ "poll": { "source": { "set": "${ [] }" }, "key": ".id" } })).await;
     assert!(text(&poll["startError"]).contains("trigger delete shop.pay"), "{poll}");
+    let open = deploy("pay", "1.2.1", &json!({ "webhook": { "auth": "anybody" } })).await;
+    assert!(text(&open["startError"]).contains("requires a secret"), "{open}");
 
     let team = operator.with_key(&operator.create_key("team", &words("--role operator --namespaces shop")).await);
     let refused = team.run_with(&words("workflow deploy -"), &file("mine", "1.0.0", &webhook)).await;
@@ -54,4 +59,17 @@ async fn deployment_creates_updates_and_removes_its_trigger() {
     assert_eq!(call(&secret).await.0, 401);
     assert_eq!(deploy("pay", "2.0.0", &Value::Null).await["start"][0]["change"], "removed");
     assert_eq!(call(&secret).await.0, 404);
+
+    deploy("inner", "1.0.0", &json!({ "webhook": { "auth": "apiKey" } })).await;
+    let public = deploy("inner", "1.0.1", &webhook).await;
+    assert!(text(&public["startError"]).contains("requires an API key"), "{public}");
+
+    // A source is compared with that of the running version, also after a refusal.
+    let watch = |list: &str| json!({ "poll": { "source": { "set": list }, "key": ".id" } });
+    deploy("rows", "1.0.0", &watch("${ [] }")).await;
+    for version in ["1.0.1", "1.0.2"] {
+        let moved = deploy("rows", version, &watch("${ [{id: 1}] }")).await;
+        assert!(text(&moved["startError"]).contains("trigger delete shop.rows"), "{moved}");
+    }
+    assert_eq!(deploy("rows", "1.0.3", &watch("${ [] }")).await["start"][0]["change"], "changed");
 }

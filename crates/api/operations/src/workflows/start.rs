@@ -4,6 +4,8 @@
 //! over the trigger or queue of another workflow, never deletes a queue, and never makes a trigger forget what it has seen.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -16,6 +18,10 @@ use crate::views::{Queue, Trigger};
 
 /// The rule of a new queue. A server refuses a wrong row again, so retries would only delay its correction.
 pub const NO_RETRY_STATUSES: [u32; 3] = [400, 404, 422];
+/// The words with which a deployment refuses [`Step::Replace`].
+pub const NEEDS_REPLACEMENT: &str = "cannot change its kind, `source`, `list`, `key` or `includeExisting`";
+/// The name under which a replacement is checked. Under its own name, it would count as a change of the present trigger.
+const PREVIEW_NAME: &str = "fleet.preview-of-a-replacement";
 
 /// The start in a workflow file.
 #[derive(Clone, Debug, Deserialize)]
@@ -104,17 +110,22 @@ impl Start {
         self.settings["auth"].as_str().unwrap_or_default()
     }
 
-    /// The step for the `present` trigger with its name. It is refused if that trigger does not run `workflow`.
-    pub fn trigger_step(&self, workflow: &str, present: Option<&Trigger>) -> Result<Step, Error> {
+    /// The step for the `present` trigger with its name. It is refused if that trigger does not run `workflow`, or would
+    /// lose a protection.
+    pub async fn trigger_step(&self, calls: &Calls, workflow: &str, present: Option<&Trigger>) -> Result<Step, Error> {
         let Some(present) = present else { return Ok(Step::Create) };
         self.check_owner(workflow, present.workflow.as_deref())?;
 
         let has_other_items = present.polling.as_ref().is_some_and(|polling| {
             self.settings["itemKey"] != polling.item_key || self.settings["includeExisting"] != polling.include_existing
         });
-        if kind_of(present) != self.kind || has_other_items {
+        if kind_of(present) != self.kind
+            || has_other_items
+            || Box::pin(self.has_other_source(calls, workflow, present)).await?
+        {
             return Ok(Step::Replace);
         }
+        self.check_protection(present)?;
 
         let auth = present.webhook.as_ref().and_then(|webhook| match webhook.auth.as_deref()? {
             "none" if webhook.public => Some("anybody"),
@@ -128,6 +139,47 @@ impl Start {
     pub fn queue_step(&self, workflow: &str, present: Option<&Queue>) -> Result<Step, Error> {
         let Some(present) = present else { return Ok(Step::Create) };
         self.check_owner(workflow, present.rules.workflow.as_deref()).map(|()| Step::Update)
+    }
+
+    /// Whether the keys that `present` remembers may be those of another list.
+    async fn has_other_source(&self, calls: &Calls, workflow: &str, present: &Trigger) -> Result<bool, Error> {
+        let Some(wanted) = &self.source else { return Ok(false) };
+        let Some(running) = present.workflow.clone().filter(|running| running.as_str() != workflow) else {
+            return Ok(false);
+        };
+        let Some(file) = if_present(Source::deployed(running).required(calls).await)? else { return Ok(true) };
+
+        let request = v1::PreviewObjectRequest { workflow: file, ..Default::default() };
+        let preview = calls.fleet(FleetClient::preview_object, request).await?;
+        let known = Self::read(&preview.start)?.and_then(|start| start.source);
+        Ok(known.is_none_or(|known| known["do"] != wanted["do"] || known["output"] != wanted["output"]))
+    }
+
+    /// Refuses to remove the secret of a webhook, or its need for an API key. An operator may have added them by hand.
+    fn check_protection(&self, present: &Trigger) -> Result<(), Error> {
+        let Some(webhook) = &present.webhook else { return Ok(()) };
+        let lost = if !webhook.public && self.auth() != "apiKey" {
+            "an API key"
+        } else if webhook.auth.as_deref() != Some("none") && matches!(self.auth(), "apiKey" | "anybody") {
+            "a secret"
+        } else {
+            return Ok(());
+        };
+
+        let message =
+            format!("webhook `{}` requires {lost}, and a deployment does not remove that protection", self.name);
+        let next_step = "Correct `auth` in the start, or first change or delete the trigger.";
+        Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step))
+    }
+
+    /// Has the site check a new trigger for the workflow `file`, without storing it.
+    pub async fn check_replacement(&self, calls: &Calls, file: Vec<u8>) -> Result<(), Error> {
+        let settings = self.trigger_settings()?;
+        let source = Some(settings.kind().to_owned());
+        let trigger = Some(v1::TriggerSettings { source, ..v1::TriggerSettings::from(settings) });
+        let request =
+            v1::PreviewObjectRequest { name: PREVIEW_NAME.to_owned(), workflow: file, trigger, ..Default::default() };
+        self.at_its_site(calls)?.fleet(FleetClient::preview_object, request).await.map(drop)
     }
 
     fn check_owner(&self, workflow: &str, owner: Option<&str>) -> Result<(), Error> {
@@ -196,9 +248,9 @@ impl Start {
     async fn put_trigger(&self, calls: &Calls, workflow: &str) -> Result<(StartChange, Option<String>), Error> {
         let name = self.name.clone();
         let present = self.present_trigger(calls).await?;
-        let step = self.trigger_step(workflow, present.as_ref())?;
+        let step = self.trigger_step(calls, workflow, present.as_ref()).await?;
         if step == Step::Replace {
-            let message = format!("trigger `{name}` cannot change its kind, its `key` or `includeExisting`");
+            let message = format!("trigger `{name}` {NEEDS_REPLACEMENT}");
             let next_step = format!("Run `fleetctl trigger delete {name}`; a new trigger remembers no items.");
             return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step));
         }

@@ -3,7 +3,7 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::workflow::StartChange;
 use fleet_operations::views::{DeployedWorkflow, Schedule, Workflow};
-use fleet_operations::workflows::start::noun;
+use fleet_operations::workflows::start::{NEEDS_REPLACEMENT, noun};
 use fleet_operations::workflows::{self, Deployment, List, Source, Which, next_version};
 use fleet_operations::{schedules, triggers};
 use fleet_workflow::source::portable;
@@ -37,7 +37,8 @@ async fn attempt(visit: &Visit, draft: &Draft, name: &Name, consent: Option<&Con
         result => result?,
     };
     // The old trigger goes only when the site has accepted the file as its latest release.
-    if let Some(start) = plan.replaced.as_ref().filter(|_| result.start_error.is_some() && result.start.is_empty()) {
+    let needs_replacement = result.start_error.as_ref().is_some_and(|error| error.contains(NEEDS_REPLACEMENT));
+    if let Some(start) = plan.replaced.as_ref().filter(|_| needs_replacement) {
         start.delete_trigger(visit.calls()).await?;
         result = DeployedWorkflow { new: result.new, ..send(visit, draft).await? };
     }
@@ -105,6 +106,7 @@ fn report(
         }
         @if !result.pinned_schedules.is_empty() {
             (notice::warning(html! { "Schedules or triggers keep an older version" }, html! {
+                "A form or webhook of an earlier start stays open until you delete it. "
                 @for name in &result.pinned_schedules { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } " " }
             }, html! {}))
         }

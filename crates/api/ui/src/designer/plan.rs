@@ -1,6 +1,6 @@
 //! What a deployment would do to triggers, schedules and queues. The author sees it before anything changes.
 
-use fleet_core::Error;
+use fleet_core::{Error, version};
 use fleet_operations::views::{Schedule, Workflow};
 use fleet_operations::workflows::start::{Start, Step, is_version_of, noun};
 use fleet_operations::{queues, triggers};
@@ -32,15 +32,26 @@ impl Plan {
         name: &Name,
         latest: Option<Workflow>,
     ) -> Result<Self, Error> {
+        if latest.as_ref().is_some_and(|latest| stays_latest(latest, &name.version)) {
+            return Ok(Self::default());
+        }
+
         let workflow = format!("{name}:{}", name.version);
         let wanted = Start::read(&draft.workflow.as_ref().map(declaration).unwrap_or_default())?;
         let file = latest.and_then(|latest| latest.file).unwrap_or_default();
-        let read = move || fleet_import::parse_without_advice(file.as_bytes()).map(|old| declaration(&old.workflow));
-        let earlier = Start::read(&heavy::run(read).await?.unwrap_or_default())?;
+        let read = move || {
+            fleet_import::parse_without_advice(file.as_bytes())
+                .map(|old| (declaration(&old.workflow), old.workflow.schedule.is_some()))
+        };
+        let (earlier, had_schedule) = heavy::run(read).await?.unwrap_or_default();
+        let earlier = Start::read(&earlier)?;
         let mut plan = Self::default();
 
         if let Some(start) = &wanted {
             plan.add_start(visit, start, &workflow).await?;
+        }
+        if let Some(start) = &plan.replaced {
+            Box::pin(start.check_replacement(visit.calls(), draft.request.source.clone().into_bytes())).await?;
         }
         if let Some(start) = earlier.as_ref().filter(|earlier| earlier.is_dropped_by(wanted.as_ref()))
             && let Some(present) = start.present_trigger(visit.calls()).await?
@@ -52,7 +63,7 @@ impl Plan {
         // The result of the deployment names the schedules that cannot be listed here.
         let mut all = schedules::all(visit).await.filter(|_| !visit.is_elsewhere()).unwrap_or_default();
         all.retain(|schedule| is_version_of(schedule.workflow.as_deref(), &workflow));
-        match (draft.file.get("schedule"), all.iter().any(|schedule| schedule.deployed)) {
+        match (draft.file.get("schedule"), had_schedule || all.iter().any(|schedule| schedule.deployed)) {
             (Some(_), _) => plan.changes.push(html! { "Set the schedule: " (start::times(draft)) "." }),
             (None, true) => plan.changes.push(html! { "Delete the schedule." }),
             (None, false) => {}
@@ -78,7 +89,8 @@ impl Plan {
             step
         } else {
             visit.check(&triggers::SET)?;
-            start.trigger_step(workflow, start.present_trigger(visit.calls()).await?.as_ref())?
+            let present = start.present_trigger(visit.calls()).await?;
+            start.trigger_step(visit.calls(), workflow, present.as_ref()).await?
         };
 
         let (verb, consequence) = match step {
@@ -93,6 +105,7 @@ impl Plan {
         };
         self.changes.push(html! {
             (verb) " the " (noun(&start.kind)) " " b { (start.name) } "." (consequence)
+            @if step == Step::Replace { " It is enabled, and loses all settings that were made by hand, such as a queue or limits." }
             @if start.is_open() { " Anybody who reaches its address can start jobs." }
         });
         self.replaced = (step == Step::Replace).then(|| start.clone());
@@ -124,4 +137,10 @@ impl Plan {
             }
         }
     }
+}
+
+/// Whether `latest` still decides how jobs start after the version `added` is deployed.
+fn stays_latest(latest: &Workflow, added: &str) -> bool {
+    let by_release = version::is_release(&latest.version).cmp(&version::is_release(added));
+    latest.trusted && by_release.then_with(|| version::compare(&latest.version, added)).is_gt()
 }

@@ -32,6 +32,13 @@ impl Outcome {
         Self { notice: notice::error(error, html! {}), ..Self::default() }
     }
 
+    /// A run has real effects, so it never takes invented values.
+    fn needs_input() -> Self {
+        let reason =
+            html! { "Nothing has arrived yet, so “Input” now has an example. Enter real values, and run it again." };
+        Self { notice: notice::warning(html! { "The run needs an input" }, reason, html! {}), ..Self::default() }
+    }
+
     pub(super) fn invalid(verb: &str) -> Self {
         let error = Error::new(ErrorKind::InvalidInput, format!("cannot {verb} a workflow with errors"));
         Self::failed(&error.with_next_step("Correct the errors that are marked in the form and in the source."))
@@ -42,13 +49,7 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
     let input = match (&draft.workflow, &draft.input) {
         (None, _) => return Outcome::invalid("run"),
         (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
-        _ if draft.origin == Origin::Example => {
-            let reason = html! { "Nothing has arrived yet, so “Input” now has an example. Enter real values, and choose Run again." };
-            return Outcome {
-                notice: notice::warning(html! { "The run needs an input" }, reason, html! {}),
-                ..Outcome::default()
-            };
-        }
+        _ if draft.origin == Origin::Example => return Outcome::needs_input(),
         (_, Ok(input)) => input,
     };
     submit(visit, draft.workflow.as_ref().map(|workflow| workflow.source.clone()).unwrap_or_default(), input.clone())
@@ -60,6 +61,10 @@ pub(super) async fn run_task(visit: &Visit, draft: &Arc<Draft>, results: Results
     if draft.workflow.is_none() {
         return Outcome::invalid("run");
     }
+    if draft.origin == Origin::Example {
+        return Outcome::needs_input();
+    }
+
     let (draft, now_ms) = (Arc::clone(draft), visit.now_ms());
     let build = move || {
         let samples = (draft.request.data == DRY_RUN).then_some(draft.request.samples.as_str());

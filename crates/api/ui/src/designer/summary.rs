@@ -1,6 +1,7 @@
 //! What the canvas says about each task: its icon, its plain title, and its main values in one line. Pure.
 //!
-//! Only listed arguments are shown, and an address loses its login and its query, so that a shared screen reveals no credential.
+//! Only listed arguments are shown, and an address loses its login, its query and the long segments of its path, which are the
+//! usual places of a credential.
 
 use fleet_diagram::Face;
 use fleet_editor::catalog;
@@ -22,6 +23,9 @@ const VALUES: [&str; 10] = [
     "/wait", "/emit/event/with/type", "/listen/to/one/with/type", "/raise/error/title", "/raise/error", "/run/workflow/name",
     "/run/container/image", "/run/script/language", "/while", "/call",
 ];
+
+/// A segment of a path with this length may be a secret, as in the addresses of Slack and Telegram.
+const SECRET_BYTES_MIN: usize = 20;
 
 /// The card of the task at `pointer`.
 pub(super) fn face(draft: &Draft, pointer: &str) -> Face {
@@ -102,7 +106,12 @@ fn shortened(text: &str) -> String {
         Some((_, rest)) => {
             let rest = rest.split('?').next().unwrap_or_default();
             let authority = rest.split('/').next().unwrap_or_default();
-            rest[authority.rfind('@').map_or(0, |at| at + 1)..].to_owned()
+            let mut shown = vec![authority.rsplit('@').next().unwrap_or_default()];
+            for segment in rest.split('/').skip(1) {
+                let may_be_secret = segment.split('‹').next().unwrap_or_default().len() >= SECRET_BYTES_MIN;
+                shown.push(if may_be_secret { "…" } else { segment });
+            }
+            shown.join("/")
         }
         None if text.starts_with('/') && text.len() > 24 => {
             format!("…/{}", text.rsplit('/').next().unwrap_or_default())
@@ -139,6 +148,7 @@ mod tests {
             ("{call: email.send, with: {password: x, subject: Stock, to: [a@b, c@d]}}", "a@b, c@d · Stock"),
             ("{for: {in: '${ .rows }'}, do: []}", "Items of rows"),
             ("{switch: [{small: {}}, {large: {}}]}", "small, large"),
+            ("{call: http, with: {method: get, endpoint: 'https://chat/abcdefghij0123456789/a'}}", "GET chat/…/a"),
             ("3", ""),
         ] {
             assert_eq!(of_task(&fleet_editor::parse_value(task).unwrap()), summary);

@@ -156,7 +156,9 @@ impl View {
     /// The selected run. A new dry run takes missing input and samples from the job that was selected before.
     fn run(&mut self, draft: &Draft, job: Result<Data, Error>, now_ms: u64) -> Result<Data, String> {
         let mut input = draft.input.clone();
-        if let (Some(Command::Run), Origin::Example, Ok(example)) = (&draft.request.command, draft.origin, &input) {
+        if let (Some(Command::Run | Command::RunTask), Origin::Example, Ok(example)) =
+            (&draft.request.command, draft.origin, &input)
+        {
             self.input = format!("{example:#}");
         }
         if matches!(draft.request.command, Some(Command::DryRun)) {

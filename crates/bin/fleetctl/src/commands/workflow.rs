@@ -5,7 +5,7 @@ mod getting;
 mod importing;
 mod short_name;
 
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
@@ -290,8 +290,14 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
         if let Some(change) = one.schedule.as_ref().filter(|change| *change != "unchanged") {
             render::say(&render::one_line(&format!("Schedule of {}: {change}.", one.workflow)));
         }
-        for change in &one.start {
+        for mut change in one.start.iter().cloned() {
+            // Without a terminal, the messages usually end up in a log.
+            let hides_secret = !io::stderr().is_terminal() && change.secret.take().is_some();
             render::say(&render::one_line(&change.to_string()));
+            if hides_secret && session.format == render::Format::Table {
+                render::say("A new secret is shown only at a terminal or with `-o json`.");
+                render::say("Give the webhook your own secret with `fleetctl trigger set`.");
+            }
         }
         if !one.pinned_schedules.is_empty() {
             let (workflow, names) = (&one.workflow, one.pinned_schedules.join(", "));
@@ -299,6 +305,7 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
                 "These schedules or triggers keep a version before {workflow}: {names}."
             )));
             render::say("Run `fleetctl schedule set NAME --follow-latest` to let one follow the latest release.");
+            render::say("A form or webhook of an earlier start stays open until `fleetctl trigger delete NAME`.");
         }
     }
     let errors: Vec<String> = deployed

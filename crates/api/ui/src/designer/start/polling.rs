@@ -19,7 +19,7 @@ use crate::visit::Visit;
 
 /// The members of an item that are offered as its key.
 const COLUMNS_MAX: usize = 100;
-/// The key for items without an id.
+/// The key for items whose values have no names.
 const WHOLE_ITEM: &str = "[.[]] | tojson";
 
 /// The choice of the source, its fields, and the result of its test run.
@@ -102,6 +102,20 @@ pub(super) fn key(field: &Field, arrivals: &Arrivals) -> Markup {
             if is_unique { name.clone() } else { format!("{name} (repeated or empty)") },
         ));
     }
-    options.push((WHOLE_ITEM.to_owned(), "All its values together (at most 256 bytes)".to_owned()));
+    options.extend(sample.as_ref().map(|sample| all_values(sample, items)));
     select(field, &options)
+}
+
+/// The key for items without an id, and its label. It names the columns, so that adding or moving one changes no key.
+fn all_values(sample: &Value, items: &[Value]) -> (String, String) {
+    let key = match sample.as_object() {
+        Some(columns) => {
+            let paths: Vec<String> = columns.keys().map(|name| member_path("", name)).collect();
+            format!("[{}] | tojson", paths.join(", "))
+        }
+        None => WHOLE_ITEM.to_owned(),
+    };
+    let is_unique = items.iter().map(Value::to_string).collect::<BTreeSet<_>>().len() == items.len();
+    let note = if is_unique { "at most 256 bytes" } else { "repeated" };
+    (key, format!("All its values together ({note})"))
 }
