@@ -79,6 +79,7 @@ await scenario('a spreadsheet, an API for each row, and a mail with a table', {}
   await editor.startBy('Schedule');
   await editor.choose('Repeat', 'Every day');
   await editor.deploy();
+  assert.match(await editor.source.inputValue(), /\$item\.SKU \| @uri.*map\(del\(/s);
   assert(!(await editor.source.inputValue()).includes(PASSWORD));
   assert.deepEqual((await api.get('/schedules')).schedules.map(({ cron }) => cron), ['0 8 * * *']);
   await person.click('link', 'Open the workflow');
@@ -142,6 +143,8 @@ await scenario('secrets, messages of approvals, extracted fields and new rows', 
   await addAt('before', 'extract', 'mail', 'Send an email');
   await editor.create('secret', { Name: 'mail-password', Value: PASSWORD });
   await has(/password: \$\{ \$secrets\["mail-password"\] \}.*secrets: \["mail-password"\]/s);
+  const { secrets } = await api.get('/secrets');
+  assert(!secrets.find(({ name }) => name === 'mail-password').namespaces.includes('*'));
   await person.screenshot('designer-secret');
 
   await editor.select('extract');

@@ -62,10 +62,11 @@ function pickedExpression(button, pointer) {
   if (!form && !(isRows && hasMembers(button))) return isHtml ? `${path} | @html` : path;
 
   const boxes = [.../** @type {NodeListOf<HTMLInputElement>} */ (button.parentElement?.querySelectorAll(':scope > table input') ?? [])];
-  const chosen = boxes.filter(box => box.checked).map(box => box.value);
-  const columns = chosen.length < boxes.length ? `(${JSON.stringify(chosen)})` : '';
-  if (form === 'lines') return `${path} | as_lines${columns}${isHtml ? ' | @html | gsub("\\n"; "<br>")' : ''}`;
-  return `${path} | ${isHtml ? 'as_html_table' : isRows ? 'as_rows' : 'as_table'}${columns}`;
+  // The unchecked columns are named, because a later job may have columns that the sample lacks.
+  const omitted = boxes.filter(box => !box.checked).map(box => `.[${JSON.stringify(box.value)}]`);
+  const list = omitted.length ? `${path} | as_rows | map(del(${omitted.join(', ')}))` : path;
+  if (form === 'lines') return `${list} | as_lines${isHtml ? ' | @html | gsub("\\n"; "<br>")' : ''}`;
+  return `${list} | ${isHtml ? 'as_html_table' : isRows ? 'as_rows' : 'as_table'}`;
 }
 
 /**
@@ -87,7 +88,10 @@ function insertPicked(button) {
   const isBare = field.dataset.takes === 'expression' || isInside;
   // A path replaces a field's only path. Two paths in a row would be a third one.
   const isReplaced = isBare ? /^[.$][\w.[\]]*$/.test(field.value) : field.value === '${ . }';
-  const expression = pickedExpression(button, field.dataset.field ?? '');
+  const pointer = field.dataset.field ?? '';
+  // A value that begins an address has the server. A later one must not select another resource.
+  const isInAddress = /\/(endpoint|uri|url)$/.test(pointer) && start > 0 && !isBare && !isReplaced;
+  const expression = pickedExpression(button, pointer) + (isInAddress ? ' | @uri' : '');
 
   const name = field.closest('.pair-cells')?.querySelector('input');
   if (name && !name.value) name.value = button.dataset.member ?? '';

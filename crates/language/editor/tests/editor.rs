@@ -581,6 +581,11 @@ fn lists_and_single_rows_are_entered_as_cells() {
     assert_eq!(arguments(&text)["rows"], json!([{"Invoice": "007", "Net / gross": "${ .total }"}]));
     let text = with_row(&text, "/with/rows", Some("Invoice"), &["", ""]);
     assert_eq!(arguments(&text)["rows"], json!([{"Net / gross": "${ .total }"}]));
+
+    for (cell, expected) in [("1.10", json!("1.10")), ("[draft]", json!("[draft]")), ("1.5", json!(1.5))] {
+        let text = with_row(&text, "/with/rows", None, &["Note", cell]);
+        assert_eq!(arguments(&text)["rows"][0]["Note"], expected);
+    }
 }
 
 #[test]
@@ -597,5 +602,6 @@ fn comparisons_of_texts_hold_and_stay_rows() {
         assert_eq!(field.rows, form::rows::Rows::Comparisons(vec![[".id", sign, right].map(str::to_owned)]));
         let holds = |id: Value| evaluate(&field.value, &json!({"id": id}), &Map::new(), 0).unwrap() == true;
         assert_eq!([json!("R (42)"), json!(""), Value::Null].map(holds), expected, "{sign}");
+        assert_eq!(holds(json!(1420)), matches!(sign, "contains" | "filled"), "{sign}");
     }
 }

@@ -65,6 +65,21 @@ fn choice_word(value: &str) -> &str {
     }
 }
 
+/// The warning for a field that writes data into a statement or a program.
+fn code_warning(field: &Field) -> Option<&'static str> {
+    let has_data = field.value.split("${").skip(1).any(|rest| rest.starts_with([' ', '.', '$']));
+    match field.pointer.as_str() {
+        _ if !has_data => None,
+        "/with/sql" => {
+            Some("An inserted value can run as SQL. Write a placeholder, and add the value to `parameters`.")
+        }
+        "/run/shell/command" | "/run/container/command" | "/run/script/code" => {
+            Some("An inserted value can run as code. Pass data from other people in `environment`.")
+        }
+        _ => None,
+    }
+}
+
 impl Context<'_> {
     pub(super) fn render(&self, field: &Field) -> Markup {
         let id = id_of(field);
@@ -76,6 +91,7 @@ impl Context<'_> {
         let notes = html! {
             div #{ (id) "-notes" } {
                 @if let Some(problem) = problem { p.refusal[is_error].warning[!is_error] { (text::message(&text::capital(&problem.message))) } }
+                @if let Some(warning) = code_warning(field) { p.warning { (text::message(warning)) } }
                 (self.stored.warnings(self.visit, field))
                 @if matches!(field.rows, Rows::None | Rows::Comparisons(_) | Rows::Items(_)) { (self.values(field)) }
                 @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }

@@ -113,7 +113,7 @@ impl Tree {
                     @for name in &names {
                         th scope="col" {
                             @if self.has_buttons {
-                                label title="Lines and tables get the checked columns" { input type="checkbox" checked name={ "column " (name) } value=(name); (text::name(name)) }
+                                label title="Lines and tables omit the unchecked columns" { input type="checkbox" checked name={ "column " (name) } value=(name); (text::name(name)) }
                             } @else { (text::name(name)) }
                         }
                     }

@@ -59,7 +59,7 @@ impl Stored {
             Control::Text | Control::Yaml(_) if is_credential(&field.pointer) => (
                 self.secrets.as_ref()?.iter().map(|one| (references::reference(&one.name), one.name.clone())).collect(),
                 if field.value.contains("${") { field.value.clone() } else { "Written in the workflow".to_owned() },
-                action::button_of("secret_set", visit, &[], Look::Small),
+                action::button_of("secret_add", visit, &[("namespaces", self.namespace.as_str())], Look::Small),
             ),
             _ => return None,
         };
@@ -87,7 +87,7 @@ impl Stored {
                 @match stored.iter().find(|secret| secret.name == name) {
                     None => p.warning {
                         "The site stores no secret " code { (text::short(&name, 80)) } " for this namespace. "
-                        (action::button_of("secret_set", visit, &[("name", name.as_str())], Look::Small))
+                        (action::button_of("secret_add", visit, &[("name", name.as_str()), ("namespaces", self.namespace.as_str())], Look::Small))
                     },
                     Some(secret) => @if secret.is_unusable() {
                         p.warning { "No robot may use " code { (name) } ". Add it to " code { "robot.allow.secrets" } " of a node." }

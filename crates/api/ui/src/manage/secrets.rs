@@ -1,14 +1,16 @@
 //! The secrets that the site stores.
 
-use fleet_core::Error;
+use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::Secret;
-use fleet_operations::{Nothing, secrets};
+use fleet_operations::{Declaration, Nothing, secrets};
+use futures_util::future::BoxFuture;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use super::answer;
-use crate::action::{Action, Look, Reversal};
+use crate::action::{Action, Look, Outcome, Reversal, Runs};
 use crate::page::Page;
+use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
@@ -26,6 +28,9 @@ const SET: Action = Action {
     prepare: trim_value,
     ..Action::new("secret_set", &secrets::SET, ["New secret", "Store the secret", "The secret is stored"])
 };
+/// The designer's action, for the namespace of its workflow.
+const ADD: Action =
+    Action { id: "secret_add", runs: &AddSecret, fixable: &["namespaces"], fields: &["name", "value"], ..SET };
 const ROTATE: Action = Action {
     fields: &["value"],
     keywords: SET.keywords,
@@ -37,7 +42,38 @@ const DELETE: Action = Action {
     reversal: Reversal::Final("Jobs that need this secret will fail."),
     ..Action::new("secret_delete", &secrets::DELETE, ["Delete", "Delete the secret", "The secret is deleted"])
 };
-pub(super) const ACTIONS: &[Action] = &[SET, ROTATE, DELETE];
+pub(super) const ACTIONS: &[Action] = &[SET, ADD, ROTATE, DELETE];
+
+/// Stores a secret for a namespace, unless the name is taken. The designer does not show the secrets of other namespaces.
+struct AddSecret;
+
+impl Runs for AddSecret {
+    fn declaration(&self) -> &Declaration {
+        SET.operation()
+    }
+
+    fn run<'a>(
+        &'a self,
+        visit: &'a Visit,
+        input: Map<String, Value>,
+        _: &'a Filled,
+    ) -> BoxFuture<'a, Result<Outcome, Error>> {
+        Box::pin(async move {
+            if input.get("namespaces").and_then(|names| names[0].as_str()).is_none_or(str::is_empty) {
+                return Err(Error::new(ErrorKind::InvalidInput, "give the workflow a namespace first"));
+            }
+
+            let stored = visit.read(secrets::LIST, Nothing {}).await?.secrets;
+            let name = input.get("name").and_then(Value::as_str).unwrap_or_default();
+            if stored.iter().any(|secret| secret.name == name) {
+                let message =
+                    format!("secret `{name}` already exists, perhaps for another namespace; choose another name");
+                return Err(Error::new(ErrorKind::Conflict, message));
+            }
+            visit.submit(secrets::SET, input).await.map(|_| Outcome::Back)
+        })
+    }
+}
 
 /// Removes the line breaks that were pasted after the value.
 fn trim_value(input: &mut Map<String, Value>) {

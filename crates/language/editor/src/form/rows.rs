@@ -24,9 +24,9 @@ pub const COMPARISONS: [(&str, &str); 11] = [
 pub const WITHOUT_VALUE: [&str; 2] = ["empty", "filled"];
 /// The signs that are no operators of jq, each with its text before and after the second value.
 const FILTERS: [(&str, &str, &str); 5] = [
-    ("contains", " // \"\" | contains(", ")"),
-    ("lacks", " // \"\" | contains(", ") | not"),
-    ("begins", " // \"\" | startswith(", ")"),
+    ("contains", " // \"\" | (numbers | tostring) // . | contains(", ")"),
+    ("lacks", " // \"\" | (numbers | tostring) // . | contains(", ") | not"),
+    ("begins", " // \"\" | (numbers | tostring) // . | startswith(", ")"),
     ("empty", " | IN(null, \"\", [], {})", ""),
     ("filled", " | IN(null, \"\", [], {})", " | not"),
 ];
@@ -60,6 +60,12 @@ fn value_of(cell: &str) -> Result<Value, Error> {
         Err(_) if cell.starts_with(['[', '{']) && !cell.starts_with("{{") => fragment::parse(cell),
         _ => Ok(cell.into()),
     }
+}
+
+/// The value for a cell that people will read, in which `1.10` and `[draft]` are texts.
+fn value_as_typed(cell: &str) -> Value {
+    let is_exact = |value: &Value| !value.is_number() || value.to_string().as_str() == cell.trim();
+    serde_json::from_str::<Value>(cell).ok().filter(is_exact).unwrap_or_else(|| cell.into())
 }
 
 fn cell_of(value: &Value) -> String {
@@ -130,7 +136,9 @@ pub(super) fn name_member(text: &str, object: &str, old: Option<&str>, key: &str
 
 /// Sets the row of `object` that had the name `old`.
 pub(super) fn set_pair(text: &str, object: &str, old: Option<&str>, [key, cell]: [&str; 2]) -> Result<Edited, Error> {
-    let (text, value) = (name_member(text, object, old, key)?, value_of(cell)?);
+    let text = name_member(text, object, old, key)?;
+    let is_for_people = object.ends_with("/with/rows/0") || object.ends_with("/with/show");
+    let value = if is_for_people { value_as_typed(cell) } else { value_of(cell)? };
     // These are sent as texts, and `2.10` is another one than `2.1`.
     let is_text = object.ends_with("/with/headers") || object.ends_with("/with/query");
     let value = if is_text && value.is_f64() { cell.into() } else { value };

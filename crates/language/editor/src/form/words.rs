@@ -40,7 +40,7 @@ const FIELDS: &[(&str, &str, &str, &str)] = &[
     ("", "/for/in", "List", "The items, for example `.invoices`, or `.` if the input is the list."),
     ("", "/for/each", "Name of the item…", "The tasks inside read the current item as `$item`, or by this name."),
     ("", "/for/at", "Name of the position…", "The tasks inside read the position, from 0, as `$index`."),
-    ("", "/metadata/fleet/collect", "Collect the results", "The next task then receives each item with its result, and not only the last result."),
+    ("", "/metadata/fleet/collect", "Collect the results", "The next task then receives each item with its result. Inside the loop, `.` then begins as the item, so check the paths there."),
     ("", "/metadata/fleet/parallel", "Items at the same time…", "Without a number, the items take turns."),
     ("", "/while", "Repeat only while…", "Checked before each item."),
     ("", "/set", "Values", "They replace the data: the next task receives only these."),
