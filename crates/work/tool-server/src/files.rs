@@ -7,6 +7,7 @@ mod folders;
 mod pack;
 mod records;
 pub mod table;
+pub mod turn;
 mod unpack;
 
 use std::ffi::OsString;

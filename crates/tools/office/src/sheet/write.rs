@@ -27,7 +27,6 @@ mod strings;
 mod styles;
 mod syntax;
 mod table;
-mod turn;
 mod workbook;
 mod worksheet;
 
@@ -36,6 +35,7 @@ use std::path::{Path, PathBuf};
 use fleet_tables::area::{Area, Position};
 use fleet_tool_server::files::disk::{self, refuse};
 use fleet_tool_server::files::table::{Record, keys};
+use fleet_tool_server::files::turn::Turn;
 use fleet_tool_server::{Failure, with_warnings};
 use fleet_tool_support::isolate::{DOCUMENT_TIME_MAX, isolate};
 use schemars::JsonSchema;
@@ -44,7 +44,6 @@ use serde_json::{Map, Value, json};
 
 use self::changes::{Changes, Rows};
 use self::render::Effects;
-use self::turn::Turn;
 use self::workbook::Workbook;
 use crate::ooxml::package::Package;
 

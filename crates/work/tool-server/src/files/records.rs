@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::disk::{self, refuse};
 use super::table::{self, Record, explain};
+use super::turn::Turn;
 use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
@@ -75,9 +76,13 @@ pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
 
 pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
     let (path, count) = (arguments.path.clone(), arguments.rows.len());
-    let existing = if arguments.append && path.exists() { disk::read(&path, BYTES_MAX)? } else { Vec::new() };
-    let bytes = continued(&existing, arguments).map_err(|reason| refuse("write", &path, reason))?;
-    disk::write(&path, &bytes)?;
+    let turn = arguments.append.then(|| Turn::take(&path)).transpose()?;
+    let existing = turn.as_ref().and_then(|turn| turn.content.as_deref()).unwrap_or_default();
+    let bytes = continued(existing, arguments).map_err(|reason| refuse("write", &path, reason))?;
+    match turn {
+        Some(turn) => turn.replace(&bytes)?,
+        None => disk::write(&path, &bytes)?,
+    }
     Ok(json!({"path": path, "count": count, "size": bytes.len()}))
 }
 

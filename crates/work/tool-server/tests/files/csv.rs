@@ -176,3 +176,17 @@ fn code_page_that_few_words_leave_open_has_a_warning() {
         assert!(folder.call(tool, json!({"path": "~/a.csv"}))["warnings"].is_null(), "the words are usual");
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn parallel_appends_lose_no_row() {
+    let folder = &Folder::new();
+    std::thread::scope(|threads| {
+        for id in 0..20 {
+            threads.spawn(move || {
+                folder.call("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [{"id": id}]}))
+            });
+        }
+    });
+    assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv"}))["count"], 20);
+}

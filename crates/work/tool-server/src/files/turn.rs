@@ -1,4 +1,4 @@
-//! Jobs that change one workbook take turns. Otherwise two read the same content, and the later one discards the rows of the
+//! Jobs that change one file take turns. Otherwise two read the same content, and the later one discards the rows of the
 //! other.
 //!
 //! The lock is on the folder, because the file is replaced or does not exist yet. Windows and some network drives cannot lock
@@ -8,20 +8,25 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use fleet_tables::BYTES_MAX;
-use fleet_tool_server::Failure;
-use fleet_tool_server::files::disk::{self, refuse};
 
-/// The time from reading a workbook to replacing it.
-pub(super) struct Turn<'a> {
+use super::disk::{self, refuse};
+use crate::Failure;
+
+/// The time from reading a file to replacing it.
+#[derive(Debug)]
+pub struct Turn<'a> {
     path: &'a Path,
     /// `None` if the file does not exist.
-    pub(super) content: Option<Vec<u8>>,
+    pub content: Option<Vec<u8>>,
     _lock: Option<File>,
 }
 
 impl<'a> Turn<'a> {
-    /// Waits for the calls that change a workbook in the same folder. Each has a time limit.
-    pub(super) fn take(path: &'a Path) -> Result<Self, Failure> {
+    /// Waits for the calls that change a file in the same folder. Each has a time limit.
+    ///
+    /// # Errors
+    /// If the file cannot be read or written.
+    pub fn take(path: &'a Path) -> Result<Self, Failure> {
         let target = match disk::writable(path)? {
             Some(_) => fs::canonicalize(path).map_err(disk::cannot("write", path))?,
             None => path.to_owned(),
@@ -30,7 +35,11 @@ impl<'a> Turn<'a> {
         Ok(Self { path, content: read(path)?, _lock: lock })
     }
 
-    pub(super) fn replace(self, bytes: &[u8]) -> Result<(), Failure> {
+    /// Writes the new content, and ends the turn.
+    ///
+    /// # Errors
+    /// If the file has changed since it was read, or cannot be written.
+    pub fn replace(self, bytes: &[u8]) -> Result<(), Failure> {
         if read(self.path)? != self.content {
             return Err(refuse("write", self.path, "another job or program has just changed it; repeat the task"));
         }
