@@ -25,7 +25,9 @@ impl Doubts {
 
         self.has_more |= result["more"] == true;
         let length = list.len() as u64;
-        if let Some(total) = result["total"].as_u64().filter(|total| result["count"] == length && length < *total) {
+        // Beside `items`, a service's `total` may be a price.
+        let total = result["total"].as_u64().filter(|_| result["items"].is_null());
+        if let Some(total) = total.filter(|total| result["count"] == length && length < *total) {
             self.pages_by_total.entry(total).or_default().insert((Digest::of(result.to_string().as_bytes()), length));
         }
     }
@@ -71,6 +73,6 @@ mod tests {
     fn warnings_of_tools_count_but_similar_data_does_not() {
         let warned = json!({"warningDetails": [{"kind": "damaged", "text": "a row is lost"}]});
         assert_eq!(problem(&[warned, json!(1)]), "a task warns: a row is lost (damaged)");
-        assert_eq!(problem(&[json!({"warnings": ["frost"], "count": 2, "total": 90})]), "");
+        assert_eq!(problem(&[json!({"warnings": ["frost"], "items": [1, 2], "count": 2, "total": 90})]), "");
     }
 }

@@ -98,9 +98,27 @@ impl Item {
             return Err(format!("has more than {INPUT_BYTES_MAX} bytes"));
         }
 
-        let key = expression.of(json.as_bytes(), now).map_err(|error| format!("has no key: {}", reason(error)))?;
+        let mut plain = value.clone();
+        drop_zero_fractions(&mut plain);
+        let key = expression
+            .of(plain.to_string().as_bytes(), now)
+            .map_err(|error| format!("has no key: {}", reason(error)))?;
         let key = key.filter(|key| !key.is_empty()).ok_or("has no key")?;
         Ok(Self { digest: Digest::of(key.as_bytes()), key, json })
+    }
+}
+
+/// A source may write the same number as `5` and later as `5.0`. That must not make its item new.
+fn drop_zero_fractions(value: &mut Value) {
+    match value {
+        Value::Number(number) => {
+            if let Some(whole) = number.to_string().strip_suffix(".0").and_then(|digits| digits.parse::<i64>().ok()) {
+                *number = whole.into();
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(drop_zero_fractions),
+        Value::Object(members) => members.values_mut().for_each(drop_zero_fractions),
+        _ => {}
     }
 }
 
@@ -130,6 +148,12 @@ mod tests {
         assert_eq!(listing.items.iter().map(|item| item.key.as_str()).collect::<Vec<_>>(), ["1", "b"]);
         assert_eq!(listing.problem, "4 of 7 items cannot start a job: item 3 has the same key as item 1");
         assert!(read(&json!({"rows": []})).err().unwrap().contains("not a list"));
+    }
+
+    #[test]
+    fn spelling_of_a_number_does_not_change_a_key() {
+        let listing = read(&json!([{"id": 5.0}, {"id": [6.0, 0.5]}])).unwrap();
+        assert_eq!(listing.items.iter().map(|item| item.key.as_str()).collect::<Vec<_>>(), ["5", "[6,0.5]"]);
     }
 
     #[test]
