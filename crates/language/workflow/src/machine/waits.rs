@@ -8,7 +8,7 @@ use super::event::{ErrorObject, Event, Outcome};
 use super::report::TaskState;
 use super::state::{ActivationId, Purpose, Waiting};
 use super::tasks::Kind;
-use super::tool_warnings::{ToolWarning, Warned};
+use super::tool_warnings::{self, ToolWarning, Warned};
 use super::trace::Traced;
 use super::{Machine, fault};
 use crate::expr::{VALUE_DEPTH_MAX, Val};
@@ -28,6 +28,9 @@ impl Machine {
                 self.note_session(&waiting.command, outcome, session.as_ref());
                 if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
                     let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
+                    if let Some(error) = self.error_for_warnings(id, &warnings) {
+                        return self.fault(id, error);
+                    }
                     self.report(id, |report| Warned::add(&mut report.warned, &warnings));
                 }
                 match (waiting.activation, waiting.purpose, outcome) {
@@ -65,6 +68,8 @@ impl Machine {
             Event::ChildEnded { path, outcome, .. } => {
                 let awaits = self.take_outstanding(path, |purpose| purpose == Purpose::Child);
                 if let Some(id) = awaits.and_then(|waiting| waiting.activation) {
+                    // A decided approval sends no more messages.
+                    self.cancel_children(id);
                     self.effect_ended(id, outcome);
                 }
             }
@@ -96,6 +101,12 @@ impl Machine {
             self.report(id, |report| (report.is_answered, report.is_kept) = (true, is_kept));
         }
         Some(*waiting)
+    }
+
+    /// The error if the task is the call of a tool that does not accept these `warnings` of the robot.
+    fn error_for_warnings(&self, id: ActivationId, warnings: &[ToolWarning]) -> Option<ErrorObject> {
+        let Kind::Tool(plan) = &self.workflow.tasks[self.state.activations.get(&id)?.task].kind else { return None };
+        tool_warnings::error(warnings, &plan.fail_on_warnings)
     }
 
     fn effect_ended(&mut self, id: ActivationId, outcome: &Outcome) {

@@ -24,7 +24,7 @@ pub(in super::super) struct Tool {
     transport: Option<Transport>,
     tool: String,
     arguments: Template,
-    fail_on_warnings: FailOnWarnings,
+    pub(in super::super) fail_on_warnings: FailOnWarnings,
 }
 
 pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &ToolCall) -> Option<Tool> {
