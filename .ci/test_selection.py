@@ -66,7 +66,7 @@ class SelectionTest(unittest.TestCase):
 
     def test_page_that_no_test_reads_selects_no_suite(self) -> None:
         filterset = self.select("docs/internals/style.md").filterset()
-        self.assertEqual(filterset, "binary_id(=fleet::tidy) | package(=fleet-manual)")
+        self.assertEqual(filterset, "binary_id(=fleet::tidy) | package(=fleet-editor) | package(=fleet-manual)")
 
     def test_filterset_has_every_part(self) -> None:
         selected = Selection(crates={"fleetd"}, suites={"teams", "code"}, has_simulation=True)

@@ -206,7 +206,7 @@ async fn code_is_shown_with_its_steps_traces_and_source() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: fills in many forms; needs chromium, node and playwright-core"]
 async fn morning_report_is_built_with_forms_alone() {
     run_on_fleet("morning-report", 1, json!({})).await;
 }
@@ -230,13 +230,13 @@ async fn recipe_is_connected_tried_and_deployed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: fills in many forms; needs chromium, node and playwright-core"]
 async fn payment_waits_for_an_approval_by_chat() {
     run_on_fleet("approved-payment", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: fills in many forms; needs chromium, node and playwright-core"]
 async fn uploaded_invoice_becomes_a_row() {
     run_on_fleet("invoice-form", 1, json!({})).await;
 }

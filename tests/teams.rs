@@ -6,6 +6,7 @@ mod children;
 mod connections;
 mod events;
 mod fixture;
+mod folders;
 mod queues;
 mod references;
 mod secrets;

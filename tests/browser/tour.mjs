@@ -5,7 +5,7 @@ import { views } from './harness.mjs';
 
 /** The sections, in two halves. Each has a page that exists in every state. */
 export const WORK = ['overview', 'jobs', 'workflows', 'approvals', 'designer'];
-export const MANAGEMENT = ['alerts', 'incidents', 'schedules', 'triggers', 'queues', 'dead-letters', 'monitoring', 'services', 'graph', 'state', 'contracts', 'nodes', 'maintenance', 'sites', 'backups', 'audit', 'logs', 'connections', 'secrets', 'keys', 'users', 'settings', 'configuration', 'diagnostics'];
+export const MANAGEMENT = ['alerts', 'incidents', 'schedules', 'triggers', 'queues', 'dead-letters', 'monitoring', 'services', 'graph', 'state', 'variables', 'folder', 'contracts', 'nodes', 'maintenance', 'sites', 'backups', 'audit', 'logs', 'connections', 'secrets', 'keys', 'users', 'settings', 'configuration', 'diagnostics'];
 const PAGES_MAX = 150;
 
 /** The kind of the page at `address`, such as `jobs`, `job-logs` or `form-job_cancel`. Nothing for downloads and other sections. */

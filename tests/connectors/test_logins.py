@@ -37,7 +37,8 @@ class Server(asyncssh.SSHServer):
 
 async def serve():
     key = asyncssh.generate_private_key("ssh-ed25519")
-    await asyncssh.listen("127.0.0.1", 22, server_factory=Server, server_host_keys=[key], sftp_factory=True, gss_host=None)
+    await asyncssh.listen("127.0.0.1", 22, server_factory=Server, server_host_keys=[key],
+                          sftp_factory=True, gss_host=None)
     print(key.get_fingerprint(), flush=True)
     await asyncio.Future()
 

@@ -359,3 +359,15 @@ async fn forms_manage_state_and_a_polling_trigger() {
     crate::operations::polling::until_error(&operator, "not a list").await;
     assert!(visitor.page("/triggers/rows").await.contains("not a list"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forms_manage_variables_and_export_them() {
+    let (_cluster, operator, visitor) = start("op-page-variables").await;
+    operator.until_accepted(&["variable", "list"]).await;
+    visitor.press("/variables", "variable_set", &[("namespace", "shop"), ("name", "a"), ("value", "1")]).await;
+    visitor.press("/variables", "variable_edit", &[("value", "<b>")]).await;
+    assert!(visitor.page("/variables").await.contains("&lt;b&gt;"));
+    assert!(visitor.page("/folder?show=export").await.contains("&lt;b&gt;"));
+    visitor.press("/variables", "variable_delete", &[]).await;
+    assert!(visitor.page("/variables").await.contains("No variables yet"));
+}

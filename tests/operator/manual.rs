@@ -119,6 +119,7 @@ async fn tutorial_works_as_printed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn guide_to_authoring_works_as_printed() {
     follow("manual-authoring", "docs/guides/authoring.md").await;
+    follow("manual-recipes", "docs/start/recipes.md").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -128,6 +129,7 @@ async fn page_on_data_flow_works_as_printed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn guide_to_state_works_as_printed() {
+    follow("manual-apply", "docs/guides/apply.md").await;
     follow("manual-state", "docs/guides/state.md").await;
 }
 

@@ -17,17 +17,28 @@ macro_rules! joined {
 }
 
 /// Name, media type and content.
-const FILES: [(&str, &str, &str); 9] = [
+const FILES: [(&str, &str, &str); 10] = [
     (
         "fleet.css",
         CSS,
-        joined!("base.css", "parts.css", "pages.css", "manage.css", "graph.css", "designer.css", "manual.css"),
+        joined!(
+            "base.css",
+            "parts.css",
+            "pages.css",
+            "manage.css",
+            "graph.css",
+            "designer.css",
+            "task-form.css",
+            "recipes.css",
+            "manual.css"
+        ),
     ),
     ("fleet.js", SCRIPT, joined!("live.js", "keys.js", "parts.js", "graph.js")),
     ("forms.js", SCRIPT, joined!("forms.js", "search.js")),
     ("designer.js", SCRIPT, joined!("designer.js")),
     ("editing.js", SCRIPT, joined!("source.js", "picking.js")),
     ("adding.js", SCRIPT, joined!("adding.js")),
+    ("recipes.js", SCRIPT, joined!("recipes.js")),
     ("demon.js", SCRIPT, joined!("demon.js")),
     ("theme.js", SCRIPT, joined!("theme.js")),
     ("icon.svg", "image/svg+xml", joined!("icon.svg")),

@@ -29,6 +29,7 @@ pub fn workflow(file: &Value, task: &str, input: &Value, variables: &Map<String,
     let mut document = file["document"].clone();
     if let Some(fleet) = document.pointer_mut("/metadata/fleet").and_then(Value::as_object_mut) {
         fleet.shift_remove("schedule");
+        fleet.shift_remove("start");
     }
     let mut workflow = json!({ "document": document, "do": [{ "test-data": data }, task] });
     if let Some(components) = file.get("use") {

@@ -31,6 +31,7 @@ pub mod retry;
 pub mod run;
 pub mod schedule;
 pub mod set;
+pub mod start;
 pub mod suggest;
 pub mod switch;
 pub mod task;

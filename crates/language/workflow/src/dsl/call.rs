@@ -84,7 +84,8 @@ impl Call {
         match self {
             Self::AsyncApi(call) => call.task_lists(),
             Self::Http(_) | Self::OpenApi(_) | Self::Grpc(_) | Self::A2a(_) | Self::Mcp(_) => vec![],
-            Self::Approval(_) | Self::Log(_) | Self::Tool(_) | Self::Function(_) => vec![],
+            Self::Approval(call) => vec![&call.messages],
+            Self::Log(_) | Self::Tool(_) | Self::Function(_) => vec![],
             Self::Code(_) | Self::Step(_) => vec![],
         }
     }

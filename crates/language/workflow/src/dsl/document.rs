@@ -7,6 +7,7 @@ use super::duration::{self, Duration, Length};
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::schedule::SCHEDULES_SINCE;
+use super::start::{self, Start};
 use super::tools::{self, FileRules, ToolServer};
 use super::value::{integer, list, literal, literal_object, text, word};
 use crate::platform::{PLATFORMS_SINCE, Platform};
@@ -54,6 +55,8 @@ pub struct FleetSettings {
     pub finish_within_seconds: Option<u32>,
     /// How the workflow's schedule starts jobs.
     pub schedule: ScheduleSettings,
+    /// The trigger or queue that a deployment creates.
+    pub start: Option<Start>,
     /// The tool servers that the robot keeps running for the job.
     pub tools: Vec<ToolServer>,
     /// The connections that its code may use.
@@ -171,6 +174,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         reader.problem(place, "`finishWithinSeconds` requires `onDisconnect: finish`");
     }
     let schedule = fields.optional("schedule", reader, read_schedule).unwrap_or_default();
+    let start = fields.optional("start", reader, start::read);
     let tools = fields.optional("tools", reader, tools::read_servers).unwrap_or_default();
     let connections = fields.optional("connections", reader, |place, reader| list(place, reader, read_name));
     let files = fields.optional("files", reader, tools::read_file_rules).unwrap_or_default();
@@ -184,6 +188,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         on_disconnect: on_disconnect.unwrap_or_default(),
         finish_within_seconds,
         schedule,
+        start,
         tools,
         connections: connections.unwrap_or_default(),
         files,
@@ -228,7 +233,7 @@ fn priority(place: &Place<'_>, reader: &mut Reader) -> Option<u8> {
     }
 }
 
-fn non_empty_text(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
+pub(super) fn non_empty_text(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
     let text = text(place, reader)?;
     if text.is_empty() {
         reader.problem(place, "must not be empty");

@@ -380,8 +380,24 @@ impl Machine {
 
     /// Ends the workflow with an error.
     pub(super) fn fail(&mut self, error: ErrorObject) {
-        let error = self.fit(error);
+        let error = self.fit(self.with_input_advice(error));
         self.end(Command::Fail { error });
+    }
+
+    /// Names the remedy if the workflow has read the list of events from a webhook as if it were the body.
+    fn with_input_advice(&self, mut error: ErrorObject) -> ErrorObject {
+        const SINCE: u32 = 10;
+        let Some(detail) = error.detail.as_mut().filter(|_| self.workflow.interpreter() >= SINCE) else { return error };
+        let is_refused_input = error.instance.as_deref() == Some("/") && detail.starts_with("the input does not fit");
+        if is_refused_input || detail.contains("cannot index [{\"specversion\"") {
+            let input = self.state.raw_input.to_json();
+            let trigger = input[0]["source"].as_str().and_then(|source| source.strip_prefix("/triggers/"));
+            if let Some(name) = trigger.filter(|_| input[0]["data"]["method"].is_string()) {
+                detail.push_str("; the input is a list with the webhook's event. To get only the body, run ");
+                detail.push_str(&format!("`fleetctl trigger set {name} --input body`"));
+            }
+        }
+        error
     }
 
     /// The error within its size limits, without the parts that the job's interpreter version does not have.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use fleet_core::text::cut;
 use jsonschema::Validator;
+use jsonschema::error::ValidationErrorKind;
 use serde_json::Value;
 
 use super::command::{Command, EffectPath, OnLost};
@@ -25,6 +26,8 @@ const PATH: &str = "/schemas/";
 
 /// Maximum number of problems in one message.
 const LISTED_MAX: usize = 3;
+/// Maximum number of problems that a form shows.
+const IN_FORM_MAX: usize = 500;
 /// Maximum length of the message about one problem.
 const MESSAGE_BYTES_MAX: usize = 300;
 
@@ -60,6 +63,25 @@ impl Schema {
         built.map(|validator| Self(Box::new(validator))).map_err(|error| {
             format!("the schema is not valid: {}", cut(&error.masked().to_string(), MESSAGE_BYTES_MAX))
         })
+    }
+
+    /// The pointer of each wrong part of `value`, with a sentence for people. A missing member has none.
+    pub(crate) fn problems(&self, value: &Value) -> Vec<(String, Option<String>)> {
+        let described = self.0.iter_errors(value).take(IN_FORM_MAX).map(|error| {
+            let place = error.instance_path().to_string();
+            let sentence = match error.kind() {
+                ValidationErrorKind::Required { property } => {
+                    return (crate::source::pointer_join(&place, property.as_str().unwrap_or_default()), None);
+                }
+                ValidationErrorKind::Format { format } => format!("This is not a valid {format}."),
+                ValidationErrorKind::Constant { expected_value } if **expected_value == true => {
+                    "Please confirm this.".to_owned()
+                }
+                _ => format!("{}.", cut(&error.masked_with("This").to_string(), MESSAGE_BYTES_MAX)),
+            };
+            (place, Some(sentence))
+        });
+        described.collect()
     }
 
     /// Checks a value and describes the first problems.

@@ -17,7 +17,9 @@ pub const STATE: &str = "state";
 /// The interpreter version that introduced them.
 pub(super) const SINCE: u32 = 10;
 /// The arguments that have no default.
-const REQUIRED: [&str; 2] = ["key", "value"];
+const REQUIRED: [&str; 3] = ["key", "value", "names"];
+/// The function that reads the variables of the namespace.
+pub const VARIABLES: &str = "state.variables";
 
 /// One of the functions.
 #[derive(Debug)]
@@ -29,7 +31,7 @@ pub struct StateFunction {
 }
 
 /// All of them.
-pub static FUNCTIONS: [StateFunction; 4] = [
+pub static FUNCTIONS: [StateFunction; 5] = [
     StateFunction { call: "state.get", description: "Read a value that jobs share", arguments: &["key", "default"] },
     StateFunction {
         call: "state.set",
@@ -46,6 +48,7 @@ pub static FUNCTIONS: [StateFunction; 4] = [
         description: "Delete a value that jobs share",
         arguments: &["key", "ifVersion"],
     },
+    StateFunction { call: VARIABLES, description: "Read variables of this site", arguments: &["names"] },
 ];
 
 impl StateFunction {
@@ -58,6 +61,7 @@ impl StateFunction {
     pub fn described(&self) -> Function {
         let all = json!({
             "key": { "type": ["string", "integer"], "description": "The key, within the namespace of the workflow." },
+            "names": { "type": "array", "items": { "type": "string" }, "description": "The variables to read. All must exist." },
             "default": { "description": "The `value` of the result if the key does not exist." },
             "value": { "description": "Any JSON value." },
             "amount": { "type": "number", "description": "The number to add. The default is 1." },

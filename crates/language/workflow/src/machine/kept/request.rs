@@ -45,10 +45,20 @@ fn is_timeout(waiting: &Waiting) -> bool {
 }
 
 impl Machine {
-    /// The paths of all effects, timers and listeners that wait for an answer, except timeouts.
+    /// The paths of all effects, timers and listeners that wait for an answer, except timeouts and the messages of approvals.
     pub(super) fn open_paths(&self) -> Vec<EffectPath> {
-        let waiting = self.state.waiting.iter().filter(|(_, waiting)| !is_timeout(waiting));
+        let waiting =
+            self.state.waiting.iter().filter(|(_, waiting)| !is_timeout(waiting) && !self.is_message(waiting));
         waiting.map(|(path, _)| path.clone()).chain(self.listeners().into_iter().map(|found| found.path)).collect()
+    }
+
+    /// Whether `waiting` is part of an approval's message. That is no step: it is sent exactly if its approval is asked again.
+    fn is_message(&self, waiting: &Waiting) -> bool {
+        let own = waiting.activation.and_then(|id| self.state.activations.get(&id));
+        let mut around = std::iter::successors(own, |inner| self.state.activations.get(&inner.parent?)).skip(1);
+        around.any(|outer| {
+            matches!((&self.workflow.tasks[outer.task].kind, &outer.running), (Kind::Approval(_), Running::Single))
+        })
     }
 
     /// The paths of the timeouts of tasks.

@@ -68,12 +68,12 @@ impl Machine {
     /// The child job has been accepted, or the approval is open.
     pub(in super::super) fn child_begun(&mut self, path: &EffectPath, job: &str, version: &str) {
         let begins = self.take_outstanding(path, |purpose| purpose == Purpose::Effect);
-        let Some(Waiting { activation: Some(id), .. }) = begins else { return };
+        let Some(Waiting { activation: Some(id), command: opening, .. }) = begins else { return };
         let workflow = std::sync::Arc::clone(&self.workflow);
         let Ok(activation) = self.activation(id) else { return };
         let input = activation.input.clone();
         match &workflow.tasks[activation.task].kind {
-            Kind::Approval(_) => {}
+            Kind::Approval(plan) => self.notify_approvers(id, plan, &opening, job),
             Kind::Child(plan) => {
                 if plan.version.is_none() && version != EARLIER_VERSION {
                     self.state.versions.entry(plan.key()).or_insert_with(|| version.to_owned());
