@@ -47,7 +47,7 @@ await scenario('each run has its own request, and a skip has its reason', {}, as
 await scenario('a part of a reference or a name finds jobs', {}, async person => {
   for (const text of ['2185', 'inv-2185', 'book 2185']) {
     await person.open(`/jobs?search=${text}`);
-    assert.deepEqual(await person.page.locator('#jobs-table a.row').allTextContents().then(names => names.map(name => name.trim())), ['finance/book-invoice INV-2185']);
+    assert.deepEqual(await person.page.locator('#jobs-table a.row').allTextContents().then(names => names.map(name => name.trim())), ['finance/book-invoice INV-2185 2185']);
   }
   await person.open('/jobs?workflow=book-invoice');
   await person.sees('INV-22');
