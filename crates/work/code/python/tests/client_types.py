@@ -45,7 +45,7 @@ def type_of(schema, words):
         return " | ".join(type_of(choice, words) for choice in schema["anyOf"])
     kinds = schema.get("type", "any")
     inner = schema.get("items") or schema.get("additionalProperties")
-    content = type_of(inner, words) if inner else words["any"]
+    content = type_of(inner, words) if isinstance(inner, dict) else words["any"]
     return " | ".join(words[kind].format(content) for kind in ([kinds] if isinstance(kinds, str) else kinds))
 
 

@@ -44,6 +44,21 @@ class Resolution(TypedDict):
     retriedAs: str | None
 
 
+class JobRow(TypedDict):
+    """The row that a job runs."""
+
+    batchId: str
+    file: str
+    line: int
+
+
+class NextAttempt(TypedDict):
+    """The attempt for which a job waits."""
+
+    at: str | None
+    error: str
+
+
 class JobRecord(TypedDict):
     """A job."""
 
@@ -74,6 +89,9 @@ class JobRecord(TypedDict):
     openApprovals: int
     resolution: Resolution | None
     principal: str | None
+    row: NotRequired[JobRow | None]
+    firstFields: NotRequired[list[str]]
+    retry: NotRequired[NextAttempt | None]
 
 
 class Rules(TypedDict):
@@ -87,6 +105,7 @@ class Rules(TypedDict):
     retryMaxDelayMs: int | None
     retryJitterPercent: int | None
     retryFrom: str | None
+    noRetryStatuses: NotRequired[list[int] | None]
     concurrency: int | None
     perWorkflow: int | None
     key: str | None
@@ -134,6 +153,8 @@ class AddedJobs(TypedDict):
     existing: int
     refused: int
     jobs: list[AddedJob]
+    batchId: NotRequired[str | None]
+    warning: NotRequired[str | None]
 
 
 class Approval(TypedDict):
@@ -146,6 +167,7 @@ class Approval(TypedDict):
     task: str
     title: str
     description: str | None
+    shown: NotRequired[dict[str, Any] | None]
     state: str
     approvers: list[str]
     level: int

@@ -38,6 +38,19 @@ export interface Resolution {
   retriedAs: string | null;
 }
 
+/** The row that a job runs. */
+export interface JobRow {
+  batchId: string;
+  file: string;
+  line: number;
+}
+
+/** The attempt for which a job waits. */
+export interface NextAttempt {
+  at: string | null;
+  error: string;
+}
+
 /** A job. */
 export interface JobRecord {
   jobId: string | null;
@@ -67,6 +80,9 @@ export interface JobRecord {
   openApprovals: number;
   resolution: Resolution | null;
   principal: string | null;
+  row?: JobRow | null;
+  firstFields?: string[];
+  retry?: NextAttempt | null;
 }
 
 /** The rules of a queue, named as in the queue itself. */
@@ -79,6 +95,7 @@ export interface Rules {
   retryMaxDelayMs: number | null;
   retryJitterPercent: number | null;
   retryFrom: string | null;
+  noRetryStatuses?: number[] | null;
   concurrency: number | null;
   perWorkflow: number | null;
   key: string | null;
@@ -123,6 +140,8 @@ export interface AddedJobs {
   existing: number;
   refused: number;
   jobs: AddedJob[];
+  batchId?: string | null;
+  warning?: string | null;
 }
 
 /** A task that waits for the decision of a person. */
@@ -134,6 +153,7 @@ export interface Approval {
   task: string;
   title: string;
   description: string | null;
+  shown?: Record<string, unknown> | null;
   state: string;
   approvers: string[];
   level: number;
