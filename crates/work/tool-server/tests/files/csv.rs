@@ -177,10 +177,11 @@ fn code_page_that_few_words_leave_open_has_a_warning() {
     }
 }
 
-#[cfg(unix)]
 #[test]
 fn parallel_appends_lose_no_row() {
     let folder = &Folder::new();
+    // As a killed job leaves it.
+    folder.put(".fleet-lock", "");
     std::thread::scope(|threads| {
         for id in 0..20 {
             threads.spawn(move || {
@@ -189,4 +190,5 @@ fn parallel_appends_lose_no_row() {
         }
     });
     assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv"}))["count"], 20);
+    assert!(!folder.path(".fleet-lock").exists());
 }
