@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
 
-use super::processes::{NodeProcess, Place, free_ports, is_free};
+use super::processes::{NodeProcess, Place, free_ports, is_free, request_to_stop};
 use crate::cli::DevFlags;
 use crate::terminal::say;
 
@@ -19,6 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// # Errors
 /// If a node cannot be started or exits.
 pub async fn run_dev(flags: &DevFlags) -> Result<(), Error> {
+    let stop = request_to_stop()?;
     let failed =
         |source: std::io::Error| Error::new(ErrorKind::Internal, "make a temporary directory").with_source(source);
     let root = tempfile::Builder::new().prefix("fleet-dev-").tempdir().map_err(failed)?;
@@ -40,7 +41,7 @@ pub async fn run_dev(flags: &DevFlags) -> Result<(), Error> {
     }
     announce(&nodes);
     let outcome = tokio::select! {
-        _ = tokio::signal::ctrl_c() => Ok(()),
+        () = stop => Ok(()),
         error = first_end(&mut nodes) => Err(error),
     };
     for node in &mut nodes {

@@ -137,3 +137,9 @@ pub(super) fn free_ports(count: usize) -> Result<Vec<u16>, Error> {
 pub(super) fn is_free(port: u16) -> bool {
     TcpListener::bind(("127.0.0.1", port)).is_ok() && std::net::UdpSocket::bind(("127.0.0.1", port)).is_ok()
 }
+
+/// Resolves at Ctrl-C or any other signal to stop, so that the caller can stop its nodes and delete their data.
+pub(super) fn request_to_stop() -> Result<impl Future<Output = ()>, Error> {
+    crate::platform::termination()
+        .map_err(|source| Error::new(ErrorKind::Internal, "watch signals").with_source(source))
+}

@@ -10,7 +10,7 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::{ClientOptions, FleetConnection};
 use fleet_rest::open_in_browser;
 
-use super::processes::{NodeProcess, Place, free_ports};
+use super::processes::{NodeProcess, Place, free_ports, request_to_stop};
 use super::recorder::Recorder;
 use super::report;
 use crate::cli::DemoFlags;
@@ -69,24 +69,24 @@ pub async fn run_demo(flags: &DemoFlags) -> Result<bool, Error> {
 }
 
 async fn tell(root: &Path, flags: &DemoFlags, teller: &Teller) -> Result<bool, Error> {
-    let mut interrupt = pin!(tokio::signal::ctrl_c());
+    let mut interrupt = pin!(request_to_stop()?);
     let interrupted = || Error::new(ErrorKind::Unavailable, "the demo was interrupted");
     let mut nodes = tokio::select! {
         nodes = start_nodes(root, teller) => nodes?,
-        _ = &mut interrupt => return Err(interrupted()),
+        () = &mut interrupt => return Err(interrupted()),
     };
     let recorder = Recorder::start(if flags.open { WATCHED_STEP_DURATION } else { STEP_DURATION })
         .await
         .map_err(|source| Error::new(ErrorKind::Unavailable, "start the demo's recorder").with_source(source))?;
     let verdict = tokio::select! {
         verdict = run_job(&mut nodes, &recorder, flags, teller) => verdict,
-        _ = &mut interrupt => return Err(interrupted()),
+        () = &mut interrupt => return Err(interrupted()),
     };
     if !flags.open {
         teller.say("To follow this in a browser, run `fleetd demo --open`.");
     } else if verdict.is_ok() {
         teller.say("The other two nodes keep running. Ctrl-C stops them.");
-        let _signal = interrupt.await;
+        interrupt.await;
     }
     for node in &mut nodes {
         node.stop(STOP_BOUND).await;

@@ -14,9 +14,13 @@ fn development_fleet_prints_the_address_of_its_web_ui() {
     for mut fleet in [node, Running::with_arguments(&["dev"], root.path())] {
         let url = fleet.wait_for_url("web UI");
         fleet.wait_for_page(&url, "Run your first job");
-        fleet.signal(Signal::INT);
+        fleet.signal(Signal::TERM);
         assert_eq!(fleet.exit_code(), Some(0));
     }
+
+    let mut left =
+        fs::read_dir(root.path()).expect("it exists").map(|entry| entry.expect("it is readable").file_name());
+    assert!(!left.any(|name| name.to_string_lossy().starts_with("fleet-dev-")));
 }
 
 #[test]
