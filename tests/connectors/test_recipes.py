@@ -92,16 +92,18 @@ class Recipes(RecipeCase):
         [webhook] = deployed["workflows"][0]["start"]
         payment = self.first_test["input"]
 
-        for decision in ["deny", "grant"]:
+        jobs = []
+        for decision, paid, state in [("deny", 0, "completed"), ("grant", 0, "completed"), ("grant", 1, "failed")]:
             headers = {"X-API-Key": webhook["secret"], "Content-Type": "application/json"}
             fetch(webhook["address"], json.dumps(payment | {"account": "unseen"}).encode(), headers)
             self.assertIn("Pay 240 EUR", str(until(lambda: self.slack.calls).pop()))
             [approval] = until(lambda: get("/approvals")["approvals"])
-            self.assertEqual(bank.requests, [])
+            self.assertEqual(len(bank.requests), paid)
             self.fleetctl("approval", decision, approval["jobId"])
-            job = self.next_job()
+            jobs.append(self.next_job(state))
 
-        self.assert_like_its_test(job)
+        self.assert_like_its_test(jobs[1])
+        self.assertIn("already used this reference", jobs[2]["reason"])
         self.assertEqual([request.json() for request in bank.requests], [payment])
 
     def test_invoice_form(self):

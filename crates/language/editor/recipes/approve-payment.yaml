@@ -5,6 +5,7 @@ tasks: [approval, http]
 notes:
   - The caller posts `reference`, `recipient`, `amount` and `currency` as JSON. The API receives these four fields.
   - A request expires after three days.
+  - A reference is sent to the API only once in 90 days. After a failed payment, continue its job or use a new reference.
 questions:
   - {key: approver, label: Approver, help: The name of a user or role in Fleet., example: approver}
   - {key: slack, label: Slack, connection: slack, default: slack}
@@ -28,7 +29,7 @@ input:
       type: object
       required: [reference, recipient, amount, currency]
       properties:
-        reference: {type: string}
+        reference: {type: string, minLength: 1, maxLength: 100}
         recipient: {type: string}
         amount: {type: number, exclusiveMinimum: 0}
         currency: {type: string, pattern: '^[A-Z]{3}$', examples: [EUR]}
@@ -55,6 +56,21 @@ do:
               set:
                 denied: true
               then: end
+  # A caller may repeat its request, and two approvers may each grant one copy.
+  - claimReference:
+      call: state.set
+      with:
+        key: <<name>>/${ .reference }
+        value: ${ $workflow.id }
+        ifVersion: 0
+        expiresIn: 90d
+  - refuseRepeat:
+      if: ${ .changed | not }
+      raise:
+        error:
+          type: https://serverlessworkflow.io/spec/1.0.0/errors/validation
+          status: 409
+          title: An earlier job has already used this reference
   - pay:
       call: http
       with:
@@ -63,10 +79,10 @@ do:
         endpoint: <<path>>
         # Send only the fields that the approver has seen.
         body:
-          reference: ${ .reference }
-          recipient: ${ .recipient }
-          amount: ${ .amount }
-          currency: ${ .currency }
+          reference: ${ $workflow.input.reference }
+          recipient: ${ $workflow.input.recipient }
+          amount: ${ $workflow.input.amount }
+          currency: ${ $workflow.input.currency }
       metadata:
         fleet:
           # After a crash, a person must check whether the payment was made.
@@ -77,10 +93,19 @@ tests:
     input: {reference: TEST-1, recipient: Example Ltd, amount: 240, currency: EUR}
     replies:
       approve: {output: {}}
+      claimReference: {output: {changed: true, version: 1}}
       pay: {output: {id: 7}}
     expect:
       output: {id: 7}
       runs: {pay: 1}
+  - name: a repeated request is not paid again
+    input: {reference: TEST-1, recipient: Example Ltd, amount: 240, currency: EUR}
+    replies:
+      approve: {output: {}}
+      claimReference: {output: {changed: false, version: 1}}
+    expect:
+      error: {task: refuseRepeat}
+      runs: {pay: 0}
   - name: a denied request is not paid
     input: {reference: TEST-1, recipient: Example Ltd, amount: 240, currency: EUR}
     replies:
