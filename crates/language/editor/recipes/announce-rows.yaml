@@ -4,9 +4,10 @@ start: {icon: repeat, text: For each new row}
 tasks: [sheet.read, slack.send]
 notes:
   - Rows that exist at the first check are not announced, and neither are changes of a row.
+  - The rows may have 1 MiB as JSON, so move old ones to another file.
   - With several robots, keep the spreadsheet in a folder that they share.
 questions:
-  - {key: file, label: Spreadsheet, help: An Excel or CSV file on the robot., example: /srv/data/orders.xlsx}
+  - {key: file, label: Spreadsheet, help: An xlsx or CSV file on the robot., example: /srv/data/orders.xlsx}
   - {key: column, label: Column that identifies a row, help: Each row needs its own value there., example: Order number}
   - {key: slack, label: Slack, connection: slack, default: slack}
   - {key: channel, label: Channel, help: Invite your Slack app to it., example: '#orders'}
@@ -25,6 +26,7 @@ document:
             call: sheet.read
             with:
               path: <<file>>
+              leadingZeros: true
           list: .rows
           key: <<.column>>
           every: 1m

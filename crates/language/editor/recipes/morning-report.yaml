@@ -6,7 +6,7 @@ notes:
   - A row that the API does not know is marked in the table. Any other error fails the job, and no mail is sent.
   - With several robots, keep the spreadsheet in a folder that they share.
 questions:
-  - {key: file, label: Spreadsheet, help: An Excel or CSV file on the robot., example: /srv/data/products.xlsx}
+  - {key: file, label: Spreadsheet, help: An xlsx or CSV file on the robot., example: /srv/data/products.xlsx}
   - {key: column, label: Column to look up, example: SKU}
   - {key: api, label: API, connection: http, default: api}
   - key: path
@@ -37,6 +37,7 @@ do:
       call: sheet.read
       with:
         path: <<file>>
+        leadingZeros: true
   - eachRow:
       for:
         in: ${ .rows }
