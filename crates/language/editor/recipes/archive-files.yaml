@@ -3,7 +3,7 @@ summary: Copies each new or changed file of a folder to a bucket, and keeps its 
 start: {icon: folder, text: For each new file}
 tasks: [s3.upload]
 notes:
-  - The files stay in the folder, which may have at most 10,000. Subfolders are not copied.
+  - The files stay in the folder, which may have at most 10,000. Subfolders, hidden files and temporary files are not copied.
   - With several robots, give the workflow a tag that only the robot with the folder has.
 questions:
   - {key: folder, label: Folder, help: Its full path on the robot., example: /srv/scans}

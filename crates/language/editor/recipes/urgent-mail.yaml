@@ -5,6 +5,7 @@ tasks: [google.gmail.read, llm.classify, slack.send]
 notes:
   - The model receives the whole text of each new message, and can misjudge it. The mail stays unread.
   - Every five minutes, Fleet lists the inbox of the last three days. More than 500 messages are an error.
+  - A message that leaves the inbox before a check is not judged.
 questions:
   - {key: google, label: Google account, connection: google, default: google}
   - {key: model, label: Language model, connection: llm, default: model}
