@@ -172,3 +172,17 @@ fn all_runs(shown: &Shown<'_>, runs: &[&TaskRun]) -> Markup {
         (Table::new(shown.visit, "runs", columns).link(link).without_search().render(&rows))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn request_shows_only_the_tool_and_its_arguments() {
+        let arguments = json!({ "path": "a.csv" });
+        let request =
+            json!({ "server": "sheet", "tool": "read", "arguments": arguments, "idle_ms": 5, "is_stateless": true });
+        assert_eq!(without_settings(&request), json!({ "tool": "sheet.read", "arguments": arguments }));
+        assert_eq!(without_settings(&arguments), arguments);
+    }
+}
