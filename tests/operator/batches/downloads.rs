@@ -88,6 +88,7 @@ async fn corrected_rows_replace_their_originals_once() {
 
     let failed = String::from_utf8(download_failed(&operator, "orders", &file).await).unwrap();
     let corrected = failed.replace("good,wrong", "good,7").replace(",wrong,", ",good,");
+    assert_eq!(add(&operator, "orders", corrected.replace("fleet_", "old_").as_bytes(), 2).await["refused"], 3);
     prepare(&operator, "other", false).await;
     assert_eq!(add(&operator, "other", corrected.as_bytes(), 2).await["refused"], 3);
     assert_eq!(add(&operator, "orders", corrected.as_bytes(), 0).await["added"], 3);

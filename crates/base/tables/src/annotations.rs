@@ -4,6 +4,8 @@
 //! has a copy of them in [`EXACT`], which no program takes for a number. [`PROBE`] shows whether the program has converted
 //! numbers. If it has not, a changed value is the user's correction. A rounded number is refused.
 
+mod damage;
+
 use serde_json::{Map, Value};
 
 use crate::cell_text;
@@ -12,6 +14,8 @@ use crate::value::INTEGER_MAX;
 
 /// The batch and line of the original row.
 pub const ROW: &str = "fleet_row";
+/// The beginning of each value of [`ROW`]. It identifies that column under any name.
+pub const ROW_PREFIX: &str = "fleet-row:";
 /// What has become of the row.
 pub const STATE: &str = "fleet_state";
 /// Why it has failed.
@@ -40,6 +44,8 @@ const PLAIN_DIGITS_MAX: usize = 11;
 pub struct Annotations {
     /// The text of [`ROW`]; empty for a row that the user has added.
     pub row: String,
+    /// Whether the row is from a download whose column [`ROW`] was renamed or deleted.
+    pub has_lost_original: bool,
     /// The text of [`NOTATION`].
     pub notation: String,
     /// Whether a spreadsheet program has converted the values.
@@ -53,9 +59,12 @@ pub struct Annotations {
 impl Annotations {
     /// Removes the added columns from `cells`, and restores converted numbers.
     pub fn take(cells: &mut Map<String, Value>) -> Self {
-        if !is_annotated(cells) {
-            return Self::default();
+        if !cells.contains_key(ROW) {
+            let problem = damage::lost_original(cells);
+            return Self { has_lost_original: problem.is_some(), problem, ..Self::default() };
         }
+
+        let damage = damage::lost_column(cells);
         cells.retain(|name, _| ![STATE, ERROR].contains(&name.as_str()) && name.split('.').next() != Some(RESULT));
         let [row, notation, unread, exact, probe] = [ROW, NOTATION, UNREAD, EXACT, PROBE]
             .map(|name| cell_text(&cells.shift_remove(name).unwrap_or_default()).trim().to_owned());
@@ -71,12 +80,12 @@ impl Annotations {
         } else {
             None
         };
-        Self { row, notation, is_converted, restored, problem }
+        Self { row, has_lost_original: false, notation, is_converted, restored, problem: problem.or(damage) }
     }
 
     /// The same for an item of JSON.
     pub fn take_from_item(item: &mut Value) -> Self {
-        let Some(members) = item.as_object_mut().filter(|members| is_annotated(members)) else {
+        let Some(members) = item.as_object_mut() else {
             return Self::default();
         };
         let annotations = Self::take(members);
@@ -144,10 +153,4 @@ fn is_rounded(text: &str) -> bool {
 /// The sign and all digits of the number in `text`, without zeros that do not change it.
 fn number(text: &str, decimal: char) -> Option<(bool, String)> {
     as_json(text, decimal).map(|json| (json.starts_with('-'), json.trim_start_matches(['-', '0']).to_owned()))
-}
-
-/// Whether `cells` come from a download, even if the user has deleted some of its columns.
-fn is_annotated(cells: &Map<String, Value>) -> bool {
-    let has = |name: &str| cells.contains_key(name);
-    has(ROW) || has(UNREAD) || has(EXACT) || has(STATE) && has(ERROR)
 }

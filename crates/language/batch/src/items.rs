@@ -94,7 +94,11 @@ impl<'a> Items<'a> {
             }
             Content::Bad(problems, mut cells) => {
                 let unread = cells.shift_remove_entry(UNREAD);
-                let annotations = Annotations::take(&mut cells);
+                let mut annotations = Annotations::take(&mut cells);
+                // A row with too few values lacks the last columns, although the file has them.
+                if annotations.has_lost_original {
+                    annotations.problem = None;
+                }
                 cells.extend(unread);
                 Reading { cells: cells.into(), annotations, input: Err(problems), reference: None }
             }
@@ -131,7 +135,7 @@ impl<'a> Items<'a> {
             }
         }
 
-        let is_new = annotations.row.is_empty();
+        let is_new = annotations.row.is_empty() && !annotations.has_lost_original;
         self.new_rows += u64::from(is_new);
 
         let cells = Some(cells).filter(|cells| cells.to_string().len() <= INPUT_BYTES_MAX);

@@ -581,3 +581,25 @@ fn numbers_that_excel_has_converted_are_restored() {
     assert!(read("ï»¿city,fleet_row\nKÃ¶ln,a:2\n").to_string().contains("wrong encoding"));
     assert!(read("id,fleet_row\n1,a:2\n2,a:2\n").to_string().contains("line 2 has the same value"));
 }
+
+#[test]
+fn download_with_renamed_or_deleted_columns_is_refused() {
+    for (data, reason) in [
+        ("id,Fleet State,Fleet Row\n1,completed,fleet-row:a:2\n", "renamed to `Fleet Row`"),
+        ("id,status,origin\n1,completed,fleet-row:a:2\n", "renamed to `origin`"),
+        (r#"{"id": 1, "origin": "fleet-row:a:2"}"#, "renamed to `origin`"),
+        ("id,fleet_state,fleet_error\n1,completed,\n", "`fleet_row` is missing"),
+        ("id,FLEET_STATE\n1,completed\n", "`fleet_row` is missing"),
+        ("id,fleet_result.id\n1,7\n", "`fleet_row` is missing"),
+        ("id,Fleet Error,fleet_row\n1,no,fleet-row:a:2\n", "renamed to `Fleet Error`"),
+        ("id,fleet_row,fleet_probe\n1,fleet-row:a:2,1\n", "`fleet_exact` is missing"),
+        ("id,fleet_row,fleet_exact\n1,fleet-row:a:2,{}\n", "`fleet_probe` is missing"),
+    ] {
+        let refusal = entries(data.as_bytes(), &options(), &Value::Null).unwrap().remove(0).expect_err(data);
+        assert!(refusal.reason().contains(reason), "{data}: {refusal:?}");
+        assert_eq!(refusal.cells, None, "{data} must not become a failed row of a new batch");
+    }
+
+    assert_eq!(read("id,fleet_state\n1,Ohio\n"), json!([{ "id": "1", "fleet_state": "Ohio" }]));
+    assert_eq!(read("id,fleet_state,fleet_row\n1,failed,\n"), json!([{ "id": "1" }]));
+}

@@ -2,7 +2,7 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
-use fleet_tables::annotations::{self, ERROR, EXACT, INPUT, NOTATION, PROBE, RESULT, ROW, STATE, UNREAD};
+use fleet_tables::annotations::{self, ERROR, EXACT, INPUT, NOTATION, PROBE, RESULT, ROW, ROW_PREFIX, STATE, UNREAD};
 use fleet_tables::csv::Csv;
 use fleet_tables::text::Encoding;
 use schemars::JsonSchema;
@@ -118,7 +118,7 @@ fn annotated(batch: &Batch, row: &v1::BatchRow, format: FileFormat) -> Map<Strin
         }
         output => cells.extend([(RESULT.to_owned(), output)]),
     }
-    cells.insert(ROW.to_owned(), format!("{}:{}", batch.batch_id, row.line).into());
+    cells.insert(ROW.to_owned(), format!("{ROW_PREFIX}{}:{}", batch.batch_id, row.line).into());
     cells
 }
 

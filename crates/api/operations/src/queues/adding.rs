@@ -6,7 +6,7 @@ use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_tables::annotations::{Annotations, ROW};
+use fleet_tables::annotations::{Annotations, ROW, ROW_PREFIX};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -124,7 +124,7 @@ impl Item {
         let Some(original) = [self.corrects, annotations.row].into_iter().find(|row| !row.is_empty()) else {
             return Ok(item);
         };
-        let (batch, line) = original.split_once(':').unwrap_or_default();
+        let (batch, line) = original.trim_start_matches(ROW_PREFIX).split_once(':').unwrap_or_default();
         match (batch.parse::<JobId>(), line.parse::<u64>()) {
             (Ok(batch), Ok(line @ 1..)) => Ok(v1::JobItem { batch_id: batch.as_bytes().to_vec(), line, ..item }),
             _ => Err(format!("field `{ROW}`: it is damaged; restore it, or empty it to add a new row")),
