@@ -10,7 +10,7 @@ use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-pub use self::adding::{AddedFile, BadRow, Item, Items};
+pub use self::adding::{AddedFile, Item, Items};
 pub use self::rules::{Clearable, Rules};
 use crate::Nothing;
 use crate::calls::{Calls, outdated};

@@ -5,6 +5,7 @@
 
 pub mod annotations;
 pub mod area;
+pub mod batch_rows;
 pub mod book;
 mod budget;
 pub mod csv;

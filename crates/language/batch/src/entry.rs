@@ -3,6 +3,7 @@
 use std::fmt;
 
 use fleet_core::text::cut;
+use fleet_tables::batch_rows::{BadRow, Item};
 use serde_json::Value;
 
 /// Bytes of a value that a message repeats.
@@ -10,21 +11,6 @@ const SHOWN_BYTES_MAX: usize = 60;
 
 /// An item, or the reasons why this part of the data is none.
 pub type Entry = Result<Item, Refusal>;
-
-/// A job to add.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Item {
-    /// Its line or row, from 1; in a list, its position.
-    pub line: u64,
-    /// The input of the job.
-    pub input: Value,
-    /// The reference of the job; empty if it has none.
-    pub reference: String,
-    /// Its values as the data has them, if they differ from the input.
-    pub cells: Option<Value>,
-    /// The original of a downloaded row, as its column `fleet_row` names it; otherwise empty.
-    pub corrects: String,
-}
 
 /// A bad item.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +61,13 @@ impl Refusal {
     pub fn reason(&self) -> String {
         self.problems.iter().map(Problem::to_string).collect::<Vec<_>>().join("; ")
     }
+}
+
+/// The bad items among `entries` that their batch keeps.
+#[must_use]
+pub fn bad_rows(entries: &[Entry]) -> Vec<BadRow> {
+    let row = |bad: &Refusal| Some(BadRow { line: bad.line, cells: *bad.cells.clone()?, error: bad.reason() });
+    entries.iter().filter_map(|entry| row(entry.as_ref().err()?)).collect()
 }
 
 /// `text` as a message quotes it.

@@ -27,7 +27,8 @@ mod source;
 
 pub use batch::Batch;
 pub use date::DateOrder;
-pub use entry::{Entry, Item, Problem, Refusal};
+pub use entry::{Entry, Problem, Refusal, bad_rows};
+pub use fleet_tables::batch_rows::Item;
 pub use items::Items;
 pub use loss::in_json as json_losses;
 pub use options::{Format, Options, Spelling};

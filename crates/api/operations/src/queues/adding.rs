@@ -7,6 +7,7 @@ use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_tables::annotations::{Annotations, ROW, ROW_PREFIX};
+use fleet_tables::batch_rows::{self, BadRow};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -59,14 +60,6 @@ pub struct AddedFile {
     pub reference_field: String,
 }
 
-/// A row that gets no job.
-#[derive(Debug)]
-pub struct BadRow {
-    pub line: u64,
-    pub cells: Value,
-    pub error: String,
-}
-
 /// A job to add.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -94,6 +87,13 @@ pub struct Item {
     /// Its `fleet_row`, if the caller has removed that from the input.
     #[serde(skip)]
     pub corrects: String,
+}
+
+impl From<batch_rows::Item> for Item {
+    fn from(item: batch_rows::Item) -> Self {
+        let batch_rows::Item { line, input, reference, cells, corrects } = item;
+        Self { input: Some(input), reference, line: Some(line), cells, corrects, ..Self::default() }
+    }
 }
 
 /// The id from which those of the jobs are derived, so that a repeated request adds no more jobs.

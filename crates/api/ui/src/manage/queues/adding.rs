@@ -11,7 +11,7 @@ mod progress;
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
-use fleet_batch::{Entry, Item, Refusal};
+use fleet_batch::{Entry, bad_rows};
 use fleet_core::Error;
 use fleet_operations::input::Text;
 use fleet_operations::queues;
@@ -106,22 +106,12 @@ async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -
 }
 
 fn request(visit: &Visit, draft: &Draft, file: queues::AddedFile, entries: Vec<Entry>) -> queues::Items {
-    let job = |Item { line, input, reference, cells, corrects }| queues::Item {
-        input: Some(input),
-        reference,
-        line: Some(line),
-        cells,
-        corrects,
-        ..queues::Item::default()
-    };
-    let bad_row =
-        |bad: &Refusal| Some(queues::BadRow { line: bad.line, cells: *bad.cells.clone()?, error: bad.reason() });
     queues::Items {
         queue: visit.segment("name").to_owned(),
         source: Source { workflow: draft.setting(draft::WORKFLOW).into(), ..Source::default() },
         batch: Some(file),
-        bad_rows: entries.iter().filter_map(|entry| bad_row(entry.as_ref().err()?)).collect(),
-        items: entries.into_iter().flatten().map(job).collect(),
+        bad_rows: bad_rows(&entries),
+        items: entries.into_iter().flatten().map(queues::Item::from).collect(),
         idempotency_key: Some(Text(draft.key().to_owned())),
         replace_failed: draft.setting(draft::REPLACE_FAILED).is_some(),
     }

@@ -13,7 +13,7 @@ mod spool;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_batch::{Batch, Entry, Item, Items, Refusal, Schema, unchecked};
+use fleet_batch::{Batch, Entry, Item, Items, Schema, unchecked};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues;
@@ -202,19 +202,13 @@ impl Sender<'_> {
     async fn send(&self, entries: Vec<Entry>, report: &mut Report) -> Result<(), Error> {
         let Self { session, flags, source, key, file } = self;
         let moment = |ms: Option<u64>| Moment(Timestamp(ms.unwrap_or_default()));
-        let job = |Item { line, input, reference, cells, corrects }| queues::Item {
-            input: Some(input),
-            reference,
+        let job = |item: Item| queues::Item {
             not_before: moment(flags.not_before),
             deadline: moment(flags.deadline),
             priority: flags.priority,
-            line: Some(line),
-            cells,
-            corrects,
+            ..queues::Item::from(item)
         };
-        let bad_row =
-            |bad: &Refusal| Some(queues::BadRow { line: bad.line, cells: *bad.cells.clone()?, error: bad.reason() });
-        let bad_rows = entries.iter().filter_map(|entry| bad_row(entry.as_ref().err()?)).collect();
+        let bad_rows = fleet_batch::bad_rows(&entries);
         report.has_corrections |= entries.iter().flatten().any(|item| !item.corrects.is_empty());
         let request = queues::Items {
             queue: flags.queue.clone(),
