@@ -14,6 +14,8 @@ use crate::source::{self, Content, Layout, Record, Records};
 use crate::{Entry, Item, Options, Problem, Refusal, Schema, cell, notation};
 
 const CONVERTED: &str = "a spreadsheet program has converted the values of this file; check its dates, or use xlsx";
+/// Stored references have this spelling too, so another one would repeat their jobs.
+const ZERO_FRACTION: &str = "a reference such as 5.0 differs from 5, so both get a job; write references as text";
 
 /// A record after the checks that need no other record.
 struct Reading {
@@ -84,6 +86,12 @@ impl<'a> Items<'a> {
         self.new_rows
     }
 
+    fn warn_once(&mut self, warning: String) {
+        if !self.late_warnings.contains(&warning) {
+            self.late_warnings.push(warning);
+        }
+    }
+
     /// `None` if the content is no item.
     fn reading(&mut self, content: Content) -> Option<Reading> {
         let field = self.options.reference_field.as_deref();
@@ -106,6 +114,10 @@ impl<'a> Items<'a> {
                 let annotations = Annotations::take_from_item(&mut cells);
                 let problems = self.schema.map(|schema| schema.problems(&cells)).unwrap_or_default();
                 let reference = field.map(|field| reference(field, cells.get(field), ToString::to_string));
+                let number = field.and_then(|field| cells.get(field)).filter(|value| value.is_f64());
+                if number.is_some_and(|number| number.to_string().strip_suffix(".0").is_some()) {
+                    self.warn_once(ZERO_FRACTION.to_owned());
+                }
                 let input = if problems.is_empty() { Ok(cells.clone()) } else { Err(problems) };
                 Reading { cells, annotations, input, reference }
             }
@@ -130,9 +142,7 @@ impl<'a> Items<'a> {
             |column: &String| format!("numbers in `{column}` have got their original form back, such as leading zeros");
         let converted = annotations.is_converted.then(|| CONVERTED.to_owned());
         for warning in converted.into_iter().chain(annotations.restored.iter().map(restored)) {
-            if !self.late_warnings.contains(&warning) {
-                self.late_warnings.push(warning);
-            }
+            self.warn_once(warning);
         }
 
         let is_new = annotations.row.is_empty() && !annotations.has_lost_original;

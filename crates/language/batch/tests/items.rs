@@ -603,3 +603,13 @@ fn download_with_renamed_or_deleted_columns_is_refused() {
     assert_eq!(read("id,fleet_state\n1,Ohio\n"), json!([{ "id": "1", "fleet_state": "Ohio" }]));
     assert_eq!(read("id,fleet_state,fleet_row\n1,failed,\n"), json!([{ "id": "1" }]));
 }
+
+#[test]
+fn reference_with_a_zero_fraction_keeps_its_spelling_and_warns() {
+    let options = Options { reference_field: Some("id".to_owned()), ..options() };
+    let mut items = Items::read(br#"[{"id": 5.0}, {"id": 6.0}]"#.as_slice(), &options, None).unwrap();
+    let references: Vec<String> = items.by_ref().map(|entry| entry.unwrap().unwrap().reference).collect();
+
+    assert_eq!(references, ["5.0", "6.0"]);
+    assert!(matches!(items.late_warnings(), [warning] if warning.contains("5.0 differs from 5")));
+}

@@ -60,3 +60,35 @@ impl QueueKey {
         if key.len() > REFERENCE_BYTES_MAX { Err(KeyError::TooLong(key.len())) } else { Ok(Some(key)) }
     }
 }
+
+/// The form in which stored keys are compared: `5.0` counts as `5`, also within a list or text.
+///
+/// A stored key keeps its spelling, so it still matches those from earlier releases, whichever node leads.
+pub(crate) fn comparable(key: &str) -> String {
+    let ends_number = |character: char| !character.is_ascii_digit() && character != '.';
+    let mut plain = String::with_capacity(key.len());
+    for part in key.split_inclusive(ends_number) {
+        let (number, rest) = part.split_at(part.trim_end_matches(ends_number).len());
+        let whole = number.strip_suffix(".0").filter(|digits| !digits.is_empty() && !digits.contains('.'));
+        plain.push_str(whole.unwrap_or(number));
+        plain.push_str(rest);
+    }
+    plain
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spelling_of_a_number_does_not_separate_keys() {
+        for expression in [".id", "[.id, 0.5]", r#""shop-" + (.id | tostring)"#] {
+            let key = QueueKey::new(expression).unwrap();
+            let of = |input: &str| key.of(input.as_bytes(), Timestamp(0)).unwrap().unwrap();
+            assert_eq!(comparable(&of(r#"{"id": 5.0}"#)), of(r#"{"id": 5}"#));
+        }
+        for key in ["", "50", "5.01", "10.0.0.0", "Köln.0"] {
+            assert_eq!(comparable(key), key);
+        }
+    }
+}

@@ -18,6 +18,7 @@ use crate::decisions::placement::{
 };
 use crate::decisions::policies::Policies;
 use crate::decisions::queue::{ClassKey, Queue, QueuedJob};
+use crate::decisions::queue_key::comparable;
 use crate::decisions::quotas::{Quotas, StartRule};
 
 /// Most assignments proposed at once.
@@ -75,7 +76,7 @@ impl LeaderState {
             && let Some(terms) = queues::terms(reader, job).map_err(Error::store("read a job"))?
             && let Some(key) = &terms.key
         {
-            self.quotas.rest(job, &terms.queue, key);
+            self.quotas.rest(job, &terms.queue, &comparable(key));
         }
         Ok(())
     }
@@ -286,7 +287,7 @@ fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(Class
         is_first || (terms.is_some() && jobs::is_retried(reader, job, row).map_err(Error::store("read a job"))?);
     let is_exempt = pause::is_exempt(reader, job, &spec).map_err(Error::store("read a job"))?;
     let (queue, key) = match terms {
-        Some(terms) => (Arc::from(terms.queue), terms.key.map(Arc::from)),
+        Some(terms) => (Arc::from(terms.queue), terms.key.as_deref().map(comparable).map(Arc::from)),
         None => (Arc::from(DEFAULT_QUEUE), None),
     };
     // A node that lost the job may lose it again.
