@@ -20,6 +20,13 @@ fn failing() -> Vec<u8> {
     workflows::document("broken", &json!([{ "fail": { "raise": { "error": error } } }]))
 }
 
+/// The same as a test run of the designer.
+fn failing_test_run() -> Vec<u8> {
+    let mut workflow: Value = serde_json::from_slice(&failing()).expect("it is JSON");
+    workflow["document"]["version"] = json!("1.0.0-test");
+    workflow.to_string().into_bytes()
+}
+
 /// The values of `key` in a list of objects.
 fn column(rows: &Value, key: &str) -> Vec<Value> {
     rows.as_array().expect("it is a list").iter().map(|row| row[key].clone()).collect()
@@ -81,7 +88,7 @@ async fn figures_survive_the_leader_and_a_restart() {
     let (other, last) = ((leader + 1) % 3, (leader + 2) % 3);
     let (operator, recorder) = (Operator::at(cluster.nodes[other].endpoint()), Recorder::start().await);
     let slow = workflows::calls(&recorder.url(), "slow", 1, 300);
-    for workflow in [&slow, &slow, &workflows::set_only(), &failing()] {
+    for workflow in [&failing_test_run(), &slow, &slow, &workflows::set_only(), &failing()] {
         operator.run_with(&["submit", "-", "--wait"], workflow).await;
     }
     let report = until_reported(&operator, 3, 1).await;

@@ -164,10 +164,11 @@ impl Observer {
 
     fn count_end(&mut self, state: &StateReader, id: JobId, leads: bool) -> Result<(), fleet_store::Error> {
         let Some(job) = jobs::job(state, id)?.filter(|job| job.state.is_ended()) else { return Ok(()) };
+        let spec = jobs::spec(state, id)?;
         if !self.recovered.remove(&id) {
-            self.tally(&job, jobs::spec(state, id)?.as_ref());
+            self.tally(&job, spec.as_ref());
         }
-        if leads {
+        if leads && !spec.as_ref().is_some_and(is_test_run) {
             counter!("casare_jobs_completed_total", "status" => job.state.as_str()).increment(1);
             if let Some(end) = job.ended_at {
                 histogram!("casare_job_duration_seconds").record(end.saturating_since(job.created_at));
@@ -181,13 +182,15 @@ impl Observer {
 
     fn tally(&self, job: &Job, spec: Option<&JobSpec>) {
         let workflow = &spec.map(workflow_of).unwrap_or_default();
-        let is_test = spec.is_some_and(|spec| spec.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX));
+        let is_test = spec.is_some_and(is_test_run);
         let now = site_clock().now();
         let at = job.ended_at.map_or(now, |end| end.min(now));
         let mut minutes = self.monitor.minutes();
         let tally = minutes.at(at);
-        tally.count_job(job.state, workflow, duration_ms(job));
-        tally.count_for_namespace(job.state, workflow);
+        if !is_test {
+            tally.count_job(job.state, workflow, duration_ms(job));
+            tally.count_for_namespace(job.state, workflow);
+        }
         if job.state != JobState::Cancelled && !workflow.is_empty() {
             let workflow = if is_test { "test runs" } else { workflow };
             tally.workflows.count(workflow, job.state != JobState::Completed, duration_ms(job).unwrap_or(0), at.0);
@@ -206,6 +209,11 @@ fn start_counters() {
     for name in ["casare_job_duration_seconds", "casare_workflow_duration_seconds", "fleet_approval_response_seconds"] {
         drop(histogram!(name));
     }
+}
+
+/// Whether the designer has started the job. Its result says nothing about the site's work.
+pub(crate) fn is_test_run(spec: &JobSpec) -> bool {
+    spec.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX)
 }
 
 fn has_ended(from: Option<JobState>, to: JobState) -> bool {
