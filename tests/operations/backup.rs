@@ -94,6 +94,7 @@ async fn unencrypted_backup_has_history_but_no_keys() {
     let hook = ["trigger", "create", "hook", "--webhook", "--auth", "hmac", "--secret", "webhook-canary-0123456789"];
     operator.until_accepted(&hook).await;
     operator.until_accepted(&["site", "patience", "2"]).await;
+    operator.must(&["variable", "set", "shop", "limit", "--json", "7"]).await;
     operator.create_key("reader", &["--role", "viewer", "--namespaces", "access-canary"]).await;
     let job = submit(&client, large()).await;
     let output = output_of(&client, &job).await;
@@ -140,6 +141,7 @@ async fn unencrypted_backup_has_history_but_no_keys() {
         Operator::at(cluster.nodes[node].endpoint()).with_credential(cluster.nodes[node].data_dir.join("admin.json"));
     new.until_accepted(&["job", "get", &waiting]).await;
     assert_eq!(new.json(&["site", "time"]).await["patience"], 2);
+    assert_eq!(new.must(&["variable", "get", "shop", "limit"]).await, "7\n");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,11 +1,10 @@
 //! Writes the archive of the site while it keeps working.
 //!
 //! Invariants: the state is that of one read transaction after a quorum has confirmed the leader. An unencrypted archive has
-//! only tables that are known to have no keys, credentials or secrets.
+//! only rows that are known to have no keys, credentials or secrets.
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -14,15 +13,13 @@ use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_site_access::read_failed;
 use fleet_store::record::{CatalogKey, Payload};
 use fleet_store::state::jobs;
-use fleet_store::state::tables::{
-    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, FOLLOWING_SCHEDULES, NO_RETRY_STATUSES, NODES, PEERS,
-    POLICIES, SITE,
-};
+use fleet_store::state::tables::BLOB_USES;
 use fleet_store::{StateRead, StateReader, codec};
 use tokio::runtime::Handle;
 
 use crate::archive::{Entry, Keys, Manifest, Writer, unwritten};
 use crate::context::{blocking, check_reserve};
+use crate::coverage::is_open;
 use crate::node_files;
 use crate::{Context, files};
 
@@ -30,15 +27,6 @@ use crate::{Context, files};
 const ROWS_BYTES: usize = 256 * 1024;
 /// References to blobs that are read at once.
 const BLOBS_PER_READ: usize = 256;
-/// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log, policies, graphs,
-/// the state between jobs, the site's time and patience, and batches.
-const OPEN_TABLES: [RangeInclusive<u8>; 5] = [
-    SITE.number()..=NODES.number(),
-    PEERS.number()..=FOLLOWING_SCHEDULES.number(),
-    APPROVALS.number()..=APPROVALS_OF_JOB.number(),
-    AUDIT.number()..=POLICIES.number(),
-    EVENT_ORIGINS.number()..=NO_RETRY_STATUSES.number(),
-];
 
 /// A written archive.
 pub(crate) struct Written {
@@ -154,7 +142,6 @@ impl Capture<'_> {
     }
 
     fn rows(&mut self, state: &StateReader) -> Result<(), Error> {
-        let is_open = |key: &[u8]| key.first().is_some_and(|table| OPEN_TABLES.iter().any(|open| open.contains(table)));
         let mut after = None;
         loop {
             let mut rows = state.chunk(after.as_deref(), ROWS_BYTES).map_err(read_failed)?.rows;

@@ -9,6 +9,7 @@
 pub mod archive;
 mod capture;
 mod context;
+pub mod coverage;
 mod files;
 mod import;
 mod integrity;

@@ -2,5 +2,6 @@
 #![cfg(test)]
 
 mod archive;
+mod coverage;
 mod places;
 mod plan;

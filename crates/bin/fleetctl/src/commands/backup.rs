@@ -124,7 +124,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let (client, request) = prepare(session, &flags).await?;
             let task = session.call(client.call(BackupClient::import_backup, request)).await?;
             report(session, &client, task, "importing jobs").await?;
-            render::say("Only ended jobs were imported. `fleetd restore` restores a lost site completely.");
+            render::say(
+                "Only ended jobs were imported, without their queues, batches, files and approvals. \
+                 `fleetd restore` restores a lost site completely.",
+            );
         }
         Command::Release { site } => {
             let client = client_of(session, &site_named(session, site.as_deref()).await?)?;

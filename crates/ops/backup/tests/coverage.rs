@@ -1,0 +1,49 @@
+//! No table and no kind of document is missing in backups because it was forgotten.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use fleet_backup::coverage::{of_kind, of_table};
+use fleet_site_access::documents::RESTORE_KEY;
+use fleet_store::record::pause::PAUSE_KEY;
+
+fn crates() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// The texts between each `start` and the next `end`, in the Rust files at or below `path`, without folders of tests.
+fn declared(path: &Path, start: &str, end: char) -> Vec<String> {
+    if path.is_dir() && !path.ends_with("tests") {
+        return fs::read_dir(path).unwrap().flat_map(|entry| declared(&entry.unwrap().path(), start, end)).collect();
+    }
+    if path.extension().is_none_or(|extension| extension != "rs") {
+        return Vec::new();
+    }
+
+    let source = fs::read_to_string(path).unwrap();
+    source.split(start).skip(1).map(|rest| rest.split_once(end).unwrap().0.trim().to_owned()).collect()
+}
+
+#[test]
+fn exactly_the_existing_tables_have_a_decision() {
+    let numbers = declared(&crates().join("cluster/store/src/state"), "StateTable::new(", ',');
+    let existing: BTreeSet<u8> = numbers.iter().map(|number| number.parse().unwrap()).collect();
+    for number in 0..=u8::MAX {
+        assert_eq!(of_table(number).is_some(), existing.contains(&number), "decide about table {number} in `of_table`");
+    }
+}
+
+#[test]
+fn each_kind_of_document_has_a_decision() {
+    let kinds = declared(&crates(), "const KIND: &'static str =", ';');
+    assert_eq!(kinds.len(), declared(&crates(), "Document for ", '{').len(), "the search misses a kind");
+    for expression in &kinds {
+        let kind = match expression.as_str() {
+            "documents::RESTORE_KEY.0" => RESTORE_KEY.0,
+            "PAUSE_KEY.0" => PAUSE_KEY.0,
+            literal => literal.trim_matches('"'),
+        };
+        assert!(of_kind(kind).is_some(), "decide about `{kind}` in `of_kind`");
+    }
+}
