@@ -9,6 +9,7 @@ use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, until_state};
 use crate::harness::raw::{http_response, local_request, tcp};
 use crate::harness::tool::{Operator, text};
+use crate::harness::wait::until;
 
 /// The posted messages, each of which waits for its response.
 struct Chat(mpsc::Receiver<(Value, oneshot::Sender<Value>)>);
@@ -48,15 +49,17 @@ async fn ask(name: &str) -> (Cluster, Operator, Chat, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refused_message_fails_the_job_until_its_retry() {
-    let (cluster, operator, mut chat, failed) = ask("approval-message").await;
-    chat.respond(Some("not_in_channel")).await;
-    until_state(&cluster.client(), &failed, "failed").await;
-    let error = operator.json(&["job", "get", &failed]).await["error"].take();
-    assert!(error["status"] == 502 && text(&error["detail"]).contains("not_in_channel"), "{error}");
+async fn refused_message_is_a_warning_of_an_open_approval() {
+    let (cluster, operator, mut chat, job) = ask("approval-message").await;
+    let message = chat.respond(Some("not_in_channel")).await;
+    until("the warning", JOB_BOUND, || async {
+        let shown = operator.json(&["job", "get", &job]).await;
+        let mut warnings = shown["tasks"].as_array().into_iter().flatten().filter_map(|task| task["warning"].as_str());
+        let is_warned = warnings.any(|warning| warning.contains("not_in_channel"));
+        if is_warned { Ok(()) } else { Err(shown.to_string()) }
+    })
+    .await;
 
-    let job = text(&operator.json(&["job", "retry", &failed, "--from", "failed-task"]).await["jobId"]);
-    let message = chat.respond(None).await;
     until_state(&cluster.client(), &job, "awaiting_approval").await;
     let approval = operator.json(&["approval", "get", &job]).await;
     assert_eq!((&approval["shown"], &approval["description"]), (&json!({ "Customer": "<!channel>" }), &Value::Null));
@@ -75,7 +78,9 @@ async fn refused_message_fails_the_job_until_its_retry() {
     }
     assert_eq!(operator.json(&["approval", "grant", &job]).await["changed"], true, "no link has decided");
 
-    chat.respond(Some("not_in_channel")).await;
+    chat.respond(None).await;
+    until_state(&cluster.client(), &job, "awaiting_approval").await;
+    operator.must(&["approval", "deny", &job]).await;
     until_state(&cluster.client(), &job, "failed").await;
     operator.must(&["job", "retry", &job, "--from", "failed-task"]).await;
     assert!(chat.respond(None).await.contains("Ship?"), "the granted approval sends no second message");

@@ -24,7 +24,7 @@ use fleet_store::state::jobs;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::{ActingJob, Mandate, Principal};
-use fleet_workflow::dsl::call::approval::ADDRESS_FUNCTION;
+use fleet_workflow::dsl::call::approval::{ADDRESS_FUNCTION, UNSENT_FUNCTION};
 use fleet_workflow::dsl::call::graph::{GRAPH, LINEAR_COMMITS_SINCE};
 use fleet_workflow::dsl::call::state::StateFunction;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -57,6 +57,7 @@ impl BuiltInFunctions {
             None if name == GRAPH => self.graph(job, key, arguments).await,
             None if name == READ_FUNCTION => self.upload(job, &arguments).await,
             None if name == ADDRESS_FUNCTION => Ok(self.address()),
+            None if name == UNSENT_FUNCTION => Ok(warn_unsent(job, &arguments)),
             None => self.run(job, &name, arguments).await,
         };
         let outcome = result.as_ref().map_or_else(|error| error.kind.as_str(), |_| "ok");
@@ -76,8 +77,7 @@ impl BuiltInFunctions {
     /// The address for the link in the message of an approval.
     fn address(&self) -> Value {
         let Some(url) = &self.ui_address else {
-            let text = "the message has no link; set `node.public-url` on the robots";
-            return json!({ "warningDetails": [{ "kind": "incomplete", "text": text }] });
+            return warning("the message has no link; set `node.public-url` on the robots");
         };
         json!({ "url": url.trim_end_matches('/') })
     }
@@ -137,6 +137,18 @@ impl BuiltInFunctions {
                 .with_next_step("Submit the playbook at this site as an operator. A playbook can use `fleet/submit`.")
         })
     }
+}
+
+/// Reports that a message about an approval of `job` was not sent.
+fn warn_unsent(job: JobId, arguments: &Value) -> Value {
+    let reason = arguments["reason"].as_str().unwrap_or_default();
+    tracing::warn!(%job, reason, "approvers were not notified");
+    warning(&format!("approvers were not notified, because {reason}"))
+}
+
+/// A result that gives its task the warning `text`.
+fn warning(text: &str) -> Value {
+    json!({ "warningDetails": [{ "kind": "incomplete", "text": text }] })
 }
 
 /// The `arguments` that have a value. An expression for an input that the job does not have leaves the default.

@@ -196,6 +196,19 @@ fn messages_have_only_the_chosen_data_and_the_link() {
 }
 
 #[test]
+fn refused_message_is_reported_and_stops_nothing_else() {
+    let mut machine = notifying(&input());
+    let before = machine.outstanding().len();
+    let path = EffectPath("/do/0/ask/notify/0/notify-email/try/1/notify-send".to_owned());
+    let refusal = ErrorObject::standard("authorization", 403, "refused", "no such mailbox".to_owned());
+    machine.apply(&Event::effect_ended(path, START_MS, Outcome::Err(refusal)));
+
+    let report = json!({"reason": "the message via email was not sent: no such mailbox"});
+    assert!(tool_arguments(&machine).contains(&report), "{:?}", machine.outstanding());
+    assert_eq!(machine.outstanding().len(), before);
+}
+
+#[test]
 fn later_level_waits_and_a_decision_ends_all_messages() {
     let mut machine = notifying(&input());
     let is_escalation =

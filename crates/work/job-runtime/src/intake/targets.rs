@@ -3,7 +3,7 @@
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_workflow::Workflow;
 use fleet_workflow::dsl::call::Call;
-use fleet_workflow::dsl::call::approval::ADDRESS_FUNCTION;
+use fleet_workflow::dsl::call::approval::{ADDRESS_FUNCTION, UNSENT_FUNCTION};
 use fleet_workflow::dsl::call::code::ANY_CHILD;
 use fleet_workflow::dsl::call::function::Whereabouts;
 use fleet_workflow::dsl::call::graph::GRAPH;
@@ -70,7 +70,9 @@ impl Targets {
             TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER => {
                 if call.tool == GRAPH {
                     self.uses_graphs = true;
-                } else if StateFunction::named(&call.tool).is_none() && call.tool != ADDRESS_FUNCTION {
+                } else if StateFunction::named(&call.tool).is_none()
+                    && ![ADDRESS_FUNCTION, UNSENT_FUNCTION].contains(&call.tool.as_str())
+                {
                     self.functions.push((call.tool.clone(), call.arguments.keys().cloned().collect()));
                 }
             }

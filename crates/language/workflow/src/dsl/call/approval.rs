@@ -20,6 +20,8 @@ pub const REMIND_MIN_MS: u64 = 60_000;
 pub const CHANNELS: [&str; 6] = ["email", "slack", "teams", "telegram", "google", "microsoft"];
 /// The built-in function that returns the `url` of the web UI. Every job may call it.
 pub const ADDRESS_FUNCTION: &str = "ui-address";
+/// The built-in function that warns about a message that was not sent. It takes the `reason`. Every job may call it.
+pub const UNSENT_FUNCTION: &str = "message-unsent";
 /// The interpreter version that knows `show` and `notify`.
 const DETAILS_SINCE: u32 = 10;
 

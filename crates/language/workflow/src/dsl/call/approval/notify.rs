@@ -1,21 +1,20 @@
 //! `notify` of an approval: messages that tell the approvers about it.
 //!
 //! Each message becomes ordinary tasks, which run while the approval is open. So it is journaled, it continues after a restart, and
-//! its connection passes the same checks as in any other call. A message may arrive twice. One that cannot be sent fails the
-//! approval, because nobody might ever look for it.
+//! its connection passes the same checks as in any other call. A message may arrive twice. One that cannot be sent becomes a
+//! warning of the job, because the approval can still be decided.
 //!
 //! Journals depend on these tasks. After a release, a change needs a new interpreter version.
 
 use serde_json::{Map, Value, json};
 
-use super::{ADDRESS_FUNCTION, CHANNELS, DETAILS_SINCE};
+use super::{ADDRESS_FUNCTION, CHANNELS, DETAILS_SINCE, UNSENT_FUNCTION};
 use crate::dsl::call::connection::{CONNECTION, read_name};
 use crate::dsl::call::playbook::FUNCTIONS_SERVER;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::task::{Task, TaskKind, read_named};
 use crate::dsl::value::{any, list, template, word};
-use crate::machine::event::ErrorObject;
 use crate::source;
 
 const MESSAGES_MAX: usize = 8;
@@ -106,13 +105,8 @@ fn send_task(via: &str, connection: &str, has_sender: bool) -> Value {
 fn delivery_task(via: &str, send: &Value, is_delayed: bool) -> Value {
     let link =
         json!({ "call": format!("{FUNCTIONS_SERVER}{ADDRESS_FUNCTION}"), "output": { "as": "${ $input + {url} }" } });
-    // The status 403 of a service must not look like a denial. With this type, no queue repeats the job from its beginning.
-    let error = json!({
-        "type": format!("{}configuration", ErrorObject::TYPE_BASE),
-        "status": 502,
-        "title": "${ \"Approvers not notified\" }",
-        "detail": format!("${{ \"the message via {via} was not sent: \" + ($error.detail // $error.title) }}"),
-    });
+    let reason = format!("${{ \"the message via {via} was not sent: \" + ($error.detail // $error.title) }}");
+    let warn = json!({ "call": format!("{FUNCTIONS_SERVER}{UNSENT_FUNCTION}"), "with": { "reason": reason } });
     let retry = json!({
         "when": MAY_PASS,
         "delay": { "seconds": 2 },
@@ -121,7 +115,7 @@ fn delivery_task(via: &str, send: &Value, is_delayed: bool) -> Value {
     });
     let attempts = json!({
         "try": [{ "notify-link": link }, { "notify-send": send }],
-        "catch": { "retry": retry, "do": [{ "notify-result": { "raise": { "error": error } } }] },
+        "catch": { "retry": retry, "do": [{ "notify-result": warn }] },
     });
     if is_delayed {
         return json!({ "do": [{ "notify-wait": { "wait": "${ .delay }" } }, { "notify-attempts": attempts }] });
