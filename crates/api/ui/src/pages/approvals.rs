@@ -96,11 +96,11 @@ fn row_buttons(visit: &Visit, approval: &Approval) -> Markup {
 
 /// The data that the task has chosen for the approvers.
 fn shown(visit: &Visit, approval: &Approval) -> Markup {
-    let cell = |value: &Value| match value.as_str().and_then(Upload::parse) {
-        Some(upload) => {
-            html! { a href=(visit.to("/jobs").below(&upload.job.to_string()).with("tab", "files")) { (upload.name) } }
-        }
-        None => html! { bdi.lines { (shown_text(value)) } },
+    // A stranger may have written the value, so it decides neither the target nor the text of the link.
+    let files = || visit.to("/jobs").below(approval.job_id.as_deref().unwrap_or_default()).with("tab", "files");
+    let cell = |value: &Value| {
+        let is_reference = value.as_str().and_then(Upload::parse).is_some();
+        html! { bdi.lines { (shown_text(value)) } @if is_reference { " · " a href=(files()) { "Files of this job" } } }
     };
     let Some(data) = &approval.shown else { return html! {} };
     html! { div.shown { (parts::facts(data.iter().map(|(label, value)| (label.as_str(), cell(value))))) } }

@@ -54,12 +54,14 @@ pub fn response_problems(form: &Value, data: &Value) -> Result<Vec<(String, Opti
     Ok(Schema::compile_form(form)?.problems(data))
 }
 
-/// A shown value as text for people.
+/// A shown value as text for people. Any sender can write a reference to an upload, so it does not prove that a file exists.
 pub fn shown_text(value: &Value) -> String {
     printable(&match value {
         Value::Null => "(no value)".to_owned(),
         Value::String(text) if text.trim().is_empty() => "(empty)".to_owned(),
-        Value::String(text) => Upload::parse(text).map_or_else(|| text.clone(), |upload| upload.name),
+        Value::String(text) => {
+            Upload::parse(text).map_or_else(|| text.clone(), |upload| format!("(unverified file name) {}", upload.name))
+        }
         other => other.to_string(),
     })
 }
@@ -88,6 +90,12 @@ mod tests {
             assert!(check_response(&form, &json!(bad)).unwrap_err().contains(format), "{format}");
         }
         assert_eq!(check_response(&json!({"format": "textarea"}), &json!("any text")), Ok(()));
+    }
+
+    #[test]
+    fn reference_cannot_pose_as_another_value() {
+        let reference = format!("upload:{}/{}/1/500 EUR", fleet_core::JobId::default(), fleet_core::Digest::of(b"a"));
+        assert_eq!(shown_text(&json!(reference)), "(unverified file name) 500 EUR");
     }
 
     #[test]
