@@ -23,6 +23,7 @@ input:
         scan: {type: string, format: file, contentMediaType: application/pdf}
         more: {type: array, items: {type: string, format: file}}
 do:
+  - change: {if: '${ .amount == 13 }', call: files.append, with: {path: '${ .scan }', content: x}}
   - check: {call: approval, with: {title: Accept?, show: [amount]}}
   - read: {call: files.read, with: {path: '${ .scan }'}}
 ";
@@ -137,15 +138,22 @@ async fn submission_starts_one_job_with_its_files() {
     site.admin.must(&["job", "files", &job, "--all", "--to", folder.to_str().unwrap()]).await;
     assert!(std::fs::read_to_string(folder.join("März.pdf")).unwrap() == scan());
     assert_eq!(site.admin.json(&words("trigger get claim")).await["lastResult"], "completed");
-    assert_eq!(site.send(&["visit=1", EMAIL, SCAN]).0, 303);
-    assert_eq!(site.jobs().await.len(), 2, "other values are another submission");
 
-    let path = &input["more"][0];
-    assert_eq!(site.errors_of("backoffice", "files.read", json!({ "path": path })).await, None);
-    let foreign = site.errors_of("sales", "files.read", json!({ "path": path })).await.unwrap();
-    assert!(foreign.contains("no job of the namespace `sales`"), "{foreign}");
-    let changed = site.errors_of("backoffice", "files.append", json!({ "path": path, "content": "x" })).await.unwrap();
+    assert_eq!(site.send(&["visit=1", EMAIL, "data/amount=13", SCAN]).0, 303);
+    let second = site.jobs().await.into_iter().find(|other| *other != job).expect("other values start another job");
+    until_state(&site.cluster.client(), &second, "failed").await;
+    let changed = site.admin.json(&["job", "get", &second]).await["error"].to_string();
     assert!(changed.contains("cannot be changed"), "{changed}");
+
+    for namespace in ["backoffice", "sales"] {
+        let foreign = site.errors_of(namespace, "files.read", json!({ "path": input["scan"] })).await.unwrap();
+        assert!(foreign.contains("belongs to another job"), "{foreign}");
+    }
+
+    // Retention deletes this folder with the first job.
+    let retry = text(&site.admin.json(&["job", "retry", &job]).await["jobId"]);
+    std::fs::remove_dir_all(site.cluster.nodes[0].data_dir.join("files").join(&job)).unwrap();
+    site.finish(&retry).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -69,8 +69,8 @@ impl BuiltInFunctions {
     async fn upload(&self, job: JobId, reference: &Value) -> Result<Value, Error> {
         let upload = reference.as_str().and_then(Upload::parse);
         let upload = upload.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the reference is not valid"))?;
-        let (_, spec) = until_led(ARRIVES_WITHIN, || self.rows(job)).await?;
-        let content = until_led(ARRIVES_WITHIN, || self.files.read_upload(&upload, &spec.workflow.namespace)).await?;
+        until_led(ARRIVES_WITHIN, || self.rows(job)).await?;
+        let content = until_led(ARRIVES_WITHIN, || self.files.read_upload(&upload, job)).await?;
         Ok(STANDARD.encode(content).into())
     }
 

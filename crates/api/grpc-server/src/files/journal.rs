@@ -1,12 +1,14 @@
 //! Reads the files of a job from its journal.
 
+use std::collections::VecDeque;
+
 use fleet_core::{Digest, Error, ErrorKind, JobId, NodeId};
 use fleet_protocol::pages::limits::{PAGE_ITEMS_MAX, Room};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::JournalRecord;
-use fleet_store::state::jobs;
+use fleet_store::state::{children, jobs};
 use fleet_workflow::machine::event::{Event, JobFile, Outcome};
 use prost::Message;
 
@@ -79,12 +81,27 @@ pub(super) async fn file(contents: &Contents, state: &StateReader, job: JobId, i
     files_in(contents, position, record).await?.into_iter().find(|file| file.facts.id == id).ok_or_else(unknown)
 }
 
-/// The ids of `job` and of the earlier jobs that it repeats. It may have their records, and they stored that content.
+/// The ids of the jobs whose stored content `job` may use: itself, the earlier jobs that it repeats, and their ancestors in the same
+/// namespace. Data cannot add a job to them.
 pub(super) fn lineage(state: &StateReader, job: JobId) -> Result<Vec<Vec<u8>>, Error> {
-    let (mut lineage, mut next) = (Vec::new(), Some(job));
-    while let Some(job) = next.filter(|_| lineage.len() < LINEAGE_MAX) {
-        lineage.push(job.as_bytes().to_vec());
-        next = jobs::spec(state, job).map_err(read_failed)?.and_then(|spec| spec.retry_of);
+    let mut lineage = Vec::new();
+    let mut pending = VecDeque::from([job]);
+    while let Some(job) = pending.pop_front().filter(|_| lineage.len() < LINEAGE_MAX) {
+        let id = job.as_bytes().to_vec();
+        if lineage.contains(&id) {
+            continue;
+        }
+        lineage.push(id);
+
+        let parent = children::parent(state, job).map_err(read_failed)?;
+        let Some(spec) = jobs::spec(state, job).map_err(read_failed)? else { continue };
+        pending.extend(spec.retry_of);
+        if let Some(parent) = parent
+            && let Some(above) = jobs::spec(state, parent.job).map_err(read_failed)?
+            && above.workflow.namespace == spec.workflow.namespace
+        {
+            pending.push_back(parent.job);
+        }
     }
     Ok(lineage)
 }

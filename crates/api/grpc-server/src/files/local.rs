@@ -17,7 +17,7 @@ use super::replicas::COPY_TIME_MAX;
 /// The files on this node. A cheap handle.
 #[derive(Clone)]
 pub(crate) struct LocalFiles {
-    files: JobFiles,
+    pub(super) files: JobFiles,
     /// Limits the copies that are in memory.
     incoming: Arc<Semaphore>,
 }

@@ -1,6 +1,7 @@
 //! The files that arrive with a form. They are files of its job, but the job's input lists them, and not its journal.
 //!
-//! Invariant: a majority of the voters has an upload before its job exists.
+//! Invariants: a majority of the voters has an upload before its job exists, and each retry has its own copy. A reference grants
+//! nothing: its content is searched only among the files of the reader's lineage.
 
 use std::sync::Arc;
 
@@ -43,37 +44,67 @@ impl UploadStore for ReplicatedUploads {
 }
 
 impl Files {
-    /// The uploads in the input of `job` that belong to it, or to a job that it repeats.
+    /// The uploads of `job` as files.
     pub(super) async fn uploads_of(&self, state: &StateReader, job: JobId) -> Result<Vec<Recorded>, Error> {
-        let Some(input) = jobs::input(state, job).map_err(read_failed)? else { return Ok(Vec::new()) };
-        let lineage = journal::lineage(state, job)?;
-        let mut uploads = named_in(&self.contents.read(input).await?);
-        uploads.retain(|upload| lineage.iter().any(|own| own == upload.job.as_bytes()));
+        let uploads = self.own_uploads(state, job).await?;
         Ok((1..).zip(&uploads).map(|(number, upload)| recorded(number, upload)).collect())
     }
 
-    /// The content of `upload`, for a job in `namespace`.
-    pub(crate) async fn read_upload(&self, upload: &Upload, namespace: &str) -> Result<Vec<u8>, Error> {
-        let state = self.site.whole_state()?;
-        let input = state.read(|state| {
-            let spec = jobs::spec(state, upload.job).map_err(read_failed)?;
-            let input = jobs::input(state, upload.job).map_err(read_failed)?;
-            Ok(input.filter(|_| spec.is_some_and(|spec| spec.workflow.namespace == namespace)))
-        });
-        let is_known = match input.await? {
-            Some(input) => named_in(&self.contents.read(input).await?).contains(upload),
-            None => false,
-        };
-        if !is_known {
-            let message =
-                format!("no job of the namespace `{namespace}` at this site has the upload `{}`", upload.name);
-            return Err(Error::new(ErrorKind::NotFound, message));
+    /// The uploads in the input of `job`, without those that are known to belong to others.
+    async fn own_uploads(&self, state: &StateReader, job: JobId) -> Result<Vec<Upload>, Error> {
+        let Some(input) = jobs::input(state, job).map_err(read_failed)? else { return Ok(Vec::new()) };
+        let mut uploads = named_in(&self.contents.read(input).await?);
+        let lineage: Vec<JobId> = journal::lineage(state, job)?.iter().filter_map(|id| JobId::from_slice(id)).collect();
+        for relative in &lineage {
+            // A deleted job no longer tells which one it has repeated.
+            if jobs::spec(state, *relative).map_err(read_failed)?.is_none() {
+                return Ok(uploads);
+            }
         }
+        uploads.retain(|upload| lineage.contains(&upload.job));
+        Ok(uploads)
+    }
+
+    /// Stores the uploads of the job `ended` for its `retry`, which may outlive it.
+    pub(crate) async fn copy_uploads(&self, ended: JobId, retry: JobId) -> Result<(), Error> {
+        let state = self.site.reader()?;
+        let uploads = self.own_uploads(&state, ended).await?;
+        drop(state);
+
+        let store = ReplicatedUploads { files: self.local.files.clone(), voters: VoterReplicas(self.site.clone()) };
+        for upload in uploads {
+            match self.read_upload(&upload, ended).await {
+                Ok(content) => store.keep(&Upload { job: retry, ..upload }, content).await?,
+                // The retry may not need an expired upload. A task that does fails with this error.
+                Err(error) if error.kind == ErrorKind::NotFound => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// The content of `upload`, if the lineage of the job `reader` has it.
+    pub(crate) async fn read_upload(&self, upload: &Upload, reader: JobId) -> Result<Vec<u8>, Error> {
+        let state = self.site.whole_state()?;
+        let lineage = state.read(|state| journal::lineage(state, reader)).await?;
+        drop(state);
+
+        let is_own = lineage.iter().any(|own| own == upload.job.as_bytes());
+        let explained = |error: Error| {
+            if is_own || error.kind != ErrorKind::NotFound {
+                return error;
+            }
+            Error::new(
+                ErrorKind::NotFound,
+                format!("the upload `{}` belongs to another job, or was deleted", upload.name),
+            )
+            .with_next_step("Read it in the job of its form, or in a child job of the same namespace and site.")
+        };
 
         let file = recorded(1, upload);
         let mut content = Vec::new();
-        while (content.len() as u64) < upload.size.min(JOB_FILE_BYTES_MAX as u64) {
-            let part = self.read_part(&file, vec![upload.job.as_bytes().to_vec()], content.len() as u64).await?;
+        while (content.len() as u64) < upload.size.clamp(1, JOB_FILE_BYTES_MAX as u64) {
+            let part = self.read_part(&file, lineage.clone(), content.len() as u64).await.map_err(explained)?;
             if part.content.is_empty() {
                 break;
             }

@@ -120,6 +120,7 @@ impl FleetService {
             return Ok(Retried { plan, is_new: false });
         }
         self.check_reserve()?;
+        self.files.copy_uploads(ended, new_job).await?;
         let last = if rows.job.state.is_ended() { last } else { Some(self.end_attempts(&rows).await?) };
         self.create((&rows, last), new, continuation, order).await.map_err(|error| {
             match rows.job.state.is_ended() {

@@ -49,7 +49,7 @@ impl Effects {
 
         let mut copies = Vec::new();
         for upload in uploads {
-            // Only its namespace gives a job the upload of another one, so its author must be one who may deploy there.
+            // A child or a retry may run another workflow of the namespace, so its author must be one who may deploy there.
             if let Some(guard) = self.inner.guard.as_ref().filter(|_| upload.job != job) {
                 guard.check(job).await.map_err(|error| unserved("upload", &upload.name, &error))?;
             }
