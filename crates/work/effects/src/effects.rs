@@ -355,10 +355,11 @@ impl Effects {
         Box::pin(read_definitions(&self.inner.processes, language, path)).await
     }
 
-    /// Removes the containers that an earlier run of the node left because its guards were killed. Call it before the
-    /// first effect, when these guards have exited ([`crate::guard::wait_until_gone`]).
+    /// Removes the containers and the copies of uploads that a killed run of the node has left. Call it before the
+    /// first effect, when its guards have exited ([`crate::guard::wait_until_gone`]).
     pub async fn remove_left(&self) {
         self.inner.processes.remove_left().await;
+        crate::uploads::remove_left(self.inner.resources.local.clone()).await;
     }
 
     /// Whether an engine for containers responds to the user of jobs.

@@ -27,6 +27,8 @@ pub(crate) struct LocalFiles {
     user: Option<Account>,
     /// The folder where relative paths begin.
     work_dir: PathBuf,
+    /// The folder where the node records what its next start must clean up.
+    pub(crate) guard_dir: Option<PathBuf>,
 }
 
 fn not_allowed(name: &str, reason: &io::Error) -> ErrorObject {
@@ -39,6 +41,7 @@ impl LocalFiles {
             reserved: options.reserved.clone(),
             user: options.user.clone(),
             work_dir: options.work_dir.clone().unwrap_or_default(),
+            guard_dir: options.guard_dir.clone(),
         }
     }
 

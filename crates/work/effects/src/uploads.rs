@@ -1,7 +1,7 @@
 //! Gives a call the uploaded files that it names in place of paths.
 //!
 //! The robot fetches each into a temporary folder, which exists only during the call. So the job may move between robots, and the
-//! journal has only the reference.
+//! journal has only the reference. The node records each folder, so that its next start deletes those that a kill has left.
 
 use std::fs;
 use std::io;
@@ -22,6 +22,9 @@ use crate::files::LocalFiles;
 /// The arguments in which tools and connectors take files to read. Elsewhere, a reference is ordinary text.
 const PATH_ARGUMENTS: [&str; 6] = ["path", "paths", "from", "attachments", "image", "images"];
 
+/// Begins the name of a temporary folder. Its record has the same name, and contains the path of the folder's parent.
+const FOLDER_PREFIX: &str = "fleet-upload-";
+
 /// The uploads that `effect` reads.
 pub(crate) fn named_by(effect: &Effect) -> Vec<Upload> {
     match effect.without_secrets() {
@@ -39,6 +42,7 @@ pub(crate) fn named_by(effect: &Effect) -> Vec<Upload> {
 pub(crate) struct LocalCopy {
     upload: Upload,
     folder: Option<TempDir>,
+    record: Option<PathBuf>,
     path: PathBuf,
     files: LocalFiles,
 }
@@ -49,14 +53,19 @@ impl LocalCopy {
         let name = upload.name.clone();
         let written = tokio::task::spawn_blocking(move || {
             let bytes = STANDARD.decode(content.as_str().unwrap_or_default()).map_err(io::Error::other)?;
-            let (folder, path) = files.with_user(|| {
-                let folder = tempfile::Builder::new().prefix("fleet-upload-").tempdir()?;
-                let private = folder.path().join("private");
-                fleet_os::private::create_dir(&private)?;
-                let path = private.join(&upload.name);
-                fs::write(&path, &bytes).map(|()| (folder, path))
-            })?;
-            Ok(Self { upload, folder: Some(folder), path, files })
+            let parent = std::path::absolute(std::env::temp_dir())?;
+            let folder = files.with_user(|| tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir_in(&parent))?;
+            let record =
+                files.guard_dir.as_ref().zip(folder.path().file_name()).map(|(records, name)| records.join(name));
+            let private = folder.path().join("private");
+            let copy = Self { path: private.join(&upload.name), upload, folder: Some(folder), record, files };
+
+            if let Some(record) = &copy.record {
+                fs::write(record, serde_json::to_vec(&parent).map_err(io::Error::other)?)?;
+            }
+            copy.files
+                .with_user(|| fleet_os::private::create_dir(&private).and_then(|()| fs::write(&copy.path, &bytes)))?;
+            Ok(copy)
         });
         written.await.map_err(io::Error::other).flatten().map_err(|error| {
             let detail = format!("cannot write `{name}` to the robot's temporary folder: {error}");
@@ -108,8 +117,64 @@ impl Drop for LocalCopy {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
         // Only the user of jobs may enter the folder.
-        if let Err(error) = self.files.with_user(|| folder.close()) {
+        let closed = self.files.with_user(|| folder.close());
+        if let Err(error) = closed.and_then(|()| self.record.as_ref().map_or(Ok(()), fs::remove_file)) {
             tracing::warn!(%error, "the copy of an upload was not deleted");
         }
+    }
+}
+
+/// Deletes the copies of an earlier run of the node. Call it before the first effect.
+pub(crate) async fn remove_left(files: LocalFiles) {
+    let removed = tokio::task::spawn_blocking(move || -> io::Result<()> {
+        let Some(records) = &files.guard_dir else { return Ok(()) };
+        for entry in fs::read_dir(records)? {
+            let entry = entry?;
+            if entry.file_name().to_string_lossy().starts_with(FOLDER_PREFIX)
+                && let Err(error) = remove_recorded(&entry, &files)
+            {
+                tracing::warn!(%error, "the copy of an upload was not deleted");
+            }
+        }
+        Ok(())
+    });
+    if let Err(error) = removed.await.map_err(io::Error::other).flatten() {
+        tracing::warn!(%error, "cannot look for old copies of uploads");
+    }
+}
+
+fn remove_recorded(record: &fs::DirEntry, files: &LocalFiles) -> io::Result<()> {
+    // No content is written before its record is complete.
+    if let Ok(parent) = serde_json::from_slice::<PathBuf>(&fs::read(record.path())?) {
+        let folder = parent.join(record.file_name());
+        files.with_user(|| if folder.try_exists()? { fs::remove_dir_all(&folder) } else { Ok(()) })?;
+    }
+    fs::remove_file(record.path())
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::JobId;
+
+    use super::*;
+    use crate::effects::Options;
+
+    async fn copy_at(node: &TempDir) -> LocalCopy {
+        let files = LocalFiles::new(&Options { guard_dir: Some(node.path().to_owned()), ..Options::default() });
+        let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.txt".to_owned() };
+        LocalCopy::write(upload, STANDARD.encode("a").into(), files).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn next_start_deletes_only_the_copies_of_its_node() {
+        let nodes = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+        let killed = std::mem::ManuallyDrop::new(copy_at(&nodes[0]).await);
+        let running = copy_at(&nodes[1]).await;
+        assert!(killed.path.exists());
+
+        remove_left(killed.files.clone()).await;
+        assert!(!killed.path.exists());
+        running.finish().await.unwrap();
+        assert!(nodes.iter().all(|node| fs::read_dir(node.path()).unwrap().next().is_none()));
     }
 }
