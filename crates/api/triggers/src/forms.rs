@@ -8,6 +8,7 @@
 mod file_types;
 mod layout;
 mod posted;
+mod shares;
 mod submission;
 
 use std::net::{IpAddr, Ipv6Addr};
@@ -16,7 +17,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use fleet_core::error::chain;
 use fleet_core::upload::Upload;
-use fleet_core::{Clock, Error, ErrorKind, site_clock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_http_server::forms::{FormDoor, FormLayout, FormRefusal, OpenForm};
 use fleet_http_server::hooks::permits::Permits;
 use fleet_http_server::rate::Rates;
@@ -27,8 +28,10 @@ use fleet_store::state::{jobs, triggers};
 pub use fleet_tool_api::media_type;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 
 pub use self::layout::layout_of;
+use self::shares::Shares;
 use self::submission::FormRequest;
 use crate::{Webhooks, own_schedule, report_about};
 
@@ -40,6 +43,12 @@ const RECEIVING_MAX: usize = 32;
 pub trait UploadStore: Send + Sync {
     /// Completes when the `content` of `upload` would survive the loss of this node.
     fn keep(&self, upload: &Upload, content: Vec<u8>) -> BoxFuture<'_, Result<(), Error>>;
+
+    /// The bytes that further uploads may take on this node.
+    fn room(&self) -> u64;
+
+    /// The bytes that the files of `job` take on this node.
+    fn space_of(&self, job: JobId) -> u64;
 }
 
 /// Receives requests to forms.
@@ -51,6 +60,7 @@ pub struct Forms {
     form_rates: Rates,
     /// Those from each address to each form.
     address_rates: Rates,
+    shares: Mutex<Shares>,
 }
 
 impl FormDoor for Forms {
@@ -67,7 +77,14 @@ impl Forms {
     /// Records its deliveries together with those of `webhooks`.
     pub fn new(webhooks: Arc<Webhooks>, uploads: Box<dyn UploadStore>) -> Self {
         let receiving = Permits::new(RECEIVING_PER_ADDRESS_MAX, RECEIVING_MAX);
-        Self { webhooks, uploads, receiving, form_rates: Rates::default(), address_rates: Rates::default() }
+        Self {
+            webhooks,
+            uploads,
+            receiving,
+            form_rates: Rates::default(),
+            address_rates: Rates::default(),
+            shares: Mutex::default(),
+        }
     }
 
     async fn find(&self, name: &str, client: Option<IpAddr>) -> Result<FormRequest<'_>, FormRefusal> {

@@ -170,6 +170,16 @@ impl JobFiles {
             .max()
     }
 
+    /// The disk space that further uploads may take, bytes. It does not use the disk.
+    pub fn upload_room(&self) -> u64 {
+        self.index().upload_room()
+    }
+
+    /// The disk space of the files of `job`, bytes. It does not use the disk.
+    pub fn space_of(&self, job: JobId) -> u64 {
+        self.index().space_of(job)
+    }
+
     /// Keeps the uploads of exactly these `jobs` beyond their retention.
     pub fn hold_uploads(&self, jobs: BTreeSet<JobId>) {
         self.index().held = jobs;

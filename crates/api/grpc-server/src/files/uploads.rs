@@ -41,6 +41,14 @@ impl UploadStore for ReplicatedUploads {
             self.voters.replicate(file).await
         })
     }
+
+    fn room(&self) -> u64 {
+        self.files.upload_room()
+    }
+
+    fn space_of(&self, job: JobId) -> u64 {
+        self.files.space_of(job)
+    }
 }
 
 impl Files {

@@ -20,6 +20,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use serde_json::{Map, Value, json};
 
+use super::shares::Origin;
 use super::{Forms, posted};
 use crate::deliveries::Delivery;
 use crate::firing::event_key;
@@ -149,10 +150,24 @@ impl FormRequest<'_> {
         FormRefusal::Busy(pause)
     }
 
-    async fn start(&self, Submission { id, input, files }: Submission) -> Result<(), Error> {
-        for (upload, content) in files {
-            self.forms.uploads.keep(&upload, content).await?;
+    async fn store(&self, files: Vec<(Upload, Vec<u8>)>) -> Result<(), Error> {
+        let Forms { uploads, shares, .. } = self.forms;
+        let origin = Origin { form: self.trigger.id, client: self.client };
+        if !files.is_empty() {
+            shares.lock().admit(origin, uploads.room(), |job| uploads.space_of(job))?;
         }
+
+        for (upload, content) in files {
+            let kept = uploads.keep(&upload, content).await;
+            // This node may have the file after an error too.
+            shares.lock().add(upload.job, origin);
+            kept?;
+        }
+        Ok(())
+    }
+
+    async fn start(&self, Submission { id, input, files }: Submission) -> Result<(), Error> {
+        self.store(files).await?;
 
         let attributes = Attributes {
             id: id.clone(),

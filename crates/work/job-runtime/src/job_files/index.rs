@@ -141,9 +141,19 @@ impl Index {
         (self.files.len(), self.bytes)
     }
 
+    /// The disk space that further uploads may take.
+    pub(super) fn upload_room(&self) -> u64 {
+        (self.limits.node_bytes / 2).saturating_sub(self.bytes)
+    }
+
+    /// The disk space of the files of `job`.
+    pub(super) fn space_of(&self, job: JobId) -> u64 {
+        self.of_job(job).map(|(_, stored)| space(stored.size)).sum()
+    }
+
     /// Strangers must not take the room that other jobs need.
     pub(super) fn admit_upload(&self, size: u64) -> Result<(), Error> {
-        if self.bytes + space(size) <= self.limits.node_bytes / 2 {
+        if space(size) <= self.upload_room() {
             return Ok(());
         }
         let message = "uploads are refused above half of `files.node-bytes`; raise it in the node's fleetd.yaml";
@@ -181,6 +191,7 @@ mod tests {
         assert!(index.admit_upload(1).is_ok());
         index.insert(job, Digest::of(b"a"), Stored { size: 1, at: Timestamp(1), keep_ms: UPLOAD_KEEP_MS });
         assert!(index.admit_upload(1).is_err() && index.admit(job, Digest::of(b"b"), 1, None).is_ok());
+        assert_eq!((index.space_of(job), index.upload_room()), (BLOCK_BYTES, 0));
 
         assert_eq!(index.expired(|_| Timestamp(2)).len(), 1);
         index.held.insert(job);
