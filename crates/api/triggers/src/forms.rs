@@ -7,6 +7,7 @@
 
 mod file_types;
 mod layout;
+mod layout_cache;
 mod posted;
 mod shares;
 mod submission;
@@ -31,6 +32,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 pub use self::layout::layout_of;
+use self::layout_cache::LayoutCache;
 use self::shares::Shares;
 use self::submission::FormRequest;
 use crate::{Webhooks, own_schedule, report_about};
@@ -61,6 +63,7 @@ pub struct Forms {
     /// Those from each address to each form.
     address_rates: Rates,
     shares: Mutex<Shares>,
+    layouts: LayoutCache,
 }
 
 impl FormDoor for Forms {
@@ -84,6 +87,7 @@ impl Forms {
             form_rates: Rates::default(),
             address_rates: Rates::default(),
             shares: Mutex::default(),
+            layouts: LayoutCache::default(),
         }
     }
 
@@ -109,21 +113,24 @@ impl Forms {
     }
 
     /// The layout of the workflow. `None` if the trigger's schedule starts no jobs now.
-    async fn read_workflow(&self, name: &str, trigger: &Trigger) -> Result<Option<FormLayout>, Error> {
+    async fn read_workflow(&self, name: &str, trigger: &Trigger) -> Result<Option<Arc<FormLayout>>, Error> {
         let site = &self.webhooks.hooks.site;
         let state = site.whole_state()?;
-        let content = state.read(|state| match own_schedule(state, name, trigger)? {
-            Some(schedule) if schedule.is_active() && schedule.plan.is_open(site_clock().now()) => {
-                jobs::definition(state, schedule.plan.spec.definition).map_err(read_failed)
-            }
-            _ => Ok(None),
-        });
-        let Some(content) = content.await? else { return Ok(None) };
+        let schedule = state.read(|state| own_schedule(state, name, trigger)).await?;
+        let open = schedule.filter(|schedule| schedule.is_active() && schedule.plan.is_open(site_clock().now()));
+        let Some(digest) = open.map(|schedule| schedule.plan.spec.definition) else { return Ok(None) };
+        if let Some(layout) = self.layouts.get(digest) {
+            return Ok(Some(layout));
+        }
 
+        let content = state.read(|state| jobs::definition(state, digest).map_err(read_failed));
+        let Some(content) = content.await? else { return Ok(None) };
         let definition = site.read(content).await?;
         let workflow = serde_json::from_slice(&definition)
             .map_err(|source| Error::new(ErrorKind::Internal, "read the workflow of the form").with_source(source))?;
-        layout_of(&workflow).map(Some)
+        let layout = Arc::new(layout_of(&workflow)?);
+        self.layouts.insert(digest, Arc::clone(&layout));
+        Ok(Some(layout))
     }
 
     /// Tells the operators about `error`, and returns the refusal for the visitor.

@@ -1,6 +1,7 @@
 //! One request to a form: its limits, its files and its job.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::extract::Request;
@@ -37,7 +38,7 @@ pub(super) struct FormRequest<'a> {
     pub(super) limits: FormLimits,
     /// An empty report about the trigger.
     pub(super) about: v1::FireTriggerRequest,
-    pub(super) layout: FormLayout,
+    pub(super) layout: Arc<FormLayout>,
     pub(super) client: Option<IpAddr>,
     /// Held while the files are in memory.
     pub(super) permit: Option<Permit<'a>>,
