@@ -120,3 +120,18 @@ fn names_upload(value: &Value) -> bool {
         _ => false,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::{Digest, JobId};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn typed_reference_is_found_at_any_depth() {
+        let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.pdf".to_owned() };
+        assert!(names_upload(&json!({ "notes": [1, upload.to_string()] })));
+        assert!(!names_upload(&json!({ "notes": ["upload: tomorrow"] })));
+    }
+}
