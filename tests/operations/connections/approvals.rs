@@ -27,6 +27,16 @@ impl Chat {
     }
 }
 
+async fn until_warned(operator: &Operator, job: &str, reason: &str) {
+    until("the warning", JOB_BOUND, || async {
+        let shown = operator.json(&["job", "get", job]).await;
+        let mut warnings = shown["tasks"].as_array().into_iter().flatten().filter_map(|task| task["warning"].as_str());
+        let is_warned = warnings.any(|warning| warning.contains(reason));
+        if is_warned { Ok(()) } else { Err(shown.to_string()) }
+    })
+    .await;
+}
+
 /// A site with a job that asks for two approvals.
 async fn ask(name: &str) -> (Cluster, Operator, Chat, String) {
     let (sender, messages) = mpsc::channel(8);
@@ -52,13 +62,7 @@ async fn ask(name: &str) -> (Cluster, Operator, Chat, String) {
 async fn refused_message_is_a_warning_of_an_open_approval() {
     let (cluster, operator, mut chat, job) = ask("approval-message").await;
     let message = chat.respond(Some("not_in_channel")).await;
-    until("the warning", JOB_BOUND, || async {
-        let shown = operator.json(&["job", "get", &job]).await;
-        let mut warnings = shown["tasks"].as_array().into_iter().flatten().filter_map(|task| task["warning"].as_str());
-        let is_warned = warnings.any(|warning| warning.contains("not_in_channel"));
-        if is_warned { Ok(()) } else { Err(shown.to_string()) }
-    })
-    .await;
+    until_warned(&operator, &job, "not_in_channel").await;
 
     until_state(&cluster.client(), &job, "awaiting_approval").await;
     let approval = operator.json(&["approval", "get", &job]).await;
@@ -78,7 +82,8 @@ async fn refused_message_is_a_warning_of_an_open_approval() {
     }
     assert_eq!(operator.json(&["approval", "grant", &job]).await["changed"], true, "no link has decided");
 
-    chat.respond(None).await;
+    chat.respond(Some("channel_not_found")).await;
+    until_warned(&operator, &job, "channel_not_found").await;
     until_state(&cluster.client(), &job, "awaiting_approval").await;
     operator.must(&["approval", "deny", &job]).await;
     until_state(&cluster.client(), &job, "failed").await;
