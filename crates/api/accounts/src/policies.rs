@@ -3,8 +3,8 @@
 use std::ops::RangeInclusive;
 
 use fleet_core::limits::{OBJECT_NAME_BYTES_MAX, PRIORITY_MAX};
+use fleet_core::names::is_name;
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
-use fleet_protocol::names::is_name;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
 use fleet_schedule::Calendar;

@@ -1,7 +1,7 @@
 //! Roles: those that every site has, and the site's own ones.
 
+use fleet_core::names::is_name;
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::names::is_name;
 use fleet_protocol::pb::v1;
 use fleet_protocol::roles::{DEPLOYED_ONLY, Rights, Role, granting, matching};
 use fleet_replication::command::{AccessCommand, TEAMS_VERSION};

@@ -20,7 +20,6 @@ pub mod download;
 pub mod flags;
 pub mod identity;
 pub mod methods;
-pub mod names;
 pub mod node_logs;
 pub mod output;
 pub mod pages;

@@ -1,8 +1,7 @@
 //! The limits of variables. A site enforces them, and the plan of a folder checks them in advance. Pure.
 
+use fleet_core::names::NAME_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
-
-use crate::names::NAME_BYTES_MAX;
 
 const VALUE_BYTES_MAX: usize = 8 * 1024;
 

@@ -1,7 +1,7 @@
 //! Valid names and passwords of users who sign in with a password. Pure.
 
+use fleet_core::names::is_name;
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::names::is_name;
 
 /// Longer texts are no passwords.
 pub(super) const PASSWORD_BYTES_MAX: usize = 1_024;

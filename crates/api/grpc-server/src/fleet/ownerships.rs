@@ -1,9 +1,9 @@
 //! Stores which folder has created which object. `fleetctl apply --prune` deletes only such objects.
 
 use fleet_core::limits::OBJECT_NAME_BYTES_MAX;
+use fleet_core::names::is_name;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::folder::ObjectId;
-use fleet_protocol::names::is_name;
 use fleet_protocol::pb::v1;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use serde::{Deserialize, Serialize};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use fleet_core::error::chain;
 use fleet_core::limits::SCHEDULES_QUEUE;
+use fleet_core::names::is_name;
 use fleet_core::{Error, ErrorKind, wildcard};
-use fleet_protocol::names::is_name;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use futures_util::future::{BoxFuture, join_all};

@@ -2,6 +2,7 @@
 //!
 //! The source of a poll is one task. It runs as a [workflow of its own](source_workflow), and is checked as that workflow.
 
+use fleet_core::names::{NAME_BYTES_MAX, is_name};
 use serde_json::{Value, json};
 
 use super::Workflow;
@@ -33,7 +34,6 @@ pub const AUTHS: [&str; 14] = [
 
 /// The interpreter version that introduced it.
 const SINCE: u32 = 10;
-const NAME_BYTES_MAX: usize = 63;
 const SOURCE_SUFFIX: &str = "-source";
 
 /// How jobs of a deployed workflow start.
@@ -172,13 +172,6 @@ pub(crate) fn check(root: &Node, workflow: Option<&Workflow>, is_for_author: boo
         let message = "a form needs at least one field in `input.schema.document.properties`";
         reader.problem_at(format!("{START}/form"), node.position, message);
     }
-}
-
-fn is_name(name: &str) -> bool {
-    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
-    name.len() <= NAME_BYTES_MAX
-        && name.starts_with(is_plain)
-        && name.chars().all(|letter| is_plain(letter) || "-_.".contains(letter))
 }
 
 /// Reports the problems of the source workflow at their places in the file. Its other parts are checked with the file.

@@ -2,9 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use fleet_core::names::{NAME_BYTES_MAX, is_name};
 use fleet_core::{Error, ErrorKind, limits};
 use fleet_operations::queues::Rules;
-use fleet_protocol::names::{NAME_BYTES_MAX, is_name};
 use fleet_protocol::pb::v1;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Rate, Retries, RetryStart};

@@ -1,8 +1,8 @@
 //! The settings of triggers, as messages and as stored. Pure.
 
+use fleet_core::names::{NAME_BYTES_MAX, is_name};
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::triggers::Settings;
-use fleet_protocol::names::{NAME_BYTES_MAX, is_name};
 use fleet_protocol::pb::v1;
 use fleet_store::record::{FileWatch, Trigger, TriggerSource, TriggerStats};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
