@@ -125,7 +125,7 @@ await scenario('a job that waits for a retry is tried now, and corrected in a fo
 await scenario('test runs are neither open failures nor part of the success rate', {}, async person => {
   const named = version => ({ ...workflow, document: { ...workflow.document, name: 'a-workflow-with-a-rather-long-name', version } });
   await api.deploy(named('1.0.0'));
-  await api.run(named('1.0.0-test'), 'failed', { input: { name: 'Hal', email: 'none' } });
+  await api.run(named('1.0.0-designer-test'), 'failed', { input: { name: 'Hal', email: 'none' } });
   await api.run(named('1.0.0'), 'completed', { input: { name: 'Hal', email: 'hal@example.test', country: 'US' } });
   await person.open('/');
   await person.sees('No failure of the last 24 hours is open');

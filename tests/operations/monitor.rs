@@ -23,7 +23,7 @@ fn failing() -> Vec<u8> {
 /// The same as a test run of the designer.
 fn failing_test_run() -> Vec<u8> {
     let mut workflow: Value = serde_json::from_slice(&failing()).expect("it is JSON");
-    workflow["document"]["version"] = json!("1.0.0-test");
+    workflow["document"]["version"] = json!("1.0.0-designer-test");
     workflow.to_string().into_bytes()
 }
 

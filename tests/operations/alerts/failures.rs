@@ -74,6 +74,9 @@ async fn failed_job_notifies_with_error_and_link() {
         assert!(refusal.contains(next_step), "{line}: {refusal}");
     }
     until_state(&cluster.client(), operator.submit(&set_only()).await, "completed").await;
+    let deployed = std::fs::read_to_string(cluster.root().join("pay.json")).expect("it was written");
+    let test_run = operator.submit(&deployed.replace("\"version\":\"1.0.0", "\"version\":\"1.0.0-designer-test")).await;
+    until_state(&cluster.client(), test_run, "failed").await;
     add(&operator, "orders", ["INV-7".to_owned()]).await;
 
     let message = receivers.until("webhook", &["Job INV-7 of queue orders has failed"]).await;
@@ -83,7 +86,11 @@ async fn failed_job_notifies_with_error_and_link() {
         assert!(text(&message["text"]).contains(part), "{message}");
     }
     let of_workflow = until_reported(&receivers, "workflow test/pay", 1).await;
-    assert_eq!((failures(&of_workflow), &of_workflow[0]["labels"]["job"]), (1, &json!(job)), "not the earlier job");
+    assert_eq!(
+        (failures(&of_workflow), &of_workflow[0]["labels"]["job"]),
+        (1, &json!(job)),
+        "not the earlier job or the test run"
+    );
 
     operator.must(&words("schedule create nightly test/pay --every 1d")).await;
     operator.must(&words("alert notification add schedule nightly --receiver team")).await;

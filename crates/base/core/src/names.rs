@@ -8,7 +8,7 @@ pub const JOB_HEADER: &str = "fleet-job-request";
 pub const PLAYBOOKS_NAMESPACE: &str = "fleet";
 
 /// The end of the version with which the designer runs a file. Such jobs do not count in the figures of their workflow.
-pub const TEST_SUFFIX: &str = "-test";
+pub const TEST_SUFFIX: &str = "-designer-test";
 
 /// Longest name of a queue or trigger, bytes.
 pub const NAME_BYTES_MAX: usize = 63;

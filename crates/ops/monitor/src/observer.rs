@@ -168,7 +168,7 @@ impl Observer {
         if !self.recovered.remove(&id) {
             self.tally(&job, spec.as_ref());
         }
-        if leads && !spec.as_ref().is_some_and(is_test_run) {
+        if leads && !spec.as_ref().is_some_and(JobSpec::is_test_run) {
             counter!("casare_jobs_completed_total", "status" => job.state.as_str()).increment(1);
             if let Some(end) = job.ended_at {
                 histogram!("casare_job_duration_seconds").record(end.saturating_since(job.created_at));
@@ -182,7 +182,7 @@ impl Observer {
 
     fn tally(&self, job: &Job, spec: Option<&JobSpec>) {
         let workflow = &spec.map(workflow_of).unwrap_or_default();
-        let is_test = spec.is_some_and(is_test_run);
+        let is_test = spec.is_some_and(JobSpec::is_test_run);
         let now = site_clock().now();
         let at = job.ended_at.map_or(now, |end| end.min(now));
         let mut minutes = self.monitor.minutes();
@@ -209,11 +209,6 @@ fn start_counters() {
     for name in ["casare_job_duration_seconds", "casare_workflow_duration_seconds", "fleet_approval_response_seconds"] {
         drop(histogram!(name));
     }
-}
-
-/// Whether the designer has started the job. Its result says nothing about the site's work.
-pub(crate) fn is_test_run(spec: &JobSpec) -> bool {
-    spec.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX)
 }
 
 fn has_ended(from: Option<JobState>, to: JobState) -> bool {

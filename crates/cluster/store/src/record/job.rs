@@ -155,6 +155,11 @@ pub struct JobSpec {
 const MANDATE_WORD: &str = "principal:";
 
 impl JobSpec {
+    /// Whether the designer has started it. Such a job counts in no figure, and notifies nobody of its failure.
+    pub fn is_test_run(&self) -> bool {
+        self.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX)
+    }
+
     /// The name of the principal; empty if there is none.
     pub fn principal_name(&self) -> String {
         self.principal.as_ref().map(|principal| principal.name.clone()).unwrap_or_default()

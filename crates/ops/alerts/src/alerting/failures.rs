@@ -204,7 +204,7 @@ fn failed_job(state: &StateReader, mark: &RunMark) -> Result<Option<FailedJob>, 
     if !matches!(ended, JobState::Failed | JobState::TimedOut | JobState::DeadLettered) {
         return Ok(None);
     }
-    let Some(spec) = jobs::spec(state, mark.job)? else { return Ok(None) };
+    let Some(spec) = jobs::spec(state, mark.job)?.filter(|spec| !spec.is_test_run()) else { return Ok(None) };
     let terms = queues::terms(state, mark.job)?.unwrap_or_default();
     Ok(Some(FailedJob {
         id: mark.job,

@@ -10,7 +10,7 @@ use fleet_store::state::jobs;
 use fleet_store::state::listing::{self, Filter, Listed};
 
 use crate::history::DAY_MS;
-use crate::observer::{duration_ms, ended_jobs, is_test_run, workflow_of};
+use crate::observer::{duration_ms, ended_jobs, workflow_of};
 use crate::performance::Timings;
 
 /// The latest ended jobs that are read.
@@ -57,7 +57,7 @@ impl Reading<'_> {
         let page = listing::list(&self.state, filter, None, JOBS_MAX)?;
         let mut partial = page.next.is_some() && page.jobs.last().is_none_or(|(_, job, _)| job.created_at() >= since);
         let names_version = filter.workflow.as_ref().is_some_and(|workflow| workflow.contains(':'));
-        for (id, listed, spec) in page.jobs.iter().filter(|(_, _, spec)| names_version || !is_test_run(spec)) {
+        for (id, listed, spec) in page.jobs.iter().filter(|(_, _, spec)| names_version || !spec.is_test_run()) {
             let Listed::Here(job) = listed else { continue };
             let Some(duration_ms) = duration_ms(job).filter(|_| job.ended_at >= Some(since)) else { continue };
             if self.bytes_left == 0 {
