@@ -8,11 +8,11 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from ._errors import UsageError
+from ._errors import UsageError, warn
 from ._layout import Layout, is_uv_lock, layout_of
 from ._metadata import has_inline_metadata
 from ._places import MANIFEST
-from ._project import find_project, read_text
+from ._project import PYPROJECT, find_project, read_text
 from ._windows import has_exact_case
 
 _ADVICE = "move it there, or declare it as a library in `dependencies`"
@@ -51,7 +51,7 @@ def _stands_alone(script: Layout, project_paths: list[Path]) -> bool:
         # The problem is reported if it remains in the project.
         return False
 
-    others = [name for name in program.other_imports if not any((script.root / name).glob("*.py"))]
+    others = program.libraries()
     is_incomplete = any(_module_file(folder, folder / name) for folder in project_paths for name in others)
     return not is_incomplete and all(name in sys.modules or find_spec(name) for name in others)
 
@@ -66,6 +66,8 @@ def pack(layout: Layout) -> dict[str, Any]:
             program.add(file)
     if MANIFEST in program.files:
         raise UsageError(f"Fleet needs the name {MANIFEST}; rename that file")
+    if layout.project is None:
+        _warn_about_ignored_project(layout.main, program.libraries())
 
     if needs_manifest(layout):
         program.files |= _distribution(layout, program.files) | {MANIFEST: layout.manifest.text()}
@@ -73,6 +75,19 @@ def pack(layout: Layout) -> dict[str, Any]:
         program.files[metadata.lock] = program.read(program.inside(metadata.lock))
     packed = {"main": layout.main.relative_to(layout.root).as_posix(), "files": dict(sorted(program.files.items()))}
     return packed if metadata.image is None else packed | {"image": metadata.image}
+
+
+def _warn_about_ignored_project(main: Path, libraries: list[str]) -> None:
+    if not libraries or has_inline_metadata(read_text(main, main.name)):
+        return
+
+    names = ", ".join(f"`{name}`" for name in libraries)
+    problem = f"{main.name} is packed without its project, so a robot may lack {names}"
+    try:
+        if project := find_project(main):
+            warn(f"{problem}; add `[tool.fleet]` to {project.folder / PYPROJECT}, and deploy a new version")
+    except UsageError as error:
+        warn(f"{problem}; {error}")
 
 
 def needs_manifest(layout: Layout) -> bool:
@@ -100,7 +115,11 @@ class _Program:
         self._home = "the project" if layout.project else f"the folder of {layout.main.name}"
         self._import_paths = [*(layout.root / path for path in layout.manifest.import_paths), layout.main.parent]
         self.files: dict[str, str] = {}
-        self.other_imports: set[str] = set()
+        self._other_imports: set[str] = set()
+
+    def libraries(self) -> list[str]:
+        """The imported modules that are neither standard nor a part of the program."""
+        return sorted(name for name in self._other_imports if not any((self._root / name).glob("*.py")))
 
     def inside(self, path: str) -> Path:
         if Path(path).anchor or ".." in Path(path).parts:
@@ -145,7 +164,7 @@ class _Program:
                     if self._is_local(parts[0], at, changes_path="sys.path" in source):
                         found = list(self._files(parts))
                         if not found:
-                            self.other_imports.add(parts[0])
+                            self._other_imports.add(parts[0])
                         yield from found
         if file == self._main and (package := file.relative_to(self._import_paths[0]).parts[:-1]):
             if package[0] in sys.stdlib_module_names:

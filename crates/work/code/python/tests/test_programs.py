@@ -139,3 +139,23 @@ class Versions(unittest.TestCase):
             self.assertTrue(satisfies((3, 11, 7), specifier), specifier)
         for specifier in [">=3.12", "==3.11", "!=3.11.*", "~=3.10.0", ">=3.9,<3.11", "<=3.11"]:
             self.assertFalse(satisfies((3, 11, 7), specifier), specifier)
+
+
+class IgnoredProject(ProcessTest):
+    def log_of_packing(self, source):
+        (self.folder / "a.py").write_text(source)
+        process = self.process()
+        self.assertEqual(process.ask("pack", sdk=SDK, path="a.py")["files"], {"a.py": source})
+        return "".join(text for _, _, text in process.logs)
+
+    def test_libraries_that_are_left_out_give_a_warning(self):
+        source = "import pip\ndef later(): import tax"
+        self.assertEqual(self.log_of_packing(source), "")
+
+        (self.folder / "pyproject.toml").write_text("[project]\ndependencies = ['pip', 'tax']")
+        self.assertRegex(self.log_of_packing(source), r"^warning: a.py .* lack `pip`, `tax`; add `\[tool.fleet\]`")
+        self.assertEqual(self.log_of_packing("import json"), "")
+        self.assertEqual(self.log_of_packing("# /// script\n# ///\n" + source), "")
+
+        (self.folder / "pyproject.toml").write_text("[project")
+        self.assertRegex(self.log_of_packing(source), "^warning: .*pyproject.toml is invalid")

@@ -163,3 +163,10 @@ test('a program of an earlier release keeps its files, and the commands of the m
   await robot.start('a');
   assert.equal((await robot.run('s')).value, String(execFileSync('uname')));
 });
+
+test('JavaScript that is packed in place of its source gives a warning', async (t) => {
+  const folder = folderWith({ 'main.ts': "import './x.js'; import './y.js';", 'x.js': '', 'x.ts': '', 'y.js': '' });
+  const robot = new Process(t);
+  assert.deepEqual(Object.keys((await robot.pack(join(folder, 'main.ts'))).files), ['main.ts', 'x.js', 'y.js']);
+  assert.match(robot.logs.map(({ text }) => text).join(''), /^warning: the program uses x.js, .*`fleet.project`.*\n$/);
+});

@@ -4,7 +4,7 @@
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { basename, dirname, join, posix, relative, resolve, sep } from 'node:path';
-import { UsageError } from '../errors.ts';
+import { UsageError, warn } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 import { located, placeInHeader } from './diagnosis.ts';
 import { findImports } from './imports.ts';
@@ -49,6 +49,12 @@ export function pack(path: string, strip: Strip): Packed {
 function packScript(folder: string, main: string, strip: Strip): Packed {
   const manifest = parseManifest(reader(folder)('package.json'));
   const files = { ...collect(folder, main, manifest, strip), ...lockedFiles(manifest, reader(folder)) };
+  for (const name of Object.keys(files)) {
+    const source = sourceOf(name);
+    if (source === name || name === main || !isFile(folder, source)) continue;
+    const advice = `import ${source}, or set \`fleet.project\` to true in package.json, and deploy a new version`;
+    warn(`the program uses ${name}, which may be older than ${source}; ${advice}`);
+  }
   return { main, files, image: manifest.image };
 }
 
