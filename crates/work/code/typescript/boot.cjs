@@ -6,6 +6,8 @@ const fs = require('fs');
 const crypto = require('crypto');
 const modules = require('module');
 const PACKAGE = 'fleet-workflows:/';
+const CACHED_MS_MAX = 30 * 24 * 60 * 60 * 1000;
+let isCacheCleaned = false;
 
 /** The input up to the end of its first line, or a little further. */
 function readFirstLine() {
@@ -20,6 +22,36 @@ function readFirstLine() {
 }
 
 /**
+ * The result of `access`, unless the system refuses it. A home folder may be read-only, as in a container, and another
+ * process may remove an entry. Then only a start is slower.
+ * @template T
+ * @param {() => T} access
+ */
+function tryCache(access) {
+  try {
+    return access();
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Removes old entries, once per process. One that is still in use is made again, so a read need not record its time.
+ * @param {string} folder
+ */
+function cleanCache(folder) {
+  if (isCacheCleaned) return;
+  isCacheCleaned = true;
+  for (const name of fs.readdirSync(folder)) {
+    const path = `${folder}/${name}`;
+    tryCache(() => {
+      if (Math.abs(Date.now() - fs.statSync(path).mtimeMs) > CACHED_MS_MAX) fs.unlinkSync(path);
+    });
+  }
+}
+
+/**
  * Replaces the types in `source` with spaces. Starting the stripper takes longer than starting Node.js, so the results
  * are cached by digest.
  * @param {string} source
@@ -29,7 +61,7 @@ function strip(source, sourceUrl) {
   const folder = `${process.env.HOME}/.cache/fleet-workflows/stripped`;
   const path = `${folder}/${crypto.hash('sha256', process.version + source)}`;
   const isCached = Boolean(process.env.HOME);
-  const cached = isCached && fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '';
+  const cached = (isCached && tryCache(() => fs.readFileSync(path, 'utf8'))) || '';
   if (cached.endsWith('\n// end')) return cached;
   const emitWarning = process.emitWarning;
   let code;
@@ -40,16 +72,15 @@ function strip(source, sourceUrl) {
     process.emitWarning = emitWarning;
   }
   code = `${code.slice(0, code.lastIndexOf('//# sourceURL='))}\n// end`;
-  try {
-    if (!isCached) return code;
+  if (!isCached) return code;
+
+  tryCache(() => {
     const partial = `${path}.${Math.random()}`;
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
+    cleanCache(folder);
     fs.writeFileSync(partial, code);
     fs.renameSync(partial, path);
-  } catch (error) {
-    // A home folder may be read-only, as in a container. Then only the next start is slower.
-    if (!(error instanceof Error && 'syscall' in error)) throw error;
-  }
+  });
   return code;
 }
 

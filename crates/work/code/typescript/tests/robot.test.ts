@@ -1,7 +1,7 @@
 // The process of a robot, over its protocol.
 
 import assert from 'node:assert/strict';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import * as client from '../src/client/index.ts';
@@ -283,4 +283,14 @@ test('stripped sources are cached without the client, and a cut entry is replace
   entries.forEach((path) => writeFileSync(path, readFileSync(path).subarray(0, 20)));
   assert.deepEqual((await new Process(t, { home }).load(files)).workflows, workflows);
   assert.deepEqual((await new Process(t, { home: '/dev/null' }).load(files)).workflows, workflows);
+});
+
+test('a new stripped source removes the old ones from the cache', async (t) => {
+  const names = ['old', 'old.0.5', 'recent'].map((name) => `.cache/fleet-workflows/stripped/${name}`);
+  const home = folderWith(Object.fromEntries(names.map((name) => [name, ''])));
+  const paths = names.map((name) => join(home, name));
+  for (const path of paths.slice(0, 2)) utimesSync(path, 0, 0);
+
+  await new Process(t, { home }).load({ 'main.ts': `${IMPORT} workflow('t/a', '1.0.0', () => 1);` });
+  assert.deepEqual(paths.map(existsSync), [false, false, true]);
 });
