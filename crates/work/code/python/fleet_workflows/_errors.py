@@ -46,7 +46,22 @@ class StepError(Exception):
         self.status = status
         self.message = detail.partition("\n")[0]
         self.classes: list[str] = []
-        self.data: dict[str, Any] = {}
+        self._data: dict[str, Any] = {}
+        self._warns_about_data = False
+
+    @property
+    def data(self) -> dict[str, Any]:
+        """The public attributes of the function's exception."""
+        if self._warns_about_data:
+            cause = "an older robot has stored it, or the function did not raise it"
+            warn(f"the error of step `{self.step}` has no `data`, because {cause}; use its `title` and `detail`")
+            self._warns_about_data = False
+        return self._data
+
+    @data.setter
+    def data(self, data: dict[str, Any]) -> None:
+        self._data = data
+        self._warns_about_data = False
 
     def is_a(self, cls: _ExceptionClass | str) -> bool:
         """Whether the function raised this class or a subclass. Only their names are compared."""

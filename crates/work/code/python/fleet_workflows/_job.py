@@ -1,6 +1,6 @@
 """The `job` that a workflow function receives: steps that wait, parallel steps, time and random values."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
 from ._definitions import Invocation, Workflow
@@ -91,7 +91,7 @@ class Job(Steps):
 
     def first(self, futures: Iterable[Future[_T]]) -> Future[_T]:
         """Waits for the step that ends first, and returns its future or raises its error. The others go on."""
-        candidates = [self._own(future) for future in futures]
+        candidates = [self._run.own(future) for future in futures]
         if not candidates:
             raise UsageError("`job.first` needs at least one future")
         winner = self._run.race(candidates)
@@ -103,38 +103,25 @@ class Job(Steps):
         started = list(futures)
         return self.map(started, lambda future: future, limit=len(started) or 1)
 
-    def map(self, items: Iterable[_Item], start: Callable[[_Item], Future[_T]], *, limit: int = 10) -> list[_T]:
+    def map(
+        self,
+        items: Iterable[_Item],
+        start: Callable[[_Item], Future[_T] | Generator[Future[Any], Any, _T]],
+        *,
+        limit: int = 10,
+    ) -> list[_T]:
         """Starts a step for each item, at most `limit` at a time, and returns their results in the order of the items.
 
-        After a failure, no further step starts. The error is raised when the running steps have ended, so that a
+        For several steps per item, `start` is a generator: `result = yield job.start.step(…)` waits for one of them.
+
+        After a failure, no further item starts. The error is raised when the running items have ended, so that a
         continued job can keep their work.
         """
+        from ._map import Map
+
         if type(limit) is not int or limit < 1:
             raise UsageError(f"`limit` must be an integer from 1, but is {limit!r}")
-        started: list[Future[_T]] = []
-        running: list[Future[_T]] = []
-        for item in items:
-            if len(running) == limit:
-                self._await_one(running)
-            started.append(self._own(start(item)))
-            running.append(started[-1])
-        while running:
-            self._await_one(running)
-        return [future.result() for future in started]
-
-    def _await_one(self, running: list[Future[Any]]) -> None:
-        ended = self._run.first(running)
-        running.remove(ended)
-        if "error" in self._run.result_of(ended):
-            for other in running:
-                if other._kind not in ("sleep", "listen", "approve"):
-                    self._run.first([other])
-            ended.result()
-
-    def _own(self, future: Future[_T]) -> Future[_T]:
-        if not isinstance(future, Future) or future._run is not self._run:
-            raise UsageError("expected a future of this job; start the step with `job.start`, as in `job.start.step`")
-        return future
+        return Map(self._run, limit).results(items, start)
 
     def secret(self, name: str, *keys: str) -> Secret:
         """A reference to a secret or its member at `keys`, for an argument of `job.call`."""

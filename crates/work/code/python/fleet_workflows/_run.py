@@ -38,12 +38,13 @@ class Future(Generic[_T]):
         self._at: str = request["at"]
         self._has_timeout = "timeout" in request
         self._is_read = False
+        self._number = run.request_count
 
     def result(self) -> _T:
         """Waits for the step. Returns its result, or raises `StepError`."""
         result = self._run.result_of(self._run.first([self]))
         if "error" in result:
-            raise _step_error(self.name, result["error"])
+            raise _step_error(self.name, self._kind, result["error"])
         value: _T = self._shape.decode(result.get("value"), (f"the result of `{self.name}`",))
         return value
 
@@ -58,12 +59,14 @@ class Future(Generic[_T]):
         self.__bool__()
 
 
-def _step_error(step: str, error: Message) -> StepError:
+def _step_error(step: str, kind: str, error: Message) -> StepError:
     raised = StepError(step, error.get("title") or "", error.get("detail") or "", error["type"], error["status"])
     if exception := deepcopy(error.get("exception")):
         raised.message = exception["message"]
         raised.classes = exception["classes"]
         raised.data = exception["data"]
+    else:
+        raised._warns_about_data = kind == "step" and raised.type.endswith("/runtime")
     return raised
 
 
@@ -99,6 +102,12 @@ class Run:
         self._read_until = -1
         self.left: dict[str, str] = {}
         """How the function has left steps without reading their results, by their names."""
+        self.newest_read = 0
+        """The number of the latest request whose result the function has read. The first request has the number 1."""
+
+    @property
+    def request_count(self) -> int:
+        return len(self._names)
 
     def execute(self, job: object, results: list[Message]) -> Message:
         """Runs the function to its end, and returns the last turn."""
@@ -117,6 +126,10 @@ class Run:
             end = {"error": self._report(error)}
         self._thread = None
         return end
+
+    def warn(self, problem: str) -> None:
+        """Warns once about the current line of the workflow. A test does not fail."""
+        self._report_once(warn, f"{problem} ({place(caller_outside(sys._getframe()), self._root)})")
 
     def _complain(self, problem: str) -> None:
         self._report_once(self._host.complain, problem)
@@ -147,6 +160,12 @@ class Run:
         if get_ident() != self._thread:
             raise UsageError("only the running workflow function may use `job`; in place of threads, use `job.start`")
 
+    def own(self, future: Future[_T]) -> Future[_T]:
+        """Refuses everything but a future of this run."""
+        if not isinstance(future, Future) or future._run is not self:
+            raise UsageError("expected a future of this job; start the step with `job.start`, as in `job.start.step`")
+        return future
+
     def request(self, request: Message, shape: Shape, call: Callable[[], Call] | None = None) -> Future[Any]:
         """Adds `request` to the current turn. `shape` is that of its result. A replay does not need `call`."""
         self.require_workflow()
@@ -175,6 +194,7 @@ class Run:
         winner = min(ended, key=lambda future: self._results[future.name][0])
         self.now_ms = max(self.now_ms, self.result_of(winner)["atMs"])
         winner._is_read = True
+        self.newest_read = max(self.newest_read, winner._number)
         self._read_until = max(self._read_until, self._results[winner.name][0])
         return winner
 

@@ -1,0 +1,108 @@
+"""Runs the items of `job.map`. An item is one future, or a generator that yields a future for each of its steps.
+
+The item whose step ended first goes on first. The journal keeps that order, so a replay makes the same requests.
+"""
+
+from collections.abc import Callable, Generator, Iterable
+from functools import partial
+from typing import Any, NamedTuple
+
+from ._errors import UsageError
+from ._run import Future, Run
+
+_Steps = Generator[Future[Any], Any, Any]
+
+_IN_SEQUENCE = (
+    "the function of `job.map` waits for a step, so the other items wait too; "
+    "write `result = yield job.start.step(…)` for each step, or set `limit=1`"
+)
+
+
+class _Running(NamedTuple):
+    position: int
+    future: Future[Any]
+    steps: _Steps | None
+
+
+class Map:
+    """One call of `job.map`."""
+
+    def __init__(self, run: Run, limit: int) -> None:
+        self._run = run
+        self._limit = limit
+        self._running: list[_Running] = []
+        self._outcomes: dict[int, Any] = {}
+        self._failure: Exception | None = None
+
+    def results(self, items: Iterable[Any], start: Callable[[Any], Any]) -> list[Any]:
+        for position, item in enumerate(items):
+            while len(self._running) == self._limit:
+                self._await_one()
+            if self._failure is not None:
+                break
+            self._add(position, self._call(partial(start, item)))
+
+        while self._running:
+            self._await_one()
+        if self._failure is not None:
+            raise self._failure
+        outcomes = (outcome for _, outcome in sorted(self._outcomes.items()))
+        return [outcome.result() if isinstance(outcome, Future) else outcome for outcome in outcomes]
+
+    def _add(self, position: int, started: Any) -> None:
+        if isinstance(started, Generator):
+            self._resume(position, started, partial(next, started))
+        else:
+            self._outcomes[position] = self._run.own(started)
+            self._running.append(_Running(position, started, None))
+
+    def _call(self, code: Callable[[], Any]) -> Any:
+        """Runs code of an item, which should start steps without waiting for them."""
+        earlier_requests = self._run.request_count
+        try:
+            return code()
+        finally:
+            if self._limit > 1 and (self._running or self._outcomes) and self._run.newest_read > earlier_requests:
+                self._run.warn(_IN_SEQUENCE)
+
+    def _await_one(self) -> None:
+        futures = [each.future for each in self._running]
+        position, ended, steps = self._running.pop(futures.index(self._run.first(futures)))
+        if steps is not None:
+            self._resume(position, steps, partial(_pass_result, ended, steps))
+        elif "error" in self._run.result_of(ended):
+            self._fail_with(ended)
+
+    def _resume(self, position: int, steps: _Steps, advance: Callable[[], Any]) -> None:
+        try:
+            self._running.append(_Running(position, self._run.own(self._call(advance)), steps))
+        except StopIteration as end:
+            if isinstance(end.value, Future):
+                raise UsageError(f"an item returns the future `{end.value.name}`; write `return (yield …)`") from None
+            self._outcomes[position] = end.value
+        except Exception as error:
+            self._note(error)
+
+    def _fail_with(self, failed: Future[Any]) -> None:
+        """Waits for the single steps that do work. Only generators go on after that."""
+        for other in self._running:
+            if other.steps is None and other.future._kind not in ("sleep", "listen", "approve"):
+                self._run.first([other.future])
+        self._running = [each for each in self._running if each.steps is not None]
+
+        try:
+            failed.result()
+        except Exception as error:
+            self._note(error)
+
+    def _note(self, error: Exception) -> None:
+        if self._failure is None:
+            self._failure = error
+
+
+def _pass_result(ended: Future[Any], steps: _Steps) -> Future[Any]:
+    try:
+        value = ended.result()
+    except Exception as error:
+        return steps.throw(error)
+    return steps.send(value)
