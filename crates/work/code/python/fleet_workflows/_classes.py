@@ -1,9 +1,11 @@
 """Derives the shapes of classes. A program with plain JSON needs none, and every job pays for imports."""
 
 import typing
+from contextlib import nullcontext
 from enum import Enum
 from typing import Any
 
+from ._determinism import watching_defaults
 from ._hints import Parents, resolve, shape_of, validated, with_default
 from ._shapes import Choice, Positions, Record, Scalar, Shape
 from ._values import is_of_pydantic, text_class
@@ -81,9 +83,13 @@ def _dataclass(cls: Any, hints: dict[str, Any], parents: Parents) -> Shape:
         if field.init and field.default is MISSING and field.default_factory is MISSING:
             required.append(field.name)
     computed = {field.name for field in fields(cls) if not field.init}
+    stable = (MISSING, list, dict, set)
+    factories = {field.name: field.default_factory for field in fields(cls) if field.default_factory not in stable}
 
     def build(values: dict[str, Any]) -> Any:
-        instance = cls(**{name: value for name, value in values.items() if name not in computed})
+        omitted = {f"{cls.__name__}.{name}": factory for name, factory in factories.items() if name not in values}
+        with watching_defaults(omitted) if factories else nullcontext():
+            instance = cls(**{name: value for name, value in values.items() if name not in computed})
         for name in computed & values.keys():
             object.__setattr__(instance, name, values[name])
         return instance

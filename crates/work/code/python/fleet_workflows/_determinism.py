@@ -9,7 +9,8 @@ import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from types import FrameType
+from functools import partial
+from types import BuiltinFunctionType, FrameType
 from typing import Any
 
 from ._places import PACKAGE, caller_outside, is_own, place
@@ -52,19 +53,61 @@ def watching(root: str, complain: Callable[[str], None]) -> Iterator[None]:
         sys.setprofile(previous)
 
 
+@contextmanager
+def watching_defaults(factories: dict[str, Any]) -> Iterator[None]:
+    """Surrounds the construction of a decoded dataclass. `factories` has those of its omitted fields, by their names.
+
+    No factory gets a trial call, because that could change the values of a waiting job.
+    """
+    watch = getattr(sys.getprofile(), "__self__", None)
+    if not isinstance(watch, _Watch):
+        yield
+        return
+
+    watch.omitted = list(factories)
+    try:
+        for factory in factories.values():
+            # A profile function does not see the call that `partial` makes.
+            if isinstance(factory, partial) and isinstance(factory.func, BuiltinFunctionType):
+                watch.check_default(sys._getframe(), factory.func)
+        yield
+    finally:
+        watch.omitted = None
+
+
+def _is_in_post_init(frame: FrameType | None) -> bool:
+    while frame and frame.f_code.co_name != "__post_init__":
+        frame = frame.f_back
+    return frame is not None
+
+
 class _Watch:
     def __init__(self, root: str, complain: Callable[[str], None]) -> None:
         self._root, self._complain = root, complain
         self._is_seeded = False
+        self.omitted: list[str] | None = None
+        """While a dataclass is decoded: the fields that keep the values of their factories."""
 
     def observe(self, frame: FrameType, event: str, function: Any) -> None:
         if event != "c_call" or function.__name__ not in CHANCE_NAMES or frame.f_code.co_filename.startswith(PACKAGE):
             return
+        if self.omitted is not None and not _is_in_post_init(frame):
+            self.check_default(frame, function)
+            return
+
         caller = caller_outside(frame, _INTERMEDIARIES)
         if is_own(caller, self._root) and (source := self._source(frame, function)):
             self._complain(
                 f"the workflow is not deterministic: it {source[0]} outside a step, and a replay gets another value; "
                 f"use {source[1]}, or move this code into a step ({place(caller, self._root)})"
+            )
+
+    def check_default(self, frame: FrameType, function: Any) -> None:
+        if self.omitted and (source := self._source(frame, function)):
+            names = " or ".join(f"`{name}`" for name in self.omitted)
+            self._complain(
+                f"the workflow is not deterministic: the default of {names} {source[0]}, "
+                f"and a replay gets another value; pass it, or use None and then {source[1]}"
             )
 
     def _source(self, frame: FrameType, function: Any) -> tuple[str, str] | None:

@@ -13,9 +13,9 @@ RUNTIME = {"type": "https://serverlessworkflow.io/spec/1.0.0/errors/runtime", "s
 class ParityTest(ProcessTest):
     """Runs the workflow `t/w`, whose function is `w`, and which has only steps with functions."""
 
-    def on_robot(self, source):
+    def on_robot(self, source, input=None):
         """The end of the job, and the text of its log."""
-        process, pending = self.started(source), []
+        process, pending = self.started(source, input), []
         turn = process.advance()
         while "end" not in turn:
             pending += [request["name"] for request in turn["requests"]]
@@ -23,10 +23,10 @@ class ParityTest(ProcessTest):
             turn = process.advance(ran | {"error": RUNTIME | ran["error"]} if "error" in ran else ran)
         return turn["end"], "".join(text for _, _, text in process.logs)
 
-    def in_test(self, source):
+    def in_test(self, source, input=None):
         file = self.folder / "main.py"
         file.write_text(HEADER + textwrap.dedent(source))
-        return Context().run(lambda: testing.run(runpy.run_path(str(file))["w"]).output)
+        return Context().run(lambda: testing.run(runpy.run_path(str(file))["w"], input).output)
 
     def assert_output(self, source, expected):
         self.assertEqual(self.on_robot(source), ({"value": expected}, ""))
@@ -285,3 +285,59 @@ class Variables(ParityTest):
         self.assert_output(source.replace("CHANGE", ""), 0)
         _, log = self.on_robot(source.replace("CHANGE", "rows.reverse()"))
         self.assertRegex(log, "^warning: a variable with more than 1000 items has changed")
+
+
+class DefaultFactories(ParityTest):
+    SOURCE = """
+        import dataclasses, datetime, functools, itertools, uuid
+        @dataclasses.dataclass
+        class Ticket:
+            id: object = dataclasses.field(default_factory={})
+        @workflow("t/w")
+        def w(job, ticket: Ticket):
+            return ticket.id == 0
+    """
+
+    def test_default_that_a_replay_would_not_repeat_is_reported(self):
+        problem = "the workflow is not deterministic: the default of `Ticket.id`"
+        for factory in ("uuid.uuid4", "datetime.date.today", "functools.partial(datetime.datetime.now, datetime.UTC)"):
+            source = self.SOURCE.format(factory)
+            end, log = self.on_robot(source, {"ticket": {}})
+            self.assertEqual(end, {"value": False})
+            self.assertRegex(log, f"^warning: {problem}.*\n$")
+            self.assertRaisesRegex(AssertionError, problem, self.in_test, source, {"ticket": {}})
+
+    def test_given_value_replaces_the_default(self):
+        for factory in ("uuid.uuid4", "lambda: uuid.uuid4(), init=False"):
+            self.assertTrue(self.in_test(self.SOURCE.format(factory), {"ticket": {"id": 0}}))
+
+    def test_factory_gets_no_trial_call(self):
+        source = self.SOURCE.format("itertools.count().__next__, metadata={'unit': 'time'}")
+        self.assertEqual(self.on_robot(source, {"ticket": {}}), ({"value": True}, ""))
+
+
+class Debugger(ParityTest):
+    def test_breakpoint_on_a_robot_names_the_way_to_debug(self):
+        process = self.started("""
+            def look():
+                breakpoint()
+                return 1
+            workflow("t/w")(lambda job: job.step("s", look))
+        """)
+        process.advance()
+        self.assertIn("debug the workflow with `testing.run`", process.run("s")["error"]["detail"])
+
+
+class OlderJournal(ParityTest):
+    def test_reading_the_missing_data_of_an_error_gives_a_warning(self):
+        process = self.started("""
+            @workflow("t/w")
+            def w(job):
+                try:
+                    job.step("s", lambda: 1)
+                except StepError as error:
+                    return error.data.get("a") or error.data.get("b")
+        """)
+        self.assertEqual(process.advance({"name": "s", "error": RUNTIME})["end"], {"value": None})
+        [(_, _, text)] = process.logs
+        self.assertRegex(text, "^warning: the error of step `s` has no `data`")

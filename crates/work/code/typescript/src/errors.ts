@@ -48,8 +48,9 @@ export class StepError extends Error {
   readonly detail: string;
   /** It is private, so that a copy of this error has the same members as in earlier releases. */
   readonly #exception: Exception;
+  #warnsAboutData: boolean;
 
-  constructor(step: string, { type, status, title = '', detail = '', exception }: Problem) {
+  constructor(step: string, { type, status, title = '', detail = '', exception }: Problem, isOfFunction = false) {
     super([`step \`${step}\` failed`, title, detail.split('\n', 1)[0]].filter(Boolean).join(': '));
     this.step = step;
     this.type = type;
@@ -57,6 +58,7 @@ export class StepError extends Error {
     this.title = title;
     this.detail = detail;
     this.#exception = structuredClone(exception) ?? { message: detail, classes: [], data: {} };
+    this.#warnsAboutData = isOfFunction && !exception && type.endsWith('/runtime');
   }
 
   /** The plain message of the error that the function has thrown, or else `detail`. */
@@ -71,6 +73,11 @@ export class StepError extends Error {
 
   /** The members of that error that are JSON. */
   get data(): Record<string, Json> {
+    if (this.#warnsAboutData) {
+      const cause = 'an older robot has stored it, or the function did not throw it';
+      warn(`the error of step \`${this.step}\` has no \`data\`, because ${cause}; use its \`title\` and \`detail\``);
+      this.#warnsAboutData = false;
+    }
     return this.#exception.data;
   }
 

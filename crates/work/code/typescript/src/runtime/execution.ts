@@ -193,7 +193,7 @@ export class Execution {
     entry.endedMs = atMs;
     this.#moveClock(entry);
     try {
-      if (error) throw new StepError(name, error);
+      if (error) throw new StepError(name, error, entry.request.kind === 'step');
       // A grant without a form is true, so that `if (await job.approve(…))` means what it says.
       const isGrant = entry.request.kind === 'approve' && entry.request.form === undefined;
       entry.resolve(isGrant || toJson(value, `the result of step \`${name}\``));
