@@ -2,7 +2,7 @@
 
 from typing import assert_type
 
-from fleet_workflows import Client, Job, Step, testing
+from fleet_workflows import Client, Job, Step, testing, workflow
 from hello import hello
 
 
@@ -19,6 +19,16 @@ def results(job: Job, client: Client) -> None:
     assert_type(job.start.step("book", book, 1).result(), str)
     assert_type(job.child("greet", hello.with_input("Ada")), dict[str, str])
     assert_type(client.submit(hello.with_input(name="Ada"), key="1").result(), dict[str, str])
+
+
+def different_workflows(job: Job, client: Client) -> None:
+    @workflow("demo/count")
+    def count(job: Job, number: int = 1) -> dict[str, str]:
+        return {"number": str(number)}
+
+    for each in [hello, count]:
+        client.submit(each)
+        assert_type(job.child(each.name, each), dict[str, str])
 
 
 def mistakes(job: Job, client: Client) -> None:

@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, Unpack, overload
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, Unpack, cast, overload
 
 from ._errors import UsageError
 from ._functions import Function
@@ -14,6 +14,7 @@ from ._values import encode
 _P = ParamSpec("_P")
 _R = TypeVar("_R", covariant=True)
 _T = TypeVar("_T")
+_WithInput = TypeVar("_WithInput", covariant=True)
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 # The attribute of a task's function that has its settings. Decorators that use `functools.wraps` keep it.
@@ -69,11 +70,16 @@ class Invocation(Generic[_R]):
         self.input = input
 
 
-class TypedWorkflow(Workflow[_R], Generic[_P, _R]):
+# With a `ParamSpec` in this class, mypy would take a list of different workflows for a list of objects.
+class TypedWorkflow(Workflow[_R], Generic[_WithInput, _R]):
     """A workflow whose parameters a type checker knows."""
 
-    def with_input(self, /, *args: _P.args, **kwargs: _P.kwargs) -> Invocation[_R]:
-        """This workflow with the arguments that follow `job`."""
+    @property
+    def with_input(self) -> _WithInput:
+        """Takes the arguments that follow `job`, and returns this workflow with them."""
+        return cast(_WithInput, self._invocation)
+
+    def _invocation(self, /, *args: Any, **kwargs: Any) -> Invocation[_R]:
         self._function.named(args, kwargs)
         members = dict(zip(self._function.signature.parameters, args, strict=False)) | kwargs
         return Invocation(self, self._input(members, f"the input of `{self.name}`"))
@@ -91,7 +97,7 @@ def workflow(
     schedule: Mapping[str, Any] | None = None,
     tags: Sequence[str] = (),
     settings: Mapping[str, Any] | None = None,
-) -> Callable[[Callable[Concatenate[Any, _P], _T]], TypedWorkflow[_P, _T]]:
+) -> Callable[[Callable[Concatenate[Any, _P], _T]], TypedWorkflow[Callable[_P, Invocation[_T]], _T]]:
     """Marks a function as the workflow `namespace/name`. It takes `job`, and the members of the input by name.
 
     `schedule` is that of a YAML workflow, and `settings` its `metadata.fleet`. `tools` lists standard servers whose
@@ -115,8 +121,8 @@ def workflow(
         entry["children"] = _references(children)
     entry |= encode({key: value for key, value in optional.items() if value not in (None, [], {})}, ("the workflow",))
 
-    def mark(function: Callable[Concatenate[Any, _P], _T]) -> TypedWorkflow[_P, _T]:
-        marked: TypedWorkflow[_P, _T] = TypedWorkflow(function, entry)
+    def mark(function: Callable[Concatenate[Any, _P], _T]) -> TypedWorkflow[Callable[_P, Invocation[_T]], _T]:
+        marked: TypedWorkflow[Callable[_P, Invocation[_T]], _T] = TypedWorkflow(function, entry)
         defined.append(marked)
         return marked
 

@@ -18,9 +18,9 @@ import { checkSettings, isRecord, type Json, Secret, type SecretPlace, type Stor
 import { checkNotGenerator, type Workflow } from './workflow.ts';
 
 /** With a workflow object, both signatures of `child` refuse the same argument. Only then does `tsc` point to it. */
-type ChildArguments<W> = [W] extends [Workflow<infer I>]
-  ? [input: I, settings?: RetrySettings]
-  : [input?: unknown, settings?: RetrySettings & { version?: string }];
+type ChildArguments<I> = [I] extends [never]
+  ? [input?: unknown, settings?: RetrySettings & { version?: string }]
+  : [input: NoInfer<I>, settings?: RetrySettings];
 
 /** A running job. Each step needs a name that is unique in the job. A failed step rejects with a `StepError`. */
 export class Job {
@@ -80,11 +80,7 @@ export class Job {
   /** Runs a deployed workflow as a child job, and returns its output. */
   child<I, O>(name: string, workflow: Workflow<I, O>, input: NoInfer<I>, settings?: RetrySettings): Promise<Stored<O>>;
   /** Runs the deployed workflow `namespace/name` as a child job, by default in its latest version. */
-  child<O = Json, W extends string | Workflow<never> = string>(
-    name: string,
-    workflow: W,
-    ...rest: ChildArguments<W>
-  ): Promise<O>;
+  child<O = Json, I = never>(name: string, workflow: string | Workflow<I>, ...rest: ChildArguments<I>): Promise<O>;
   child(
     name: string,
     workflow: string | Workflow<never>,

@@ -107,6 +107,21 @@ test('a member of an error that is too large gives a warning', async (t) => {
   assert.match(robot.logs[0].text, /`body` is left out/);
 });
 
+test('reading the data of an error that an older robot has stored gives a warning', async (t) => {
+  const robot = new Process(t);
+  await robot.load({
+    'main.ts': `import { workflow } from 'fleet-workflows';
+      workflow('t/a', '1.0.0', (job) => job.step('s', () => 1).catch((error) => error.data.a ?? error.data.b ?? 0));`,
+  });
+  const old = { type: 'errors/runtime', status: 500, title: 'Declined' };
+  const current = { ...old, exception: { message: '', classes: [], data: {} } };
+  for (const error of [current, { ...old, type: 'errors/timeout' }, old]) {
+    assert.equal(robot.logs.length, 0);
+    assert.deepEqual((await robot.start('a', [{ name: 's', atMs: 0, error }])).end, { value: 0 });
+  }
+  assert.match(robot.logs.map(({ text }) => text).join(''), /^warning: the error of step `s` has no `data`.*\n$/);
+});
+
 /** The compiler must report an error after each `§`, and no other. */
 const PROGRAM = `import { z } from 'zod';
   import { type Client, type Job, type Step, type Task, task, type Workflow, workflow } from './sdk/index.js';
@@ -146,8 +161,49 @@ const PROGRAM = `import { z } from 'zod';
     return [job.child('a', flow, input), job.step('a', body, { input }), client.submit(flow, input)];
   }`;
 
+/** Correct calls that the compiler has accepted with an earlier release. */
+const RELEASED = `import { task, workflow } from './sdk/index.js';
+  import type { Client, Job, JobHandle, Step, Workflow } from './sdk/index.js';
+  const optional = workflow('t/a', '1', (_, { day }: { day?: string }) => ({ day, count: 1 }));
+  const listed = workflow('t/b', '1', (_, { ids }: { ids: string[] }) => ids.length);
+  const idle = workflow('t/c', '1', () => 'done');
+  const input = { type: 'object', properties: { id: { type: 'string' } }, required: ['id'] } as const;
+  const book = task('book', { input }, (_, { id }) => id);
+  export async function calls(job: Job, client: Client, isFirst: boolean, some: Workflow<never>, body: unknown) {
+    client.submit(optional, undefined, { key: 'a' });
+    client.submit(optional, null);
+    client.submit(optional, { day: new Date() });
+    client.submit(optional, { day: undefined });
+    client.submit(listed, { ids: ['a'] } as const);
+    client.submit(isFirst ? 't/a' : listed, body);
+    client.submit(isFirst ? 't/a' : optional);
+    client.submit(isFirst ? optional : listed, isFirst ? { day: 'a' } : { ids: ['a'] });
+    for (const flow of [optional, idle]) client.submit(flow);
+    client.submit(some, body);
+    client.submit(some);
+    const handle: JobHandle = await client.submit(listed, { ids: [] });
+    const count: number = await handle.result();
+    let typed = await client.submit(optional);
+    await typed.result<{ count: number }>();
+    await typed.result<unknown>();
+    typed = client.job('id');
+    const wider = { id: 'a', ids: ['a'], count };
+    job.child('a', listed, wider);
+    job.child<{ ids: string[] }, number>('a', listed, wider);
+    job.child('a', idle, undefined, { retries: 1 });
+    const text: string = await job.child('a', 't/c');
+    job.step('a', book, { input: wider });
+    job.step('a', isFirst ? book : (_: Step, { id }: { id: string }) => id, { input: { id: text } });
+    job.step<{ id: string }, string>('a', book, { input: wider });
+  }
+  export function named<N extends string>(job: Job, client: Client, name: N) {
+    job.child('a', name, {}, { version: '1' });
+    return [job.child('a', name), client.submit(name, 1), client.submit(name)];
+  }`;
+
 test('the compiler reports a wrong argument at its place', () => {
-  const cwd = folderWith({ 'package.json': '{"type": "module"}', 'main.ts': PROGRAM.replaceAll('§', ' ') });
+  const programs = { 'main.ts': PROGRAM.replaceAll('§', ' '), 'released.ts': RELEASED };
+  const cwd = folderWith({ 'package.json': '{"type": "module"}', ...programs });
   const tsc = join(MODULES, '.bin/tsc');
   symlinkSync(MODULES, join(cwd, 'node_modules'));
   const build = ['--project', PACKAGE, '--noCheck', '--outDir', 'sdk', '--typeRoots', join(MODULES, '@types')];

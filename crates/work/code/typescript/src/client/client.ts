@@ -1,7 +1,6 @@
 // The entry to everything that the client does.
 
 import { checkSettings, type Stored } from '../values.ts';
-import type { WorkflowFunction } from '../workflow.ts';
 import { Approvals } from './approvals.ts';
 import { invalid } from './errors.ts';
 import { Events } from './events.ts';
@@ -10,15 +9,13 @@ import { Queues } from './queues.ts';
 import { type Parameters, requestOf, type WorkflowChoice, workflowName } from './request.ts';
 import type { JobRecord } from './responses.ts';
 import { type Access, credentialOf, endpointsOf, fromVariables } from './settings.ts';
+import type { InputOf, OutputOf, Submittable, WithoutInput } from './submittable.ts';
 import { jsonOf, Transport } from './transport.ts';
 import { type Handler, work, type WorkOptions } from './worker.ts';
 
 const PAGE_JOBS = 200;
 /** Timers cannot be much longer. */
 const TIMEOUT_MS_MAX = 2e9;
-
-/** A workflow that is written as code also gives the types of its input and output. */
-type Submittable<I, O> = string | (Exclude<WorkflowChoice, string> & { readonly body?: WorkflowFunction<I, O> });
 
 /** The settings of a client. */
 export interface ClientOptions extends Access {
@@ -65,6 +62,14 @@ export class Client {
   submit<I, O>(workflow: Submittable<I, O>, input: NoInfer<I>, options?: SubmitOptions): Promise<JobHandle<Stored<O>>>;
   /** Starts a job of a deployed workflow that needs no input. */
   submit<O>(workflow: Submittable<Record<string, never>, O>): Promise<JobHandle<Stored<O>>>;
+  /** Starts a job of one of several workflows, without input. */
+  submit<W extends WorkflowChoice>(workflow: W & NoInfer<WithoutInput<W>>): Promise<JobHandle<OutputOf<W>>>;
+  /** Starts a job of one of several workflows, or with an input that has the right type only as JSON. */
+  submit<W extends WorkflowChoice>(
+    workflow: W,
+    input: NoInfer<InputOf<W>>,
+    options?: SubmitOptions,
+  ): Promise<JobHandle<OutputOf<W>>>;
   submit(workflow: WorkflowChoice, input?: unknown, options: SubmitOptions = {}): Promise<JobHandle> {
     return submit(this.#transport, workflow, input, options);
   }

@@ -71,10 +71,13 @@ export class JobHandle<O = unknown> {
   }
 
   /** Waits like `wait`, and returns the output, unchecked as `Output`. Throws `JobError` unless the job completed. */
-  async result<Output extends O = O>(options: { timeoutMs?: number } = {}): Promise<Output> {
+  result<Output extends O = O>(options?: { timeoutMs?: number }): Promise<Output>;
+  /** Returns the output as a type that the caller names, whatever the workflow declares. */
+  result<Output>(options?: { timeoutMs?: number }): Promise<Output>;
+  async result(options: { timeoutMs?: number } = {}): Promise<unknown> {
     const job = await this.wait(options);
     if (job.state !== 'completed') throw new JobError(job);
-    return job.output as Output;
+    return job.output;
   }
 
   /** The job now and after each change, until its end. It has neither its input nor all its tasks. */
