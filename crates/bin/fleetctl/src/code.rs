@@ -7,14 +7,14 @@ use std::path::Path;
 
 use fleet_core::Error;
 use fleet_core::limits::WORKFLOW_FILE_BYTES_MAX;
-use fleet_effects::{Effects, Options, language_of};
+use fleet_effects::{CodeDefinitions, Effects, Options, language_of};
 use fleet_workflow::dsl::call::code::CodeLanguage;
 use fleet_workflow::{Problem, Severity};
 use serde_json::Value;
 
 use crate::error::{internal, invalid};
 use crate::input::{read_bounded, read_workflow};
-use crate::progress;
+use crate::{progress, render};
 
 /// A file with code on the command line.
 pub(crate) struct CodeFile<'a> {
@@ -47,9 +47,14 @@ impl<'a> CodeFile<'a> {
         };
         let effects = Effects::new(options).map_err(|error| Error::new(error.kind(), error.to_string()))?;
         let (path, activity) = (path.to_string_lossy(), format!("loading {} and its libraries", self.path));
-        let mut definitions = progress::during(&activity, effects.read_code(self.language, &path))
-            .await
-            .map_err(|error| invalid(format!("cannot load {}: {}", self.path, error.summary())))?;
+        let CodeDefinitions { mut definitions, warnings } =
+            progress::during(&activity, effects.read_code(self.language, &path))
+                .await
+                .map_err(|error| invalid(format!("cannot load {}: {}", self.path, error.summary())))?;
+        for warning in warnings {
+            render::say(&render::one_line(&format!("warning: {warning}")));
+        }
+
         let all: Vec<String> = definitions.iter().map(name_of).collect();
         if let Some(name) = self.name {
             definitions.retain(|definition| name_of(definition) == name || definition["document"]["name"] == name);

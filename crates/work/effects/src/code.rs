@@ -19,6 +19,7 @@ use fleet_workflow::machine::event::Outcome;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 
+pub use self::reading::CodeDefinitions;
 pub(crate) use self::reading::read_definitions;
 use self::session::{Answer, Call, Reason, Session, lost};
 use crate::effects::while_allowed;

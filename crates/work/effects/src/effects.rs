@@ -351,7 +351,7 @@ impl Effects {
     ///
     /// # Errors
     /// If that fails.
-    pub async fn read_code(&self, language: CodeLanguage, path: &str) -> Result<Vec<Value>, ErrorObject> {
+    pub async fn read_code(&self, language: CodeLanguage, path: &str) -> Result<crate::CodeDefinitions, ErrorObject> {
         Box::pin(read_definitions(&self.inner.processes, language, path)).await
     }
 

@@ -36,6 +36,7 @@ mod uploads;
 /// Whether this program is built with Kafka. Its robots then have the capability `kafka`.
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
+pub use code::CodeDefinitions;
 pub use fleet_code::language_of;
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, LeaseKeeper};
 pub use fleet_tool_api::BrowserDefaults;
