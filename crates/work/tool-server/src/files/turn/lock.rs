@@ -18,10 +18,10 @@ pub(super) struct Lock {
 impl Lock {
     /// `None` if another call has the lock, or has just removed its file.
     pub(super) fn try_take(path: &Path) -> io::Result<Option<Self>> {
-        use std::io::ErrorKind::{NotFound, ResourceBusy, StaleNetworkFileHandle, WouldBlock};
+        use std::io::ErrorKind::{NotFound, ResourceBusy, StaleNetworkFileHandle};
 
         match Self::lock_current_file(path) {
-            Err(error) if matches!(error.kind(), WouldBlock | ResourceBusy | StaleNetworkFileHandle) => Ok(None),
+            Err(error) if matches!(error.kind(), ResourceBusy | StaleNetworkFileHandle) => Ok(None),
             Err(error) if error.kind() == NotFound && path.parent().is_some_and(Path::is_dir) => Ok(None),
             other => other,
         }
@@ -30,18 +30,28 @@ impl Lock {
     fn lock_current_file(path: &Path) -> io::Result<Option<Self>> {
         use std::os::unix::fs::MetadataExt;
 
-        let file = match File::create_new(path) {
-            // With reading too, because opening a pipe only for writing can block forever.
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                OpenOptions::new().read(true).write(true).open(path)?
-            }
-            created => created?,
+        let (file, is_new) = match File::create_new(path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => (Self::open_existing(path)?, false),
+            created => (created?, true),
         };
-        file.try_lock()?;
+        match file.try_lock() {
+            Ok(()) => {}
+            // On a drive without locks, the file belongs to its creator.
+            Err(std::fs::TryLockError::Error(_)) if is_new => {}
+            Err(_) => return Ok(None),
+        }
 
         let locked = file.metadata()?;
         let is_current = locked.nlink() > 0 && locked.ino() == path.symlink_metadata()?.ino();
         Ok(is_current.then(|| Self { _file: file, path: path.to_owned() }))
+    }
+
+    /// NFS locks only a file that is open for writing. The file of another user may allow only reading.
+    fn open_existing(path: &Path) -> io::Result<File> {
+        if !path.symlink_metadata()?.is_file() {
+            return Err(io::Error::other(format!("`{}` is not a regular file; remove it", path.display())));
+        }
+        OpenOptions::new().write(true).open(path).or_else(|_| File::open(path))
     }
 }
 
