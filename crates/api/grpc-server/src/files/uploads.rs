@@ -1,7 +1,7 @@
 //! The files that arrive with a form. They are files of its job, but the job's input lists them, and not its journal.
 //!
-//! Invariants: a majority of the voters has an upload before its job exists, and each retry has its own copy. A reference grants
-//! nothing: its content is searched only among the files of the reader's lineage.
+//! Invariants: a majority of the voters has an upload before its job exists, and a retry gets its own copy if there is room.
+//! A reference grants nothing: its content is searched only among the files of the reader's lineage.
 
 use std::sync::Arc;
 
@@ -81,11 +81,13 @@ impl Files {
 
         let store = ReplicatedUploads { files: self.local.files.clone(), voters: VoterReplicas(self.site.clone()) };
         for upload in uploads {
-            match self.read_upload(&upload, ended).await {
-                Ok(content) => store.keep(&Upload { job: retry, ..upload }, content).await?,
-                // The retry may not need an expired upload. A task that does fails with this error.
-                Err(error) if error.kind == ErrorKind::NotFound => {}
-                Err(error) => return Err(error),
+            let copied = match self.read_upload(&upload, ended).await {
+                Ok(content) => store.keep(&Upload { job: retry, ..upload }, content).await,
+                Err(error) => Err(error),
+            };
+            // Without a copy, the retry reads the original. If that is gone too, a task that needs it fails and says so.
+            if let Err(error) = copied {
+                tracing::warn!(job = %retry, %error, "the retry has no copy of an upload, and needs the earlier job");
             }
         }
         Ok(())
