@@ -64,8 +64,17 @@ impl Table {
         meter::allocate(names.bytes())?;
         let names = names.as_items().filter(|names| !names.is_empty());
         let columns = names.and_then(|names| names.iter().map(|name| name.as_text().map(Arc::from)).collect());
-        let columns = columns.ok_or_else(|| Error::str(r#"name the columns in a list, such as ["id", "name"]"#))?;
-        Ok(Self { columns, ..Self::of(list)? })
+        let columns: Vec<Arc<str>> =
+            columns.ok_or_else(|| Error::str(r#"name the columns in a list, such as ["id", "name"]"#))?;
+
+        let rows = Self::of(list)?.rows;
+        let present: BTreeSet<&Arc<str>> = rows.iter().flat_map(BTreeMap::keys).collect();
+        if let Some(name) = columns.iter().find(|name| !rows.is_empty() && !present.contains(name)) {
+            return Err(Error::str(format!(
+                "no row has the column `{name}`; correct its name, or select optional columns as in `as_rows | map({{id, note}})`"
+            )));
+        }
+        Ok(Self { columns, rows })
     }
 
     /// Adds cells to each row. Columns have the order of their first cells.
@@ -224,6 +233,8 @@ mod tests {
             ("as_lines", json!("id: 007, at.city: Köln\nid: 8, paid: false, tags: [\"a\"]")),
             (r#"as_lines(["id"])"#, json!("007\n8")),
             (r#"as_table(["at.city", "id"])"#, json!("at.city | id\nKöln    | 007\n        | 8")),
+            (r#"[] | as_table(["id"])"#, json!("id")),
+            ("as_rows | map({id, note}) | as_table", json!("id  | note\n007 |\n8   |")),
             (".[0] | as_rows", json!([{"id": "007", "at.city": "Köln"}])),
             (r#"["a\nb", 2] | as_lines"#, json!("a b\n2")),
             ("[] | [as_lines, as_table, as_html_table, as_rows]", json!(["", "", "", []])),
@@ -251,6 +262,7 @@ mod tests {
     fn wrong_and_oversized_tables_are_refused() {
         for (expression, reason) in [
             ("null | as_table", "null"),
+            (r#"[{name: 1}] | as_table(["Name"])"#, "no row has the column `Name`"),
             ("[] | as_table(1)", "name the columns"),
             (r#"{"a.b": 1, a: {b: 2}} | as_rows"#, "two values"),
             ("[range(2000) | {(tostring): 1}] | as_table", "steps"),

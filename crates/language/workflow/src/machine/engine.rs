@@ -269,6 +269,7 @@ impl Machine {
                 self.report(id, |report| report.complete(&output, now_ms, event));
                 self.trace_value(id, Traced::Output(&output));
                 self.note(id, TaskMilestone::Completed, None);
+                self.note_result(id);
                 self.close(id);
                 let flow = flow.unwrap_or(self.workflow.tasks[task].then);
                 self.child_done(parent, place, output, flow);

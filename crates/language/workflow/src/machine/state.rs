@@ -218,6 +218,9 @@ pub(super) struct Loop {
     pub(super) sequence: Sequence,
     /// Whether the activation is only one iteration of its parent, a parallel loop. Then it is not reported as a task.
     pub(super) is_lane: bool,
+    /// Whether it is an iteration of a collecting loop in which no task has produced a result yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) lacks_result: bool,
 }
 
 /// A parallel loop. Its children are the running iterations.

@@ -74,11 +74,13 @@ fn failure_cancels_the_others_and_starts_no_more() {
 
 #[test]
 fn retry_from_a_task_of_some_iteration_is_refused() {
-    let run = run_timed(&calls(THREE), &["status/404", "900"]);
-    let input = json!({"paths": ["status/404", "900"], "note": "n"});
-    let mut history = History::read(Machine::start(compile(&workflow(&calls(THREE))), context(), &input), run.journal);
-    assert!(history.repeat_from("get").is_err_and(|reason| reason.contains("`--from failed-task`")));
-    assert_eq!(history.repeat_from("all"), Ok(()));
+    for tasks in [THREE, "metadata: {fleet: {collect: true}}"].map(calls) {
+        let run = run_timed(&tasks, &["status/404", "900"]);
+        let input = json!({"paths": ["status/404", "900"], "note": "n"});
+        let mut history = History::read(Machine::start(compile(&workflow(&tasks)), context(), &input), run.journal);
+        assert!(history.repeat_from("get").is_err_and(|reason| reason.contains("`--from failed-task`")));
+        assert_eq!(history.repeat_from("all"), Ok(()));
+    }
 }
 
 #[test]
@@ -142,6 +144,21 @@ fn collecting_loop_pairs_each_item_with_its_result() {
         assert_eq!(run.result(), Ok(expected.clone()));
         assert_eq!(running(&tasks, &run, &paths), at_work);
         assert_eq!(run_timed(&tasks, &[]).result(), Ok(json!([])));
+    }
+}
+
+#[test]
+fn skipped_iteration_has_no_result() {
+    let echo = r#"{echo: {if: '$item == "a"', set: '${ $item }'}}"#;
+    for body in [
+        echo.to_owned(),
+        format!("{{group: {{do: [{echo}]}}}}, {{pause: {{wait: PT1S}}}}"),
+        format!("{{attempt: {{try: [{echo}], catch: {{}}}}}}"),
+        format!(r#"{{decide: {{switch: [{{other: {{when: '$item == "b"', then: exit}}}}]}}}}, {echo}"#),
+    ] {
+        let tasks = format!("- all: {{for: {{in: .paths}}, metadata: {{fleet: {{collect: true}}}}, do: [{body}]}}");
+        let expected = json!([{"item": "a", "result": "a"}, {"item": "b", "result": null}]);
+        assert_eq!(run_timed(&tasks, &["a", "b"]).result(), Ok(expected), "{body}");
     }
 }
 

@@ -59,7 +59,7 @@ impl Machine {
         let activation = self.activation_mut(id)?;
         let input = activation.input.clone();
         let sequence = Sequence { block: plan.block, ..Sequence::default() };
-        activation.running = Running::For(Loop { items, index: 0, sequence, is_lane: false });
+        activation.running = Running::For(Loop { items, index: 0, sequence, is_lane: false, lacks_result: false });
         self.begin_round(id, plan, input)
     }
 

@@ -4,7 +4,7 @@
 //! `while` is false, no further iteration starts. If one fails, the loop fails and the others are cancelled, as in a `fork`.
 //!
 //! A loop with `metadata.fleet.collect` runs in the same way, by default with one iteration at a time. There, an iteration
-//! receives its item, so one whose tasks are all skipped does not return the whole list. The output pairs items and results.
+//! receives its item, and the output pairs items and results. An item that was only passed on is no result.
 //!
 //! An iteration runs in a *lane*: an activation of the same task that looks like a sequential loop at that item. So its
 //! variables are the same.
@@ -53,7 +53,7 @@ impl Machine {
         }
         let sequence =
             Sequence { block: plan.block, path: format!("{}/{index}{LANE}/do", activation.path), visits: Vec::new() };
-        let each = Loop { items: all.items.clone(), index, sequence, is_lane: true };
+        let each = Loop { items: all.items.clone(), index, sequence, is_lane: true, lacks_result: plan.collects };
         let lane = self.state.next_activation;
         let item = all.items.as_items().and_then(|items| items.get(index)).filter(|_| plan.collects);
         let input = item.unwrap_or(&activation.input).clone();
@@ -78,12 +78,38 @@ impl Machine {
         if starts { self.enter_place(Some(lane), 0, input) } else { self.close(lane) }
     }
 
+    /// Tells the iteration around the completed task `id` that it has a result, unless the task only passes data on.
+    pub(in super::super) fn note_result(&mut self, id: ActivationId) {
+        let Some(activation) = self.state.activations.get(&id).filter(|found| !found.in_extension) else { return };
+        let task = &self.workflow.tasks[activation.task];
+        let passes_on = match &task.kind {
+            Kind::For(plan) => !plan.collects && plan.parallel.is_none(),
+            Kind::Do(_) | Kind::Log(_) | Kind::Switch(_) | Kind::Try(_) | Kind::Wait(_) => true,
+            _ => false,
+        };
+        if passes_on && task.input.transform.is_none() && task.output.transform.is_none() {
+            return;
+        }
+
+        let mut parent = activation.parent;
+        while let Some(around) = parent.and_then(|parent| self.state.activations.get_mut(&parent)) {
+            if let Running::For(Loop { is_lane: true, lacks_result, .. }) = &mut around.running {
+                *lacks_result = false;
+                return;
+            }
+            parent = around.parent;
+        }
+    }
+
     /// Handles the output of the iteration in `lane`.
     pub(super) fn lane_done(&mut self, lane: ActivationId, output: Val) {
         let Some(Activation { parent: Some(id), running: Running::For(each), .. }) = self.activation(lane).ok() else {
             return;
         };
         let (id, index) = (*id, each.index);
+        let is_passed_on =
+            each.lacks_result && each.items.as_items().and_then(|items| items.get(index)) == Some(&output);
+        let output = if is_passed_on { Val::Null } else { output };
         self.close(lane);
         let Some(all) = self.iterations(id) else { return };
         all.output_bytes = all.output_bytes.saturating_add(output.bytes());
