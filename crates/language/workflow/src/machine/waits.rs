@@ -28,10 +28,9 @@ impl Machine {
                 self.note_session(&waiting.command, outcome, session.as_ref());
                 if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
                     let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
-                    if let Some(error) = self.error_for_warnings(id, &warnings) {
+                    if let Err(error) = self.check_warnings(id, &warnings) {
                         return self.fault(id, error);
                     }
-                    self.report(id, |report| Warned::add(&mut report.warned, &warnings));
                 }
                 match (waiting.activation, waiting.purpose, outcome) {
                     (None, ..) => {
@@ -103,17 +102,24 @@ impl Machine {
         Some(*waiting)
     }
 
-    /// The error if the task is the call of a tool that does not accept these `warnings` of the robot.
-    fn error_for_warnings(&self, id: ActivationId, warnings: &[ToolWarning]) -> Option<ErrorObject> {
-        let Kind::Tool(plan) = &self.workflow.tasks[self.state.activations.get(&id)?.task].kind else { return None };
-        tool_warnings::error(warnings, &plan.fail_on_warnings)
+    /// Reports the `warnings` of a robot or a tool, unless the task fails on one of them.
+    fn check_warnings(&mut self, id: ActivationId, warnings: &[ToolWarning]) -> Result<(), ErrorObject> {
+        if let Kind::Tool(plan) = &self.workflow.tasks[self.activation(id)?.task].kind
+            && let Some(error) = tool_warnings::error(warnings, &plan.fail_on_warnings)
+        {
+            return Err(error);
+        }
+        if !warnings.is_empty() {
+            self.report(id, |report| Warned::add(&mut report.warned, warnings));
+        }
+        Ok(())
     }
 
     fn effect_ended(&mut self, id: ActivationId, outcome: &Outcome) {
         let workflow = Arc::clone(&self.workflow);
         let kind = self.state.activations.get(&id).map(|activation| &workflow.tasks[activation.task].kind);
-        if let (Some(Kind::Tool(plan)), Outcome::Ok(result)) = (kind, outcome)
-            && let Err(error) = self.check_warnings(id, plan, result)
+        if let (Some(Kind::Tool(_)), Outcome::Ok(result)) = (kind, outcome)
+            && let Err(error) = self.check_warnings(id, &tool_warnings::read(result))
         {
             return self.fault(id, error);
         }

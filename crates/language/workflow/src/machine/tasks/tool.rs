@@ -11,7 +11,6 @@ use super::super::effect::tool::ToolRequest;
 use super::super::event::{ErrorObject, Outcome, ToolSession};
 use super::super::plan::{Builder, optional};
 use super::super::state::{ActivationId, Session};
-use super::super::tool_warnings::{self, Warned};
 use super::mcp::{Transport, compile_transport};
 use crate::dsl::call::tool::{FailOnWarnings, ToolCall};
 use crate::dsl::tools::ToolServer;
@@ -56,26 +55,6 @@ impl Machine {
             })))
         })?;
         self.start_effect(id, effect);
-        Ok(())
-    }
-
-    /// Reports the warnings in the `result` of a tool.
-    ///
-    /// # Errors
-    /// If the task fails on one of them.
-    pub(in super::super) fn check_warnings(
-        &mut self,
-        id: ActivationId,
-        plan: &Tool,
-        result: &serde_json::Value,
-    ) -> Result<(), ErrorObject> {
-        let warnings = tool_warnings::read(result);
-        if let Some(error) = tool_warnings::error(&warnings, &plan.fail_on_warnings) {
-            return Err(error);
-        }
-        if !warnings.is_empty() {
-            self.report(id, |report| Warned::add(&mut report.warned, &warnings));
-        }
         Ok(())
     }
 
