@@ -104,8 +104,8 @@ impl Site {
     }
 
     /// The errors of a job in `namespace` with one call.
-    async fn errors_of(&self, namespace: &str, call: &str, with: Value) -> Option<String> {
-        let document = json!({ "dsl": "1.0.3", "namespace": namespace, "name": "other", "version": "1.0.0" });
+    async fn errors_of(&self, [namespace, name, version]: [&str; 3], call: &str, with: Value) -> Option<String> {
+        let document = json!({ "dsl": "1.0.3", "namespace": namespace, "name": name, "version": version });
         let file = json!({ "document": document, "do": [{ "step": { "call": call, "with": with } }] }).to_string();
         let run = self.admin.run_with(&words("submit - --wait"), file.as_bytes()).await;
         (run.code != Some(0)).then_some(run.stderr)
@@ -145,8 +145,11 @@ async fn submission_starts_one_job_with_its_files() {
     let changed = site.admin.json(&["job", "get", &second]).await["error"].to_string();
     assert!(changed.contains("cannot be changed"), "{changed}");
 
-    for namespace in ["backoffice", "sales"] {
-        let foreign = site.errors_of(namespace, "files.read", json!({ "path": input["scan"] })).await.unwrap();
+    let test = "2.0.0-designer-test";
+    let path = json!({ "path": input["scan"] });
+    assert_eq!(site.errors_of(["backoffice", "intake", test], "files.read", path.clone()).await, None);
+    for workflow in [["backoffice", "intake", "2.0.0"], ["backoffice", "other", test], ["sales", "intake", test]] {
+        let foreign = site.errors_of(workflow, "files.read", path.clone()).await.unwrap();
         assert!(foreign.contains("belongs to another job"), "{foreign}");
     }
 

@@ -96,7 +96,7 @@ impl Files {
     /// The content of `upload`, if the lineage of the job `reader` has it.
     pub(crate) async fn read_upload(&self, upload: &Upload, reader: JobId) -> Result<Vec<u8>, Error> {
         let state = self.site.whole_state()?;
-        let lineage = state.read(|state| journal::lineage(state, reader)).await?;
+        let lineage = state.read(|state| readable_jobs(state, reader, upload.job)).await?;
         drop(state);
 
         let is_own = lineage.iter().any(|own| own == upload.job.as_bytes());
@@ -125,6 +125,20 @@ impl Files {
         }
         Ok(content)
     }
+}
+
+/// The jobs among whose files `reader` may find an upload of `owner`. A test run also gets the deliveries of its workflow.
+fn readable_jobs(state: &StateReader, reader: JobId, owner: JobId) -> Result<Vec<Vec<u8>>, Error> {
+    let mut readable = journal::lineage(state, reader)?;
+    if let Some(test) = jobs::spec(state, reader).map_err(read_failed)?
+        && test.is_test_run()
+        && let Some(delivery) = jobs::spec(state, owner).map_err(read_failed)?
+        && delivery.workflow.namespace == test.workflow.namespace
+        && delivery.workflow.name == test.workflow.name
+    {
+        readable.push(owner.as_bytes().to_vec());
+    }
+    Ok(readable)
 }
 
 /// The uploads in the fields of a job's `input`.

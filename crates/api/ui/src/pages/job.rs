@@ -149,7 +149,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let ((JobJournal { records, total, next, .. }, approvals), tab) = (past?, visit.query("tab"));
     let records: Vec<Record> = records.into_iter().map(Record::from).collect();
     let output = if tab == "logs" { Some(visit.read(jobs::LOGS, which()).await) } else { None };
-    let has_files = (next.is_some() || files::has_files(&records)) && visit.may(&jobs::FILES);
+    let has_files = (next.is_some() || files::has_files(&job, &records)) && visit.may(&jobs::FILES);
     let needs_files = tab == "files" || (has_files && (job.error.is_object() || !visit.query("task").is_empty()));
     let listed = if needs_files { visit.read(jobs::FILES, which()).await.map(|all| all.files) } else { Ok(Vec::new()) };
     let selected =

@@ -2,7 +2,7 @@
 
 use fleet_operations::views::states::FileState;
 use fleet_operations::views::time_ms;
-use fleet_operations::views::{JobFile, Task, size};
+use fleet_operations::views::{Job, JobFile, Task, size};
 use fleet_rest::{IMAGE_TYPES, PREFIX};
 use fleet_workflow::machine::event::Event;
 use maud::{Markup, html};
@@ -11,15 +11,19 @@ use serde_json::json;
 use super::Shown;
 use super::history::Record;
 use crate::address::Address;
+use crate::parts::form::public::names_upload;
 use crate::parts::table::{Column, Table};
 use crate::parts::{notice, text, time};
 
 /// Most previews on a page. Each one loads the whole image.
 const PREVIEWS_MAX: usize = 12;
 
-/// Whether one of the journal's `records` has a file. Most jobs have none, and their page does not ask for them.
-pub(super) fn has_files(records: &[Record]) -> bool {
-    records.iter().any(|record| matches!(&record.event, Some(Event::EffectEnded { files, .. }) if !files.is_empty()))
+/// Whether the input of `job` or one of its `records` has a file. Most jobs have none, and their page does not ask for them.
+pub(super) fn has_files(job: &Job, records: &[Record]) -> bool {
+    names_upload(&job.input)
+        || records
+            .iter()
+            .any(|record| matches!(&record.event, Some(Event::EffectEnded { files, .. }) if !files.is_empty()))
 }
 
 pub(super) fn files(shown: &Shown<'_>) -> Markup {

@@ -112,7 +112,7 @@ impl<'a> PublicFields<'a> {
 }
 
 /// Whether a typed `value` would pass for an uploaded file.
-fn names_upload(value: &Value) -> bool {
+pub(crate) fn names_upload(value: &Value) -> bool {
     match value {
         Value::String(text) => Upload::parse(text).is_some(),
         Value::Array(items) => items.iter().any(names_upload),

@@ -90,7 +90,8 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 }
 
 fn row(file: &JobFile) -> Vec<String> {
-    let node = file.node.clone().unwrap_or_default() + if file.replicated { ", replicated" } else { "" };
+    let node =
+        file.node.as_deref().into_iter().chain(file.replicated.then_some("replicated")).collect::<Vec<_>>().join(", ");
     let (size, time) = (views::size(file.size), render::minute(file.at.as_deref()));
     vec![file.id.clone(), file.name.clone(), size, file.state.to_string(), file.task.clone(), time, node]
 }
