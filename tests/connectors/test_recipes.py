@@ -83,7 +83,7 @@ class Recipes(RecipeCase):
         self.scheduled_job()
         self.assertIn("rows: 0", self.take_mail()["Subject"])
         self.file("products.csv", b"Part,Name\n007,Lamp\n")
-        self.assertIn("no value in the column", self.scheduled_job("failed")["reason"])
+        self.assertIn("row 1 of the data has no value", self.scheduled_job("failed")["reason"])
 
     def test_approve_payment(self):
         bank = self.start(Api(Reply({"id": 7})))

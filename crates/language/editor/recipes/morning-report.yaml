@@ -50,7 +50,7 @@ do:
               - lookUp:
                   input:
                     from:
-                      value: ${ <<.column>> // error("a row has no value in the column to look up") }
+                      value: ${ <<.column>> // error("row \($index + 1) of the data has no value in the column to look up") }
                   call: http
                   with:
                     connection: <<api>>

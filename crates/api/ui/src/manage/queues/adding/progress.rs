@@ -129,8 +129,12 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
 pub(in crate::manage::queues) fn outcome(visit: &Visit, queue: &Queue) -> Markup {
     let tally = Tally::read(|name| visit.query(name));
     let has_ended = |state: JobState| state.is_failure() || matches!(state, JobState::Completed | JobState::Cancelled);
-    let unfinished: u64 =
-        queue.jobs.iter().filter(|(state, _)| !has_ended(state.as_str().into())).map(|(_, count)| count).sum();
+    let count = |is_counted: &dyn Fn(JobState) -> bool| -> u64 {
+        queue.jobs.iter().filter(|(state, _)| is_counted(state.as_str().into())).map(|(_, count)| count).sum()
+    };
+    let unfinished = count(&|state| !has_ended(state));
+    let failed = count(&|state| state.is_failure());
+
     html! {
         @if tally.sent() > 0 {
             section.sheet.progress {
@@ -140,6 +144,7 @@ pub(in crate::manage::queues) fn outcome(visit: &Visit, queue: &Queue) -> Markup
                     p role="status" {
                         @if unfinished == 0 { "All jobs of the queue have ended." }
                         @else { "The queue has " (text::count(unfinished, "unfinished job")) "." }
+                        @if failed > 0 { " It has " (text::count(failed, "failed job")) "." }
                     }
                 }
             }
