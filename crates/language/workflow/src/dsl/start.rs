@@ -172,6 +172,32 @@ pub(crate) fn check(root: &Node, workflow: Option<&Workflow>, is_for_author: boo
         let message = "a form needs at least one field in `input.schema.document.properties`";
         reader.problem_at(format!("{START}/form"), node.position, message);
     }
+    if let Some(kind) = ["mail", "folder"].into_iter().find(|kind| node.get(kind).is_some())
+        && root.at("/input/schema/document").is_some_and(|schema| refuses_events(&schema.to_value()))
+    {
+        let message = "this start gives each job a list with one event, which `input.schema` refuses; remove the \
+                       schema, or describe an `array` of objects";
+        reader.problem_at(format!("{START}/{kind}"), node.position, message);
+    }
+}
+
+/// Whether the types or the least length in `schema` exclude every list with one object.
+fn refuses_events(schema: &Value) -> bool {
+    let excludes = |schema: &Value, wanted: &str| match &schema["type"] {
+        Value::String(only) => only != wanted,
+        Value::Array(types) => types.iter().all(|one| one != wanted),
+        _ => false,
+    };
+    let first = schema.pointer("/prefixItems/0").unwrap_or(&schema["items"]);
+    let any_refuses = |key: &str| schema[key].as_array().is_some_and(|parts| parts.iter().any(refuses_events));
+    let all_refuse = |key: &str| schema[key].as_array().is_some_and(|parts| parts.iter().all(refuses_events));
+
+    excludes(schema, "array")
+        || excludes(first, "object")
+        || schema["minItems"].as_u64() > Some(1)
+        || any_refuses("allOf")
+        || all_refuse("anyOf")
+        || all_refuse("oneOf")
 }
 
 /// Reports the problems of the source workflow at their places in the file. Its other parts are checked with the file.
@@ -199,6 +225,26 @@ fn check_source(root: &Node, start: &Node, reader: &mut Reader) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn schema_of_a_mail_or_folder_start_must_accept_a_list_with_one_event() {
+        for start in ["mail: {account: a}", "folder: {path: /in}"] {
+            for (schema, fits) in [
+                ("{type: object}", false),
+                ("{type: array, items: {type: string}}", false),
+                ("{minItems: 2}", false),
+                ("{anyOf: [{type: object}, {type: string}]}", false),
+                ("{anyOf: [{type: object}, {type: array}]}", true),
+                ("{type: [object, array], items: {type: object}}", true),
+            ] {
+                let file = format!(
+                    "document: {{dsl: 1.0.3, namespace: a, name: b, version: 1.0.0, metadata: {{fleet: {{start: {{{start}}}}}}}}}\n\
+                     input: {{schema: {{document: {schema}}}}}\ndo: [{{s: {{set: {{x: 1}}}}}}]"
+                );
+                assert_eq!(crate::parse(file.as_bytes()).is_ok(), fits, "{file}");
+            }
+        }
+    }
 
     #[test]
     fn mistakes_in_a_start_are_reported_at_their_place() {
