@@ -3,6 +3,8 @@
 use fleet_core::names::NAME_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
 
+/// Most variables of a namespace, so that one team cannot use up those of the site.
+pub const NAMESPACE_VARIABLES_MAX: usize = 500;
 const VALUE_BYTES_MAX: usize = 8 * 1024;
 
 /// Checks the name of a variable, and the size of its value as `json`.
@@ -28,4 +30,16 @@ pub fn check_variable(namespace: &str, name: &str, json: Option<&str>) -> Result
         return Ok(());
     };
     Err(Error::new(ErrorKind::InvalidInput, problem))
+}
+
+/// Checks that `namespace` may have `count` variables.
+///
+/// # Errors
+/// `InvalidInput` with the limit.
+pub fn check_variable_count(namespace: &str, count: usize) -> Result<(), Error> {
+    if count <= NAMESPACE_VARIABLES_MAX {
+        return Ok(());
+    }
+    let message = format!("namespace `{namespace}` may have at most {NAMESPACE_VARIABLES_MAX} variables");
+    Err(Error::new(ErrorKind::InvalidInput, message).with_next_step("Delete some, or combine them into one object."))
 }

@@ -5,7 +5,7 @@
 use fleet_core::{Clock, Error, site_clock};
 use fleet_protocol::pages::limits::Room;
 use fleet_protocol::pb::v1;
-use fleet_protocol::variables::check_variable;
+use fleet_protocol::variables::{NAMESPACE_VARIABLES_MAX, check_variable, check_variable_count};
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_site_access::{check_reserve, not_found};
 use serde::{Deserialize, Serialize};
@@ -87,10 +87,21 @@ impl StateService {
         serde_json::from_str::<serde_json::Value>(&json)
             .map_err(|error| invalid(format!("the value is not JSON: {error}")))?;
         check_reserve(&self.site, self.reserve_bytes)?;
+        if known.is_none() {
+            check_variable_count(&asked.namespace, self.count_variables(&asked.namespace)? + 1)?;
+        }
+
         let created_ms = known.as_ref().map_or_else(|| site_clock().now().0, |known| known.created_ms);
         changes.put(&key, known.as_ref(), &Variable { json, created_ms })?;
         changes.commit(&self.site, "set a variable").await?;
         Ok(message(&documents::get(&self.site.reader()?, &key)?.ok_or_else(|| missing(&key))?))
+    }
+
+    /// The number of variables in `namespace`, up to its limit.
+    fn count_variables(&self, namespace: &str) -> Result<usize, Error> {
+        let prefix = format!("{namespace}/");
+        let following = documents::list::<Variable>(&self.site.reader()?, Some(&prefix), NAMESPACE_VARIABLES_MAX)?;
+        Ok(following.iter().take_while(|one| one.name.starts_with(&prefix)).count())
     }
 }
 

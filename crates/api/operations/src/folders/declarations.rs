@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_core::Error;
+use fleet_protocol::variables::check_variable_count;
 use serde_json::json;
 
 use super::catalog::Catalog;
@@ -38,6 +39,7 @@ pub(super) struct Declared {
 pub(super) fn all(folder: &Folder, catalog: &Catalog, site: &str) -> Result<BTreeMap<ObjectId, Declared>, Error> {
     let mut all = of_workflows(folder, catalog, site)?;
     for (namespace, values) in &folder.variables {
+        check_variable_count(namespace, values.len())?;
         let named =
             values.iter().map(|(name, value)| (format!("{namespace}/{name}"), fields::of(json!({ "value": value }))));
         add_section(&mut all, ObjectKind::Variable, &named.collect());
