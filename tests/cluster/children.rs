@@ -46,7 +46,10 @@ async fn killed_robots_cause_no_second_child() {
     let mut cluster = Cluster::start("children", 3, 2).await;
     let (recorder, client) = (Recorder::start().await, cluster.client());
     let inner = workflows::calls_with_output(&recorder.url(), "inner", 3, 1_500);
-    client.deploy(v1::DeployRequest { files: vec![inner.clone()] }).await.expect("it is deployed");
+    client
+        .deploy(v1::DeployRequest { files: vec![inner.clone()], applies_starts: false })
+        .await
+        .expect("it is deployed");
     let post = |step: &str, ms: u32| {
         let endpoint = format!("{}/{step}?ms={ms}", recorder.url());
         json!({ "call": "http", "with": workflows::recorded(&endpoint), "output": { "as": ".step" } })
@@ -61,7 +64,7 @@ async fn killed_robots_cause_no_second_child() {
     recorder.until_requested("inner0").await;
     let first = id_of(&children(&client, &parent).await[0]);
     let later = versioned(&inner, "2.0.0");
-    client.deploy(v1::DeployRequest { files: vec![later] }).await.expect("it is deployed");
+    client.deploy(v1::DeployRequest { files: vec![later], applies_starts: false }).await.expect("it is deployed");
     restart_robot_of(&mut cluster, &first).await;
     recorder.until_requested("parallel").await;
     restart_robot_of(&mut cluster, &parent).await;
@@ -82,7 +85,10 @@ async fn child_ends_with_its_parent_and_recursion_is_limited() {
     let client = cluster.client();
     let waits = workflows::document("waits", &json!([{ "w": { "wait": { "hours": 1 } } }]));
     let itself = workflows::document("itself", &json!([{ "again": run("itself", &json!({})) }]));
-    client.deploy(v1::DeployRequest { files: vec![waits, itself.clone()] }).await.expect("they are deployed");
+    client
+        .deploy(v1::DeployRequest { files: vec![waits, itself.clone()], applies_starts: false })
+        .await
+        .expect("they are deployed");
 
     let parent = submit(&client, workflows::document("parent", &json!([{ "child": run("waits", &json!({})) }]))).await;
     let waiting = until_state(&client, &parent, "waiting").await;

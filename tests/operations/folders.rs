@@ -103,6 +103,10 @@ async fn removed_settings_and_drift_go_but_pauses_stay() {
     assert_eq!(operator.json(&words("variable list")).await["variables"], json!([]));
     assert_eq!(shop.apply("").await, planned);
     assert_eq!(shop.apply("--check").await, "");
+    let schedule = operator.json(&words("schedule get hook")).await;
+    let created_at = text(&operator.json(&words("trigger get hook")).await["createdAt"]);
+    assert_eq!(schedule["queue"], "orders");
+    assert!(text(&schedule["changedAt"]) <= created_at, "the trigger existed before it had its queue");
 
     shop.secret = Some("another-secret");
     assert_eq!(shop.apply("").await, "update trigger hook");
@@ -126,6 +130,11 @@ async fn removed_settings_and_drift_go_but_pauses_stay() {
     let hook = operator.json(&words("trigger get hook")).await;
     assert_eq!(json!([hook["webhook"]["public"], hook["webhook"]["methods"]]), json!([false, ["POST"]]));
     assert_eq!(json!([queue["paused"], nightly["paused"], hook["enabled"]]), json!([true, true, false]));
+
+    for (weaker, reason) in [("auth: none", "requires a secret"), ("auth: hmac, public: true", "requires an API key")] {
+        shop.write("fleet.yaml", &BARE.replace("auth: hmac", weaker));
+        shop.refused("", reason).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -194,6 +203,51 @@ async fn versions_move_with_their_schedule_and_start() {
     assert_eq!(shop.apply("--prune").await, back);
     shop.remove("order.yaml");
     assert_eq!(shop.apply("--prune-all").await, "delete schedule shop/order, delete workflow shop/order:1.0.0");
+
+    poll_keeps_its_source_and_leaves_with_its_start(&shop).await;
+    parent_keeps_its_child(&operator, &shop).await;
+}
+
+async fn poll_keeps_its_source_and_leaves_with_its_start(shop: &Checkout) {
+    let write = |version: &str, list: &str| {
+        let start = json!({ "fleet": { "start": { "poll": { "source": { "set": list }, "key": ".id" } } } });
+        shop.write("order.yaml", &order(&format!("{version}, metadata: {start}"), ""));
+    };
+    write("2.0.0", "${ [] }");
+    shop.apply("").await;
+    write("2.0.1", "${ [{id: 1}] }");
+    shop.refused("", "trigger delete shop.order").await;
+    write("2.0.1", "${ [] }");
+    assert_eq!(shop.apply("").await, "create workflow shop/order:2.0.1, update trigger shop.order");
+
+    shop.write("order.yaml", &order("2.0.2", ""));
+    assert_eq!(shop.apply("").await, "create workflow shop/order:2.0.2, delete trigger shop.order");
+}
+
+async fn parent_keeps_its_child(operator: &Operator, shop: &Checkout) {
+    let parent = "document: {dsl: 1.0.3, namespace: shop, name: parent, version: 1.0.0}
+do: [{a: {run: {workflow: {namespace: shop, name: order, version: latest}}}}]";
+    shop.remove("order.yaml");
+    shop.write("parent.yaml", parent);
+    shop.refused("--prune-all", "shop/parent:1.0.0 still calls it").await;
+
+    shop.remove("parent.yaml");
+    operator.run_with(&words("workflow deploy - -o json"), parent.replace("latest", "2.0.0").as_bytes()).await.json(0);
+    shop.refused("--prune-all", "shop/parent:1.0.0 still calls it").await;
+
+    shop.write("parent.yaml", &order("1.0.1", "").replace("order", "parent"));
+    assert!(shop.apply("--prune-all").await.contains("delete workflow shop/order:2.0.0"));
+}
+
+async fn full_namespace_takes_no_new_variable(operator: &Operator, port: u16) {
+    for number in 0..500 {
+        let path = format!("/api/v1/variables/full/v{number}");
+        let (status, body) = send(port, "PUT", &path, &[("Content-Type", "application/json")], r#"{"value": 1}"#).await;
+        assert_eq!(status, 200, "{body}");
+    }
+    assert!(operator.run(&words("variable set full more 1")).await.stderr.contains("at most 500 variables"));
+    operator.must(&words("variable set full v0 2")).await;
+    operator.must(&words("variable set ful more 1")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -219,9 +273,11 @@ async fn export_changes_nothing_and_has_no_secret() {
     copy.write("workflows/shop/order.yaml", &order("1.2.0", ""));
     copy.remove("triggers.yaml");
     copy.remove("schedules.yaml");
+    copy.refused("--prune", "no longer has this start").await;
+    copy.write("fleet.yaml", "name: copy\nskip: [trigger/shop.order]");
     assert!(copy.apply("--prune").await.contains("keep trigger shop.order"));
 
-    let (empty, _, _) = start("apply-import").await;
+    let (empty, importer, _) = start("apply-import").await;
     let port = empty.nodes[0].http_port;
     until_api(port).await;
     let body = json!({ "folder": exported["folder"], "secrets": { "hook": SECRET } }).to_string();
@@ -229,6 +285,7 @@ async fn export_changes_nothing_and_has_no_secret() {
         send(port, "POST", "/api/v1/folder/apply", &[("Content-Type", "application/json")], &body).await;
     assert!(status == 200 && !report.to_string().contains(SECRET), "{report}");
     assert_eq!(send(port, "GET", "/api/v1/folder?name=copy", &[], "").await.1, exported);
+    full_namespace_takes_no_new_variable(&importer, port).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

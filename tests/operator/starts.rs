@@ -1,9 +1,11 @@
 //! `workflow deploy` applies the start in a file, or fails.
 
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;
-use crate::harness::tool::{admin, send, text, words};
+use crate::harness::tool::{Operator, admin, send, text, words};
+use crate::operations::folders::Checkout;
 
 fn file(name: &str, version: &str, start: &Value) -> Vec<u8> {
     let mut document = json!({ "dsl": "1.0.3", "namespace": "shop", "name": name, "version": version });
@@ -72,4 +74,55 @@ async fn deployment_creates_updates_and_removes_its_trigger() {
         assert!(text(&moved["startError"]).contains("trigger delete shop.rows"), "{moved}");
     }
     assert_eq!(deploy("rows", "1.0.3", &watch("${ [] }")).await["start"][0]["change"], "changed");
+    deploy("rows", "1.0.4", &watch("${ [{id: 1}] }")).await;
+    operator.must(&words("trigger set shop.rows --workflow shop/rows:1.0.4")).await;
+    assert!(deploy("rows", "1.0.4", &watch("${ [{id: 1}] }")).await["startError"].is_string());
+
+    // The version that should have removed the open webhook fails to do so.
+    deploy("open", "1.0.0", &json!({ "webhook": { "auth": "anybody" } })).await;
+    assert!(deploy("open", "1.0.1", &json!({ "webhook": {}, "name": "taken" })).await["startError"].is_string());
+    assert_eq!(deploy("open", "1.0.2", &Value::Null).await["start"][0]["change"], "removed");
+    assert_eq!(send(port, "POST", "/hooks/shop.open", &[], "{}").await.0, 404);
+    operator.must(&words("trigger create shop.open --webhook --auth none --workflow shop/open")).await;
+    assert!(deploy("open", "1.0.3", &Value::Null).await["start"].is_null());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn other_client_or_site_neither_skips_nor_doubles_a_start() {
+    let mut cluster = Cluster::start("op-start-sites", 1, 2).await;
+    cluster.add_node(&["--site", "plant"]).await;
+    let [office, plant] = [0, 1].map(|index| Operator::at(cluster.nodes[index].endpoint()));
+    office.until_accepted(&words("trigger list --site plant")).await;
+    office.until_accepted(&words("trigger create ready --webhook --auth none")).await;
+    let deploy = async |through: &Operator, file: &[u8], code: i32| {
+        through.run_with(&words("workflow deploy - -o json"), file).await.json(code)["workflows"][0].clone()
+    };
+    let poll = json!({ "poll": { "source": { "set": "${ [] }" }, "key": ".id" } });
+    let timed = b"document: {dsl: 1.0.3, namespace: shop, name: timed, version: 1.0.0}
+schedule: {cron: '0 2 1 1 *'}
+do: [{a: {set: {a: 1}}}]";
+    deploy(&office, &file("rows", "1.0.0", &poll), 0).await;
+    assert!(deploy(&office, timed, 0).await["warnings"].is_null());
+
+    for start in [&poll, &Value::Null] {
+        let request = v1::DeployRequest { files: vec![file("rows", "9.0.0", start)], applies_starts: false };
+        let refused = cluster.client().deploy(request).await.expect_err("the client would not apply it");
+        assert!(refused.message.contains("would not apply"), "{refused}");
+    }
+
+    for name in ["shop/rows", "shop/timed"] {
+        plant.until_accepted(&["workflow", "get", name]).await;
+    }
+    assert!(text(&deploy(&plant, timed, 0).await["warnings"][0]).contains("schedule delete shop/timed --site"));
+    let second = deploy(&plant, &file("rows", "1.0.1", &poll), 1).await;
+    assert!(text(&second["startError"]).contains("already exists at site"), "{second}");
+
+    let folder = Checkout::new(&cluster, &plant, "folder");
+    folder.write("fleet.yaml", "name: shop");
+    for (start, reason) in [(&poll, "already exists at site"), (&Value::Null, "select that site too")] {
+        folder.write("rows.json", &String::from_utf8_lossy(&file("rows", "1.0.2", start)));
+        folder.refused("", reason).await;
+    }
+    assert_eq!(deploy(&plant, &file("rows", "1.0.2", &Value::Null), 0).await["start"][0]["change"], "removed");
+    assert_eq!(office.run(&words("trigger get shop.rows")).await.code, Some(3));
 }

@@ -323,7 +323,9 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::OutboxRecall => v1::RecallRequest { job }.encode_to_vec(),
         Method::LogsListNodeLogs => v1::ListNodeLogsRequest { job, grep: site, ..Default::default() }.encode_to_vec(),
         Method::LogsArchiveLogs => v1::ArchiveLogsRequest { node, older_than_ms: 7 }.encode_to_vec(),
-        Method::CatalogDeploy => v1::DeployRequest { files: vec![workflows::set_only()] }.encode_to_vec(),
+        Method::CatalogDeploy => {
+            v1::DeployRequest { files: vec![workflows::set_only()], applies_starts: false }.encode_to_vec()
+        }
         Method::CatalogListWorkflows => {
             let (namespace, page) = (text("a"), text("a/b:1.0.0"));
             v1::ListWorkflowsRequest { namespace, page, limit: 7, with_files: true }.encode_to_vec()

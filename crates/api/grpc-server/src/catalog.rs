@@ -1,7 +1,7 @@
 //! The catalog's services for clients and for other nodes. Every node responds from its own copy.
 
 pub(crate) mod scheduling;
-mod starting;
+pub(crate) mod starting;
 
 use fleet_accounts::audit;
 use fleet_core::{Error, ErrorKind, NodeId};
@@ -79,7 +79,10 @@ impl CatalogService {
             files.push((name, file));
         }
         let known = self.catalog.workflows(None);
+        let mut starts = Vec::with_capacity(count);
         for (position, ((name, file), schedule)) in (1..).zip(files.iter().zip(&schedules)) {
+            let start = self.starts(&known, name, file, request.applies_starts).await;
+            starts.push(start.map_err(|error| at_file(error, position, count))?);
             let others = known.iter().map(|row| &row.name).chain(files.iter().map(|(other, _)| other));
             if let Some(schedule) = schedule.as_ref().filter(|_| scheduling::is_highest(name, others)) {
                 self.fleet.check_file_input(file, schedule).await.map_err(|error| at_file(error, position, count))?;
@@ -91,11 +94,12 @@ impl CatalogService {
         let rows = self.catalog.workflows(None);
         let names: Vec<WorkflowName> = deployed.iter().map(|one| one.name.clone()).collect();
         let pinned = self.fleet.pinned_schedules(&rows, &names)?;
-        let added: Vec<WorkflowName> = deployed.iter().filter(|one| one.is_new).map(|one| one.name.clone()).collect();
         let mut workflows = Vec::with_capacity(deployed.len());
-        for ((one, schedule), pinned_schedules) in deployed.into_iter().zip(schedules).zip(pinned) {
+        for (((one, schedule), pinned_schedules), start) in deployed.into_iter().zip(schedules).zip(pinned).zip(starts)
+        {
             let result = self.schedule(&rows, &one.name, schedule).await;
-            let (declared_start, earlier_start) = self.starts(&rows, &one.name, &added).await?;
+            let is_latest = scheduling::is_latest(scheduling::versions(&rows, &one.name), &one.name);
+            let (declared_start, history) = if is_latest { start } else { Default::default() };
             workflows.push(v1::DeployedWorkflow {
                 workflow: one.name.to_string(),
                 digest: one.digest.0.to_vec(),
@@ -104,7 +108,7 @@ impl CatalogService {
                 schedule: result.unwrap_or_default(),
                 pinned_schedules,
                 declared_start,
-                earlier_start,
+                history: Some(history),
             });
         }
         Ok(v1::DeployResponse { workflows })

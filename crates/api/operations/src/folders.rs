@@ -18,6 +18,7 @@ mod fields;
 mod plan;
 mod previews;
 mod reading;
+mod starts;
 mod users;
 mod writing;
 

@@ -239,8 +239,17 @@ pub struct New {
 }
 
 async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
+    create_with_schedule(&calls, new, None).await
+}
+
+/// Creates a trigger whose `schedule` has its settings, such as a queue, before the first event.
+pub(crate) async fn create_with_schedule(
+    calls: &Calls,
+    new: New,
+    schedule: Option<v1::SchedulePlan>,
+) -> Result<Trigger, Error> {
     let kind = new.settings.kind();
-    put(&calls, new.name, new.settings, new.source, Some(kind)).await
+    Box::pin(put(calls, new.name, new.settings, new.source, Some(kind), schedule)).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -254,7 +263,7 @@ pub struct Change {
 }
 
 async fn set(calls: Calls, change: Change) -> Result<Trigger, Error> {
-    put(&calls, change.trigger, change.settings, change.source, None).await
+    put(&calls, change.trigger, change.settings, change.source, None, None).await
 }
 
 /// Changes a trigger, or creates one of the `kind`.
@@ -264,6 +273,7 @@ async fn put(
     mut settings: Settings,
     source: Source,
     kind: Option<&str>,
+    schedule: Option<v1::SchedulePlan>,
 ) -> Result<Trigger, Error> {
     if let Some(deployed) = settings.poll.take() {
         settings.poll_file = Some(Source::deployed(deployed).required(calls).await?);
@@ -271,7 +281,7 @@ async fn put(
     let (workflow, needs_upgrade) = (source.optional(calls).await?, settings.are_unknown_to_releases());
     let settings = v1::TriggerSettings::from(settings);
     let settings = Some(v1::TriggerSettings { source: kind.map(str::to_owned).or(settings.source), ..settings });
-    let request = v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow };
+    let request = v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow, schedule };
     let trigger = calls.fleet(FleetClient::put_trigger, request).await?;
     if needs_upgrade && !has_all_settings(&trigger) {
         let message = format!(

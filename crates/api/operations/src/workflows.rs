@@ -1,11 +1,14 @@
 //! The catalog of workflows, and the workflow in a request.
 
+pub mod earlier;
+pub(crate) mod guards;
 pub mod start;
 
 use crate::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::catalog_client::CatalogClient;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -77,6 +80,14 @@ impl Source {
     }
 }
 
+/// What the site reads in the file `workflow`, without deploying it.
+///
+/// # Errors
+/// If the file is invalid, or the site does not respond.
+pub async fn preview(calls: &Calls, workflow: Vec<u8>) -> Result<v1::ObjectPreview, Error> {
+    calls.fleet(FleetClient::preview_object, v1::PreviewObjectRequest { workflow, ..Default::default() }).await
+}
+
 fn wrong(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
 }
@@ -123,11 +134,11 @@ pub struct Deployment {
 
 async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflows, Error> {
     let files = deployment.files.into_iter().map(String::into_bytes).collect();
-    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files }).await?;
+    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files, applies_starts: true }).await?;
 
     let mut all = DeployedWorkflows::from(&response.workflows[..]);
     for (deployed, message) in all.workflows.iter_mut().zip(&response.workflows) {
-        let applied = Box::pin(start::apply(&calls, deployed, &message.declared_start, &message.earlier_start)).await;
+        let applied = Box::pin(start::apply(&calls, deployed, message)).await;
         deployed.start_error = applied.err().map(|error| match &error.next_step {
             Some(next_step) => format!("{}. {next_step}", error.message),
             None => error.message.clone(),

@@ -56,6 +56,12 @@ fn identifier(one: &str, other: &str) -> Ordering {
     }
 }
 
+/// Orders versions as jobs choose the latest one: every release is greater than every pre-release.
+#[must_use]
+pub fn compare_as_latest(one: &str, other: &str) -> Ordering {
+    is_release(one).cmp(&is_release(other)).then_with(|| compare(one, other))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

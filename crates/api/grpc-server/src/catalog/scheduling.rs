@@ -50,7 +50,7 @@ pub(super) fn is_highest<'a>(name: &WorkflowName, mut others: impl Iterator<Item
 }
 
 /// Whether `name` is the latest of `versions`.
-fn is_latest(versions: &[WorkflowRow], name: &WorkflowName) -> bool {
+pub(super) fn is_latest(versions: &[WorkflowRow], name: &WorkflowName) -> bool {
     latest(versions).is_some_and(|row| row.name == *name)
 }
 

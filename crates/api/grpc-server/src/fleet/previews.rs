@@ -9,6 +9,7 @@ use fleet_store::record::JobSpec;
 
 use super::FleetService;
 use super::schedules::{WorkflowSchedule, job_request};
+use crate::catalog::starting;
 
 impl FleetService {
     /// The preview for callers who may only read. They must not learn whether they have guessed a secret.
@@ -37,6 +38,9 @@ impl FleetService {
         let spec = self.intake.take(job_request(file.clone())).await?.spec;
         let schedule = WorkflowSchedule::read(&file).await?;
         let site = schedule.has_timing().then(|| schedule.site.as_ref().unwrap_or(&self.identity.site).to_string());
+        let catalog = self.catalogs.catalog();
+        let rows = catalog.workflows(Some(&spec.workflow.namespace));
+        let history = starting::history(catalog, &rows, &spec.workflow, self.site.name()).await?;
 
         Ok(v1::ObjectPreview {
             workflow: spec.workflow.to_string(),
@@ -44,6 +48,8 @@ impl FleetService {
             deployed: self.workflows.deployment(&spec).await?.is_some(),
             schedule_site: site.unwrap_or_default(),
             start: schedule.start,
+            history: Some(history),
+            children: self.intake.targets(file).await?.children,
             ..v1::ObjectPreview::default()
         })
     }

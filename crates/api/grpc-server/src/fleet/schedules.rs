@@ -40,6 +40,8 @@ pub(crate) struct WorkflowSchedule {
     pub(crate) namespace: String,
     /// Its `metadata.fleet.start` as JSON; empty if it has none.
     pub(crate) start: String,
+    /// The name of the trigger that this start declares.
+    pub(crate) trigger: Option<String>,
     settings: v1::SchedulePlan,
 }
 
@@ -58,8 +60,11 @@ impl WorkflowSchedule {
         })?;
         let site = parsed.workflow.document.fleet.site.as_deref().map(str::parse::<SiteName>).transpose();
         let site = site.map_err(|problem| Error::new(ErrorKind::InvalidInput, problem))?;
+        let document = &parsed.workflow.document;
+        let trigger = document.fleet.start.as_ref().filter(|start| start.kind != "queue");
         Ok(Self {
             site,
+            trigger: trigger.map(|start| start.name(document)),
             namespace: parsed.workflow.document.namespace.clone(),
             start: fleet_workflow::dsl::start::declaration(&parsed.workflow),
             settings: plan::of_workflow(&parsed.workflow),

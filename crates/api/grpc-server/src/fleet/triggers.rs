@@ -34,7 +34,8 @@ impl FleetService {
     }
 
     async fn put_trigger(&self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {
-        let v1::PutTriggerRequest { name, settings, create, workflow } = request;
+        let v1::PutTriggerRequest { name, settings, create, workflow, schedule: plan } = request;
+        let plan = first_plan(plan, create && !workflow.is_empty())?;
         settings::check_name(&name)?;
         self.check_reserve()?;
         let reader = self.site.current_reader().await?;
@@ -62,7 +63,7 @@ impl FleetService {
             _ => None,
         };
         if let Some(known) = known.as_ref().filter(|_| create) {
-            self.check_repeated(&reader, &name, known, &wanted, workflow).await?;
+            self.check_repeated(&reader, &name, known, &wanted, workflow, plan).await?;
             return self.trigger_message(&reader, &name, known);
         }
         let schedule = match &known {
@@ -90,7 +91,7 @@ impl FleetService {
         let schedule = match schedule {
             Some(id) if workflow.is_empty() && !is_renamed => Some(id),
             None if workflow.is_empty() => None,
-            known => Some(self.put_own_schedule(&name, workflow, &wanted.event_type, known.is_none()).await?),
+            known => Some(self.put_own_schedule(&name, workflow, plan, &wanted.event_type, known.is_none()).await?),
         };
         self.propose_trigger(&reader, put(Trigger { schedule, ..wanted })).await?;
         self.trigger_now(&name)
@@ -111,12 +112,13 @@ impl FleetService {
         known: &Trigger,
         wanted: &Trigger,
         workflow: Vec<u8>,
+        plan: Box<v1::SchedulePlan>,
     ) -> Result<(), Error> {
         let has_schedule = own_schedule(reader, name, known)?.is_some();
         let mut is_repeat = settings::are_same(known, wanted) && has_schedule != workflow.is_empty();
         if is_repeat && has_schedule {
             // The schedule exists. With the same workflow, it stays unchanged; another workflow is a conflict.
-            match self.put_own_schedule(name, workflow, &wanted.event_type, true).await {
+            match self.put_own_schedule(name, workflow, plan, &wanted.event_type, true).await {
                 Ok(_) => {}
                 Err(error) if error.kind == ErrorKind::Conflict => is_repeat = false,
                 Err(error) => return Err(error),
@@ -134,6 +136,7 @@ impl FleetService {
         &self,
         name: &str,
         workflow: Vec<u8>,
+        plan: Box<v1::SchedulePlan>,
         event_type: &str,
         create: bool,
     ) -> Result<u128, Error> {
@@ -144,7 +147,7 @@ impl FleetService {
                 return Err(error.with_next_step(format!("Create the trigger there: add `--site {site}`.")));
             }
         }
-        let plan = v1::SchedulePlan { on: Some(own_strategy(event_type)), ..v1::SchedulePlan::default() };
+        let plan = v1::SchedulePlan { on: Some(own_strategy(event_type)), ..*plan };
         let request =
             v1::PutScheduleRequest { name: name.to_owned(), workflow, plan: Some(plan), create, deployed: false };
         self.clone().put_schedule_here(request).await?;
@@ -247,6 +250,14 @@ impl FleetService {
     ) -> Result<v1::FireTriggerResponse, Error> {
         self.events.hooks().fire_here(request).await
     }
+}
+
+/// The settings with which the schedule of a new trigger begins, so that they apply to its first event too.
+fn first_plan(asked: Option<v1::SchedulePlan>, is_new: bool) -> Result<Box<v1::SchedulePlan>, Error> {
+    if asked.is_some() && !is_new {
+        return Err(settings::refused("only a new trigger with a workflow takes the settings of its schedule"));
+    }
+    Ok(Box::new(asked.unwrap_or_default()))
 }
 
 /// Refuses settings that only work with a workflow.

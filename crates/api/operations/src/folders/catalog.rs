@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 
 use fleet_core::{Digest, Error, version};
 use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use serde_json::json;
 
 use super::comparison::{self, Step};
@@ -13,8 +12,9 @@ use super::reading::{self, Inventory, Present};
 use super::{Application, Folder, fields, invalid, located};
 use crate::calls::Calls;
 use crate::views::folder::{ObjectAction, ObjectKind};
+use crate::workflows::earlier::Release;
 use crate::workflows::start::Start;
-use crate::workflows::{self, Source, without_version};
+use crate::workflows::{self, Source, preview, without_version};
 
 /// A workflow of the folder.
 pub(super) struct FolderWorkflow {
@@ -24,8 +24,17 @@ pub(super) struct FolderWorkflow {
     /// The site of the schedule in its file.
     pub(super) schedule_site: Option<String>,
     pub(super) start: Option<Start>,
+    /// The workflows that it calls.
+    pub(super) children: Vec<String>,
+    history: v1::StartHistory,
     path: String,
     desired: Desired,
+}
+
+impl FolderWorkflow {
+    pub(super) fn release(&self) -> Release<'_> {
+        Release { workflow: &self.name, is_new: self.is_new, start: self.start.as_ref(), history: &self.history }
+    }
 }
 
 pub(super) struct Catalog {
@@ -39,13 +48,7 @@ pub(super) struct Catalog {
 pub(super) fn latest_first(one: &str, other: &str) -> Ordering {
     let (name, one) = one.split_once(':').unwrap_or_default();
     let (other_name, other) = other.split_once(':').unwrap_or_default();
-    (name, version::is_release(other))
-        .cmp(&(other_name, version::is_release(one)))
-        .then_with(|| version::compare(other, one))
-}
-
-pub(super) async fn preview(calls: &Calls, workflow: Vec<u8>) -> Result<v1::ObjectPreview, Error> {
-    calls.fleet(FleetClient::preview_object, v1::PreviewObjectRequest { workflow, ..Default::default() }).await
+    name.cmp(other_name).then_with(|| version::compare_as_latest(other, one))
 }
 
 impl Catalog {
@@ -88,7 +91,16 @@ impl Catalog {
         let schedule_site = Some(preview.schedule_site).filter(|site| !site.is_empty());
         desired.has_schedule = schedule_site.is_some();
         let start = Start::read(&preview.start)?;
-        Ok(FolderWorkflow { name, is_new: present.is_none(), schedule_site, start, path: path.to_owned(), desired })
+        Ok(FolderWorkflow {
+            name,
+            is_new: present.is_none(),
+            schedule_site,
+            start,
+            children: preview.children,
+            history: preview.history.unwrap_or_default(),
+            path: path.to_owned(),
+            desired,
+        })
     }
 
     /// The workflow of the folder with this name, with or without a version.

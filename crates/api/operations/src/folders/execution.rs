@@ -17,9 +17,10 @@ use super::declarations::Origin;
 use super::plan::{Plan, SitePlan};
 use super::previews::Desired;
 use super::reading::{Present, find};
-use super::{catalog, fields, located, writing};
+use super::{fields, located, writing};
 use crate::calls::Calls;
 use crate::views::folder::{ObjectAction, ObjectId, ObjectKind, SiteProgress};
+use crate::workflows;
 
 /// The time for a new workflow to reach another site.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
@@ -167,7 +168,7 @@ impl Run<'_> {
 }
 
 async fn check_arrived(calls: &Calls, file: &[u8]) -> Result<(), Error> {
-    if catalog::preview(calls, file.to_vec()).await?.deployed {
+    if workflows::preview(calls, file.to_vec()).await?.deployed {
         return Ok(());
     }
     Err(Error::new(ErrorKind::Unavailable, "the site has not received the new workflow"))

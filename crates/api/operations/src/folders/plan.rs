@@ -16,6 +16,7 @@ use super::declarations::{self, Origin};
 use super::fields::{self, Fields, WORKFLOW};
 use super::previews::{Previewer, refusal, secret_variable};
 use super::reading::Inventory;
+use super::starts::mentions;
 use super::{Application, invalid, located};
 use crate::calls::Calls;
 use crate::views::folder::{FolderReport, FolderSite, ObjectAction, ObjectChange, ObjectId, ObjectKind, SiteProgress};
@@ -66,6 +67,7 @@ impl Plan {
 
             let mut plan = Self { folder: application.folder.name.clone(), calls, sites, unused_secrets: Vec::new() };
             plan.add_workflows(application, &catalog)?;
+            Box::pin(plan.check_other_sites(&application.folder, &catalog)).await?;
             Box::pin(plan.protect_used_workflows(&catalog)).await?;
             plan.guard_against_wrong_folder(application, &catalog);
             plan.check_secrets(application)?;
@@ -95,14 +97,7 @@ impl Plan {
         }
 
         for start in catalog.latest().into_iter().filter_map(|workflow| workflow.start.as_ref()) {
-            let folder = &application.folder;
-            let is_meant = folder.triggers.contains_key(&start.name)
-                || folder.skip.contains(&ObjectKind::Trigger.named(&start.name).key());
-            if self.sites.len() > 1
-                && start.site.is_none()
-                && ["mail", "poll"].contains(&start.kind.as_str())
-                && !is_meant
-            {
+            if self.sites.len() > 1 && start.polls_at_any_site() && !mentions(&application.folder, &start.name) {
                 return Err(invalid(format!(
                     "trigger `{}` would start a job at every site for each new item",
                     start.name
@@ -198,7 +193,11 @@ impl SitePlan {
             let secret =
                 application.secrets.get(&id.name).or_else(|| application.secrets.get(&secret_variable(&id.name)));
             match Box::pin(previewer.desired(id, declared, secret.cloned())).await {
-                Ok(one) => desired.push((id.clone(), Ok(one))),
+                Ok(mut one) => {
+                    let has_schedule = id.kind == ObjectKind::Trigger && !one.file.is_empty();
+                    one.schedule = folder.schedules.get(&id.name).filter(|_| has_schedule).cloned();
+                    desired.push((id.clone(), Ok(one)));
+                }
                 Err(error) => desired.push((id.clone(), Err(refusal(error)?))),
             }
         }
@@ -209,6 +208,8 @@ impl SitePlan {
             _ => id.clone(),
         });
         self.steps = comparison::compare(application, Some(&self.view.name), desired, &inventory);
+        Box::pin(self.guard_triggers(folder, &inventory, catalog)).await?;
+        self.withdraw_starts(folder, &inventory, catalog);
         self.check_relations(&inventory, catalog);
         self.name_outdated(&inventory, catalog);
         self.released = comparison::released(application, &self.steps, &inventory);
@@ -266,7 +267,7 @@ impl SitePlan {
         self.steps = steps;
     }
 
-    /// Adds a line for each foreign object that stays on another version of a workflow in the folder, such as a removed start.
+    /// Adds a line for each foreign object that stays on another version of a workflow in the folder.
     fn name_outdated(&mut self, inventory: &Inventory, catalog: &Catalog) {
         for (id, present) in inventory.objects.iter().filter(|(id, _)| id.kind > ObjectKind::Workflow) {
             let workflow = fields::text(&present.fields, WORKFLOW).unwrap_or_default();

@@ -35,6 +35,8 @@ pub(super) struct Desired {
     pub(super) has_schedule: bool,
     pub(super) poll_file: Option<Vec<u8>>,
     pub(super) secret: Option<String>,
+    /// For a trigger: the settings that the folder lists for its schedule.
+    pub(super) schedule: Option<Fields>,
     /// Why the object cannot be created or changed. It may stay as it is.
     pub(super) obstacle: Option<String>,
     pub(super) note: Option<String>,
@@ -50,7 +52,12 @@ pub(super) fn refusal(error: Error) -> Result<String, Error> {
     if !matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound | ErrorKind::PermissionDenied) {
         return Err(error);
     }
-    Ok(error.next_step.as_ref().map_or_else(|| chain(&error), |next_step| format!("{}. {next_step}", chain(&error))))
+    Ok(reason(&error))
+}
+
+/// `error` as the note of a step.
+pub(super) fn reason(error: &Error) -> String {
+    error.next_step.as_ref().map_or_else(|| chain(error), |next_step| format!("{}. {next_step}", chain(error)))
 }
 
 /// `fields` as the input that creates the object `name`.

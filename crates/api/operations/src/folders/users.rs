@@ -1,16 +1,19 @@
-//! Keeps a plan from deleting a workflow that an object still names. All sites share it, so the unselected ones count too.
+//! Keeps a plan from deleting a workflow that an object or a parent still names.
+//!
+//! All sites share it, so the unselected ones count too.
 
 use std::collections::BTreeSet;
 
 use fleet_core::{Error, ErrorKind};
 
-use super::catalog::Catalog;
+use super::catalog::{Catalog, latest_first};
 use super::comparison::Step;
 use super::fields::{self, WORKFLOW};
+use super::located;
 use super::plan::{Plan, selected_sites};
 use super::reading::Inventory;
 use crate::views::folder::{ObjectAction, ObjectKind};
-use crate::workflows::without_version;
+use crate::workflows::{self, Source, without_version};
 
 fn deletes_workflow(step: &Step) -> bool {
     step.change.action == ObjectAction::Delete && step.change.object.kind == ObjectKind::Workflow
@@ -40,6 +43,11 @@ impl Plan {
             objects.extend(remaining.into_iter().flatten().map(|(id, fields)| (site.name.clone(), id, fields)));
         }
 
+        let running =
+            objects.iter().flat_map(|(.., fields)| [WORKFLOW, "poll"].map(|setting| fields::text(fields, setting)));
+        let running = running.flatten().map(str::to_owned).collect();
+        let children = self.children(catalog, running).await?;
+
         for step in self.sites.iter_mut().flat_map(|site| &mut site.steps).filter(|step| deletes_workflow(step)) {
             let name = step.change.object.name.as_str();
             // After a revert, only a queue can depend on the version: schedules and triggers have a copy.
@@ -52,8 +60,12 @@ impl Plan {
                     }
                 })
             });
+            let parent =
+                children.iter().find(|(_, child)| child == name || (!is_revert && child == without_version(name)));
 
-            if let Some((site, user, _)) = user {
+            if let Some((parent, _)) = parent {
+                step.refuse(format!("it has left the folder, but workflow {parent} still calls it"));
+            } else if let Some((site, user, _)) = user {
                 step.refuse(format!("it has left the folder, but {user} at site {site} still uses it"));
             } else if !unread.is_empty() {
                 step.change.action = if is_revert { ObjectAction::Delete } else { ObjectAction::Keep };
@@ -62,5 +74,48 @@ impl Plan {
             }
         }
         Ok(())
+    }
+
+    /// Each parent that can still start after the plan, with each workflow that it calls. These parents are the latest versions,
+    /// the `running` ones, and the versions that those call.
+    async fn children(&self, catalog: &Catalog, mut running: Vec<String>) -> Result<Vec<(String, String)>, Error> {
+        let mut remaining: BTreeSet<String> = catalog.inventory.objects.keys().map(|id| id.name.clone()).collect();
+        for step in self.sites.iter().flat_map(|site| &site.steps) {
+            if deletes_workflow(step) {
+                remaining.remove(&step.change.object.name);
+            } else if step.change.object.kind == ObjectKind::Workflow {
+                remaining.insert(step.change.object.name.clone());
+            }
+        }
+        let mut latest: Vec<String> = remaining.iter().cloned().collect();
+        latest.sort_by(|one, other| latest_first(one, other));
+        latest.dedup_by(|one, other| without_version(one) == without_version(other));
+        running.extend(latest);
+
+        let mut pairs = Vec::new();
+        while let Some(parent) = running.pop() {
+            if !remaining.remove(&parent) {
+                continue;
+            }
+            let children = match catalog.find(&parent) {
+                Some(workflow) => workflow.children.clone(),
+                None => self
+                    .deployed_children(&parent)
+                    .await
+                    .map_err(|error| located(error, &format!("find the workflows that {parent} calls")))?,
+            };
+            pairs.extend(children.iter().map(|child| (parent.clone(), child.clone())));
+            running.extend(children);
+        }
+        Ok(pairs)
+    }
+
+    async fn deployed_children(&self, parent: &str) -> Result<Vec<String>, Error> {
+        let file = Source::deployed(parent.to_owned()).required(&self.calls).await?;
+        match workflows::preview(&self.calls, file).await {
+            // A file that the site no longer accepts starts no jobs.
+            Err(error) if error.kind == ErrorKind::InvalidInput => Ok(Vec::new()),
+            preview => Ok(preview?.children),
+        }
     }
 }

@@ -15,7 +15,9 @@ use crate::{parse, queues, schedules, triggers, variables, workflows};
 
 /// Deploys `file` without its `start`, which has a step of its own. Returns the problem with its schedule, if there is one.
 pub(super) async fn deploy(calls: &Calls, file: &[u8]) -> Result<Option<String>, Error> {
-    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files: vec![file.to_vec()] }).await?;
+    let response = calls
+        .fleet_once(CatalogClient::deploy, v1::DeployRequest { files: vec![file.to_vec()], applies_starts: true })
+        .await?;
     Ok(response.workflows.into_iter().map(|one| one.schedule_error).find(|problem| !problem.is_empty()))
 }
 
@@ -76,7 +78,15 @@ pub(super) async fn put(
                 ..parse(input)?
             };
             match present {
-                None => triggers::CREATE.call(calls, triggers::New { name, source, settings }).await.map(drop),
+                None => {
+                    let schedule = desired
+                        .schedule
+                        .as_ref()
+                        .map(|fields| parse::<schedules::Settings>(json!(fields)))
+                        .transpose()?;
+                    let new = triggers::New { name, source, settings };
+                    triggers::create_with_schedule(&calls, new, schedule.map(Into::into)).await.map(drop)
+                }
                 Some(_) => {
                     triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await.map(drop)
                 }

@@ -103,6 +103,9 @@ pub struct DeployedWorkflow {
     /// Why its `start` is not applied. The workflow is deployed nevertheless, and deploying it again repeats the attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_error: Option<String>,
+    /// Sentences about triggers and schedules of earlier deployments that may still start jobs. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// What a deployment has done with a trigger or queue.
@@ -164,6 +167,7 @@ impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
             pinned_schedules: deployed.pinned_schedules.clone(),
             start: Vec::new(),
             start_error: None,
+            warnings: Vec::new(),
         }
     }
 }

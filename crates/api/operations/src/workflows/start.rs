@@ -9,6 +9,8 @@ use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::earlier::{Earlier, EarlierTrigger, Release};
+use super::guards::{Protection, has_other_source, needs_replacement};
 use super::{Source, without_version};
 use crate::calls::Calls;
 use crate::queues::{self, Rules};
@@ -96,9 +98,9 @@ impl Start {
         self.kind == "queue"
     }
 
-    /// Whether its trigger is deleted when the `next` start takes its place.
-    pub fn is_dropped_by(&self, next: Option<&Self>) -> bool {
-        !self.is_queue() && next.is_none_or(|next| next.is_queue() || next.name != self.name || next.site != self.site)
+    /// Whether each site that has its trigger would start a job for the same item.
+    pub(crate) fn polls_at_any_site(&self) -> bool {
+        self.site.is_none() && matches!(self.kind.as_str(), "mail" | "poll")
     }
 
     /// Whether a job starts without any secret or key.
@@ -119,13 +121,19 @@ impl Start {
         let has_other_items = present.polling.as_ref().is_some_and(|polling| {
             self.settings["itemKey"] != polling.item_key || self.settings["includeExisting"] != polling.include_existing
         });
-        if kind_of(present) != self.kind
-            || has_other_items
-            || Box::pin(self.has_other_source(calls, workflow, present)).await?
+        if kind_of(present) != self.kind || has_other_items {
+            return Ok(Step::Replace);
+        }
+        if let (Some(polling), Some(source)) = (&present.polling, &self.source)
+            && Box::pin(has_other_source(calls, workflow, &polling.poll, source)).await?
         {
             return Ok(Step::Replace);
         }
-        self.check_protection(present)?;
+        if let Some(webhook) = &present.webhook {
+            let settings = self.trigger_settings()?;
+            let wanted = Protection::of(settings.auth.as_deref(), settings.public == Some(true));
+            Protection::of(webhook.auth.as_deref(), webhook.public).check_kept_by(wanted, &self.name)?;
+        }
 
         let auth = present.webhook.as_ref().and_then(|webhook| match webhook.auth.as_deref()? {
             "none" if webhook.public => Some("anybody"),
@@ -139,37 +147,6 @@ impl Start {
     pub fn queue_step(&self, workflow: &str, present: Option<&Queue>) -> Result<Step, Error> {
         let Some(present) = present else { return Ok(Step::Create) };
         self.check_owner(workflow, present.rules.workflow.as_deref()).map(|()| Step::Update)
-    }
-
-    /// Whether the keys that `present` remembers may be those of another list.
-    async fn has_other_source(&self, calls: &Calls, workflow: &str, present: &Trigger) -> Result<bool, Error> {
-        let Some(wanted) = &self.source else { return Ok(false) };
-        let Some(running) = present.workflow.clone().filter(|running| running.as_str() != workflow) else {
-            return Ok(false);
-        };
-        let Some(file) = if_present(Source::deployed(running).required(calls).await)? else { return Ok(true) };
-
-        let request = v1::PreviewObjectRequest { workflow: file, ..Default::default() };
-        let preview = calls.fleet(FleetClient::preview_object, request).await?;
-        let known = Self::read(&preview.start)?.and_then(|start| start.source);
-        Ok(known.is_none_or(|known| known["do"] != wanted["do"] || known["output"] != wanted["output"]))
-    }
-
-    /// Refuses to remove the secret of a webhook, or its need for an API key. An operator may have added them by hand.
-    fn check_protection(&self, present: &Trigger) -> Result<(), Error> {
-        let Some(webhook) = &present.webhook else { return Ok(()) };
-        let lost = if !webhook.public && self.auth() != "apiKey" {
-            "an API key"
-        } else if webhook.auth.as_deref() != Some("none") && matches!(self.auth(), "apiKey" | "anybody") {
-            "a secret"
-        } else {
-            return Ok(());
-        };
-
-        let message =
-            format!("webhook `{}` requires {lost}, and a deployment does not remove that protection", self.name);
-        let next_step = "Correct `auth` in the start, or first change or delete the trigger.";
-        Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step))
     }
 
     /// Has the site check a new trigger for the workflow `file`, without storing it.
@@ -244,15 +221,14 @@ impl Start {
         }
     }
 
-    /// Returns the change, and the site of the trigger.
-    async fn put_trigger(&self, calls: &Calls, workflow: &str) -> Result<(StartChange, Option<String>), Error> {
+    async fn put_trigger(&self, calls: &Calls, workflow: &str, earlier: &Earlier) -> Result<StartChange, Error> {
         let name = self.name.clone();
         let present = self.present_trigger(calls).await?;
         let step = self.trigger_step(calls, workflow, present.as_ref()).await?;
-        if step == Step::Replace {
-            let message = format!("trigger `{name}` {NEEDS_REPLACEMENT}");
-            let next_step = format!("Run `fleetctl trigger delete {name}`; a new trigger remembers no items.");
-            return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step));
+        match step {
+            Step::Replace => return Err(needs_replacement(&name)),
+            Step::Create => earlier.check_creation()?,
+            Step::Update | Step::ChangeAuth => {}
         }
 
         let mut settings = self.trigger_settings()?;
@@ -277,8 +253,7 @@ impl Start {
             Some(_) => "changed",
         };
         let address = address(&trigger);
-        let change = StartChange { address, secret, needs_secret, disabled: !trigger.enabled, ..self.change(change) };
-        Ok((change, trigger.site))
+        Ok(StartChange { address, secret, needs_secret, disabled: !trigger.enabled, ..self.change(change) })
     }
 
     async fn put_queue(&self, calls: &Calls, workflow: &str) -> Result<StartChange, Error> {
@@ -315,37 +290,37 @@ fn configuration(trigger: &Trigger) -> Value {
     json!([trigger.workflow, trigger.webhook, trigger.files, trigger.mailbox, polling])
 }
 
-/// Applies the `declared` start of `deployed`, and then deletes the trigger of the `earlier` version if that is no longer wanted.
+/// Applies the start in `message`, and then deletes the triggers of earlier starts that are no longer wanted.
 pub(super) async fn apply(
     calls: &Calls,
     deployed: &mut DeployedWorkflow,
-    declared: &str,
-    earlier: &str,
+    message: &v1::DeployedWorkflow,
 ) -> Result<(), Error> {
-    let wanted = Start::read(declared)?;
-    let mut kept = None;
+    let wanted = Start::read(&message.declared_start)?;
+    let history = message.history.clone().unwrap_or_default();
+    let release =
+        Release { workflow: &message.workflow, is_new: message.is_new, start: wanted.as_ref(), history: &history };
+    let earlier = Box::pin(release.earlier(calls)).await?;
+    deployed.warnings.clone_from(&earlier.warnings);
+
     match &wanted {
-        Some(queue) if queue.is_queue() => deployed.start.push(queue.put_queue(calls, &deployed.workflow).await?),
+        Some(queue) if queue.is_queue() => deployed.start.push(queue.put_queue(calls, &message.workflow).await?),
         Some(trigger) => {
-            let (change, site) = trigger.put_trigger(calls, &deployed.workflow).await?;
-            kept = Some((trigger.name.clone(), site));
+            deployed.start.push(trigger.put_trigger(calls, &message.workflow, &earlier).await?);
             deployed.pinned_schedules.retain(|name| *name != trigger.name);
-            deployed.start.push(change);
         }
         None => {}
     }
 
-    let Some(dropped) = Start::read(earlier)?.filter(|earlier| earlier.is_dropped_by(wanted.as_ref())) else {
-        return Ok(());
-    };
-    let Some(present) = dropped.present_trigger(calls).await? else { return Ok(()) };
-    // Somebody may have used the name again since the first deployment of this version.
-    let is_reused = !deployed.new && present.workflow.as_ref() == Some(&deployed.workflow);
-    let is_kept = kept == Some((present.name, present.site));
-    if is_version_of(present.workflow.as_deref(), &deployed.workflow) && !is_reused && !is_kept {
-        dropped.delete_trigger(calls).await?;
-        deployed.pinned_schedules.retain(|name| *name != dropped.name);
-        deployed.start.push(dropped.change("removed"));
+    for EarlierTrigger { name, kind, calls, .. } in earlier.dropped {
+        if_present(triggers::DELETE.call(calls, triggers::Which { trigger: name.clone() }).await)?;
+        deployed.pinned_schedules.retain(|pinned| *pinned != name);
+        deployed.start.push(StartChange {
+            kind: kind.to_owned(),
+            name,
+            change: "removed".to_owned(),
+            ..Default::default()
+        });
     }
     Ok(())
 }

@@ -28,8 +28,8 @@ async fn attempt(visit: &Visit, draft: &Draft, name: &Name, consent: Option<&Con
         return Ok(version_exists(visit, name).await);
     }
     let plan = Plan::read(visit, draft, name, version(visit, name, "").await?).await?;
-    if !plan.is_empty() && consent.is_none_or(|consent| plan.replaced.is_some() && !consent.replaces) {
-        return Ok(Outcome { notice: plan.render(name), ..Outcome::default() });
+    if !plan.is_empty() && consent.is_none_or(|consent| consent.fingerprint != plan.fingerprint()) {
+        return Ok(Outcome { notice: plan.render(name, consent.is_some()), ..Outcome::default() });
     }
 
     let mut result = match send(visit, draft).await {
@@ -90,6 +90,7 @@ fn report(
             (warning("The start is unchanged", "Only the latest release sets it. Deploy a higher version."))
         }
         @if let Some(error) = &result.schedule_error { (warning("The schedule is unchanged", error)) }
+        @for reason in &result.warnings { (warning("An earlier deployment may still start jobs", reason)) }
         @for (name, update) in updates {
             @if let Err(error) = update { (warning(&format!("{name} keeps its version"), &error.message)) }
         }
@@ -106,7 +107,7 @@ fn report(
         }
         @if !result.pinned_schedules.is_empty() {
             (notice::warning(html! { "Schedules or triggers keep an older version" }, html! {
-                "A form or webhook of an earlier start stays open until you delete it. "
+                "A form or webhook among them stays open until you delete it. "
                 @for name in &result.pinned_schedules { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } " " }
             }, html! {}))
         }

@@ -1,9 +1,10 @@
 //! What a deployment would do to triggers, schedules and queues. The author sees it before anything changes.
 
-use fleet_core::{Error, version};
+use fleet_core::{Digest, Error, ErrorKind, version};
 use fleet_operations::views::{Schedule, Workflow};
+use fleet_operations::workflows::earlier::{Earlier, Release};
 use fleet_operations::workflows::start::{Start, Step, is_version_of, noun};
-use fleet_operations::{queues, triggers};
+use fleet_operations::{queues, triggers, workflows};
 use fleet_workflow::dsl::start::declaration;
 use maud::{Markup, html};
 
@@ -38,27 +39,29 @@ impl Plan {
 
         let workflow = format!("{name}:{}", name.version);
         let wanted = Start::read(&draft.workflow.as_ref().map(declaration).unwrap_or_default())?;
+        let earlier = match latest {
+            Some(_) => Box::pin(earlier(visit, draft, wanted.as_ref())).await?,
+            None => Earlier::default(),
+        };
         let file = latest.and_then(|latest| latest.file).unwrap_or_default();
         let read = move || {
-            fleet_import::parse_without_advice(file.as_bytes())
-                .map(|old| (declaration(&old.workflow), old.workflow.schedule.is_some()))
+            fleet_import::parse_without_advice(file.as_bytes()).is_ok_and(|old| old.workflow.schedule.is_some())
         };
-        let (earlier, had_schedule) = heavy::run(read).await?.unwrap_or_default();
-        let earlier = Start::read(&earlier)?;
+        let had_schedule = heavy::run(read).await?;
         let mut plan = Self::default();
 
         if let Some(start) = &wanted {
-            plan.add_start(visit, start, &workflow).await?;
+            plan.add_start(visit, start, &workflow, &earlier).await?;
         }
         if let Some(start) = &plan.replaced {
             Box::pin(start.check_replacement(visit.calls(), draft.request.source.clone().into_bytes())).await?;
         }
-        if let Some(start) = earlier.as_ref().filter(|earlier| earlier.is_dropped_by(wanted.as_ref()))
-            && let Some(present) = start.present_trigger(visit.calls()).await?
-            && is_version_of(present.workflow.as_deref(), &workflow)
-        {
-            plan.changes.push(html! { "Delete the " (noun(&start.kind)) " " b { (start.name) } "." });
+        for trigger in &earlier.dropped {
+            plan.changes.push(
+                html! { "Delete the " (noun(trigger.kind)) " " b { (trigger.name) } " at site " (trigger.site) "." },
+            );
         }
+        plan.changes.extend(earlier.warnings.iter().map(|warning| html! { "Warning: " (text::message(warning)) }));
 
         // The result of the deployment names the schedules that cannot be listed here.
         let mut all = schedules::all(visit).await.filter(|_| !visit.is_elsewhere()).unwrap_or_default();
@@ -69,7 +72,10 @@ impl Plan {
             (None, false) => {}
         }
 
-        let is_declared = |name: &str| wanted.iter().chain(&earlier).any(|one| !one.is_queue() && one.name == name);
+        let is_declared = |name: &str| {
+            wanted.iter().any(|one| !one.is_queue() && one.name == name)
+                || earlier.dropped.iter().any(|one| one.name == name)
+        };
         for schedule in all.into_iter().filter(|schedule| !schedule.deployed && !is_declared(&schedule.name)) {
             if schedule.plan.follow_latest {
                 plan.changes.push(html! { b { (text::name(&schedule.name)) } " follows the latest release." });
@@ -80,7 +86,13 @@ impl Plan {
         Ok(plan)
     }
 
-    async fn add_start(&mut self, visit: &Visit, start: &Start, workflow: &str) -> Result<(), Error> {
+    async fn add_start(
+        &mut self,
+        visit: &Visit,
+        start: &Start,
+        workflow: &str,
+        earlier: &Earlier,
+    ) -> Result<(), Error> {
         let step = if start.is_queue() {
             let step = start.queue_step(workflow, start.present_queue(visit.calls()).await?.as_ref())?;
             if step == Step::Create {
@@ -92,6 +104,9 @@ impl Plan {
             let present = start.present_trigger(visit.calls()).await?;
             start.trigger_step(visit.calls(), workflow, present.as_ref()).await?
         };
+        if matches!(step, Step::Create | Step::Replace) {
+            earlier.check_creation()?;
+        }
 
         let (verb, consequence) = match step {
             Step::Create => ("Create", ""),
@@ -116,10 +131,19 @@ impl Plan {
         self.changes.is_empty() && self.others.is_empty()
     }
 
-    pub(super) fn render(&self, name: &Name) -> Markup {
+    /// Identifies all that the plan shows. A consent counts only for the same plan.
+    pub(super) fn fingerprint(&self) -> String {
+        let changes: Vec<&str> = self.changes.iter().map(|change| change.0.as_str()).collect();
+        let others: Vec<_> = self.others.iter().map(|other| (&other.name, &other.workflow, other.of_trigger)).collect();
+        Digest::of(serde_json::json!([changes, others]).to_string().as_bytes()).to_string()
+    }
+
+    /// `has_changed`: the author has confirmed another plan.
+    pub(super) fn render(&self, name: &Name, has_changed: bool) -> Markup {
         html! {
-            div #plan.notice.running role="group" aria-labelledby="plan-title" data-replaces[self.replaced.is_some()] {
+            div #plan.notice.running role="group" aria-labelledby="plan-title" data-fingerprint=(self.fingerprint()) {
                 strong #plan-title { "Deploying " (text::name(&name.version)) " as the latest release changes how jobs start" }
+                @if has_changed { p { b { "The plan has changed since you saw it, so nothing is deployed yet." } } }
                 @for change in &self.changes { p { (change) } }
                 @for other in &self.others {
                     label.choice {
@@ -139,8 +163,48 @@ impl Plan {
     }
 }
 
+/// What the earlier deployments of the draft's workflow have left.
+async fn earlier(visit: &Visit, draft: &Draft, start: Option<&Start>) -> Result<Earlier, Error> {
+    let preview = match workflows::preview(visit.calls(), draft.request.source.clone().into_bytes()).await {
+        // The deployment itself needs neither a leader nor the right to preview.
+        Err(error) if error.kind.is_retryable() || error.kind == ErrorKind::PermissionDenied => {
+            let mut unknown = Earlier::default();
+            unknown.warnings.push(
+                "the triggers of earlier starts cannot be listed; any that this version drops are deleted".to_owned(),
+            );
+            return Ok(unknown);
+        }
+        preview => preview?,
+    };
+    let history = preview.history.unwrap_or_default();
+    Release { workflow: &preview.workflow, is_new: !preview.deployed, start, history: &history }
+        .earlier(visit.calls())
+        .await
+}
+
 /// Whether `latest` still decides how jobs start after the version `added` is deployed.
 fn stays_latest(latest: &Workflow, added: &str) -> bool {
-    let by_release = version::is_release(&latest.version).cmp(&version::is_release(added));
-    latest.trusted && by_release.then_with(|| version::compare(&latest.version, added)).is_gt()
+    latest.trusted && version::compare_as_latest(&latest.version, added).is_gt()
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_protocol::pb::v1;
+
+    use super::*;
+
+    #[test]
+    fn only_a_new_latest_release_has_a_plan() {
+        for (latest, untrusted, added, stays) in [
+            ("1.10.0", false, "1.9.0", true),
+            ("1.0.0", false, "2.0.0-rc.1", true),
+            ("1.0.0", false, "1.0.0", false),
+            ("2.0.0-rc.1", false, "1.0.0", false),
+            ("2.0.0", true, "1.0.0", false),
+        ] {
+            let deployed =
+                Workflow::from(&v1::Workflow { version: latest.to_owned(), untrusted, ..Default::default() });
+            assert_eq!(stays_latest(&deployed, added), stays, "{latest} and {added}");
+        }
+    }
 }

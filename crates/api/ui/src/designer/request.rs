@@ -113,8 +113,8 @@ pub(super) enum Command {
 /// The author's response to the plan of a deployment.
 #[derive(Deserialize)]
 pub(super) struct Consent {
-    /// Whether the plan said that the trigger is deleted and created again.
-    pub(super) replaces: bool,
+    /// Identifies the plan that the author has seen.
+    pub(super) fingerprint: String,
     /// The further schedules and triggers that get the new version.
     pub(super) updates: Vec<String>,
 }

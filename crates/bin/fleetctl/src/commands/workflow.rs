@@ -299,13 +299,16 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
                 render::say("Give the webhook your own secret with `fleetctl trigger set`.");
             }
         }
+        for warning in &one.warnings {
+            render::say(&render::one_line(&format!("Warning: {warning}.")));
+        }
         if !one.pinned_schedules.is_empty() {
             let (workflow, names) = (&one.workflow, one.pinned_schedules.join(", "));
             render::say(&render::one_line(&format!(
                 "These schedules or triggers keep a version before {workflow}: {names}."
             )));
             render::say("Run `fleetctl schedule set NAME --follow-latest` to let one follow the latest release.");
-            render::say("A form or webhook of an earlier start stays open until `fleetctl trigger delete NAME`.");
+            render::say("A form or webhook among them stays open until `fleetctl trigger delete NAME`.");
         }
     }
     let errors: Vec<String> = deployed

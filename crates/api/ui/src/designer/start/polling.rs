@@ -119,3 +119,19 @@ fn all_values(sample: &Value, items: &[Value]) -> (String, String) {
     let note = if is_unique { "at most 256 bytes" } else { "repeated" };
     (key, format!("All its values together ({note})"))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn key_of_all_values_names_its_columns_and_reveals_repeats() {
+        let row = json!({ "a": 1, "b": 2 });
+        let (key, label) = all_values(&row, &[row.clone(), row.clone()]);
+        assert_eq!(key, "[.a, .b] | tojson");
+        assert_eq!(label, "All its values together (repeated)");
+        assert_eq!(all_values(&json!([1, 2]), &[]).0, WHOLE_ITEM);
+    }
+}
