@@ -5,6 +5,7 @@
 //! Fleet, so it also builds for Windows.
 
 pub mod files;
+mod platform;
 pub mod protocol;
 pub mod stdio;
 mod toolset;

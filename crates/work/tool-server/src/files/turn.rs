@@ -4,17 +4,15 @@
 //! The lock is a file in the same folder, because the changed file is replaced or does not exist yet. Other programs ignore the
 //! lock, so the content is also compared just before it is replaced.
 
-mod lock;
-
 use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
 use fleet_tables::BYTES_MAX;
 
-use self::lock::Lock;
 use super::disk::{self, Replacement, refuse};
 use crate::Failure;
+use crate::platform::Lock;
 
 const LOCK_NAME: &str = ".fleet-lock";
 const WAIT_MAX: Duration = Duration::from_secs(600);

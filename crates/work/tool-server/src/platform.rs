@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 
 #[derive(Debug)]
-pub(super) struct Lock {
+pub(crate) struct Lock {
     _file: File,
     #[cfg(unix)]
     path: std::path::PathBuf,
@@ -17,7 +17,7 @@ pub(super) struct Lock {
 #[cfg(unix)]
 impl Lock {
     /// `None` if another call has the lock, or has just removed its file.
-    pub(super) fn try_take(path: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn try_take(path: &Path) -> io::Result<Option<Self>> {
         use std::io::ErrorKind::{NotFound, ResourceBusy, StaleNetworkFileHandle};
 
         match Self::lock_current_file(path) {
@@ -66,7 +66,7 @@ impl Drop for Lock {
 #[cfg(windows)]
 impl Lock {
     /// `None` if another call has the lock.
-    pub(super) fn try_take(path: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn try_take(path: &Path) -> io::Result<Option<Self>> {
         use std::os::windows::fs::OpenOptionsExt;
 
         const DELETE_ON_CLOSE: u32 = 0x0400_0000;
