@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use fleet_workflow::expr::Program;
+use fleet_workflow::expr::template::secrets_in;
 use serde_json::{Value, json};
 
 use crate::layout::Layout;
@@ -20,9 +20,7 @@ pub fn reference(name: &str) -> String {
 
 /// The names of the secrets that `text` sends.
 pub fn named_in(text: &str) -> BTreeSet<String> {
-    let bodies = text.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0.trim()));
-    let name = |body: &str| Program::compile(body, &["secrets"]).ok()?.secret()?.first().cloned();
-    bodies.filter(|body| body.starts_with("$secrets")).filter_map(name).collect()
+    secrets_in(text).into_iter().collect()
 }
 
 /// The secrets that the texts in `value` send.

@@ -293,6 +293,19 @@ pub(crate) fn split_command<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<P
     split(text, &|body| is_reading(body, names) || is_spaced(body))
 }
 
+/// The names of the secrets that a text or a command sends. Its other expressions need not be valid.
+#[must_use]
+pub fn secrets_in(text: &str) -> Vec<String> {
+    let is_expression = |body: &str| body.starts_with(|first: char| first == '$' || first.is_whitespace());
+    let name = |part: Part<'_>| match part {
+        Part::Expression(body) if body.starts_with("$secrets") => {
+            Program::compile(body, &["secrets"]).ok()?.secret()?.first().cloned()
+        }
+        _ => None,
+    };
+    split(text, &is_expression).into_iter().flatten().filter_map(name).collect()
+}
+
 /// Every `${…}` that a command or script keeps, because it is no expression.
 pub(crate) fn kept<'a>(parts: &[Part<'a>]) -> Vec<&'a str> {
     let mut found = Vec::new();
