@@ -22,7 +22,7 @@ pub(crate) mod notifications;
 pub(crate) mod queues;
 mod receivers;
 pub(crate) mod schedules;
-mod secrets;
+pub(crate) mod secrets;
 pub(crate) mod services;
 mod settings;
 mod sites;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs::SUBMIT;
-use fleet_operations::{Nothing, secrets};
 use fleet_workflow::dsl::start::source_workflow;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
@@ -14,6 +13,7 @@ use super::draft::{Draft, Origin};
 use super::preview::{Preview, Results};
 use super::request::{Account, DRY_RUN};
 use crate::heavy;
+use crate::manage::secrets;
 use crate::parts::notice;
 use crate::visit::Visit;
 
@@ -34,8 +34,7 @@ impl Outcome {
 
     /// A run has real effects, so it never takes invented values.
     fn needs_input() -> Self {
-        let reason =
-            html! { "Nothing has arrived yet, so “Input” now has an example. Enter real values, and run it again." };
+        let reason = html! { "Nothing has arrived yet, so “Input” now has an example. Enter real values there or under “Start”, and run it again." };
         Self { notice: notice::warning(html! { "The run needs an input" }, reason, html! {}), ..Self::default() }
     }
 
@@ -107,11 +106,6 @@ pub(super) async fn store_account(visit: &Visit, draft: &Draft, account: &Accoun
     let Some(workflow) = draft.name.as_ref().filter(|_| is_complete) else {
         return Err(Error::new(ErrorKind::InvalidInput, "name the workflow, and fill in all fields of the account"));
     };
-    if visit.read(secrets::LIST, Nothing {}).await?.secrets.iter().any(|secret| secret.name == *name) {
-        return Err(Error::new(ErrorKind::Conflict, format!("secret `{name}` already exists; choose another name")));
-    }
-
     let value = json!({ "server": server, "user": user, "password": password });
-    let new = secrets::NewValue { which: secrets::Which { name: name.clone() }, value };
-    visit.call(secrets::SET, secrets::NewSecret { new, namespaces: vec![workflow.namespace.clone()] }).await.map(drop)
+    secrets::add(visit, &workflow.namespace, name, value).await
 }

@@ -45,6 +45,20 @@ const DELETE: Action = Action {
 pub(super) const ACTIONS: &[Action] = &[SET, ADD, ROTATE, DELETE];
 
 /// Stores a secret for a namespace, unless the name is taken. The designer does not show the secrets of other namespaces.
+pub(crate) async fn add(visit: &Visit, namespace: &str, name: &str, value: Value) -> Result<(), Error> {
+    // Both would open the secret to all namespaces.
+    if matches!(namespace, "" | "*") {
+        return Err(Error::new(ErrorKind::InvalidInput, "give the workflow a namespace first"));
+    }
+    if visit.read(secrets::LIST, Nothing {}).await?.secrets.iter().any(|secret| secret.name == name) {
+        let message = format!("secret `{name}` already exists, perhaps for another namespace; choose another name");
+        return Err(Error::new(ErrorKind::Conflict, message));
+    }
+
+    let new = secrets::NewValue { which: secrets::Which { name: name.to_owned() }, value };
+    visit.call(secrets::SET, secrets::NewSecret { new, namespaces: vec![namespace.to_owned()] }).await.map(drop)
+}
+
 struct AddSecret;
 
 impl Runs for AddSecret {
@@ -59,18 +73,10 @@ impl Runs for AddSecret {
         _: &'a Filled,
     ) -> BoxFuture<'a, Result<Outcome, Error>> {
         Box::pin(async move {
-            if input.get("namespaces").and_then(|names| names[0].as_str()).is_none_or(str::is_empty) {
-                return Err(Error::new(ErrorKind::InvalidInput, "give the workflow a namespace first"));
-            }
-
-            let stored = visit.read(secrets::LIST, Nothing {}).await?.secrets;
-            let name = input.get("name").and_then(Value::as_str).unwrap_or_default();
-            if stored.iter().any(|secret| secret.name == name) {
-                let message =
-                    format!("secret `{name}` already exists, perhaps for another namespace; choose another name");
-                return Err(Error::new(ErrorKind::Conflict, message));
-            }
-            visit.submit(secrets::SET, input).await.map(|_| Outcome::Back)
+            let input = Value::Object(input);
+            let [namespace, name] =
+                [&input["namespaces"][0], &input["name"]].map(|text| text.as_str().unwrap_or_default());
+            add(visit, namespace, name, input["value"].clone()).await.map(|()| Outcome::Back)
         })
     }
 }
