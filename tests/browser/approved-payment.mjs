@@ -15,17 +15,8 @@ await scenario('a webhook, an approval by chat message, and a payment', {}, asyn
   await editor.open('/designer');
   await type('Name', 'refund');
   await editor.startBy('Webhook');
-  await editor.deploy();
-
-  const shown = id => person.page.locator(`#start-${id} code`).textContent();
-  const address = await shown('address');
-  const headers = { 'Content-Type': 'application/json', 'X-API-Key': await shown('secret') };
-  async function requestRefund(amount, customer) {
-    const response = await fetch(address, { method: 'POST', headers, body: JSON.stringify({ amount, customer, card: 'private' }) });
-    return (await response.json()).jobId;
-  }
-  await requestRefund(1, 'Sample');
-  await person.find('button', 'Insert .amount').waitFor();
+  await editor.fill('Example', '{"amount": 1, "customer": "Sample", "card": "private"}');
+  await editor.check('example-call');
 
   await editor.addFirst('approve', "Wait for a person's decision");
   await type('Question', 'Refund this order?');
@@ -39,10 +30,16 @@ await scenario('a webhook, an approval by chat message, and a payment', {}, asyn
   await editor.choose('Method', 'post');
   await type('URL', `${bank.url}/payments`);
   await pick(['Body', 'Value 1'], '.amount');
-  await editor.click('button', 'Deploy');
-  await editor.click('button', /^Deploy as/);
-  await editor.click('button', 'Deploy with these changes');
+  await editor.deploy();
   console.log(`${person.clicks} clicks`);
+
+  const shown = id => person.page.locator(`#start-${id} code`).textContent();
+  const address = await shown('address');
+  const headers = { 'Content-Type': 'application/json', 'X-API-Key': await shown('secret') };
+  async function requestRefund(amount, customer) {
+    const response = await fetch(address, { method: 'POST', headers, body: JSON.stringify({ amount, customer, card: 'private' }) });
+    return (await response.json()).jobId;
+  }
 
   const granted = await requestRefund(240, '<b>Cobalt</b>');
   const { channel, text } = await until('the message', () => chat.bodies[0]);

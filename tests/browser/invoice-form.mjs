@@ -25,17 +25,9 @@ await scenario('a form with a PDF, a language model, and a row in a sheet', {}, 
   await editor.fill('Name 1', 'supplier');
   await editor.fill('Name 2', 'invoice');
   await editor.choose('Type 2', 'PDF file');
-  await editor.deploy();
-
-  // A first submission, in another tab, gives the designer its data.
-  const tab = await person.page.context().newPage();
-  await tab.goto(await person.page.locator('#start-address code').textContent());
-  await tab.getByLabel('Supplier').fill('Sample Ltd');
-  await choose({ page: tab }, INVOICE);
-  await tab.getByRole('button', { name: 'Send' }).click();
-  await tab.getByText('Thank you').waitFor();
-  await tab.close();
-  await person.sees('Sample Ltd');
+  await type('Example of supplier', 'Sample Ltd');
+  await type('Example of invoice', INVOICE);
+  await editor.check('example-answers');
 
   await editor.addFirst('pdf', 'Read the text of a PDF');
   await pick('File', '.invoice');
@@ -51,9 +43,7 @@ await scenario('a form with a PDF, a language model, and a row in a sheet', {}, 
   await type('File', path);
   await pick(['Rows', 'Value 1'], '$workflow.input.supplier');
   await pick(['Rows', 'Value 2'], '.data.total');
-  await editor.click('button', 'Deploy');
-  await editor.click('button', /^Deploy as/);
-  await editor.click('button', 'Deploy with these changes');
+  await editor.deploy();
   console.log(`${person.clicks} clicks`);
 
   await person.click('link', 'Open the form');
@@ -76,7 +66,7 @@ await scenario('a visitor without scripts corrects a mistake, and sends once', {
   await person.page.reload();
 
   const { jobs } = await api.get('/jobs?schedule=default.invoices');
-  assert.equal(jobs.length, 2, 'the sample, and this submission');
+  assert.equal(jobs.length, 1);
   for (const { jobId } of jobs) await api.untilState(jobId, 'completed');
   assert.match(JSON.stringify(model.bodies.at(-1).messages), /2031/);
 

@@ -79,7 +79,7 @@ await scenario('a spreadsheet, an API for each row, and a mail with a table', {}
   await editor.startBy('Schedule');
   await editor.choose('Repeat', 'Every day');
   await editor.deploy();
-  assert.match(await editor.source.inputValue(), /\$item\.SKU \| @uri.*map\(del\(/s);
+  assert.match(await editor.source.inputValue(), /\$item\.SKU \| values \|= @uri.*map\(del\(/s);
   assert(!(await editor.source.inputValue()).includes(PASSWORD));
   assert.deepEqual((await api.get('/schedules')).schedules.map(({ cron }) => cron), ['0 8 * * *']);
   await person.click('link', 'Open the workflow');
@@ -146,6 +146,25 @@ await scenario('secrets, messages of approvals, extracted fields and new rows', 
   const { secrets } = await api.get('/secrets');
   assert(!secrets.find(({ name }) => name === 'mail-password').namespaces.includes('*'));
   await person.screenshot('designer-secret');
+  await pick('Subject', '.amount');
+  await has(/subject: \$\{ \.amount \| nulls \|= "" \}/);
+
+  await person.click('link', 'New secret', person.page.locator('#task-form'));
+  const dialog = person.find('dialog');
+  person.expectedStatuses.add(409);
+  for (const label of ['Name', 'Value']) await person.find('textbox', label, dialog).fill('mail-password');
+  await person.click('button', 'Store the secret', dialog);
+  await person.sees('already exists');
+  await person.page.keyboard.press('Escape');
+
+  await addAt('before', 'send', 'sql', 'Query a database');
+  await type('Statement', 'SELECT ?');
+  await pick('Statement', '.amount');
+  await person.sees(/Not inserted.*“Parameters”/);
+  await pick(['Parameters', 'Item 1'], '.amount');
+  await has(/sql: SELECT \?\s+parameters:\s+- \$\{ \.amount \}/);
+  await editor.fill('Statement', 'SELECT ${ .amount }');
+  await person.sees(/A value could run as SQL/, person.page.locator('#task-form'));
 
   await editor.select('extract');
   await person.open(await person.find('link', 'Manual', person.page.locator('#task-form')).getAttribute('href'));

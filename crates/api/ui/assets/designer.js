@@ -252,6 +252,9 @@ function show(view) {
     const value = control.options ? (control.querySelector('[selected]')?.value ?? '') : control.defaultValue;
     if (!unsent.has(unitOf(control)) && control.value !== value) control.value = value;
   }
+  for (const control of form.querySelectorAll('#start-example :is(input, textarea):not(:focus)')) {
+    if (view.input === byId('input').value) control.value = control.defaultValue;
+  }
   for (const [control, reason] of unsent) {
     if (!reason) continue;
     cellsOf(control).forEach(cell => (cell.ariaInvalid = true));
@@ -439,7 +442,7 @@ on('click', '[data-deploy-as]', button => {
 on('click', '#confirm-deploy', button => press(button, () => {
   requireApplied();
   const plan = byId('plan');
-  const consent = plan && { replaces: 'replaces' in plan.dataset, updates: [...plan.querySelectorAll(':checked')].map(box => box.value) };
+  const consent = plan && { fingerprint: plan.dataset.fingerprint, updates: [...plan.querySelectorAll(':checked')].map(box => box.value) };
   return exchange({ command: { do: 'deploy', consent } });
 }));
 on('click', '[data-close-outcome]', () => (byId('outcome').replaceChildren(), byId('deploy').focus()));
@@ -458,6 +461,7 @@ on('click', '#store-account', button => press(button, async () => {
   return exchange({ command: { do: 'field', field: byId('start-account').dataset.field, value: account.name } });
 }));
 document.addEventListener('fleet:refresh', event => enqueue(exchange).then(event.detail));
+document.addEventListener('fleet:refused', event => window.fleet.toast(event.detail));
 byId('inspector').addEventListener('toggle', () => dispatchEvent(new Event('resize')));
 // The draft lacks the text of a field that was not left yet.
 addEventListener('beforeunload', event => unsent.size && event.preventDefault());

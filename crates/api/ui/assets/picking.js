@@ -1,4 +1,4 @@
-// Picking in the designer: a task from the palette, a value or a list from the data, and a new connection or secret.
+// Picking in the designer: a task from the palette, a value or a list from the data, a new connection or secret, and an example.
 
 const paletteSearch = /** @type {HTMLInputElement} */ (document.querySelector('#palette-search'));
 
@@ -51,6 +51,15 @@ function announceChange(control) {
 const hasMembers = button => Boolean(button.parentElement?.querySelector(':scope > :is(div, table)'));
 
 /**
+ * Whether the field is part of a mail or a chat message, which shows nothing for a missing value.
+ * @param {string} pointer
+ */
+function isMessage(pointer) {
+  const call = document.querySelector('#task-form [data-call]')?.getAttribute('data-call') ?? '';
+  return /^(email|google|microsoft|slack|teams|telegram)\./.test(call) && /^\/with\/(text|html|subject|title|caption)$/.test(pointer);
+}
+
+/**
  * The expression that `button` inserts. A list takes the form that suits the field, and data never becomes markup in HTML.
  * @param {HTMLElement} button
  * @param {string} pointer of the field
@@ -59,7 +68,8 @@ function pickedExpression(button, pointer) {
   const { path = '.', as: form } = button.dataset;
   const isHtml = pointer.endsWith('/with/html');
   const isRows = pointer.endsWith('/with/rows');
-  if (!form && !(isRows && hasMembers(button))) return isHtml ? `${path} | @html` : path;
+  const value = isMessage(pointer) ? `${path} | nulls |= ""` : path;
+  if (!form && !(isRows && hasMembers(button))) return isHtml ? `${value} | @html` : value;
 
   const boxes = [.../** @type {NodeListOf<HTMLInputElement>} */ (button.parentElement?.querySelectorAll(':scope > table input') ?? [])];
   // The unchecked columns are named, because a later job may have columns that the sample lacks.
@@ -83,6 +93,11 @@ function receivingField(button) {
 /** @param {HTMLElement} button */
 function insertPicked(button) {
   const field = receivingField(button);
+  if (field.dataset.refusesPicks) {
+    document.dispatchEvent(new CustomEvent('fleet:refused', { detail: `Not inserted. ${field.dataset.refusesPicks}` }));
+    return;
+  }
+
   const start = field.selectionStart ?? 0;
   const isInside = /\$\{[^}]*$/.test(field.value.slice(0, start));
   const isBare = field.dataset.takes === 'expression' || isInside;
@@ -91,7 +106,8 @@ function insertPicked(button) {
   const pointer = field.dataset.field ?? '';
   // A value that begins an address has the server. A later one must not select another resource.
   const isInAddress = /\/(endpoint|uri|url)$/.test(pointer) && start > 0 && !isBare && !isReplaced;
-  const expression = pickedExpression(button, pointer) + (isInAddress ? ' | @uri' : '');
+  // A missing value stays `null`, so that the job refuses the address.
+  const expression = pickedExpression(button, pointer) + (isInAddress ? ' | values |= @uri' : '');
 
   const name = field.closest('.pair-cells')?.querySelector('input');
   if (name && !name.value) name.value = button.dataset.member ?? '';
@@ -137,4 +153,28 @@ document.addEventListener('fleet:done', event => {
     announceChange(list);
   };
   document.dispatchEvent(new CustomEvent('fleet:refresh', { detail: choose }));
+});
+
+/**
+ * The value of one field of a form's example.
+ * @param {HTMLInputElement} field
+ * @returns {unknown}
+ */
+function exampleValue(field) {
+  try {
+    return field.dataset.type === 'string' ? field.value : JSON.parse(field.value);
+  } catch {
+    // The schema of the input reports the wrong type.
+    return field.value;
+  }
+}
+
+// The example under "Start" is another view of the input under "Test".
+document.addEventListener('input', ({ target }) => {
+  const example = target instanceof Element && target.closest('#start-example');
+  if (!example) return;
+  const members = [...example.querySelectorAll('input')].filter(field => field.value).map(field => [field.name, exampleValue(field)]);
+  const input = /** @type {HTMLTextAreaElement} */ (document.querySelector('#input'));
+  input.value = example.querySelector('textarea')?.value ?? (members.length ? JSON.stringify(Object.fromEntries(members), null, 2) : '');
+  announceChange(input);
 });

@@ -2,6 +2,7 @@
 
 mod arguments;
 mod notify;
+mod numbers;
 pub mod rows;
 pub mod secrets;
 pub mod start;
@@ -18,8 +19,17 @@ use crate::{Edit, Edited, Error, apply, fragment};
 
 const METHODS: [&str; 6] = ["get", "post", "put", "patch", "delete", "head"];
 /// Objects with any names, which are entered as rows.
-const PAIRS: [&str; 6] =
-    ["/set", "/with/headers", "/with/query", "/with/body", "/run/workflow/input", "/emit/event/with/data"];
+const PAIRS: [&str; 9] = [
+    "/set",
+    "/run/shell/environment",
+    "/run/script/environment",
+    "/run/container/environment",
+    "/with/headers",
+    "/with/query",
+    "/with/body",
+    "/run/workflow/input",
+    "/emit/event/with/data",
+];
 /// Fields that hold an expression, or an object with `${ }` in its texts.
 const TRANSFORMS: [&str; 3] = ["/input/from", "/output/as", "/export/as"];
 
@@ -65,6 +75,8 @@ pub struct Field {
     pub is_usual: bool,
     /// Its value as rows, which people prefer to its text.
     pub rows: Rows,
+    /// Where data belongs instead, if it holds a statement or a program. Such a field takes no picked value.
+    pub advice_for_data: Option<&'static str>,
     /// How a typed text becomes its value.
     meaning: Meaning,
 }
@@ -82,6 +94,7 @@ impl Field {
             label,
             is_usual: true,
             rows: Rows::None,
+            advice_for_data: None,
         }
     }
 
@@ -93,13 +106,22 @@ impl Field {
         let is_pairs = PAIRS.contains(&pointer) && (call.is_null() || call == "http");
         let rows = match pointer {
             "/if" | "/while" | "/catch/when" | "/catch/exceptWhen" => rows::comparisons(&value),
+            // The arguments of a function, tool or connector whose schema is not known here.
+            "/with" => rows::pairs(node.at(pointer)),
             _ if is_pairs => rows::pairs(node.at(pointer)),
             _ => Rows::None,
         };
         let reads_only =
             pointer == "/with/body" && node.at("/with/method").is_some_and(|method| method.to_value() == "get");
         let control = if is_method { Control::Choice(METHODS.into()) } else { control };
-        Self { hint, is_usual: is_usual && !reads_only, rows, ..Self::new(pointer, label, control, value) }
+        let advice_for_data = words::advice_for_data(call.as_str().unwrap_or_default(), pointer);
+        Self {
+            hint,
+            is_usual: is_usual && !reads_only,
+            rows,
+            advice_for_data,
+            ..Self::new(pointer, label, control, value)
+        }
     }
 }
 
@@ -237,7 +259,7 @@ fn set_field(text: &str, task: &str, pointer: &str, entered: &str) -> Result<Edi
     if entered.trim().is_empty() {
         return apply(text, &Edit::Remove(format!("{task}{}", emptied(text, task, pointer)?)));
     }
-    apply(text, &Edit::Set { field: format!("{task}{pointer}"), yaml: typed::yaml(&field, entered) })
+    apply(text, &Edit::Set { field: format!("{task}{pointer}"), yaml: typed::yaml(&field, entered)? })
 }
 
 fn field_at(text: &str, task: &str, pointer: &str) -> Result<Field, Error> {
@@ -261,6 +283,7 @@ fn set_row(text: &str, task: &str, pointer: &str, old: Option<&str>, cells: &[St
             start::set_schema_row(text, &object, old, [name.trim(), kind, need])
         }
         (Rows::Items(_), ..) => change(text, task, pointer, &rows::list(cells)),
+        (Rows::Values(_), ..) => change(text, task, pointer, &rows::list_of_values(cells)?),
         (Rows::Pairs(_) | Rows::Record(_), _, None) if is_empty => Ok(Edited { text: text.to_owned(), task: None }),
         (Rows::Pairs(rows) | Rows::Record(rows), ..) if is_empty && rows.len() == 1 && pointer != "/set" => {
             change(text, task, pointer, "")

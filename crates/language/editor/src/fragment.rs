@@ -8,7 +8,7 @@ use crate::layout::{Layout, members, uncommented_length};
 
 /// Reads a value written in YAML or JSON. An empty text is `null`.
 pub fn parse(yaml: &str) -> Result<Value, Error> {
-    let file = format!("value:\n {}\n", indent(yaml, 1, "\n"));
+    let file = as_file(yaml);
     let refuse = |error: &source::SyntaxError| {
         Error::new(format!("line {}: {}", error.position.line.saturating_sub(1).max(1), error.message))
     };
@@ -17,6 +17,11 @@ pub fn parse(yaml: &str) -> Result<Value, Error> {
         Some(error) => Err(refuse(error)),
         None => Ok(tree.root.get("value").map(source::Node::to_value).unwrap_or_default()),
     }
+}
+
+/// A file that has `yaml` as its member `value`, from the second line.
+pub(crate) fn as_file(yaml: &str) -> String {
+    format!("value:\n {}\n", indent(yaml, 1, "\n"))
 }
 
 /// Writes a string in the plainest style that reads back unchanged.

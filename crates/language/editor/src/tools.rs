@@ -90,6 +90,7 @@ impl Tool {
 fn rows_of(name: &str, schema: &Value) -> fn(Option<&Node>) -> Rows {
     match name {
         "rows" => rows::record,
+        "parameters" if has_type(schema, "array") => rows::values,
         _ if has_type(schema, "string") => |_| Rows::None,
         _ if has_type(schema, "array") && schema["items"]["type"] == "string" => rows::texts,
         _ if has_type(schema, "object") && schema["properties"].is_null() => rows::pairs,
@@ -123,6 +124,7 @@ fn control(schema: &'static Value) -> Control {
 fn meaning(schema: &Value) -> Meaning {
     match allows(schema, "string") && !allows(schema, "object") {
         true => Meaning::Text { may_be_list: allows(schema, "array") },
+        false if allows(schema, "number") && !allows(schema, "string") => Meaning::Number,
         false => Meaning::Yaml,
     }
 }

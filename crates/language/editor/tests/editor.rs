@@ -582,7 +582,9 @@ fn lists_and_single_rows_are_entered_as_cells() {
     let text = with_row(&text, "/with/rows", Some("Invoice"), &["", ""]);
     assert_eq!(arguments(&text)["rows"], json!([{"Net / gross": "${ .total }"}]));
 
-    for (cell, expected) in [("1.10", json!("1.10")), ("[draft]", json!("[draft]")), ("1.5", json!(1.5))] {
+    for (cell, expected) in
+        [("1234567890123456", json!("1234567890123456")), ("[draft]", json!("[draft]")), ("1.5", json!(1.5))]
+    {
         let text = with_row(&text, "/with/rows", None, &["Note", cell]);
         assert_eq!(arguments(&text)["rows"][0]["Note"], expected);
     }
@@ -604,4 +606,83 @@ fn comparisons_of_texts_hold_and_stay_rows() {
         assert_eq!([json!("R (42)"), json!(""), Value::Null].map(holds), expected, "{sign}");
         assert_eq!(holds(json!(1420)), matches!(sign, "contains" | "filled"), "{sign}");
     }
+}
+
+#[test]
+fn typed_digits_are_kept_where_a_text_is_sent() {
+    for entered in ["1.10", "1.0", "007", "1e3", "1234567890123456789", "123456789012345678901234"] {
+        assert_eq!(typed("call: browser.type", "/with/value", entered).0, entered);
+        for (word, field) in
+            [("word.fill", "/with/values"), ("http", "/with/query"), ("shell", "/run/shell/environment")]
+        {
+            let text = with_row(&with_new_task(word), field, None, &["B2", entered]);
+            assert_eq!(data(&text).pointer(&format!("/do/0/a{field}/B2")).unwrap(), entered, "{word}");
+        }
+    }
+}
+
+#[test]
+fn digits_that_may_be_a_text_or_a_number_are_refused() {
+    for (word, field, entered, advice) in [
+        ("files.write", "/with/content", "1.10", r#"`"1.10"` for the text, or `1.1`"#),
+        ("state.set", "/with/value", "007", r#"`"007"` for the text, or `7`"#),
+        ("sql.query", "/with/parameters", "[ä, 5, +4930]", r#"`"+4930"`"#),
+        ("http", "/with/body", "a: 1\nb: {id: 123456789012345678901234}", r#"`"123456789012345678901234"`"#),
+    ] {
+        let refusal = form::change(&with_new_task(word), "/do/0/a", field, entered).unwrap_err().to_string();
+        assert!(refusal.contains(advice), "{refusal}");
+    }
+    let cells = ["price", "1.10"].map(str::to_owned);
+    for (word, field) in [("set", "/set"), ("sheet.write", "/with/cells"), ("sheet.write", "/with/rows")] {
+        let refusal = form::change_row(&with_new_task(word), "/do/0/a", field, None, &cells).unwrap_err();
+        assert!(refusal.to_string().contains("`1.1` for the number"), "{refusal}");
+    }
+    assert_eq!(typed("call: files.write", "/with/content", "[\"1.10\", -1.1]").0, json!(["1.10", -1.1]));
+    assert_eq!(typed("call: llm.ask", "/with/temperature", "0.50").0, json!(0.5));
+}
+
+#[test]
+fn parameters_of_a_statement_are_cells_with_types() {
+    let cells = ["${ .id }", "5", "007", "\"\"", "null", "\"a\\nb\""];
+    let text = with_row(&with_new_task("sql.query"), "/with/parameters", None, &cells);
+    assert_eq!(data(&text)["do"][0]["a"]["with"]["parameters"], json!(["${ .id }", 5, "007", "", null, "a\nb"]));
+
+    let rows = form::rows::Rows::Values(cells.map(str::to_owned).into());
+    assert!(form::fields(&text, "/do/0/a").unwrap().iter().any(|field| field.rows == rows));
+}
+
+#[test]
+fn secrets_are_found_as_a_job_finds_them() {
+    let text = r#"${#HOME} ${ "${ $secrets.quoted }" } ${ {a: 1} | .a } ${$secrets.sent.user}"#;
+    assert_eq!(Vec::from_iter(form::secrets::named_in(text)), ["sent"]);
+}
+
+#[test]
+fn arguments_of_an_own_connector_are_rows() {
+    let text = with_row("do:\n  - a:\n      call: shop.order\n", "/with", None, &["id", "007"]);
+    assert_eq!(data(&text)["do"][0]["a"]["with"], json!({"id": "007"}));
+}
+
+#[test]
+fn picked_value_never_leads_to_another_address() {
+    let text = with_new_task("http").replace("invalid/", "invalid/order-${ .id | values |= @uri }");
+    assert!(matches!(dry(&text, &json!({"id": "/../a#b"}), "").end, End::Completed(_)));
+    assert!(format!("{:?}", dry(&text, &json!({}), "").end).contains("is empty or missing"));
+}
+
+#[test]
+fn code_sends_picked_values_to_another_field_of_its_form() {
+    let mut guarded = Vec::new();
+    for entry in palette::entries().into_iter().chain(palette::tools()) {
+        let fields = form::fields(&with_new_task(entry.word), "/do/0/a").unwrap();
+        for advice in fields.iter().filter_map(|field| field.advice_for_data) {
+            assert!(fields.iter().any(|field| advice.contains(&format!("“{}”", field.label))), "{}", entry.word);
+            guarded.push(entry.word);
+        }
+    }
+    guarded.sort_unstable();
+    assert_eq!(
+        guarded.join(" "),
+        "browser.evaluate container desktop.start script shell sql.execute sql.query xml.query"
+    );
 }

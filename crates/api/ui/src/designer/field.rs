@@ -1,5 +1,7 @@
 //! One field of the designer's form: its control or rows, its problem, and the value that it would have. Pure.
 
+mod cautions;
+
 use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path};
 use fleet_editor::form::start::{INPUT_TYPES, SCHEMA};
 use fleet_editor::form::{Control, Field};
@@ -65,21 +67,6 @@ fn choice_word(value: &str) -> &str {
     }
 }
 
-/// The warning for a field that writes data into a statement or a program.
-fn code_warning(field: &Field) -> Option<&'static str> {
-    let has_data = field.value.split("${").skip(1).any(|rest| rest.starts_with([' ', '.', '$']));
-    match field.pointer.as_str() {
-        _ if !has_data => None,
-        "/with/sql" => {
-            Some("An inserted value can run as SQL. Write a placeholder, and add the value to `parameters`.")
-        }
-        "/run/shell/command" | "/run/container/command" | "/run/script/code" => {
-            Some("An inserted value can run as code. Pass data from other people in `environment`.")
-        }
-        _ => None,
-    }
-}
-
 impl Context<'_> {
     pub(super) fn render(&self, field: &Field) -> Markup {
         let id = id_of(field);
@@ -91,9 +78,9 @@ impl Context<'_> {
         let notes = html! {
             div #{ (id) "-notes" } {
                 @if let Some(problem) = problem { p.refusal[is_error].warning[!is_error] { (text::message(&text::capital(&problem.message))) } }
-                @if let Some(warning) = code_warning(field) { p.warning { (text::message(warning)) } }
+                @if let Some(warning) = cautions::of(field, &self.draft.file) { p.warning { (text::message(warning)) } }
                 (self.stored.warnings(self.visit, field))
-                @if matches!(field.rows, Rows::None | Rows::Comparisons(_) | Rows::Items(_)) { (self.values(field)) }
+                @if matches!(field.rows, Rows::None | Rows::Comparisons(_) | Rows::Items(_) | Rows::Values(_)) { (self.values(field)) }
                 @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
                 @else if let Control::Yaml(keys) = &field.control { @if !keys.is_empty() { p.hint { "Keys: " (keys.join(", ")) } } }
             }
@@ -142,7 +129,7 @@ impl Context<'_> {
                         @if value.contains("${") { (self.value(value)) }
                     }
                 },
-                Rows::Items(items) => div.unit #{ (id) "-items" } data-field=(field.pointer) data-cells {
+                Rows::Items(items) | Rows::Values(items) => div.unit #{ (id) "-items" } data-field=(field.pointer) data-cells {
                     @for (at, item) in items.iter().chain([&String::new()]).enumerate() {
                         div.cells.item-cells { (cell(at, "Item", item, "text")) (remove(at, at == items.len())) }
                     }
@@ -272,7 +259,7 @@ fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Ma
         Control::Text | Control::Expression | Control::Yaml(_) | Control::Connection(_) => html! {
             textarea.code #(id) data-field=(field.pointer) rows=(field.value.lines().count().clamp(1, 12)) aria-label=[label]
                 data-takes=(if field.control == Control::Expression { "expression" } else { "text" }) spellcheck="false" autocapitalize="off"
-                aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
+                data-refuses-picks=[field.advice_for_data] aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
         },
     }
 }

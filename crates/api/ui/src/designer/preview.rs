@@ -4,6 +4,7 @@
 //! call returns what it has really returned: in the selected job, or in a later run of that task alone.
 
 use fleet_editor::dry_run::{DryRun, Recorded};
+use fleet_editor::form::start::kind;
 use fleet_editor::member_path;
 use fleet_operations::jobs;
 use fleet_operations::views::Job;
@@ -268,6 +269,9 @@ impl Preview {
                 }
                 p.hint {
                     @if is_task { "A click on a name inserts it into the last field. " } @else { "Enter another one under “Test”. " }
+                    @if self.workflow_input == json!({}) && matches!(kind::of(&draft.file), "webhook" | "queue") {
+                        "For data to pick from, paste an example under “Start”. "
+                    }
                     @if self.is_recorded { "This data is from the job, before your changes." }
                     @else if draft.request.data == DRY_RUN { "This data is from the dry run." }
                     @else if draft.input.as_ref() == Ok(&self.workflow_input) { (draft.origin.explanation()) }

@@ -1,6 +1,7 @@
 //! The card and the form of the start: the workflow's name, the way in which its jobs start, and their inputs. Pure.
 
 pub(super) mod arrivals;
+mod example;
 mod polling;
 
 use fleet_diagram::Face;
@@ -160,7 +161,7 @@ pub(super) fn form(visit: &Visit, context: &Context<'_>, fields: &[Field], arriv
         (status(visit, draft, arrivals))
         @if chosen.word == "poll" { (polling::source(visit, context, arrivals)) }
         @for field in others {
-            @if field.pointer == "/document/namespace" { hr; }
+            @if field.pointer == "/document/namespace" { (example::render(draft)) hr; }
             (setting(context, field, arrivals))
         }
     }

@@ -133,6 +133,7 @@ fn template(text: &str) -> String {
 
 fn expression(text: &str) -> &str {
     let bare = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim();
+    let bare = bare.trim_end_matches(" | values |= @uri").trim_end_matches(" | nulls |= \"\"");
     let path = ["$item.", "$workflow.input.", "$context.", "."].into_iter().find_map(|root| bare.strip_prefix(root));
     Some(path.unwrap_or(bare)).filter(|path| !path.is_empty()).unwrap_or("the input")
 }
@@ -149,6 +150,7 @@ mod tests {
             ("{for: {in: '${ .rows }'}, do: []}", "Items of rows"),
             ("{switch: [{small: {}}, {large: {}}]}", "small, large"),
             ("{call: http, with: {method: get, endpoint: 'https://chat/abcdefghij0123456789/a'}}", "GET chat/…/a"),
+            ("{call: http, with: {method: get, endpoint: 'https://erp/${ .id | values |= @uri }'}}", "GET erp/‹id›"),
             ("3", ""),
         ] {
             assert_eq!(of_task(&fleet_editor::parse_value(task).unwrap()), summary);

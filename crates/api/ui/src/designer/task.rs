@@ -66,9 +66,10 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
 
 /// The kind of the task, and the link to its part of the manual.
 fn heading(draft: &Draft, task: &OutlinedTask) -> Markup {
-    let look = catalog::look(draft.file.pointer(&task.pointer).unwrap_or(&serde_json::Value::Null));
+    let written = draft.file.pointer(&task.pointer).unwrap_or(&serde_json::Value::Null);
+    let look = catalog::look(written);
     html! {
-        div.task-heading { (adding::icon(look)) h3 { (look.title) } a href=(manual::address_of(look.manual)) target="_blank" { "Manual" } }
+        div.task-heading data-call=[written["call"].as_str()] { (adding::icon(look)) h3 { (look.title) } a href=(manual::address_of(look.manual)) target="_blank" { "Manual" } }
     }
 }
 

@@ -3,6 +3,7 @@
 use fleet_workflow::source::{Content, Node};
 use serde_json::Value;
 
+use super::numbers;
 use crate::layout::{Layout, escape, items, members};
 use crate::{Edit, Edited, Error, apply, fragment};
 
@@ -30,6 +31,9 @@ const FILTERS: [(&str, &str, &str); 5] = [
     ("empty", " | IN(null, \"\", [], {})", ""),
     ("filled", " | IN(null, \"\", [], {})", " | not"),
 ];
+/// The ends of the objects whose values are sent or shown as texts.
+const AS_TEXTS: [&str; 7] =
+    ["/with/rows/0", "/with/cells", "/with/show", "/with/values", "/with/headers", "/with/query", "/environment"];
 /// A larger object is edited as text.
 const ROWS_MAX: usize = 40;
 
@@ -45,6 +49,8 @@ pub enum Rows {
     Record(Vec<[String; 2]>),
     /// The texts of a list.
     Items(Vec<String>),
+    /// The values of a list, which keep their types.
+    Values(Vec<String>),
     /// Path, sign and value of comparisons that must all hold.
     Comparisons(Vec<[String; 3]>),
     /// Name, type, and `required` or `optional`, for each input of the workflow.
@@ -62,10 +68,31 @@ fn value_of(cell: &str) -> Result<Value, Error> {
     }
 }
 
-/// The value for a cell that people will read, in which `1.10` and `[draft]` are texts.
-fn value_as_typed(cell: &str) -> Value {
-    let is_exact = |value: &Value| !value.is_number() || value.to_string().as_str() == cell.trim();
-    serde_json::from_str::<Value>(cell).ok().filter(is_exact).unwrap_or_else(|| cell.into())
+/// The value for a cell whose type matters to its receiver.
+fn data_of(cell: &str) -> Result<Value, Error> {
+    let value = value_of(cell)?;
+    if !value.is_string() {
+        numbers::check(cell)?;
+    }
+    Ok(value)
+}
+
+/// The value for a cell of one of [`AS_TEXTS`], which keeps the typed digits.
+fn value_as_typed(cell: &str, object: &str) -> Result<Value, Error> {
+    let is_in_sheet = object.ends_with("/with/rows/0") || object.ends_with("/with/cells");
+    // In these, `[draft]` is a text too. The others may hold YAML, such as `{formula: …}`.
+    let is_for_people = object.ends_with("/with/rows/0") || object.ends_with("/with/show");
+    match serde_json::from_str::<Value>(cell) {
+        // A sum would ignore the price `19.90` if it were a text.
+        Ok(Value::Number(_)) if is_in_sheet && cell.contains('.') => data_of(cell),
+        Ok(Value::Number(number)) if !numbers::is_exact(&number, cell.trim()) => Ok(cell.into()),
+        Err(_) if is_for_people => Ok(cell.into()),
+        _ => data_of(cell),
+    }
+}
+
+fn yaml_of(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), fragment::string)
 }
 
 fn cell_of(value: &Value) -> String {
@@ -110,6 +137,23 @@ pub(super) fn list(cells: &[String]) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
+/// The rows for a list of any values, or for a missing one.
+pub(crate) fn values(list: Option<&Node>) -> Rows {
+    // An empty cell would remove its value.
+    let cell = |value: &Value| if value == "" { value.to_string() } else { cell_of(value) };
+    match list.map(Node::to_value) {
+        None => Rows::Values(Vec::new()),
+        Some(Value::Array(values)) if values.len() <= ROWS_MAX => Rows::Values(values.iter().map(cell).collect()),
+        Some(_) => Rows::None,
+    }
+}
+
+/// The YAML for the list of the values in the filled `cells`.
+pub(super) fn list_of_values(cells: &[String]) -> Result<String, Error> {
+    let line = |cell: &String| Ok(format!("- {}", fragment::indent(&yaml_of(&data_of(cell)?), 2, "\n")));
+    Ok(cells.iter().filter(|cell| !cell.is_empty()).map(line).collect::<Result<Vec<_>, Error>>()?.join("\n"))
+}
+
 /// Sets a member of the only object in `list`. The first one creates the list.
 pub(super) fn set_column(text: &str, list: &str, old: Option<&str>, [key, cell]: [&str; 2]) -> Result<Edited, Error> {
     let object = format!("{list}/0");
@@ -137,16 +181,14 @@ pub(super) fn name_member(text: &str, object: &str, old: Option<&str>, key: &str
 /// Sets the row of `object` that had the name `old`.
 pub(super) fn set_pair(text: &str, object: &str, old: Option<&str>, [key, cell]: [&str; 2]) -> Result<Edited, Error> {
     let text = name_member(text, object, old, key)?;
-    let is_for_people = object.ends_with("/with/rows/0") || object.ends_with("/with/show");
-    let value = if is_for_people { value_as_typed(cell) } else { value_of(cell)? };
-    // These are sent as texts, and `2.10` is another one than `2.1`.
-    let is_text = object.ends_with("/with/headers") || object.ends_with("/with/query");
-    let value = if is_text && value.is_f64() { cell.into() } else { value };
+    let is_text = AS_TEXTS.iter().any(|end| object.ends_with(end));
+    let value = if is_text { value_as_typed(cell, object)? } else { data_of(cell)? };
     let field = format!("{object}/{}", escape(key));
-    if Layout::new(&text)?.node(&field).is_some_and(|known| known.to_value() == value) {
+    let known = Layout::new(&text)?.node(&field).map(Node::to_value);
+    if known.is_some_and(|known| known == value || cell_of(&known) == cell) {
         return Ok(Edited { text, task: None });
     }
-    apply(&text, &Edit::Set { field, yaml: value.as_str().map_or_else(|| value.to_string(), fragment::string) })
+    apply(&text, &Edit::Set { field, yaml: yaml_of(&value) })
 }
 
 /// `text` without `${ }` around it.

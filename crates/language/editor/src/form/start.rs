@@ -64,10 +64,7 @@ pub(super) fn fields(layout: &Layout<'_>) -> Vec<Field> {
 
     let (label, hint) = match kind {
         "form" => ("Fields of the form", "The first task finds them under “Data”."),
-        "webhook" => (
-            "Inputs",
-            "The members of the request's body. Or deploy and call it: the latest call appears under “Data”.",
-        ),
+        "webhook" => ("Inputs", "The members of the request's body. Or paste an example below."),
         "queue" => ("Inputs", "The columns of an item."),
         _ => ("Inputs", "The values that a job starts with. The first task reads them as `.NAME`."),
     };

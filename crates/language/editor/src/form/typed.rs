@@ -6,14 +6,16 @@
 use fleet_workflow::expr;
 use serde_json::Value;
 
-use super::{Control, Field};
-use crate::fragment;
+use super::{Control, Field, numbers};
+use crate::{Error, fragment};
 
 /// The values that a field accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
     /// Any value that its control can hold.
     Yaml,
+    /// A number, however it is written.
+    Number,
     /// An expression, or an object with `${ }` in its texts.
     Transform,
     /// A text, and perhaps a number, a boolean or a list, but no object.
@@ -21,7 +23,7 @@ pub(crate) enum Meaning {
 }
 
 /// The YAML for the text `entered` in `field`.
-pub(super) fn yaml(field: &Field, entered: &str) -> String {
+pub(super) fn yaml(field: &Field, entered: &str) -> Result<String, Error> {
     let trimmed = entered.trim_end();
     let is_yaml = match (field.meaning, &field.control) {
         (Meaning::Transform, control) => is_object(trimmed, matches!(control, Control::Yaml(_))),
@@ -34,14 +36,15 @@ pub(super) fn yaml(field: &Field, entered: &str) -> String {
             | Control::Zone
             | Control::Connection(_),
         ) => {
-            return fragment::string(entered);
+            return Ok(fragment::string(entered));
         }
         (_, Control::Choice(_)) => true,
         (_, Control::Yaml(_)) if entered.starts_with("${") => false,
         (Meaning::Text { may_be_list }, Control::Yaml(_)) => is_written_value(trimmed, may_be_list),
+        (Meaning::Number, Control::Yaml(_)) => return Ok(trimmed.to_owned()),
         (Meaning::Yaml, Control::Yaml(_)) => true,
     };
-    if is_yaml { trimmed.to_owned() } else { fragment::string(trimmed) }
+    if is_yaml { numbers::check(trimmed).map(|()| trimmed.to_owned()) } else { Ok(fragment::string(trimmed)) }
 }
 
 /// Whether the text of a transformation is an object in YAML. `was_object` says whether it replaces one.
@@ -62,7 +65,8 @@ fn is_written_value(text: &str, may_be_list: bool) -> bool {
     match fragment::parse(text) {
         Ok(Value::Array(_)) => may_be_list,
         Ok(Value::String(_)) => text.starts_with(['\'', '"', '|', '>']),
-        Ok(value @ (Value::Number(_) | Value::Bool(_))) => value.to_string().as_str() == text,
+        Ok(Value::Number(number)) => numbers::is_exact(&number, text),
+        Ok(Value::Bool(value)) => value.to_string() == text,
         Ok(Value::Null | Value::Object(_)) | Err(_) => false,
     }
 }

@@ -16,6 +16,7 @@ const FIELDS: &[(&str, &str, &str, &str)] = &[
     ("", "/export/schema", "Schema of the context…", "The task fails if the new context does not fit."),
     ("", "/metadata", "Metadata…", "Your own notes, and Fleet's settings below `fleet`."),
     ("", "/call", "Kind of call…", "A protocol, a function or a tool."),
+    ("", "/with", "Arguments", "The values that the call receives."),
     ("http", "/with/method", "Method", "`get` reads. The others change something."),
     ("http", "/with/endpoint", "URL", "The address, for example `https://example.com/orders/${ .id }`."),
     ("http", "/with/endpoint/uri", "URL", "The address."),
@@ -63,6 +64,9 @@ const FIELDS: &[(&str, &str, &str, &str)] = &[
     ("", "/emit/event/with/data", "Event data", "The values that listeners receive."),
     ("", "/listen/to/one/with/type", "Event type", "The task waits for an event of this type."),
     ("", "/run/shell/command", "Command", "It runs on the robot, which must allow shell commands."),
+    ("", "/run/shell/environment", "Environment", "Data for the command. `sh` reads a value as `\"$name\"`, with the quotes."),
+    ("", "/run/script/environment", "Environment", "Data for the code, which reads `os.environ` or `process.env`."),
+    ("", "/run/container/environment", "Environment", "Data for the command."),
     ("", "/run/script/language", "Language", "The robot must have it, and allow scripts."),
     ("", "/run/script/code", "Code", "What it prints is the result."),
     ("", "/run/container/image", "Image", "For example `alpine:3`."),
@@ -86,6 +90,20 @@ const ARGUMENTS: &[(&str, &str, &str)] = &[
 /// The help for an argument, if the designer has its own.
 pub(super) fn of_argument(call: &str, name: &str) -> Option<&'static str> {
     ARGUMENTS.iter().find(|(end, argument, _)| call.ends_with(end) && *argument == name).map(|(.., help)| *help)
+}
+
+/// Where data belongs instead, if the field holds code. `call` is empty for other tasks.
+pub(super) fn advice_for_data(call: &str, pointer: &str) -> Option<&'static str> {
+    Some(match (call, pointer) {
+        (_, "/with/sql") => "A value could run as SQL here. Write a placeholder, and add the value to “Parameters”.",
+        ("browser.evaluate", "/with/script") => "A value could run as code here. Add it to “Argument”.",
+        ("desktop.start", "/with/program") => "A value could start any program here. Add it to “Arguments”.",
+        ("xml.query", "/with/xpath") => "A value could change the query here. Write $name, and add it to “Variables”.",
+        (_, "/run/shell/command" | "/run/container/command" | "/run/script/code") => {
+            "A value could run as code here. Add it to “Environment”."
+        }
+        _ => return None,
+    })
 }
 
 /// Keys that only group others.
