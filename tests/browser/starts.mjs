@@ -92,6 +92,11 @@ await scenario('a deployment updates the chosen triggers that were created by ha
   assert(await person.find('button', 'Deploy with these changes').isHidden(), 'an edit ends the plan');
 
   await editor.click('button', 'Deploy');
+  await person.find('checkbox', /trigger second/).waitFor();
+  await api.post('/triggers', { name: 'third', workflow: 'shop/orders', auth: 'none' });
+  await editor.click('button', 'Deploy with these changes');
+  await person.sees('The plan has changed');
+  assert.equal((await api.get('/workflows/shop/orders')).version, '1.0.0');
   await person.find('checkbox', /trigger second/).uncheck();
   await editor.click('button', 'Deploy with these changes');
   assert.equal((await api.get('/triggers/first')).workflow, 'shop/orders:1.0.1');
@@ -106,7 +111,7 @@ await scenario('a deployment updates the chosen triggers that were created by ha
   await editor.open(`/designer?workflow=shop/orders&job=${manual}`);
   await editor.click('button', 'Run');
   const run = await api.get(`/jobs/${await person.page.locator('#data').inputValue()}`);
-  assert.deepEqual([run.workflow, run.input], ['shop/orders:1.0.1-test', { by: 'hand' }]);
+  assert.deepEqual([run.workflow, run.input], ['shop/orders:1.0.1-designer-test', { by: 'hand' }]);
 });
 
 await scenario('a folder, a queue and a mailbox start jobs', {}, async person => {

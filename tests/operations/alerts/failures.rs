@@ -75,7 +75,7 @@ async fn failed_job_notifies_with_error_and_link() {
     }
     until_state(&cluster.client(), operator.submit(&set_only()).await, "completed").await;
     let deployed = std::fs::read_to_string(cluster.root().join("pay.json")).expect("it was written");
-    let test_run = operator.submit(&deployed.replace("\"version\":\"1.0.0", "\"version\":\"1.0.0-designer-test")).await;
+    let test_run = operator.submit(deployed.replace("1.0.0", "1.0.0-designer-test").as_bytes()).await;
     until_state(&cluster.client(), test_run, "failed").await;
     add(&operator, "orders", ["INV-7".to_owned()]).await;
 

@@ -100,6 +100,11 @@ impl Method {
 /// changes something is `idempotent` if a second call with the same request does no harm, and else `mutating`.
 #[rustfmt::skip]
 const RULES: [(Method, Rules); Method::ALL.len()] = [
+    (Method::CatalogDeploy, change("workflow.deploy").idempotent().scoped()),
+    (Method::CatalogListWorkflows, read("workflow.list").scoped()),
+    (Method::CatalogGetWorkflow, read("workflow.get").scoped()),
+    (Method::CatalogDeleteWorkflow, change("workflow.delete").idempotent().scoped()),
+    (Method::CatalogCheckFiles, read("workflow.check").shared()),
     (Method::FleetSubmit, change("job.submit").by_nodes().idempotent().frequent().scoped().patient()),
     (Method::FleetGetJob, read("job.get").by_nodes().remote().scoped()),
     (Method::FleetListJobs, read("job.list").by_nodes().remote().scoped()),
@@ -178,11 +183,6 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetClaimJob, change("lease.claim").by_nodes().mutating().frequent().scoped()),
     (Method::FleetControlLease, change("lease.control").by_nodes().idempotent().frequent().scoped()),
     (Method::AdmissionJoin, anyone("node.join").by_nodes().mutating()),
-    (Method::CatalogDeploy, change("workflow.deploy").idempotent().scoped()),
-    (Method::CatalogListWorkflows, read("workflow.list").scoped()),
-    (Method::CatalogGetWorkflow, read("workflow.get").scoped()),
-    (Method::CatalogDeleteWorkflow, change("workflow.delete").idempotent().scoped()),
-    (Method::CatalogCheckFiles, read("workflow.check").shared()),
     (Method::OutboxList, read("outbox.list").by_nodes()),
     (Method::OutboxAbandon, change("outbox.abandon").by_nodes().idempotent()),
     (Method::OutboxRecall, change("outbox.recall").by_nodes().idempotent()),

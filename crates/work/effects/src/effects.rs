@@ -21,7 +21,6 @@ use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use fleet_workflow::platform::Interpreter;
 use futures_util::future::BoxFuture;
-use serde_json::Value;
 
 use crate::code::{Code, read_definitions};
 use crate::connections::ConnectionSource;

@@ -12,7 +12,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("casare_cpu_usage_percent", "The same as `cpu_usage_percent`"),
     ("casare_disk_usage_percent", "Used share of the disk with the data directory"),
     ("casare_job_duration_seconds", "Time from the submission of a job to its end. Add up all nodes"),
-    ("casare_jobs_completed_total", "Ended jobs by `status`, their final state, without versions that end in `-test`. Add up all nodes"),
+    ("casare_jobs_completed_total", "Ended jobs by `status`, their final state, without the designer's test runs. Add up all nodes"),
     ("casare_jobs_pending", "Queued jobs of the site"),
     ("casare_jobs_queue_depth", "Queued jobs"),
     ("casare_jobs_running", "Jobs of the site that use a slot"),
