@@ -1,6 +1,7 @@
 //! No test skips its checks, or is ignored without a reason.
 
-use crate::{read, report, root, rust_files};
+use crate::edges::EDGES;
+use crate::{folder, read, report, root, rust_files};
 
 /// Why `line`, which follows `previous`, would let a test pass or be left out without a visible reason.
 fn dishonest(previous: &str, line: &str) -> Option<&'static str> {
@@ -49,4 +50,24 @@ fn no_test_skips_or_is_ignored_without_a_reason() {
         }
     }
     report("a test can pass without checking anything, or the scripts in `.ci` cannot tell when to run it", problems);
+}
+
+#[test]
+fn unit_tests_of_every_library_run() {
+    let mut problems = Vec::new();
+    for (name, _) in EDGES {
+        let manifest = read(&folder(name).join("Cargo.toml"));
+        let library = manifest.split("\n[").find(|section| section.starts_with("lib]")).unwrap_or_default();
+        if !library.contains("\ntest = false") {
+            continue;
+        }
+
+        for path in rust_files(&folder(name).join("src")) {
+            let text = read(&path);
+            if text.contains("#[test]") || text.contains("#[tokio::test") {
+                problems.push(format!("{}: remove `test = false` from the crate's Cargo.toml", path.display()));
+            }
+        }
+    }
+    report("a unit test never runs", problems);
 }
