@@ -245,6 +245,9 @@ impl Effects {
     /// Runs `effect` to its end. An effect whose capability is not allowed here fails. Dropping the future cancels the
     /// effect.
     pub fn run<'a>(&'a self, context: EffectContext, effect: &'a Effect) -> BoxFuture<'a, EffectReport> {
+        if let Some(error) = crate::uploads::unread_by_model(effect) {
+            return Box::pin(std::future::ready(EffectReport::of(Outcome::Err(error))));
+        }
         let uploads = crate::uploads::named_by(effect);
         if !uploads.is_empty() {
             return Box::pin(self.run_with_uploads(context, effect, uploads));

@@ -38,6 +38,23 @@ pub(crate) fn named_by(effect: &Effect) -> Vec<Upload> {
     }
 }
 
+/// The error for a call that gives a language model only the reference of an upload. The model would invent the content.
+pub(crate) fn unread_by_model(effect: &Effect) -> Option<ErrorObject> {
+    let arguments = match effect.without_secrets() {
+        Effect::Tool(request) if request.server == "llm" => request.arguments.public(),
+        _ => return None,
+    };
+    let messages = arguments.get("messages").and_then(Value::as_array).into_iter().flatten();
+    let questions = messages.filter(|message| message["role"] == "user").map(|message| &message["content"]);
+    let upload = questions.chain(arguments.get("prompt")).find_map(|text| Upload::parse(text.as_str()?.trim()))?;
+
+    let detail = format!(
+        "the model would receive only the name of `{}`; read the file first, such as with `pdf.text`, and pass its text",
+        upload.name
+    );
+    Some(ErrorObject::standard("validation", 400, "upload not read", detail))
+}
+
 /// An upload on this robot's disk. Dropping it deletes the file.
 pub(crate) struct LocalCopy {
     upload: Upload,
