@@ -393,6 +393,11 @@ on('click', '[data-clear]', button => {
   for (const cell of button.parentNode.querySelectorAll('input')) cell.value = '';
   send(unitOf(button));
 });
+// Leaving a row has sent it, and the response ends with an empty one.
+on('click', '[data-add-row]', button => {
+  const { id } = button.closest('.field');
+  enqueue(() => [...byId(id).querySelectorAll('.cells input')].at(-1).focus());
+});
 on('input', '#input, #samples, #expression', () => (save(), refreshSoon()));
 on('change', '#data', ({ value }) => {
   enqueue(() => (value === 'dry-run' ? exchange({ command: { do: 'dryRun' } }) : ((state.data = value), exchange())));

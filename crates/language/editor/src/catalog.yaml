@@ -204,7 +204,7 @@ groups:
     words: document
     labels: {path: File, to: Save as, from: Files}
     tasks:
-      - {word: pdf.text, title: Read the text of a PDF, main: [path, pages]}
+      - {word: pdf.text, title: Read the text of a PDF, words: extract, main: [path, pages]}
       - {word: pdf.tables, title: Read the tables of a PDF, main: [path, pages]}
       - {word: pdf.fields, title: Read a PDF form, main: [path]}
       - {word: pdf.fill, title: Fill in a PDF form, main: [path, values, to]}

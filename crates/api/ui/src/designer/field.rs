@@ -33,9 +33,11 @@ fn choice<'a>(options: impl IntoIterator<Item = (&'a str, &'a str)>, chosen: &st
     html! { @for (value, label) in options { option value=(value) selected[value == chosen] { (text::short(label, 60)) } } }
 }
 
-/// The types of a member of the schema in `field`. Only the inputs of a workflow can be files.
+/// The types of a member of the schema in `field`. Only the inputs of a workflow can be files, choices or long texts.
 fn types(field: &Field, current: &str) -> Vec<(&'static str, &'static str)> {
-    let is_offered = |kind: &str| field.pointer == SCHEMA || kind == current || !["file", "pdf"].contains(&kind);
+    let is_offered = |kind: &str| {
+        field.pointer == SCHEMA || kind == current || !["file", "pdf", "choice", "textarea"].contains(&kind)
+    };
     INPUT_TYPES.into_iter().filter(|(kind, _)| is_offered(kind)).collect()
 }
 
@@ -102,6 +104,7 @@ impl Context<'_> {
                 div.field id={ (id) "-box" } role="group" aria-labelledby={ (id) "-label" } {
                     span #{ (id) "-label" } { (text::name(&field.label)) }
                     (self.rows(field, &id))
+                    @if matches!(field.rows, Rows::Inputs(_)) { div #{ (id) "-add" } { button.small type="button" data-add-row { "Another field" } } }
                     (notes)
                     (as_text(field, &id, is_error))
                 }

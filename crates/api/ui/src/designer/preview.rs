@@ -3,6 +3,8 @@
 //! The text may have changed since the last job, and the task may be new. So the current text runs as a dry run, in which each
 //! call returns what it has really returned: in the selected job, or in a later run of that task alone.
 
+mod declared;
+
 use fleet_editor::dry_run::{DryRun, Recorded};
 use fleet_editor::form::start::kind;
 use fleet_editor::member_path;
@@ -18,7 +20,7 @@ use serde_json::{Map, Value, json};
 
 use super::data::{self, Answers};
 use super::draft::Draft;
-use super::request::DRY_RUN;
+use super::request::{DRY_RUN, Request};
 use crate::parts::{state, text};
 use crate::visit::Visit;
 
@@ -110,6 +112,10 @@ pub(super) struct Preview {
     pub(super) variables: Map<String, Value>,
     /// The input of the whole workflow.
     pub(super) workflow_input: Value,
+    /// The same with the declared members that it lacks.
+    declared_workflow_input: Value,
+    /// What can be picked while `input` is not known. No run or expression receives it.
+    declared_input: Option<Value>,
     output: Option<Value>,
     error: Value,
     /// The first task before it whose result is not known.
@@ -133,9 +139,13 @@ impl Preview {
         let Some(task) = draft.selected() else {
             return Self { input: Some(preview.workflow_input.clone()), ..preview };
         };
+        preview.declared_workflow_input = declared::workflow_input(&draft.file, &preview.workflow_input);
+        preview.declared_input = declared::task_input(&draft.file, &task.pointer);
+
+        let repaired = without_invalid_task(draft, &task.pointer);
         let (recorded, of_job) = results.replay();
         let answers = samples.map_or(Answers::Recorded(&recorded), Answers::Samples);
-        let run = data::dry_run(draft, &preview.workflow_input, answers, now_ms);
+        let run = data::dry_run(repaired.as_ref().unwrap_or(draft), &preview.workflow_input, answers, now_ms);
         preview.trouble = run.as_ref().err().filter(|_| draft.workflow.is_some()).cloned();
         let run = run.ok();
         // The job has the right data for a text with errors, and for the tasks that handle a failure.
@@ -143,6 +153,8 @@ impl Preview {
             preview.unknown = run.as_ref().and_then(first_unanswered);
             let of_job = of_job.filter(|_| preview.unknown.is_none());
             preview.is_recorded = of_job.is_some_and(|trace| preview.take(&trace, &task.pointer));
+        } else if repaired.is_some() {
+            preview.output = None;
         }
         preview
     }
@@ -231,12 +243,13 @@ impl Preview {
             .map(|(name, value)| (format!("${name}"), value));
         let context =
             self.variables.get("context").filter(|context| **context != self.workflow_input && has_members(context));
-        let whole =
-            Some(&self.workflow_input).filter(|whole| Some(*whole) != self.input.as_ref() && has_members(whole));
+        let whole = Some(&self.declared_workflow_input)
+            .filter(|whole| !whole.is_null() && Some(*whole) != self.input.as_ref() && has_members(whole));
         let wider = [("$context", context), ("$workflow.input", whole)]
             .into_iter()
             .filter_map(|(path, value)| Some((path.to_owned(), value?)));
-        locals.chain(self.input.iter().map(|input| (String::new(), input))).chain(wider).collect()
+        let input = self.input.as_ref().or(self.declared_input.as_ref());
+        locals.chain(input.map(|input| (String::new(), input))).chain(wider).collect()
     }
 
     pub(super) fn render(&self, visit: &Visit, draft: &Draft, results: &Results) -> Markup {
@@ -261,12 +274,18 @@ impl Preview {
                 p.quiet { "The input is larger than 256 KiB, so it is not shown. Test with less data." }
             } @else if self.input.is_none() {
                 p.quiet { "No data reaches this task: an earlier task fails, a list is empty, the job takes another way, or the source has errors." }
-            } @else {
-                @for (path, value) in self.roots() {
-                    @let title = match path.as_str() { "" if is_task => "Input", "" => "Input of the workflow", other => other };
-                    h3 { (title) }
-                    div.tree.picks role="group" aria-label=(title) { (super::picks::pickable(&path, value)) }
-                }
+            }
+            @for (path, value) in self.roots() {
+                @let title = match path.as_str() {
+                    "" if self.input.is_none() => "Expected fields, still without values",
+                    "" if is_task => "Input",
+                    "" => "Input of the workflow",
+                    other => other,
+                };
+                h3 { (title) }
+                div.tree.picks role="group" aria-label=(title) { (super::picks::pickable(&path, value)) }
+            }
+            @if self.input.is_some() {
                 p.hint {
                     @if is_task { "A click on a name inserts it into the last field. " } @else { "Enter another one under “Test”. " }
                     @if self.workflow_input == json!({}) && matches!(kind::of(&draft.file), "webhook" | "queue") {
@@ -286,6 +305,15 @@ impl Preview {
     }
 }
 
+/// An invalid `draft` with a pause in place of the task at `pointer`. A half-filled task needs data to pick from.
+fn without_invalid_task(draft: &Draft, pointer: &str) -> Option<Draft> {
+    let mut file = draft.workflow.is_none().then(|| draft.file.clone())?;
+    let task = file.pointer_mut(pointer)?.as_object_mut()?;
+    task.retain(|key, _| key == "input");
+    task.insert("wait".to_owned(), json!({ "seconds": 1 }));
+    Some(Draft::new(Request { source: file.to_string(), ..Request::default() }))
+}
+
 /// The name of the first task whose result is not known.
 fn first_unanswered(run: &DryRun) -> Option<String> {
     run.tasks.iter().find(|task| run.unanswered.contains(&task.pointer)).map(|task| task.name.clone())
@@ -296,7 +324,6 @@ mod tests {
     use fleet_workflow::machine::command::EffectPath;
     use fleet_workflow::machine::event::Outcome;
 
-    use super::super::request::Request;
     use super::*;
 
     const FILE: &str = "document: {dsl: 1.0.3, namespace: a, name: b, version: 1.0.0}
@@ -363,6 +390,13 @@ do:
         assert_eq!(preview(FILE.to_owned(), pay, 3).input_for_trial(), Ok(&json!({ "account": "second" })));
         let changed = preview(FILE.replace("in: .refunds", "in: '[]'"), pay, 3);
         assert!(changed.input.is_some() && changed.input_for_trial().unwrap_err().contains("from the job"));
+    }
+
+    #[test]
+    fn half_filled_task_keeps_its_data() {
+        let text = format!("{FILE}\n  - ask: {{call: approval, with: {{notify: {{via: slack}}}}}}");
+        let found = preview(text, "/do/2/ask", 3);
+        assert_eq!([found.input, found.output], [Some(json!({ "id": 2 })), None]);
     }
 
     #[test]

@@ -34,7 +34,7 @@ impl Outcome {
 
     /// A run has real effects, so it never takes invented values.
     fn needs_input() -> Self {
-        let reason = html! { "Nothing has arrived yet, so “Input” now has an example. Enter real values there or under “Start”, and run it again." };
+        let reason = html! { "Nothing has arrived yet. Enter real values under “Start” or “Test”, or deploy and send some. Then run it again." };
         Self { notice: notice::warning(html! { "The run needs an input" }, reason, html! {}), ..Self::default() }
     }
 

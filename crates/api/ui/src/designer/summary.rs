@@ -134,6 +134,13 @@ fn template(text: &str) -> String {
 fn expression(text: &str) -> &str {
     let bare = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim();
     let bare = bare.trim_end_matches(" | values |= @uri").trim_end_matches(" | nulls |= \"\"");
+    let quoted = ["$item", "$workflow.input", "$context", "."]
+        .into_iter()
+        .find_map(|root| bare.strip_prefix(root)?.strip_prefix("[\"")?.strip_suffix("\"]"));
+    if let Some(name) = quoted.filter(|name| !name.contains('"')) {
+        return name;
+    }
+
     let path = ["$item.", "$workflow.input.", "$context.", "."].into_iter().find_map(|root| bare.strip_prefix(root));
     Some(path.unwrap_or(bare)).filter(|path| !path.is_empty()).unwrap_or("the input")
 }
@@ -151,6 +158,7 @@ mod tests {
             ("{switch: [{small: {}}, {large: {}}]}", "small, large"),
             ("{call: http, with: {method: get, endpoint: 'https://chat/abcdefghij0123456789/a'}}", "GET chat/…/a"),
             ("{call: http, with: {method: get, endpoint: 'https://erp/${ .id | values |= @uri }'}}", "GET erp/‹id›"),
+            (r#"{call: email.send, with: {subject: 'For ${ .["Full name"] }'}}"#, "For ‹Full name›"),
             ("3", ""),
         ] {
             assert_eq!(of_task(&fleet_editor::parse_value(task).unwrap()), summary);

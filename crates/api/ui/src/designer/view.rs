@@ -158,6 +158,8 @@ impl View {
         let mut input = draft.input.clone();
         if let (Some(Command::Run | Command::RunTask), Origin::Example, Ok(example)) =
             (&draft.request.command, draft.origin, &input)
+            // A form has its own fields for an example.
+            && form::start::kind::of(&draft.file) != "form"
         {
             self.input = format!("{example:#}");
         }

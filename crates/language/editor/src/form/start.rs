@@ -20,8 +20,10 @@ pub const TYPES: [(&str, &str); 6] = [
     ("object", "object"),
 ];
 /// The same for the inputs of a workflow, which a form can ask for.
-pub const INPUT_TYPES: [(&str, &str); 10] = [
+pub const INPUT_TYPES: [(&str, &str); 12] = [
     TYPES[0],
+    ("textarea", "long text"),
+    ("choice", "choice list"),
     TYPES[1],
     TYPES[2],
     TYPES[3],
@@ -72,6 +74,7 @@ pub(super) fn fields(layout: &Layout<'_>) -> Vec<Field> {
         let is_external = layout.node("/input/schema").is_some() && layout.node(SCHEMA).is_none();
         let rows = if is_external { Rows::None } else { schema_rows(layout, SCHEMA) };
         fields.push(Field { rows, ..field(layout, SCHEMA, label, hint, Control::Yaml(Vec::new())) });
+        fields.extend(choice_fields(layout));
     }
 
     fields.push(required("/document/namespace", "Namespace", "A group of workflows, such as a team."));
@@ -83,6 +86,18 @@ pub(super) fn fields(layout: &Layout<'_>) -> Vec<Field> {
         fields.push(text(&format!("{START}/name"), label, "The default is `NAMESPACE.NAME`."));
     }
     fields
+}
+
+/// The list of choices for each input that has one.
+fn choice_fields(layout: &Layout<'_>) -> Vec<Field> {
+    let inputs = layout.node(&format!("{SCHEMA}/properties")).map(members).unwrap_or_default();
+    let lists = inputs.iter().filter(|input| type_of(&input.value.to_value()) == Some("choice"));
+    let choices = |name: &str| {
+        let pointer = format!("{SCHEMA}/properties/{}/enum", escape(name));
+        let rows = rows::texts(layout.node(&pointer));
+        Field { rows, ..field(layout, &pointer, &format!("Choices of {name}"), "", Control::Yaml(Vec::new())) }
+    };
+    lists.map(|input| choices(&input.key)).collect()
 }
 
 fn schedule_fields(layout: &Layout<'_>) -> Vec<Field> {
@@ -105,7 +120,8 @@ fn schedule_fields(layout: &Layout<'_>) -> Vec<Field> {
 fn type_of(member: &Value) -> Option<&str> {
     match (member["type"].as_str()?, member["format"].as_str()) {
         ("string", Some("file")) if member["contentMediaType"] == PDF => Some("pdf"),
-        ("string", Some(format @ ("date" | "email" | "file"))) => Some(format),
+        ("string", _) if member["enum"].is_array() => Some("choice"),
+        ("string", Some(format @ ("date" | "email" | "file" | "textarea"))) => Some(format),
         (kind, _) => TYPES.iter().any(|(known, _)| *known == kind).then_some(kind),
     }
 }
@@ -136,7 +152,8 @@ fn set_type(mut text: String, pointer: &str, kind: &str) -> Result<String, Error
 
     let values = match kind {
         "pdf" => ["string", "file", PDF],
-        "date" | "email" | "file" => ["string", kind, ""],
+        "date" | "email" | "file" | "textarea" => ["string", kind, ""],
+        "choice" => ["string", "", ""],
         _ => [kind, "", ""],
     };
     for (key, value) in ["type", "format", "contentMediaType"].into_iter().zip(values) {
@@ -146,7 +163,13 @@ fn set_type(mut text: String, pointer: &str, kind: &str) -> Result<String, Error
             text = apply(&text, &Edit::Remove(format!("{pointer}/{key}")))?.text;
         }
     }
-    Ok(text)
+
+    let choices = format!("{pointer}/enum");
+    match (kind, type_of(&before)) {
+        ("choice", _) => set(&text, choices, "[First choice]".to_owned()),
+        (_, Some("choice")) => Ok(apply(&text, &Edit::Remove(choices))?.text),
+        _ => Ok(text),
+    }
 }
 
 /// Sets the member of the schema at `pointer` that had the name `old`, or removes it if the name is empty.

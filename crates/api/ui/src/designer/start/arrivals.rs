@@ -1,7 +1,7 @@
 //! What the site knows about the start of a draft, and the input that the designer shows if the author has entered none.
 //!
-//! The site is searched only while the start is selected. The browser then remembers the delivery, so the data of a task does not
-//! change while somebody fills in its form.
+//! The site is searched only while the start is selected, and for a run that has no delivery yet. The browser then remembers the
+//! delivery, so the data of a task does not change while somebody fills in its form.
 
 use fleet_core::Error;
 use fleet_editor::form::start::{SCHEMA, kind};
@@ -45,7 +45,10 @@ impl Arrivals {
         let mut arrivals = Self::default();
         let kind = kind::of(&draft.file);
         let mut delivery = draft.request.delivery.clone();
-        if let Some(workflow) = draft.name.as_ref().filter(|_| draft.selected().is_none()).map(ToString::to_string) {
+        let is_run = matches!(draft.request.command, Some(Command::Run | Command::RunTask));
+        let lacks_data = delivery.is_empty() && draft.request.probe.is_empty() && draft.start_name().is_some();
+        let must_search = draft.selected().is_none() || (is_run && lacks_data);
+        if let Some(workflow) = draft.name.as_ref().filter(|_| must_search).map(ToString::to_string) {
             let found = visit.in_time(arrivals.find_start(visit, draft, &workflow)).await;
             arrivals.error = found.err().map(|error| error.message);
             delivery = arrivals.latest_delivery(visit, draft, workflow).await.unwrap_or_default();
@@ -120,6 +123,13 @@ impl Arrivals {
             Ok(_) => Err("this part of the result is no list; choose another one under “List”".to_owned()),
             Err(error) => Err(error.to_string()),
         });
+
+        // A refused run has left this text for the author to change.
+        let is_template =
+            |example: Value| kind::of(&draft.file) != "form" && format!("{example:#}") == draft.request.input;
+        if self.delivery.is_some() && example(&draft.file).is_some_and(is_template) {
+            draft.request.input.clear();
+        }
         if !draft.request.input.trim().is_empty() {
             return;
         }
