@@ -52,11 +52,18 @@ await scenario('a spreadsheet, an API for each row, and a mail with a table', {}
   await person.find('cell', '<b>Nuts</b> & bolts').waitFor();
 
   await addAt('after', 'read', 'each', 'Repeat for each item');
-  await pick('List', '.rows');
+  assert.equal(await editor.field('List').inputValue(), '.rows');
+  assert.equal(await person.page.locator('#place option:checked').textContent(), 'Inside loop');
   await person.screenshot('designer-loop');
   await addAt('before', 'step', 'api', 'Send an HTTP request');
   await type('URL', `http://${shop}/stock/`);
   await pick('URL', '$item.SKU');
+  await editor.click('button', 'Run');
+  await person.sees(/Item 3 of the loop has failed.*Draft/);
+  await editor.select('request');
+  await editor.click('tab', 'Task');
+  await editor.choose('If an item fails', 'Collect its error, and go on');
+  assert.match(await editor.source.inputValue(), /noteError/);
   await pick(['Run only if', 'Data 1'], '$item.SKU');
   await editor.choose('Comparison 1', 'is not empty');
   await person.screenshot('designer-row-request');
@@ -115,7 +122,14 @@ await scenario('secrets, messages of approvals, extracted fields and new rows', 
   await editor.click('tab', 'Task');
   await editor.addFirst('approve', "Wait for a person's decision");
   await pick(['Show these fields', 'Value 1'], '.amount');
+  await pick('Details', '.amount');
+  await editor.field('Details').pressSequentially(' EUR');
+  assert.equal(await editor.field('Details').inputValue(), '${ .amount | nulls |= "" } EUR');
+  await type('Details', '');
   await editor.choose('Notify by', 'Slack');
+  await person.click('link', 'New connection', person.page.locator('#task-form'));
+  assert.equal(await person.find('textbox', 'Name', person.find('dialog')).inputValue(), 'slack');
+  await person.page.keyboard.press('Escape');
   await editor.create('connection', { Name: 'chat', URL: `http://${shop}`, 'Bot token': 'xoxb-for-the-test' });
   await type('Send to', '#finance');
   await has(/show:\s+amount: \$\{ \.amount \}\s+notify:\s+via: slack\s+connection: chat\s+to: '#finance'/);
@@ -156,6 +170,9 @@ await scenario('secrets, messages of approvals, extracted fields and new rows', 
   await person.click('button', 'Store the secret', dialog);
   await person.sees('already exists');
   await person.page.keyboard.press('Escape');
+  await editor.create('connection', { Name: 'relay', 'Server for sending': `smtp://${smtp}` });
+  await person.sees(/Enter a sender/);
+  await editor.choose('Connection', 'None');
 
   await addAt('before', 'send', 'sql', 'Query a database');
   await type('Statement', 'SELECT ?');

@@ -267,7 +267,7 @@ function show(view) {
   byId('stale').hidden = view.isDrawn;
   form.inert = !view.isDrawn;
   byId('place').value = place;
-  if (hasMoved || byId('place').selectedIndex < 0) byId('place').selectedIndex = 0;
+  if (hasMoved || byId('place').selectedIndex < 0) byId('place').selectedIndex = byId('place').querySelector('[data-preferred]')?.index ?? 0;
   showUnapplied();
   drawGutter();
   save();
@@ -306,7 +306,7 @@ function select(pointer, place) {
     [state.selected, followsCursor] = [pointer, false];
     if (place || state.tab !== 'add' || !pointer) openTab(place ? 'add' : 'task');
     await exchange();
-    byId('place').selectedIndex = place === 'before' ? 1 : 0;
+    if (place) byId('place').selectedIndex = place === 'before' ? 1 : 0;
     if (place) byId('palette-search').focus();
     else revealSide();
     if (marks.lines) scrollToLines(...marks.lines);

@@ -60,6 +60,36 @@ function isMessage(pointer) {
 }
 
 /**
+ * The filter that keeps the word "null" out of a longer text. Without one of its parts, a name would mean another file or recipient.
+ * @param {HTMLInputElement | HTMLTextAreaElement} field
+ */
+function filterForMissing(field) {
+  const pointer = field.closest('[data-field]')?.getAttribute('data-field') ?? '';
+  const isCell = field instanceof HTMLInputElement;
+  const isYaml = isCell ? /^[[{]/.test(field.value) : field.closest('.as-text') || /^(- |[[{])/.test(field.value);
+  if (/\/(text|html|subject|title|caption|description|detail|message|prompt|system)$/.test(pointer)) return ' | nulls |= ""';
+  if (isYaml) return '';
+  if (/\/(path|from|to|cc|bcc|saveTo|folder|key|name|sheet|channel|selector|attachments)$/.test(pointer)) return ' | nulls |= error("a value is missing")';
+  return isCell || /\/(content|value)$/.test(pointer) ? ' | nulls |= ""' : '';
+}
+
+/** The paths that were picked for each field. @type {WeakMap<EventTarget, string[]>} */
+const pickedPaths = new WeakMap();
+
+// A picked value that is alone in its field keeps its type. It gets the filter once the field has more text.
+document.addEventListener('input', ({ target: field }) => {
+  if (!(field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement)) return;
+  for (const path of pickedPaths.get(field) ?? []) {
+    const picked = `\${ ${path} }`;
+    const start = field.value.indexOf(picked);
+    if (start < 0 || field.value === picked) continue;
+    const end = start + picked.length - ' }'.length;
+    field.setRangeText(filterForMissing(field), end, end, 'preserve');
+    pickedPaths.delete(field);
+  }
+}, { capture: true });
+
+/**
  * The expression that `button` inserts. A list takes the form that suits the field, and data never becomes markup in HTML.
  * @param {HTMLElement} button
  * @param {string} pointer of the field
@@ -111,6 +141,7 @@ function insertPicked(button) {
 
   const name = field.closest('.pair-cells')?.querySelector('input');
   if (name && !name.value) name.value = button.dataset.member ?? '';
+  if (!isBare && expression === button.dataset.path) pickedPaths.set(field, [...(pickedPaths.get(field) ?? []), expression]);
   field.focus();
   if (isReplaced) field.select();
   field.setRangeText(isBare ? expression : `\${ ${expression} }`, field.selectionStart ?? 0, field.selectionEnd ?? 0, 'end');
@@ -135,6 +166,13 @@ let dialogButton = null;
 
 document.addEventListener('click', ({ target }) => {
   if (target instanceof Element && target.matches('[data-dialog]')) dialogButton = target.closest('#task-form a');
+});
+
+// A new connection begins with the name that the task already uses.
+document.addEventListener('focusin', ({ target }) => {
+  const name = target instanceof Element && target.closest('dialog')?.querySelector('[name="/name"]');
+  const chosen = dialogButton?.closest('.offer')?.querySelector('select')?.selectedOptions[0];
+  if (name instanceof HTMLInputElement && chosen?.text.endsWith(' (missing)')) name.defaultValue ||= chosen.value;
 });
 
 // A new connection or secret is chosen in the list beside that button.

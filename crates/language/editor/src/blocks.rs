@@ -2,6 +2,8 @@
 //!
 //! Each is a sequence of plain [edits](crate::Edit), so each step is checked.
 
+pub mod loops;
+
 use serde_json::{Value, json};
 
 use crate::fragment::{self, free_name, indent, string};
@@ -76,6 +78,14 @@ pub fn insert(text: &str, target: Target, name: &str, body: &str) -> Result<Edit
     // Samples and previews find a task by its name.
     let taken: Vec<String> = crate::outline(text)?.into_iter().map(|task| task.name).collect();
     add(text, target, &free_name(name, |name| taken.iter().any(|other| other == name)), body)
+        .and_then(loops::follow_rows)
+}
+
+/// Whether `tasks` is still the list with which a new block begins.
+#[must_use]
+pub fn is_placeholder(tasks: &Value) -> bool {
+    let placeholders = [json!({ "item": "${ $item }" }), json!({ "done": true })];
+    placeholders.iter().any(|set| *tasks == json!([{ "step": { "set": set } }]))
 }
 
 fn add(text: &str, target: Target, name: &str, body: &str) -> Result<Edited, Error> {
@@ -83,11 +93,9 @@ fn add(text: &str, target: Target, name: &str, body: &str) -> Result<Edited, Err
         Target::Before(task) | Target::After(task) => parts(task).map_or("", |(list, ..)| list),
         Target::Inside(list) => list,
     };
-    let (known, list) = (value_at(text, list), list.to_owned());
-    let placeholders = [json!({ "item": "${ $item }" }), json!({ "done": true })];
-    let is_placeholder = placeholders.iter().any(|set| known == json!([{ "step": { "set": set } }]));
+    let list = list.to_owned();
     let edit = |target| Edit::Insert { target, name: name.to_owned(), body: body.to_owned() };
-    if !is_placeholder {
+    if !is_placeholder(&value_at(text, &list)) {
         return apply(text, &edit(target));
     }
     let added = apply(text, &edit(Target::Before(format!("{list}/0/step"))))?;

@@ -57,7 +57,7 @@ groups:
         title: Set data
         icon: pencil
         manual: reference/tasks.md#set
-        words: variable assign map transform value filter
+        words: variable assign map transform value filter sort sum total
       - {word: wait, title: Wait for some time, icon: clock, manual: reference/tasks.md#wait, words: delay sleep pause timer}
       - {word: try, title: Catch errors and retry, icon: shield, manual: reference/tasks.md#try, words: error exception failure}
       - word: raise

@@ -106,8 +106,8 @@ fn hint(schema: &Value) -> String {
     let description = text(&schema["description"]);
     match schema["default"].to_string().as_str() {
         "null" | "\"\"" | "[]" | "{}" => description.to_owned(),
-        "true" => format!("{description} Default: yes."),
-        "false" => format!("{description} Default: no."),
+        "true" => format!("{description} If not set: yes."),
+        "false" => format!("{description} If not set: no."),
         default => format!("{description} Default: {default}."),
     }
 }

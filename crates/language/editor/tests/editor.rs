@@ -686,3 +686,47 @@ fn code_sends_picked_values_to_another_field_of_its_form() {
         "browser.evaluate container desktop.start script shell sql.execute sql.query xml.query"
     );
 }
+
+#[test]
+fn comparisons_convert_numeric_texts_and_refuse_to_order_other_values() {
+    for (left, sign, right, expected) in [
+        (json!("50"), ">", "100", Some(false)),
+        (json!("100.5"), ">=", "100", Some(true)),
+        (json!(""), ">", "100", None),
+        (json!(null), "<", "100", None),
+        (json!("10"), ">", ".five", Some(true)),
+        (json!(null), "<=", ".five", None),
+        (json!("2026-12-31"), "<", "\"2027-01-01\"", Some(true)),
+        (json!(""), "<", "\"2027-01-01\"", None),
+        (json!("5.0"), "==", "5", Some(true)),
+        (json!(null), "!=", "5", Some(true)),
+        (json!(5), "==", "\"5\"", Some(true)),
+        (json!(5), "!=", ".five", Some(false)),
+        (json!("05"), "==", ".five", Some(false)),
+        (json!("true"), "==", "true", Some(true)),
+        (json!(false), "==", "false", Some(true)),
+    ] {
+        let row = [".left", sign, right];
+        let fields = form::fields(&with_row(&with_new_task("log"), "/if", None, &row), "/do/0/a").unwrap();
+        let field = fields.iter().find(|field| field.pointer == "/if").unwrap();
+        assert_eq!(field.rows, form::rows::Rows::Comparisons(vec![row.map(str::to_owned)]));
+
+        let result = evaluate(&field.value, &json!({"left": left, "five": "5"}), &Map::new(), 0);
+        assert_eq!(result.ok(), expected.map(Value::from), "{left}: {}", field.value);
+    }
+}
+
+#[test]
+fn loop_goes_on_after_a_failed_item() {
+    let inside = Target::Inside("/do/0/a/do".to_owned());
+    let before = blocks::insert(&with_new_task("for"), inside, "read", "set: ${ tonumber }").unwrap();
+    let after = blocks::loops::set_going_on(&before.text, "/do/0/a/do/0/read", true).unwrap();
+    let End::Completed(rows) = dry(&after.text, &json!({"items": ["x", "2"]}), "").end else {
+        panic!("{}", after.text)
+    };
+    assert!(rows[0]["result"]["error"].as_str().unwrap().contains("number"));
+    assert_eq!(rows[1]["result"], 2);
+
+    let undone = blocks::loops::set_going_on(&after.text, &after.task.unwrap(), false).unwrap();
+    assert_eq!((data(&undone.text), undone.task), (data(&before.text), before.task));
+}

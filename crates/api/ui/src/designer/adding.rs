@@ -6,7 +6,7 @@ use fleet_editor::OutlinedTask;
 use fleet_editor::catalog::{self, Look};
 use fleet_operations::views::Workflow;
 use maud::{Markup, html};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::parts::text;
 
@@ -14,14 +14,15 @@ use crate::parts::text;
 const WORKFLOWS_MAX: usize = 200;
 
 /// The options for the place. Each value is a [`fleet_editor::Target`].
-pub(super) fn places(selected: Option<&OutlinedTask>) -> Markup {
+pub(super) fn places(selected: Option<&OutlinedTask>, file: &Value) -> Markup {
     html! {
         @if let Some(task) = selected {
             @let name = text::short(&task.name, 40);
             option value=(json!({ "after": task.pointer })) { "After " (name) }
             option value=(json!({ "before": task.pointer })) { "Before " (name) }
             @for list in &task.lists {
-                option value=(json!({ "inside": format!("{}{list}", task.pointer) })) {
+                @let pointer = format!("{}{list}", task.pointer);
+                option value=(json!({ "inside": pointer })) data-preferred[file.pointer(&pointer).is_some_and(fleet_editor::blocks::is_placeholder)] {
                     "Inside " (name) (part(list))
                 }
             }

@@ -110,6 +110,7 @@ impl Draft {
             Ok(parsed) => (Some(parsed.workflow), [differences, parsed.warnings, parsed.notes].concat()),
             Err(problems) => (None, problems),
         };
+        let problems = problems.into_iter().map(|problem| with_label(problem, &request.source)).collect();
         let input = match fleet_editor::parse_value(&request.input) {
             Ok(Value::Null) => Ok(Value::Object(serde_json::Map::new())),
             input => input.map_err(|error| format!("the input is invalid at {error}")),
@@ -134,6 +135,22 @@ impl Draft {
     }
 }
 
+/// Names a missing argument as the form does.
+fn with_label(problem: Problem, text: &str) -> Problem {
+    let reworded = || {
+        let (call, name) = problem.message.strip_suffix("`; add it to `with`")?.split_once(" needs the argument `")?;
+        let task = problem.pointer.strip_suffix("/call").or_else(|| problem.pointer.strip_suffix("/with"))?;
+        let fields = form::fields(text, task).ok()?;
+        let field = fields.iter().find(|field| field.pointer.strip_prefix("/with/") == Some(name))?;
+        let alternative = if name == "server" { "a connection, or " } else { "" };
+        Some(format!("{call} needs {alternative}a value for “{}” (`{name}`)", field.label))
+    };
+    match reworded() {
+        Some(message) => Problem { message, ..problem },
+        None => problem,
+    }
+}
+
 /// The result of the command, if it is an edit.
 fn edit(request: &Request) -> Option<Result<Edited, String>> {
     let (text, task) = (request.source.as_str(), request.selected.as_str());
@@ -153,6 +170,7 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
         Command::Delete => apply(text, &Edit::Delete(whole())).and_then(|edited| form::secrets::follow(text, edited)),
         Command::Move { value } => blocks::move_task(text, &whole(), &serde_json::from_str(value).ok()?),
         Command::Retries { value } => blocks::set_retries(text, task, value.parse().ok()?),
+        Command::GoOn { value } => blocks::loops::set_going_on(text, task, value.parse().ok()?),
         Command::AddCase => blocks::add_case(text, task),
         Command::DeleteCase { value } => apply(text, &Edit::Delete(format!("{task}{value}"))),
         Command::Rename { value } => apply(text, &Edit::Rename { task: task.to_owned(), name: value.clone() }),

@@ -2,7 +2,7 @@
 
 mod cautions;
 
-use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path};
+use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path, unconverted};
 use fleet_editor::form::start::{INPUT_TYPES, SCHEMA};
 use fleet_editor::form::{Control, Field};
 use fleet_workflow::Severity;
@@ -81,6 +81,7 @@ impl Context<'_> {
             div #{ (id) "-notes" } {
                 @if let Some(problem) = problem { p.refusal[is_error].warning[!is_error] { (text::message(&text::capital(&problem.message))) } }
                 @if let Some(warning) = cautions::of(field, &self.draft.file) { p.warning { (text::message(warning)) } }
+                @if self.stored.lacks_sender(self.draft, field) { p.warning { "Enter a sender, because the connection has no user." } }
                 (self.stored.warnings(self.visit, field))
                 @if matches!(field.rows, Rows::None | Rows::Comparisons(_) | Rows::Items(_) | Rows::Values(_)) { (self.values(field)) }
                 @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
@@ -138,7 +139,8 @@ impl Context<'_> {
                     }
                 },
                 Rows::Comparisons(rows) => div.unit #{ (id) "-rows" } data-field=(field.pointer) data-cells data-whole {
-                    @for (at, [left, sign, right]) in rows.iter().chain([&blank(["", "==", ""])]).enumerate() {
+                    @for (at, row) in rows.iter().chain([&blank(["", "==", ""])]).enumerate() {
+                        @let [left, sign, right] = row;
                         div.cells {
                             (cell(at, "Data", left, "expression"))
                             select data-without-value=(WITHOUT_VALUE.join(" ")) aria-label={ "Comparison " (at + 1) } { (choice(COMPARISONS, sign)) }
@@ -147,7 +149,7 @@ impl Context<'_> {
                             @else { (cell(at, "Value", right, "expression")) }
                             (remove(at, at == rows.len()))
                         }
-                        @if !sign.starts_with(char::is_alphabetic) && self.mixes_text_and_number(left, right) {
+                        @if unconverted(row).is_some_and(|plain| field.value.contains(&plain)) && self.mixes_text_and_number(left, right) {
                             p.warning { "This compares a text with a number, so the result never changes. " code { "| tonumber" } " converts a text." }
                         }
                     }

@@ -93,6 +93,23 @@ impl Results {
         self.trials.iter().any(|trial| trial.job.ended_at.is_none())
     }
 
+    /// The item of a loop at which the selected job has failed. Call it on a big stack.
+    pub(super) fn failed_item(&self) -> Markup {
+        let described = || {
+            let task = self.selected.as_ref().filter(|past| past.is_whole)?.job.error["instance"].as_str()?;
+            let trace = self.replay().1?;
+            let run = trace.runs().filter(|run| run.task == task && run.reason.is_some()).last()?;
+            let position = *run.iterations.last()?;
+            // In a parallel loop, the latest data may be that of another item.
+            let data = trace.data(task).filter(|data| data.number == run.number && run.iterations.len() == 1);
+            let item = data.and_then(|data| data.variables.get("item").map(Value::to_string));
+            Some(html! {
+                p { "Item " (position) " of the loop has failed. " @if let Some(item) = item { code { (text::short(&item, 300)) } } }
+            })
+        };
+        described().unwrap_or_default()
+    }
+
     /// Their calls, and the trace of the selected job.
     fn replay(&self) -> (Recorded, Option<Trace>) {
         let mut recorded = Recorded::default();

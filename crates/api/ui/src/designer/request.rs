@@ -74,6 +74,10 @@ pub(super) enum Command {
     Retries {
         value: String,
     },
+    /// The value tells whether the loop goes on after a failed item.
+    GoOn {
+        value: String,
+    },
     AddCase,
     /// The value is the pointer of the case, relative to its task.
     DeleteCase {

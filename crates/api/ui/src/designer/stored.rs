@@ -97,6 +97,18 @@ impl Stored {
         }
     }
 
+    /// Whether `field` is the empty sender of a mail whose connection has no user in its place.
+    pub(super) fn lacks_sender(&self, draft: &Draft, field: &Field) -> bool {
+        let Some(task) = draft.file.pointer(&draft.request.selected) else { return false };
+        let mail = match field.pointer.as_str() {
+            "/with/from" if task["call"] == "email.send" => &task["with"],
+            "/with/notify/from" => &task["with"]["notify"],
+            _ => return false,
+        };
+        let chosen = self.connections.iter().flatten().find(|connection| mail["connection"] == connection.name);
+        field.value.is_empty() && chosen.is_some_and(|connection| !connection.settings.contains_key("user"))
+    }
+
     fn about_connection(&self, visit: &Visit, kinds: &[String], name: &str) -> Markup {
         let Some(fitting) = self.fitting(kinds) else {
             return html! { p.hint { "The list of connections is not available to you now. Type the name." } };

@@ -133,7 +133,8 @@ fn template(text: &str) -> String {
 
 fn expression(text: &str) -> &str {
     let bare = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim();
-    let bare = bare.trim_end_matches(" | values |= @uri").trim_end_matches(" | nulls |= \"\"");
+    let bare = bare.trim_end_matches(" | values |= @uri");
+    let bare = bare.split(" | nulls |= ").next().unwrap_or(bare);
     let quoted = ["$item", "$workflow.input", "$context", "."]
         .into_iter()
         .find_map(|root| bare.strip_prefix(root)?.strip_prefix("[\"")?.strip_suffix("\"]"));

@@ -56,6 +56,7 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
         hr;
         @for field in shown.iter().filter(|field| field.is_common) { (context.render(field)) }
         (retries(draft, task))
+        (going_on(draft, task))
         @if !is_switch { (keep_result(fields, &keeping)) }
         details #more-fields {
             summary { "More settings" }
@@ -99,6 +100,19 @@ fn retries(draft: &Draft, task: &OutlinedTask) -> Markup {
                 }
             }
             p #retries-hint.hint { "The block around the task has the delays. If the last try fails too, the error stands." }
+        }
+    }
+}
+
+fn going_on(draft: &Draft, task: &OutlinedTask) -> Markup {
+    let Some(goes_on) = blocks::loops::goes_on(&draft.request.source, &task.pointer) else { return html! {} };
+    html! {
+        div.field #go-on-box {
+            label for="go-on" { "If an item fails" }
+            select #go-on data-command="goOn" {
+                option value="false" selected[!goes_on] { "Fail the loop" }
+                option value="true" selected[goes_on] { "Collect its error, and go on" }
+            }
         }
     }
 }

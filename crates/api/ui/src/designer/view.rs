@@ -117,7 +117,7 @@ impl View {
         set("title", title(draft));
         set("problems", problems(&draft.problems));
         set("shown", html! { (data.summary(visit)) (trouble) });
-        set("result", html! { (data.result(visit)) (trouble) });
+        set("result", html! { (data.result(visit)) (facts.results.failed_item()) (trouble) });
         set("evaluation", evaluation(request.expression.trim(), &preview, visit.now_ms()));
         match (&request.command, &draft.refusal) {
             // The script shows these refusals at their field.
@@ -144,7 +144,7 @@ impl View {
             set("task-form", form);
             set("task-data", html! { (skip(draft, &data)) (preview.render(visit, draft, &facts.results)) });
             set("words", completions(&fields, &preview));
-            set("place", adding::places(draft.selected()));
+            set("place", adding::places(draft.selected(), &draft.file));
         }
         if request.tab == Tab::Changes {
             set("changes", changes(&request.source, &facts.deployed));

@@ -25,7 +25,7 @@ fn has_upload(text: &str, file: &Value) -> bool {
     let inputs = file.pointer(SCHEMA).and_then(|schema| schema["properties"].as_object());
     let uploads = inputs.into_iter().flatten().filter(|(_, schema)| schema["format"] == "file");
     let mut paths = uploads.flat_map(|(name, _)| ["", "$workflow.input"].map(|root| member_path(root, name)));
-    paths.any(|path| text.contains(&format!("${{ {path} }}")))
+    paths.any(|path| text.contains(&format!("${{ {path} ")))
 }
 
 #[cfg(test)]
