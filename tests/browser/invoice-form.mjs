@@ -106,7 +106,8 @@ await scenario('a visitor without scripts corrects a mistake, and sends once', {
   const check = await api.submit({ document, do: [{ read: { call: 'sheet.read', with: { path } } }] });
   assert.deepEqual((await api.untilState(check, 'completed')).output.rows, [{ supplier: '=Müller & <Co>', total: 119.5 }]);
 
-  const prompt = (await api.get(`/jobs/${jobs[0].jobId}`)).input.invoice;
+  const { input } = await api.get(`/jobs/${jobs[0].jobId}`);
+  const prompt = `Summarize "${input.invoice}" briefly.`;
   const unread = await api.submit({ document, do: [{ ask: { call: 'llm.ask', with: { connection: 'local', prompt } } }] });
   assert.match((await api.untilState(unread, 'failed')).error.detail, /only the name of `invoice-2031.pdf`; read the file first/);
 });

@@ -38,7 +38,7 @@ pub(crate) fn named_by(effect: &Effect) -> Vec<Upload> {
     }
 }
 
-/// The error for a call that gives a language model only the reference of an upload. The model would invent the content.
+/// The error for a call that gives a language model the reference of an upload. The model would invent the content.
 pub(crate) fn unread_by_model(effect: &Effect) -> Option<ErrorObject> {
     let arguments = match effect.without_secrets() {
         Effect::Tool(request) if request.server == "llm" => request.arguments.public(),
@@ -46,13 +46,23 @@ pub(crate) fn unread_by_model(effect: &Effect) -> Option<ErrorObject> {
     };
     let messages = arguments.get("messages").and_then(Value::as_array).into_iter().flatten();
     let questions = messages.filter(|message| message["role"] == "user").map(|message| &message["content"]);
-    let upload = questions.chain(arguments.get("prompt")).find_map(|text| Upload::parse(text.as_str()?.trim()))?;
+    let upload = questions.chain(arguments.get("prompt")).find_map(|text| mentioned_in(text.as_str()?))?;
 
     let detail = format!(
-        "the model would receive only the name of `{}`; read the file first, such as with `pdf.text`, and pass its text",
+        "the model would receive only the name of `{}`; read the file first, such as with `pdf.text`, and pass its text instead",
         upload.name
     );
     Some(ErrorObject::standard("validation", 400, "upload not read", detail))
+}
+
+/// The first reference in `text`. Its name may include the words that follow it.
+fn mentioned_in(text: &str) -> Option<Upload> {
+    const REFERENCE_BYTES_MAX: usize = 256;
+
+    text.match_indices("upload:").find_map(|(start, _)| {
+        let rest = &text[start..];
+        (0..=REFERENCE_BYTES_MAX).rev().find_map(|end| Upload::parse(rest.get(..end)?))
+    })
 }
 
 /// An upload on this robot's disk. Dropping it deletes the file.

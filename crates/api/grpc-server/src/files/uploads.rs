@@ -1,7 +1,8 @@
 //! The files that arrive with a form. They are files of its job, but the job's input lists them, and not its journal.
 //!
 //! Invariants: a majority of the voters has an upload before its job exists, and a retry gets its own copy if there is room.
-//! A reference grants nothing: its content is searched only among the files of the reader's lineage.
+//! A reference in data grants nothing: its content is searched only among the files of the reader's lineage. Only a test run,
+//! which an author of the namespace starts, also reads the uploads of its workflow.
 
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use fleet_job_runtime::job_files::{NewFile, Replicas, UPLOAD_KEEP_MS, on_disk};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
+use fleet_store::record::Content;
 use fleet_store::state::jobs;
 use fleet_triggers::forms::{UploadStore, media_type};
 use futures_util::future::BoxFuture;
@@ -96,8 +98,14 @@ impl Files {
     /// The content of `upload`, if the lineage of the job `reader` has it.
     pub(crate) async fn read_upload(&self, upload: &Upload, reader: JobId) -> Result<Vec<u8>, Error> {
         let state = self.site.whole_state()?;
-        let lineage = state.read(|state| readable_jobs(state, reader, upload.job)).await?;
+        let mut lineage = state.read(|state| journal::lineage(state, reader)).await?;
+        let delivery = state.read(|state| delivery_for_test(state, reader, upload.job)).await?;
         drop(state);
+        if let Some(input) = delivery
+            && named_in(&self.contents.read(input).await?).contains(upload)
+        {
+            lineage.push(upload.job.as_bytes().to_vec());
+        }
 
         let is_own = lineage.iter().any(|own| own == upload.job.as_bytes());
         let explained = |error: Error| {
@@ -127,18 +135,17 @@ impl Files {
     }
 }
 
-/// The jobs among whose files `reader` may find an upload of `owner`. A test run also gets the deliveries of its workflow.
-fn readable_jobs(state: &StateReader, reader: JobId, owner: JobId) -> Result<Vec<Vec<u8>>, Error> {
-    let mut readable = journal::lineage(state, reader)?;
+/// The input of the job `owner`, if `reader` is a test run of the same workflow.
+fn delivery_for_test(state: &StateReader, reader: JobId, owner: JobId) -> Result<Option<Content>, Error> {
     if let Some(test) = jobs::spec(state, reader).map_err(read_failed)?
         && test.is_test_run()
         && let Some(delivery) = jobs::spec(state, owner).map_err(read_failed)?
         && delivery.workflow.namespace == test.workflow.namespace
         && delivery.workflow.name == test.workflow.name
     {
-        readable.push(owner.as_bytes().to_vec());
+        return jobs::input(state, owner).map_err(read_failed);
     }
-    Ok(readable)
+    Ok(None)
 }
 
 /// The uploads in the fields of a job's `input`.
