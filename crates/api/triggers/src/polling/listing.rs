@@ -10,6 +10,8 @@ use serde_json::Value;
 
 /// Most items in one list.
 const ITEMS_MAX: usize = 50_000;
+/// Most unusable items that a report names.
+const NAMED_MAX: usize = 3;
 
 pub(super) struct Item {
     pub(super) key: String,
@@ -56,16 +58,20 @@ impl Listing {
                     first if first == position => listing.items.push(item),
                     // Pages of a changing list can overlap.
                     first if values[first] == *value => {}
-                    first => problems.push((position, format!("has the same key as item {}", first + 1))),
+                    first => {
+                        problems.push((position, format!("has the same key `{}` as item {}", item.key, first + 1)))
+                    }
                 },
                 Err(problem) => problems.push((position, problem)),
             }
         }
 
-        if let Some((position, problem)) = problems.first() {
+        if !problems.is_empty() {
             let count = problems.len();
-            listing.problem =
-                format!("{count} of {} items cannot start a job: item {} {problem}", values.len(), position + 1);
+            let named =
+                problems.iter().take(NAMED_MAX).map(|(position, problem)| format!("item {} {problem}", position + 1));
+            let named = named.collect::<Vec<_>>().join("; ");
+            listing.problem = format!("{count} of {} items cannot start a job: {named}", values.len());
         }
         Ok(listing)
     }
@@ -146,7 +152,8 @@ mod tests {
     fn unusable_items_are_reported_and_others_count() {
         let listing = read(&json!([{"id": 1}, {"id": 1}, {"id": 1, "a": 2}, {}, {"id": ""}, 7, {"id": "b"}])).unwrap();
         assert_eq!(listing.items.iter().map(|item| item.key.as_str()).collect::<Vec<_>>(), ["1", "b"]);
-        assert_eq!(listing.problem, "4 of 7 items cannot start a job: item 3 has the same key as item 1");
+        let named = "item 3 has the same key `1` as item 1; item 4 has no key; item 5 has no key";
+        assert_eq!(listing.problem, format!("4 of 7 items cannot start a job: {named}"));
         assert!(read(&json!({"rows": []})).err().unwrap().contains("not a list"));
     }
 
