@@ -166,6 +166,8 @@ impl Plan {
 /// What the earlier deployments of the draft's workflow have left.
 async fn earlier(visit: &Visit, draft: &Draft, start: Option<&Start>) -> Result<Earlier, Error> {
     let preview = match workflows::preview(visit.calls(), draft.request.source.clone().into_bytes()).await {
+        // The leader has a release without starts.
+        Err(error) if error.kind == ErrorKind::Unsupported => return Ok(Earlier::default()),
         // The deployment itself needs neither a leader nor the right to preview.
         Err(error) if error.kind.is_retryable() || error.kind == ErrorKind::PermissionDenied => {
             let mut unknown = Earlier::default();
