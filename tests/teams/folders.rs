@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::fixture::{PRIVATE, Teams, refused};
 use super::secrets::with_key;
-use crate::harness::tool::words;
+use crate::harness::tool::{text, words};
 use crate::operations::folders::Checkout;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -43,4 +43,52 @@ async fn folder_and_variables_belong_to_their_team() {
     assert_eq!(beta.apply("--prune-all").await, "delete schedule bills, delete variable beta/iban");
     teams.admin.must(&["approval", "grant", &job]).await;
     assert_eq!(teams.output(&job).await, json!({ "iban": PRIVATE }));
+
+    unreadable_parent_only_keeps_workflows(&teams, &alpha).await;
+    schedule_of_a_trigger_needs_its_action(&teams).await;
+    history_has_no_hidden_site(&teams).await;
+}
+
+/// The workflow `alpha/own`. `document` begins with its version.
+fn own(document: &str) -> String {
+    format!(
+        "document: {{dsl: 1.0.3, namespace: alpha, name: own, version: {document}}}\ndo: [{{a: {{set: {{a: 1}}}}}}]"
+    )
+}
+
+async fn unreadable_parent_only_keeps_workflows(teams: &Teams, alpha: &Checkout) {
+    let call = json!({ "run": { "workflow": { "namespace": "beta", "name": "echo", "version": "1.0.0" } } });
+    teams.admin.must(&["workflow", "deploy", &teams.file("alpha/bridge", &call)]).await;
+    alpha.write("own.yaml", &own("1.0.0"));
+    alpha.apply("").await;
+
+    alpha.write("own.yaml", &own("1.0.0").replace("own", "next"));
+    assert_eq!(alpha.apply("--prune-all").await, "create workflow alpha/next:1.0.0, keep workflow alpha/own:1.0.0");
+}
+
+async fn schedule_of_a_trigger_needs_its_action(teams: &Teams) {
+    let actions = "folder.*,trigger.*,workflow.*,site.list,queue.list,schedule.list,schedule.control,variable.list";
+    teams.admin.must(&["role", "create", "hooks", "--allow", actions]).await;
+    let folder = Checkout::new(&teams.cluster, &with_key(&teams.admin, "hooks", "--role hooks").await, "hooks");
+    let plain = "name: hooks\ntriggers: {hook: {workflow: beta/echo, auth: none}}";
+
+    folder.write("fleet.yaml", &format!("{plain}\nschedules: {{hook: {{followLatest: true}}}}"));
+    folder.refused("", "schedule.set").await;
+    assert_eq!(teams.admin.run(&words("schedule get hook")).await.code, Some(3));
+
+    folder.write("fleet.yaml", plain);
+    assert_eq!(folder.apply("").await, "create trigger hook");
+}
+
+async fn history_has_no_hidden_site(teams: &Teams) {
+    let deploy = words("workflow deploy - -o json");
+    let far = own("2.0.0, metadata: {fleet: {site: hidden, start: {webhook: {}}}}");
+    teams.admin.run_with(&deploy, far.as_bytes()).await;
+    teams.admin.must(&words("workflow get alpha/own:2.0.0")).await;
+    teams.admin.run_with(&deploy, own("2.0.1").as_bytes()).await.json(0);
+
+    let site = text(&teams.admin.json(&words("site list")).await["sites"][0]["name"]);
+    let local = with_key(&teams.admin, "local", &format!("--role operator --namespaces alpha --sites {site}")).await;
+    let deployed = local.run_with(&deploy, own("2.0.2").as_bytes()).await.json(0);
+    assert!(!deployed.to_string().contains("hidden"), "{deployed}");
 }

@@ -64,9 +64,13 @@ where
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let scope = request.extensions().get().and_then(PeerIdentity::scope).cloned();
-        // The action that an ownership needs depends on its object, so it is also checked without a scope.
-        let is_ownership = request.uri().path() == Method::FleetPutOwnership.path();
-        let Some(scope) = scope.or_else(|| is_ownership.then(Scope::default)) else {
+        // The actions that these calls need depend on their messages, so they are also checked without a scope.
+        let path = request.uri().path();
+        let has_role =
+            matches!(request.extensions().get::<PeerIdentity>(), Some(PeerIdentity::Key(_) | PeerIdentity::Job(_)));
+        let needs_actions =
+            path == Method::FleetPutOwnership.path() || (has_role && path == Method::FleetPutTrigger.path());
+        let Some(scope) = scope.or_else(|| needs_actions.then(Scope::default)) else {
             return Either::Left(self.1.call(request));
         };
         let answer = check(Arc::clone(&self.0), Transport::new(self.1.clone()), scope, request).boxed();
@@ -134,6 +138,7 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
 async fn check_further(call: &Call, method: Method) -> Answer {
     match method {
         Method::MonitorGetReport => call.report().await,
+        Method::FleetPreviewObject | Method::FleetPreviewObjectWithSecret => Box::pin(call.preview_object()).await,
         Method::ConnectionsListConnections
         | Method::ConnectionsDeleteConnection
         | Method::ConnectionsListConnectors
@@ -195,11 +200,8 @@ impl Call {
             Method::FleetControlQueue => self.own_queue(&self.request::<v1::ControlQueueRequest>()?.name),
             Method::FleetPutSchedule => self.put_schedule(self.request()?).await,
             Method::FleetListTicks => self.schedule(&self.request::<v1::ListTicksRequest>()?.schedule).await.map(drop),
-            Method::FleetPutTrigger => self.file(&self.request::<v1::PutTriggerRequest>()?.workflow).await.map(drop),
+            Method::FleetPutTrigger => Box::pin(self.put_trigger(self.request()?)).await,
             Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),
-            Method::FleetPreviewObject | Method::FleetPreviewObjectWithSecret => {
-                Box::pin(self.preview_object(self.request()?)).await
-            }
             Method::FleetPutOwnership => self.put_ownership(&self.request()?).await,
             Method::StatePutVariable => self.own_variable(self.request::<v1::PutVariableRequest>()?.namespace),
             Method::StateChangeState => self.change_state(&self.request()?),

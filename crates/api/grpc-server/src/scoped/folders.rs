@@ -12,7 +12,12 @@ use super::{Answer, Call};
 use crate::elsewhere::message::good;
 
 impl Call {
-    pub(super) async fn preview_object(&self, request: v1::PreviewObjectRequest) -> Result<(), Error> {
+    pub(super) async fn preview_object(&self) -> Answer {
+        self.check_preview(self.request()?).await?;
+        self.edited(&self.message, |preview: &mut v1::ObjectPreview| self.hide_sites(preview.history.as_mut())).await
+    }
+
+    async fn check_preview(&self, request: v1::PreviewObjectRequest) -> Result<(), Error> {
         let v1::PreviewObjectRequest { name, workflow, queue, schedule, trigger } = request;
         self.require(trigger.is_none() || self.scope.has_whole_sites(), "trigger", &name)?;
 

@@ -9,6 +9,8 @@ use fleet_operations::workflows::without_version;
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use fleet_trust::access::{self, Protocol};
+use fleet_trust::caller::PeerIdentity;
 use prost::Message;
 
 use super::{Answer, Call, or};
@@ -110,8 +112,27 @@ impl Call {
         let hides_schedules = !self.scope.queues.is_empty() || !self.scope.sites.is_empty();
         self.edited(&self.message, |response: &mut v1::DeployResponse| {
             response.workflows.iter_mut().filter(|_| hides_schedules).for_each(|one| one.pinned_schedules.clear());
+            response.workflows.iter_mut().for_each(|one| self.hide_sites(one.history.as_mut()));
         })
         .await
+    }
+
+    /// Removes the sites outside the scope from `history`.
+    pub(super) fn hide_sites(&self, history: Option<&mut v1::StartHistory>) {
+        let Some(history) = history else { return };
+        history.schedule_sites.retain(|site| self.scope.has_site(site));
+        for trigger in &mut history.triggers {
+            trigger.sites.retain(|site| site.is_empty() || self.scope.has_site(site));
+        }
+    }
+
+    /// The settings of a trigger's schedule need the same action as those of any other schedule.
+    pub(super) async fn put_trigger(&self, request: v1::PutTriggerRequest) -> Result<(), Error> {
+        if request.schedule.is_some() {
+            let identity = PeerIdentity::of_request(&self.head.extensions);
+            access::check(Protocol::Client, Method::FleetPutSchedule.path(), &identity)?;
+        }
+        if self.scope.is_unlimited() { Ok(()) } else { self.file(&request.workflow).await.map(drop) }
     }
 
     /// Accepted jobs may run the latest version of the workflow later. So the version that becomes the latest must be in the

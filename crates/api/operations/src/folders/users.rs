@@ -15,6 +15,15 @@ use super::reading::Inventory;
 use crate::views::folder::{ObjectAction, ObjectKind};
 use crate::workflows::{self, Source, without_version};
 
+/// The calls of the parents that can still start after a plan.
+#[derive(Default)]
+struct Children {
+    /// Each parent with each workflow that it calls.
+    pairs: Vec<(String, String)>,
+    /// The parents that the caller may not inspect.
+    unread: Vec<String>,
+}
+
 fn deletes_workflow(step: &Step) -> bool {
     step.change.action == ObjectAction::Delete && step.change.object.kind == ObjectKind::Workflow
 }
@@ -39,7 +48,7 @@ impl Plan {
                     }
                 }
             };
-            unread.extend(remaining.is_none().then(|| site.name.clone()));
+            unread.extend(remaining.is_none().then(|| format!("site {}", site.name)));
             objects.extend(remaining.into_iter().flatten().map(|(id, fields)| (site.name.clone(), id, fields)));
         }
 
@@ -47,6 +56,7 @@ impl Plan {
             objects.iter().flat_map(|(.., fields)| [WORKFLOW, "poll"].map(|setting| fields::text(fields, setting)));
         let running = running.flatten().map(str::to_owned).collect();
         let children = self.children(catalog, running).await?;
+        unread.extend(children.unread.iter().map(|parent| format!("workflow {parent}")));
 
         for step in self.sites.iter_mut().flat_map(|site| &mut site.steps).filter(|step| deletes_workflow(step)) {
             let name = step.change.object.name.as_str();
@@ -60,8 +70,10 @@ impl Plan {
                     }
                 })
             });
-            let parent =
-                children.iter().find(|(_, child)| child == name || (!is_revert && child == without_version(name)));
+            let parent = children
+                .pairs
+                .iter()
+                .find(|(_, child)| child == name || (!is_revert && child == without_version(name)));
 
             if let Some((parent, _)) = parent {
                 step.refuse(format!("it has left the folder, but workflow {parent} still calls it"));
@@ -70,15 +82,14 @@ impl Plan {
             } else if !unread.is_empty() {
                 step.change.action = if is_revert { ObjectAction::Delete } else { ObjectAction::Keep };
                 step.change.note =
-                    Some(format!("these sites could not be read, and may still use it: {}", unread.join(", ")));
+                    Some(format!("these could not be read, and may still use it: {}", unread.join(", ")));
             }
         }
         Ok(())
     }
 
-    /// Each parent that can still start after the plan, with each workflow that it calls. These parents are the latest versions,
-    /// the `running` ones, and the versions that those call.
-    async fn children(&self, catalog: &Catalog, mut running: Vec<String>) -> Result<Vec<(String, String)>, Error> {
+    /// The parents are the latest versions, the `running` ones, and the versions that those call.
+    async fn children(&self, catalog: &Catalog, mut running: Vec<String>) -> Result<Children, Error> {
         let mut remaining: BTreeSet<String> = catalog.inventory.objects.keys().map(|id| id.name.clone()).collect();
         for step in self.sites.iter().flat_map(|site| &site.steps) {
             if deletes_workflow(step) {
@@ -92,22 +103,26 @@ impl Plan {
         latest.dedup_by(|one, other| without_version(one) == without_version(other));
         running.extend(latest);
 
-        let mut pairs = Vec::new();
+        let mut found = Children::default();
         while let Some(parent) = running.pop() {
             if !remaining.remove(&parent) {
                 continue;
             }
             let children = match catalog.find(&parent) {
                 Some(workflow) => workflow.children.clone(),
-                None => self
-                    .deployed_children(&parent)
-                    .await
-                    .map_err(|error| located(error, &format!("find the workflows that {parent} calls")))?,
+                None => match self.deployed_children(&parent).await {
+                    Ok(children) => children,
+                    Err(error) if error.kind == ErrorKind::PermissionDenied => {
+                        found.unread.push(parent);
+                        continue;
+                    }
+                    Err(error) => return Err(located(error, &format!("find the workflows that {parent} calls"))),
+                },
             };
-            pairs.extend(children.iter().map(|child| (parent.clone(), child.clone())));
+            found.pairs.extend(children.iter().map(|child| (parent.clone(), child.clone())));
             running.extend(children);
         }
-        Ok(pairs)
+        Ok(found)
     }
 
     async fn deployed_children(&self, parent: &str) -> Result<Vec<String>, Error> {
