@@ -81,8 +81,8 @@ async fn deployment_creates_updates_and_removes_its_trigger() {
     // The version that should have removed the open webhook fails to do so.
     deploy("open", "1.0.0", &json!({ "webhook": { "auth": "anybody" } })).await;
     assert!(deploy("open", "1.0.1", &json!({ "webhook": {}, "name": "taken" })).await["startError"].is_string());
-    assert_eq!(deploy("open", "1.0.2", &Value::Null).await["start"][0]["change"], "removed");
-    assert_eq!(send(port, "POST", "/hooks/shop.open", &[], "{}").await.0, 404);
+    assert!(text(&deploy("open", "1.0.2", &Value::Null).await["warnings"][0]).contains("trigger delete shop.open"));
+    operator.must(&words("trigger delete shop.open --yes")).await;
     operator.must(&words("trigger create shop.open --webhook --auth none --workflow shop/open")).await;
     assert!(deploy("open", "1.0.3", &Value::Null).await["start"].is_null());
 }
@@ -125,4 +125,28 @@ do: [{a: {set: {a: 1}}}]";
     }
     assert_eq!(deploy(&plant, &file("rows", "1.0.2", &Value::Null), 0).await["start"][0]["change"], "removed");
     assert_eq!(office.run(&words("trigger get shop.rows")).await.code, Some(3));
+
+    // An operator brings the trigger back for an old caller.
+    plant.must(&words("trigger create shop.rows --webhook --auth none --workflow shop/rows:1.0.1")).await;
+    for version in ["1.0.2", "1.0.3"] {
+        let kept = deploy(&plant, &file("rows", version, &Value::Null), 0).await;
+        assert!(kept["start"].is_null() && text(&kept["warnings"][0]).contains("trigger delete shop.rows"), "{kept}");
+    }
+
+    // The plant gets the trigger, although the workflow is deployed through the office.
+    let served = Checkout::new(&cluster, &office, "served");
+    served.write("fleet.yaml", "name: served");
+    served.write("far.json", &String::from_utf8_lossy(&file("far", "1.0.0", &poll)));
+    served.apply("--site plant").await;
+    served.refused("", "already exists at site plant").await;
+    assert_eq!(deploy(&office, &file("far", "1.0.1", &Value::Null), 0).await["start"][0]["change"], "removed");
+    assert_eq!(plant.run(&words("trigger get shop.far")).await.code, Some(3));
+
+    cluster.nodes[1].kill();
+    let alone = deploy(&office, &file("far", "1.0.2", &poll), 0).await;
+    assert_eq!(alone["start"][0]["change"], "created");
+    assert!(text(&alone["warnings"][0]).contains("at site plant: the site does not respond"), "{alone}");
+    for version in ["1.0.0", "1.0.1"] {
+        assert!(deploy(&office, &file("plain", version, &Value::Null), 0).await["warnings"].is_null());
+    }
 }

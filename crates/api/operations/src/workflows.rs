@@ -3,6 +3,7 @@
 pub mod earlier;
 pub(crate) mod guards;
 pub mod start;
+mod trigger_sites;
 
 use crate::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
 use fleet_core::{Error, ErrorKind};

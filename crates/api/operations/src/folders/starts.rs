@@ -104,16 +104,17 @@ impl Plan {
             let release = workflow.release();
             let mut warnings = release.schedule_warnings();
 
-            if !release.history.triggers.is_empty() && (workflow.is_new || new_poll.is_some()) {
+            if workflow.is_new || new_poll.is_some() {
                 let found = release.find(&self.calls).await?;
                 warnings.extend(found.unread.into_iter().map(|(_, error)| error.message));
+                warnings.extend(found.warnings);
                 for trigger in found.triggers {
                     if self.sites.iter().any(|site| site.view.name == trigger.site) || mentions(folder, &trigger.name) {
                         continue;
                     }
                     let refusal = if release.declares(&trigger) {
                         new_poll.as_ref().map(|poll| (poll, reason(&trigger.refusal_of_a_second())))
-                    } else {
+                    } else if trigger.is_previous {
                         Some((
                             &id,
                             format!(
@@ -121,6 +122,9 @@ impl Plan {
                                 trigger.name, trigger.site
                             ),
                         ))
+                    } else {
+                        warnings.push(trigger.warning_that_it_stays());
+                        None
                     };
                     if let Some((object, reason)) = refusal
                         && let Some(step) = self.creation(object)

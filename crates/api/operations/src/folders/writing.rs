@@ -3,7 +3,7 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::catalog_client::CatalogClient;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::fields;
 use super::previews::Desired;
@@ -70,29 +70,26 @@ pub(super) async fn put(
             .call(calls, schedules::Change { schedule: name, source, settings: parse(input)? })
             .await
             .map(drop),
-        (ObjectKind::Trigger, _) => {
-            let settings = triggers::Settings {
-                poll: None,
-                poll_file: desired.poll_file.clone(),
-                secret: desired.secret.clone(),
-                ..parse(input)?
-            };
-            match present {
-                None => {
-                    let schedule = desired
-                        .schedule
-                        .as_ref()
-                        .map(|fields| parse::<schedules::Settings>(json!(fields)))
-                        .transpose()?;
-                    let new = triggers::New { name, source, settings };
-                    triggers::create_with_schedule(&calls, new, schedule.map(Into::into)).await.map(drop)
-                }
-                Some(_) => {
-                    triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await.map(drop)
-                }
-            }
+        (ObjectKind::Trigger, None) => {
+            let schedule =
+                desired.schedule.as_ref().map(|fields| parse::<schedules::Settings>(json!(fields))).transpose()?;
+            let new = triggers::New { name, source, settings: trigger_settings(desired, input)? };
+            triggers::create_with_schedule(&calls, new, schedule.map(Into::into)).await.map(drop)
+        }
+        (ObjectKind::Trigger, Some(_)) => {
+            let settings = trigger_settings(desired, input)?;
+            triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await.map(drop)
         }
     }
+}
+
+fn trigger_settings(desired: &Desired, input: Value) -> Result<triggers::Settings, Error> {
+    Ok(triggers::Settings {
+        poll: None,
+        poll_file: desired.poll_file.clone(),
+        secret: desired.secret.clone(),
+        ..parse(input)?
+    })
 }
 
 pub(super) async fn delete(calls: &Calls, id: &ObjectId) -> Result<(), Error> {

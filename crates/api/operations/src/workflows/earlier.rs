@@ -2,11 +2,13 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use futures_util::future::join_all;
 
-use super::start::{Start, if_present, is_version_of, kind_of};
+use super::start::{Start, is_version_of, kind_of};
+use super::trigger_sites::TriggerSite;
 use super::without_version;
 use crate::calls::Calls;
-use crate::triggers;
 
 /// A version that becomes, or already is, the latest release.
 #[derive(Clone, Copy)]
@@ -25,6 +27,8 @@ pub struct EarlierTrigger {
     pub site: String,
     /// The word of its start.
     pub kind: &'static str,
+    /// Whether the previous release declares it. Otherwise an operator may have created it again.
+    pub(crate) is_previous: bool,
     /// The calls to its site.
     pub(super) calls: Calls,
 }
@@ -32,7 +36,7 @@ pub struct EarlierTrigger {
 /// The triggers of earlier starts, besides the one that the release updates.
 #[derive(Default)]
 pub struct Earlier {
-    /// Those that the release no longer declares.
+    /// Those of the previous release that this deployment deletes.
     pub dropped: Vec<EarlierTrigger>,
     /// Those that it still declares, but at other sites than the called one.
     twins: Vec<EarlierTrigger>,
@@ -44,7 +48,10 @@ pub struct Earlier {
 #[derive(Default)]
 pub(crate) struct Found<'a> {
     pub(crate) triggers: Vec<EarlierTrigger>,
+    /// The failures at the called site.
     pub(crate) unread: Vec<(&'a v1::DeclaredTrigger, Error)>,
+    /// Sentences about the other sites that could not be asked.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl<'a> Release<'a> {
@@ -79,28 +86,49 @@ impl<'a> Release<'a> {
         })
     }
 
-    /// Reads the triggers that its history names.
+    /// Reads the triggers that its history names, at all sites at the same time.
     pub(crate) async fn find(self, calls: &Calls) -> Result<Found<'a>, Error> {
         let mut found = Found::default();
+        if self.history.triggers.is_empty() {
+            return Ok(found);
+        }
+        let sites = match calls.clone().at_own_site().fleet(FleetClient::list_sites, v1::ListSitesRequest {}).await {
+            Ok(listed) => listed.sites,
+            Err(error) => {
+                found.warnings.push(format!("other sites may have the trigger of an earlier start: {}", error.message));
+                Vec::new()
+            }
+        };
+
+        let mut questions = Vec::new();
         for declared in &self.history.triggers {
-            for site in &declared.sites {
-                let calls = if site.is_empty() { calls.clone() } else { calls.clone().at_site(site)? };
-                let name = declared.name.clone();
-                match if_present(triggers::GET.call(calls.clone(), triggers::Which { trigger: name.clone() }).await) {
-                    Ok(Some(present)) if self.has_created(&name, present.workflow.as_deref().unwrap_or_default()) => {
-                        let kind = kind_of(&present);
-                        let site = present.site.unwrap_or_default();
-                        // The history may have the called site with and without its name.
-                        found.triggers.retain(|other| other.name != name || other.site != site);
-                        found.triggers.push(EarlierTrigger { name, site, kind, calls });
-                    }
-                    Ok(_) => {}
-                    Err(mut error) => {
-                        error.message =
-                            format!("trigger `{name}` of an earlier start may still exist: {}", error.message);
-                        found.unread.push((declared, error));
-                    }
+            for site in TriggerSite::all(&declared.sites, &sites, calls.site()) {
+                questions.push((declared, site.calls(calls)?, site));
+            }
+        }
+        let reads: Vec<_> = questions.iter().map(|(declared, calls, site)| site.read(calls, &declared.name)).collect();
+        let answers = join_all(reads).await;
+
+        for ((declared, calls, site), answer) in questions.into_iter().zip(answers) {
+            let name = declared.name.clone();
+            match (answer, site) {
+                (Ok(Some(present)), _) if self.has_created(&name, present.workflow.as_deref().unwrap_or_default()) => {
+                    let kind = kind_of(&present);
+                    let site = present.site.unwrap_or_default();
+                    // Without the list of sites, the called one may be asked with and without its name.
+                    found.triggers.retain(|other| other.name != name || other.site != site);
+                    found.triggers.push(EarlierTrigger { name, site, kind, is_previous: declared.is_previous, calls });
                 }
+                (Ok(_), _) => {}
+                (Err(mut error), TriggerSite::Called) => {
+                    error.message = format!("trigger `{name}` of an earlier start may still exist: {}", error.message);
+                    found.unread.push((declared, error));
+                }
+                (Err(error), TriggerSite::Other(site) | TriggerSite::Silent(site)) => found.warnings.push(format!(
+                    "trigger `{name}` of an earlier start may still start jobs at site {site}: {}; check with `fleetctl \
+                     trigger get {name} --site {site}`",
+                    error.message
+                )),
             }
         }
         Ok(found)
@@ -109,7 +137,7 @@ impl<'a> Release<'a> {
     /// What its deployment through the called site does with those triggers.
     ///
     /// # Errors
-    /// If a trigger cannot be read that this very release drops, or might create a second time.
+    /// If the called site cannot read a trigger that this very release drops, or might create a second time.
     pub async fn earlier(self, calls: &Calls) -> Result<Earlier, Error> {
         let wanted = self.start.filter(|start| !start.is_queue());
         let is_wanted = |name: &str| wanted.is_some_and(|start| start.name == name);
@@ -117,9 +145,9 @@ impl<'a> Release<'a> {
             Some(start) => start.present_trigger(calls).await?.map(|trigger| trigger.site.unwrap_or_default()),
             None => None,
         };
-        let Found { mut triggers, unread } = self.find(calls).await?;
+        let Found { mut triggers, unread, mut warnings } = self.find(calls).await?;
 
-        let mut warnings = self.schedule_warnings();
+        warnings.extend(self.schedule_warnings());
         for (declared, error) in unread {
             let is_needed = if is_wanted(&declared.name) { updated_site.is_none() } else { declared.is_previous };
             if is_needed {
@@ -132,11 +160,24 @@ impl<'a> Release<'a> {
         let (twins, dropped): (Vec<_>, Vec<_>) = triggers.into_iter().partition(|trigger| self.declares(trigger));
         warnings
             .extend(twins.iter().map(|twin| format!("trigger `{}` at site {} stays unchanged", twin.name, twin.site)));
+
+        // After the deployment that has dropped a trigger, an operator may have created it again.
+        let changes_start = self.is_new || (wanted.is_some() && updated_site.is_none());
+        let (dropped, kept): (Vec<_>, Vec<_>) =
+            dropped.into_iter().partition(|trigger| trigger.is_previous && changes_start);
+        warnings.extend(kept.iter().map(EarlierTrigger::warning_that_it_stays));
         Ok(Earlier { dropped, twins, warnings })
     }
 }
 
 impl EarlierTrigger {
+    pub(crate) fn warning_that_it_stays(&self) -> String {
+        let Self { name, site, .. } = self;
+        format!(
+            "trigger `{name}` of an earlier version starts jobs until you run `fleetctl trigger delete {name} --site {site}`"
+        )
+    }
+
     pub(crate) fn refusal_of_a_second(&self) -> Error {
         let message = format!("trigger `{}` already exists at site {}", self.name, self.site);
         Error::new(ErrorKind::FailedPrecondition, message).with_next_step(
