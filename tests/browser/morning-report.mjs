@@ -180,6 +180,10 @@ await scenario('secrets, messages of approvals, extracted fields and new rows', 
   await person.sees(/Not inserted.*“Parameters”/);
   await pick(['Parameters', 'Item 1'], '.amount');
   await has(/sql: SELECT \?\s+parameters:\s+- \$\{ \.amount \}/);
+  await editor.field(['Parameters', 'Item 1']).fill('${ .amount }%');
+  await editor.field(['Parameters', 'Item 1']).blur();
+  await editor.settled();
+  await has(/\.amount \| if IN\(null, ""\) then error/);
   await editor.fill('Statement', 'SELECT ${ .amount }');
   await person.sees(/A value could run as SQL/, person.page.locator('#task-form'));
 

@@ -59,33 +59,42 @@ function isMessage(pointer) {
   return /^(email|google|microsoft|slack|teams|telegram)\./.test(call) && /^\/with\/(text|html|subject|title|caption)$/.test(pointer);
 }
 
+const EMPTY_IF_MISSING = ' | nulls |= ""';
+const FAIL_IF_MISSING = ' | nulls |= error("a value is missing")';
+const FAIL_IF_EMPTY = ' | if IN(null, "") then error("a value is empty or missing") else . end';
+/** An expression that is only a path. The group is the text before the place for a filter. */
+const PLAIN_PATH = /(\$\{ *(?!\$secrets)[.$](?:[\w.]|\[(?:\d+|"(?:[^"\\]|\\.)*")\])*) *\}/g;
+
 /**
- * The filter that keeps the word "null" out of a longer text. Without one of its parts, a name would mean another file or recipient.
+ * The filter that keeps the word "null" out of a text. Without one of its parts, a name would mean another file, recipient or row.
  * @param {HTMLInputElement | HTMLTextAreaElement} field
+ * @param {boolean} isAlone whether the value is all of the field, and so keeps its type
  */
-function filterForMissing(field) {
+function filterForMissing(field, isAlone) {
   const pointer = field.closest('[data-field]')?.getAttribute('data-field') ?? '';
+  if (!pointer || (isAlone && !isMessage(pointer))) return '';
+
   const isCell = field instanceof HTMLInputElement;
-  const isYaml = isCell ? /^[[{]/.test(field.value) : field.closest('.as-text') || /^(- |[[{])/.test(field.value);
-  if (/\/(text|html|subject|title|caption|description|detail|message|prompt|system)$/.test(pointer)) return ' | nulls |= ""';
+  const isYaml = isCell ? /^[[{"]/.test(field.value) : field.closest('.as-text') || /^(- |[[{"])/.test(field.value);
+  if (/\/(text|html|subject|title|caption|description|detail|message|prompt|system)$/.test(pointer)) return EMPTY_IF_MISSING;
   if (isYaml) return '';
-  if (/\/(path|from|to|cc|bcc|saveTo|folder|key|name|sheet|channel|selector|attachments)$/.test(pointer)) return ' | nulls |= error("a value is missing")';
-  return isCell || /\/(content|value)$/.test(pointer) ? ' | nulls |= ""' : '';
+  if (/\/(path|from|to|cc|bcc|saveTo|folder|key|name|sheet|channel|selector|attachments|parameters)$/.test(pointer)) return FAIL_IF_EMPTY;
+  if (/\/(content|value)$/.test(pointer)) return EMPTY_IF_MISSING;
+  if (!isCell) return '';
+  return /\/(rows|cells|show|values)$/.test(pointer) ? EMPTY_IF_MISSING : FAIL_IF_MISSING;
 }
 
-/** The paths that were picked for each field. @type {WeakMap<EventTarget, string[]>} */
-const pickedPaths = new WeakMap();
+// Each plain path in an edited text gets the filter. A deletion adds none, so that a filter can be removed.
+document.addEventListener('input', event => {
+  const field = event.target;
+  if (!(field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement) || field.dataset.takes !== 'text') return;
+  if (event instanceof InputEvent && /^(delete|history)/.test(event.inputType)) return;
 
-// A picked value that is alone in its field keeps its type. It gets the filter once the field has more text.
-document.addEventListener('input', ({ target: field }) => {
-  if (!(field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement)) return;
-  for (const path of pickedPaths.get(field) ?? []) {
-    const picked = `\${ ${path} }`;
-    const start = field.value.indexOf(picked);
-    if (start < 0 || field.value === picked) continue;
-    const end = start + picked.length - ' }'.length;
-    field.setRangeText(filterForMissing(field), end, end, 'preserve');
-    pickedPaths.delete(field);
+  for (const match of [...field.value.matchAll(PLAIN_PATH)].reverse()) {
+    const filter = filterForMissing(field, match[0] === field.value.trim());
+    const end = match.index + match[1].length;
+    const isBeingTyped = (field.selectionStart ?? 0) > match.index && (field.selectionStart ?? 0) < match.index + match[0].length;
+    if (filter && !isBeingTyped) field.setRangeText(filter, end, end, 'preserve');
   }
 }, { capture: true });
 
@@ -98,8 +107,7 @@ function pickedExpression(button, pointer) {
   const { path = '.', as: form } = button.dataset;
   const isHtml = pointer.endsWith('/with/html');
   const isRows = pointer.endsWith('/with/rows');
-  const value = isMessage(pointer) ? `${path} | nulls |= ""` : path;
-  if (!form && !(isRows && hasMembers(button))) return isHtml ? `${value} | @html` : value;
+  if (!form && !(isRows && hasMembers(button))) return isHtml ? `${path}${EMPTY_IF_MISSING} | @html` : path;
 
   const boxes = [.../** @type {NodeListOf<HTMLInputElement>} */ (button.parentElement?.querySelectorAll(':scope > table input') ?? [])];
   // The unchecked columns are named, because a later job may have columns that the sample lacks.
@@ -141,7 +149,6 @@ function insertPicked(button) {
 
   const name = field.closest('.pair-cells')?.querySelector('input');
   if (name && !name.value) name.value = button.dataset.member ?? '';
-  if (!isBare && expression === button.dataset.path) pickedPaths.set(field, [...(pickedPaths.get(field) ?? []), expression]);
   field.focus();
   if (isReplaced) field.select();
   field.setRangeText(isBare ? expression : `\${ ${expression} }`, field.selectionStart ?? 0, field.selectionEnd ?? 0, 'end');

@@ -135,6 +135,7 @@ fn expression(text: &str) -> &str {
     let bare = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim();
     let bare = bare.trim_end_matches(" | values |= @uri");
     let bare = bare.split(" | nulls |= ").next().unwrap_or(bare);
+    let bare = bare.split(" | if IN(null, ").next().unwrap_or(bare);
     let quoted = ["$item", "$workflow.input", "$context", "."]
         .into_iter()
         .find_map(|root| bare.strip_prefix(root)?.strip_prefix("[\"")?.strip_suffix("\"]"));
