@@ -93,6 +93,10 @@ fn add(text: &str, target: Target, name: &str, body: &str) -> Result<Edited, Err
         Target::Before(task) | Target::After(task) => parts(task).map_or("", |(list, ..)| list),
         Target::Inside(list) => list,
     };
+    if let Some(inside) = loops::place_in_block(text, list, &target) {
+        return add(text, inside, name, body);
+    }
+
     let list = list.to_owned();
     let edit = |target| Edit::Insert { target, name: name.to_owned(), body: body.to_owned() };
     if !is_placeholder(&value_at(text, &list)) {
@@ -188,7 +192,7 @@ pub fn add_case(text: &str, task: &str) -> Result<Edited, Error> {
     let named = cases.as_array().into_iter().flatten().filter_map(|case| case.as_object()?.iter().next());
     let default = named.enumerate().find(|(_, (_, case))| case.get("when").is_none());
     let target = default.map(|(index, (name, _))| Target::Before(format!("{list}/{index}/{}", escape(name))));
-    let (name, body) = ("case".to_owned(), "when: .done == true\nthen: continue".to_owned());
+    let (name, body) = ("case".to_owned(), "when: (.done | tostring) == \"true\"\nthen: continue".to_owned());
     Ok(Edited {
         task: None,
         ..apply(text, &Edit::Insert { target: target.unwrap_or(Target::Inside(list)), name, body })?

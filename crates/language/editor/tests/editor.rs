@@ -698,6 +698,10 @@ fn comparisons_convert_numeric_texts_and_refuse_to_order_other_values() {
         (json!(null), "<=", ".five", None),
         (json!("2026-12-31"), "<", "\"2027-01-01\"", Some(true)),
         (json!(""), "<", "\"2027-01-01\"", None),
+        (json!("2027-01-31T08:00:00Z"), ">", "\"17:00\"", None),
+        (json!("2027-01-31T08:00:00Z"), "<=", "\"2027-01-31\"", None),
+        (json!("2027-01-31T10:00:00+02:00"), ">", "\"2027-01-31T09:30:00+01:00\"", None),
+        (json!("2027-01-31T10:00:00+02:00"), ">", "\"2027-01-31T09:30:00+02:00\"", Some(true)),
         (json!("5.0"), "==", "5", Some(true)),
         (json!(null), "!=", "5", Some(true)),
         (json!(5), "==", "\"5\"", Some(true)),
@@ -727,6 +731,27 @@ fn loop_goes_on_after_a_failed_item() {
     assert!(rows[0]["result"]["error"].as_str().unwrap().contains("number"));
     assert_eq!(rows[1]["result"], 2);
 
+    let block = "/do/0/a/do/0/tryItem";
+    for (target, index) in [(Target::Before(block.to_owned()), 0), (Target::After(block.to_owned()), 1)] {
+        let added = blocks::insert(&after.text, target, "pause", "wait: PT1S").unwrap();
+        assert_eq!(added.task, Some(format!("{block}/try/{index}/pause")));
+        assert_eq!(blocks::loops::goes_on(&added.text, "/do/0/a"), Some(true));
+    }
+
     let undone = blocks::loops::set_going_on(&after.text, &after.task.unwrap(), false).unwrap();
     assert_eq!((data(&undone.text), undone.task), (data(&before.text), before.task));
+}
+
+#[test]
+fn hints_for_lists_suit_the_texts_of_a_csv_file() {
+    let fields = form::fields(&with_new_task("set"), "/do/0/a").unwrap();
+    let hint = fields.iter().find(|field| field.pointer == "/set").unwrap().hint;
+    let results = |input: Value| -> Value {
+        hint.split('`').skip(1).step_by(2).map(|example| evaluate(example, &input, &Map::new(), 0).unwrap()).collect()
+    };
+
+    let paid = json!({"paid": "true", "amount": "100"});
+    let open = json!({"paid": "false", "amount": "20"});
+    assert_eq!(results(json!({"rows": [paid, open]})), json!([[paid], [open, paid], 120]));
+    assert_eq!(results(json!({"rows": []})), json!([[], [], 0]));
 }

@@ -2,7 +2,7 @@
 
 mod cautions;
 
-use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path, unconverted};
+use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path, read_comparisons, unconverted};
 use fleet_editor::form::start::{INPUT_TYPES, SCHEMA};
 use fleet_editor::form::{Control, Field};
 use fleet_workflow::Severity;
@@ -82,6 +82,9 @@ impl Context<'_> {
                 @if let Some(problem) = problem { p.refusal[is_error].warning[!is_error] { (text::message(&text::capital(&problem.message))) } }
                 @if let Some(warning) = cautions::of(field, &self.draft.file) { p.warning { (text::message(warning)) } }
                 @if self.stored.lacks_sender(self.draft, field) { p.warning { "Enter a sender, because the connection has no user." } }
+                @if field.control == Control::Expression && self.lacks_conversion(&field.value) {
+                    p.warning { "This compares a text with a number, so the result never changes. " code { "| tonumber" } " converts a text." }
+                }
                 (self.stored.warnings(self.visit, field))
                 @if matches!(field.rows, Rows::None | Rows::Comparisons(_) | Rows::Items(_) | Rows::Values(_)) { (self.values(field)) }
                 @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
@@ -149,9 +152,6 @@ impl Context<'_> {
                             @else { (cell(at, "Value", right, "expression")) }
                             (remove(at, at == rows.len()))
                         }
-                        @if unconverted(row).is_some_and(|plain| field.value.contains(&plain)) && self.mixes_text_and_number(left, right) {
-                            p.warning { "This compares a text with a number, so the result never changes. " code { "| tonumber" } " converts a text." }
-                        }
                     }
                 },
                 Rows::Inputs(rows) => @for (at, [name, kind, need]) in rows.iter().chain([&blank(["", "string", "optional"])]).enumerate() {
@@ -167,6 +167,13 @@ impl Context<'_> {
                 Rows::None => {},
             }
         }
+    }
+
+    fn lacks_conversion(&self, condition: &str) -> bool {
+        read_comparisons(condition).unwrap_or_default().iter().any(|row| {
+            let [left, _, right] = row;
+            unconverted(row).is_some_and(|plain| condition.contains(&plain)) && self.mixes_text_and_number(left, right)
+        })
     }
 
     fn mixes_text_and_number(&self, left: &str, right: &str) -> bool {

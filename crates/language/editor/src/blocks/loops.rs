@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::{parts, value_at};
 use crate::fragment::{self, indent};
-use crate::layout::Layout;
-use crate::{Edit, Edited, Error, apply};
+use crate::layout::{Layout, escape};
+use crate::{Edit, Edited, Error, Target, apply};
 
 /// The calls whose result has `rows`.
 const ROW_READERS: [&str; 5] =
@@ -38,14 +38,31 @@ fn around(text: &str, task: &str) -> Option<String> {
     outer.rfind(|outer| value_at(text, outer).get("for").is_some())
 }
 
-/// Whether the loop of `task` goes on after a failed item. `None` if no loop would collect the error.
+/// Whether the loop of `task` goes on after a failed item. `None` if no loop would collect the error, or if its block was changed.
 #[must_use]
 pub fn goes_on(text: &str, task: &str) -> Option<bool> {
     let fields = value_at(text, &around(text, task)?);
     let block = &fields["do"][0][BLOCK];
     let is_alone = fields["do"][1].is_null() && block.as_object().is_some_and(|block| block.len() == 2);
     let has_block = is_alone && fragment::parse(CATCH).is_ok_and(|catch| block["catch"] == catch);
-    (has_block || fields["metadata"]["fleet"]["collect"] == true).then_some(has_block)
+    let may_catch = fields["do"].as_array().is_some_and(|tasks| tasks.iter().any(|task| task.get(BLOCK).is_some()));
+    (has_block || (!may_catch && fields["metadata"]["fleet"]["collect"] == true)).then_some(has_block)
+}
+
+/// The place inside the block, if `target` is beside it in `list`. A task beside the block would run for failed items too.
+pub(super) fn place_in_block(text: &str, list: &str, target: &Target) -> Option<Target> {
+    let outer = list.strip_suffix("/do")?;
+    if value_at(text, outer).get("for").is_none() || !goes_on(text, outer)? {
+        return None;
+    }
+
+    let inner = format!("{list}/0/{BLOCK}/try");
+    let tasks = value_at(text, &inner);
+    let first = tasks[0].as_object().and_then(|task| task.keys().next());
+    Some(match (target, first) {
+        (Target::Before(_), Some(name)) => Target::Before(format!("{inner}/0/{}", escape(name))),
+        _ => Target::Inside(inner),
+    })
 }
 
 /// Chooses whether a failed item has its error as its result, or fails the loop of `task`.

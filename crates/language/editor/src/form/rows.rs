@@ -38,8 +38,12 @@ const AS_TEXT: &str = " | tostring";
 /// Gives two values the same type. Two texts stay, so `007` is not `7`.
 const PAIR_FOR_EQUALITY: &str =
     r#"if any(type == "number") then map(tonumber? // .) else map(booleans |= tostring) end"#;
-/// Only dates and times are ordered as texts.
-const PAIR_FOR_ORDER: &str = r#"if all(tostring | test("^[0-9][0-9]([0-9][0-9]-|:)")) then . else map(tonumber) end"#;
+/// Only dates and times with the same shape and offset are ordered as texts.
+const PAIR_FOR_ORDER: &str = concat!(
+    r#"if all(tostring | test("^[0-9][0-9]([0-9][0-9]-|:)[-0-9:.TZ+ ]*$")) | not then map(tonumber) "#,
+    r#"elif map([gsub("[0-9]"; "0"), sub("^[^:]*[0-9:.]*"; "")]) | first == last then . "#,
+    r#"else error("the dates or times differ in format or time zone") end"#
+);
 /// The ends of the objects whose values are sent or shown as texts.
 const AS_TEXTS: [&str; 7] =
     ["/with/rows/0", "/with/cells", "/with/show", "/with/values", "/with/headers", "/with/query", "/environment"];
@@ -213,12 +217,25 @@ pub fn is_path(text: &str) -> bool {
         .is_some_and(|rest| is_plain(rest) && !rest.starts_with(|first: char| first.is_ascii_digit()))
 }
 
+/// Whether `value` is a number, a text with one, or a date or time that [`PAIR_FOR_ORDER`] accepts.
+fn has_order(value: &Value) -> bool {
+    let Some(text) = value.as_str() else { return value.is_number() };
+    let shape = text.replace(|letter: char| letter.is_ascii_digit(), "0");
+    let rest = shape.strip_prefix("0000-").or_else(|| shape.strip_prefix("00:"));
+    rest.is_some_and(|rest| rest.chars().all(|letter| "-0:.TZ+ ".contains(letter)))
+        || text.parse::<f64>().is_ok_and(f64::is_finite)
+}
+
 /// The right side of a comparison in jq. What may be meant as a number or as an expression is a text only in quotes.
 fn operand(sign: &str, cell: &str) -> Result<String, Error> {
     let is_number_like = cell.chars().all(|letter| letter.is_ascii_digit() || "+-,. '".contains(letter));
-    let is_doubtful = is_number_like || cell.starts_with(['.', '$']) || !matches!(sign, "==" | "!=");
+    let is_order = !matches!(sign, "==" | "!=");
+    let is_doubtful = is_number_like || cell.starts_with(['.', '$']) || is_order;
     match value_of(cell)? {
         _ if is_path(bare(cell)) => Ok(bare(cell).to_owned()),
+        value if is_order && !has_order(&value) => Err(Error::new(format!(
+            "`{cell}` has no order; write a path, or a number, date or time such as `1500.5`, `\"2027-01-31\"` or `\"17:00\"`"
+        ))),
         Value::String(_) if is_doubtful && !cell.starts_with('"') => Err(Error::new(format!(
             "`{cell}` is neither a number such as `1500.5` nor a path; put it in quotes if it is a text"
         ))),
@@ -318,8 +335,16 @@ pub fn unconverted([left, sign, right]: &[String; 3]) -> Option<String> {
     Some(if is_path(left) { format!("{left} {sign} {right}") } else { format!("({left}) {sign} {right}") })
 }
 
-/// The rows for a condition, if they give the same condition, with or without conversions.
+/// The rows for a condition, if they give exactly that condition. An edit of one row then never changes another.
 pub(super) fn comparisons(text: &str) -> Rows {
+    read_comparisons(text)
+        .filter(|rows| condition(rows.as_flattened()).is_ok_and(|again| again == bare(text)))
+        .map_or(Rows::None, Rows::Comparisons)
+}
+
+/// The comparisons of which a condition consists, with or without conversions.
+#[must_use]
+pub fn read_comparisons(text: &str) -> Option<Vec<[String; 3]>> {
     // A reading counts if the row gives the same comparison.
     let row = |comparison: &str| {
         readings(comparison).into_iter().find_map(|[left, sign, right]| {
@@ -333,13 +358,12 @@ pub(super) fn comparisons(text: &str) -> Rows {
         })
     };
     let text = bare(text);
-    let rows: Option<Vec<_>> = text.split(" and ").filter(|_| !text.is_empty()).map(row).collect();
-    rows.map_or(Rows::None, Rows::Comparisons)
+    text.split(" and ").filter(|_| !text.is_empty()).map(row).collect()
 }
 
 /// A condition in the words of its rows, if it has any.
 pub fn in_words(condition: &str) -> Option<String> {
-    let Rows::Comparisons(rows) = comparisons(condition) else { return None };
+    let rows = read_comparisons(condition)?;
     let words = |[left, sign, right]: &[String; 3]| {
         let (_, word) = COMPARISONS.into_iter().find(|(known, _)| *known == sign.as_str())?;
         Some(format!("{left} {word} {right}").trim_end().to_owned())
@@ -378,7 +402,9 @@ mod tests {
         let rows = [["$item.amount", ">", "1000"], [".state", "!=", "paid"], [".code", "==", "\"5\""]]
             .map(|row| row.map(str::to_owned));
         let text = "$item.amount > 1000 and .state != \"paid\" and .code == \"5\"";
-        assert_eq!(comparisons(text), Rows::Comparisons(rows.into()));
+        assert_eq!(read_comparisons(text), Some(rows.to_vec()));
+        assert_eq!(comparisons(text), Rows::None, "rows would add conversions");
+        assert_eq!(comparisons(&condition(rows.as_flattened()).unwrap()), Rows::Comparisons(rows.into()));
         let computed = [".amount // 0", ">", "250"].map(str::to_owned);
         assert_eq!(comparisons(&condition(&computed).unwrap()), Rows::Comparisons(vec![computed]));
         for other in [".a > 1 or .b > 2", ".a == \"x and y\"", ".large", ".a > .b + 1", ".a | length > 1"] {
@@ -390,6 +416,9 @@ mod tests {
             [".a", ">", ""],
             [".a", ">", "$1000"],
             [".a", "<", "1000 EUR"],
+            [".a", "<", "\"M\""],
+            [".a", "<", "\"31.01.2027\""],
+            [".a", "<", "null"],
             [".a", "==", ".b * 2"],
         ] {
             assert!(condition(&wrong.map(str::to_owned)).is_err(), "{wrong:?}");
