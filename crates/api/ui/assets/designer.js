@@ -29,6 +29,7 @@ const CONTROLS = '#task-form :is(input, textarea, select):not(.presets *, .apart
 const unitOf = control => control.closest('[data-cells]') ?? control;
 const cellsOf = unit => ('cells' in unit.dataset ? [...unit.querySelectorAll('input, select')] : [unit]);
 const valuesOf = unit => cellsOf(unit).map(cell => cell.value);
+const appliedValue = cell => (cell.options ? (cell.querySelector('[selected]')?.value ?? '') : cell.defaultValue);
 
 // While a field shows what the source does not have, the workflow is not "valid", and must not run.
 function showUnapplied() {
@@ -249,7 +250,7 @@ function show(view) {
     window.fleet.morph(byId(id), fresh);
   }
   for (const control of [...document.querySelectorAll(CONTROLS), byId('data')]) {
-    const value = control.options ? (control.querySelector('[selected]')?.value ?? '') : control.defaultValue;
+    const value = appliedValue(control);
     if (!unsent.has(unitOf(control)) && control.value !== value) control.value = value;
   }
   for (const control of form.querySelectorAll('#start-example :is(input, textarea):not(:focus)')) {
@@ -370,7 +371,11 @@ on('keydown', '[role=tab]', (tab, event) => {
   ({ ArrowLeft: tab.previousElementSibling, ArrowRight: tab.nextElementSibling })[event.key]?.click();
 });
 
+// Controls or rows with input since they were last sent.
+const touched = new WeakSet();
+
 function send(unit) {
+  touched.delete(unit);
   const [selection, values] = [selections, valuesOf(unit)];
   enqueue(() => {
     if (selection !== selections) throw new Error('The selection changed during the edit. Repeat the edit.');
@@ -386,9 +391,19 @@ function send(unit) {
 
 // A comparison is sent when it has both values, or when the focus leaves its rows.
 const isHalfFilled = unit => [...unit.querySelectorAll('.cells')].some(row => [...row.querySelectorAll('input')].filter(cell => cell.value).length === 1);
-on('input', CONTROLS, control => unsent.set(unitOf(control), ''));
+on('input', CONTROLS, control => {
+  unsent.set(unitOf(control), '');
+  touched.add(unitOf(control));
+});
 on('change', CONTROLS, control => ('whole' in unitOf(control).dataset && isHalfFilled(unitOf(control))) || send(unitOf(control)));
-on('focusout', '[data-whole]', (unit, event) => !unit.contains(event.relatedTarget) && unsent.get(unit) === '' && isHalfFilled(unit) && send(unit));
+// A browser reports no change if a field is left with the text that it had before.
+on('focusout', `${CONTROLS}, [data-cells]`, (control, event) => {
+  const unit = unitOf(control);
+  if (unit.contains(event.relatedTarget) || !touched.has(unit) || !unsent.has(unit)) return;
+
+  if (cellsOf(unit).every(cell => cell.value === appliedValue(cell))) unsent.delete(unit);
+  else send(unit);
+});
 on('click', '[data-clear]', button => {
   for (const cell of button.parentNode.querySelectorAll('input')) cell.value = '';
   send(unitOf(button));
