@@ -196,9 +196,9 @@ impl<'a> World<'a> {
         } else {
             recorded.result(name, request, self.at_other_time.get(name).filter(|_| is_alone))
         };
-        let result = found.cloned().or(is_plain.then_some(Value::Null));
+        let result = found.cloned().or(is_plain.then_some(Outcome::Ok(Value::Null)));
         self.unanswered.extend(result.is_none().then(|| task.to_owned()));
-        result.map(Outcome::Ok)
+        result
     }
 
     /// Effects end first, then events arrive, then timers fire.

@@ -12,15 +12,15 @@ use fleet_workflow::machine::trace::Trace;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine};
 use serde_json::Value;
 
-/// A request without its secrets, and its result.
-type Exchange = (Effect, Value);
+/// A request without its secrets, and its result or error.
+type Exchange = (Effect, Outcome);
 
-/// The successful calls of some jobs.
+/// The ended calls of some jobs.
 #[derive(Clone, Debug, Default)]
 pub struct Recorded {
     /// By the name of the task, oldest first.
     calls: BTreeMap<String, Vec<Exchange>>,
-    /// The only call of each task that the latest job with it has run once, outside of any loop.
+    /// The only successful call of each task that the latest job with it has run once, outside of any loop.
     only: BTreeMap<String, Exchange>,
 }
 
@@ -59,12 +59,11 @@ impl Recorded {
         let (mut open, mut ended) =
             (BTreeMap::<EffectPath, (String, Effect)>::new(), BTreeMap::<String, Vec<Exchange>>::new());
         for event in journal {
-            if let Event::EffectEnded { path, outcome: Outcome::Ok(result), .. }
-            | Event::ChildEnded { path, outcome: Outcome::Ok(result), .. } = event
+            if let Event::EffectEnded { path, outcome, .. } | Event::ChildEnded { path, outcome, .. } = event
                 && let Some((task, effect)) =
                     open.remove(path).filter(|(_, effect)| !matches!(effect, Effect::Resource(_)))
             {
-                ended.entry(task).or_default().push((effect, result.clone()));
+                ended.entry(task).or_default().push((effect, outcome.clone()));
             }
             for command in machine.apply(event) {
                 if let Command::Start { path, task, effect, .. } = command {
@@ -77,8 +76,9 @@ impl Recorded {
             let Some(exchanges) = ended.remove(&task.pointer) else { continue };
             let is_alone = tasks.iter().filter(|other| other.name == task.name).count() == 1
                 && trace.runs().all(|run| run.task != task.pointer || run.iterations.is_empty());
-            match &exchanges[..] {
-                [only] if is_alone => self.only.insert(task.name.clone(), only.clone()),
+            let mut successes = exchanges.iter().filter(|(_, outcome)| matches!(outcome, Outcome::Ok(_)));
+            match (successes.next(), successes.next()) {
+                (Some(only), None) if is_alone => self.only.insert(task.name.clone(), only.clone()),
                 _ => self.only.remove(&task.name),
             };
             self.calls.entry(task.name.clone()).or_default().extend(exchanges);
@@ -88,7 +88,7 @@ impl Recorded {
 
     /// The result of this `request` of the task `name`. If the same task makes the request `at_other_time` with the same data, its
     /// only result also stands for a request that differs in the time or the job's id.
-    pub(super) fn result(&self, name: &str, request: &Effect, at_other_time: Option<&Effect>) -> Option<&Value> {
+    pub(super) fn result(&self, name: &str, request: &Effect, at_other_time: Option<&Effect>) -> Option<&Outcome> {
         let same = self.calls.get(name)?.iter().rfind(|(effect, _)| effect == request);
         let fits = |(recorded, _): &&Exchange| {
             at_other_time.is_some_and(|other| differs_only_by_time(request, recorded, other))
@@ -97,22 +97,40 @@ impl Recorded {
     }
 
     /// The only result of the task `name`, whatever its request was.
-    pub(super) fn only_result(&self, name: &str) -> Option<&Value> {
+    pub(super) fn only_result(&self, name: &str) -> Option<&Outcome> {
         self.only.get(name).map(|(_, result)| result)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use fleet_workflow::machine::event::ErrorObject;
     use serde_json::json;
 
     use super::*;
-    use crate::dry_run::run_recorded;
+    use crate::dry_run::{End, run_recorded};
 
     fn definition(amount: u32) -> Value {
         let body = json!({"amount": amount, "at": "${ now }", "id": "${ $workflow.id }"});
         let pay = json!({"pay": {"call": "http", "with": {"method": "post", "endpoint": "http://h/", "body": body}}});
         json!({"document": {"dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0"}, "do": [pay]})
+    }
+
+    #[test]
+    fn recorded_error_reaches_its_handler() {
+        let pay = json!({"pay": {"call": "http", "with": {"method": "post", "endpoint": "http://h/"}}});
+        let mut file = definition(0);
+        file["do"] = json!([pay]);
+        let refusal = Outcome::Err(ErrorObject::standard("communication", 422, "Refused", "no such account"));
+        let ended = Event::effect_ended(EffectPath("/do/0/pay".to_owned()), 2_000, refusal);
+        let mut recorded = Recorded::default();
+        recorded.add("first", &file, &json!({}), &[Event::started(1_000), ended]).expect("it is replayed");
+
+        let note = json!({"note": {"set": {"status": "${ $error.status }"}}});
+        file["do"] = json!([{"attempt": {"try": [pay], "catch": {"do": [note]}}}]);
+        let workflow = fleet_workflow::parse_definition(file.to_string().as_bytes()).unwrap().workflow;
+        let run = run_recorded(&workflow, &json!({}), &recorded, 9_000, &|| false).unwrap();
+        assert_eq!(run.end, End::Completed(json!({"status": 422})));
     }
 
     #[test]
