@@ -20,7 +20,7 @@ async function addressOf(server) {
 
 const shop = await addressOf(createServer((request, response) => {
   response.setHeader('Content-Type', 'application/json');
-  response.end(JSON.stringify({ inStock: { '/stock/007': 12, '/stock/B-2': 0 }[request.url], shelf: 'internal' }));
+  response.end(JSON.stringify({ inStock: { '/stock?q=007': 12, '/stock?q=B-2': 0 }[request.url], shelf: 'internal' }));
 }));
 
 const smtp = await addressOf(createSocketServer(socket => {
@@ -56,7 +56,7 @@ await scenario('a spreadsheet, an API for each row, and a mail with a table', {}
   assert.equal(await person.page.locator('#place option:checked').textContent(), 'Inside loop');
   await person.screenshot('designer-loop');
   await addAt('before', 'step', 'api', 'Send an HTTP request');
-  await type('URL', `http://${shop}/stock/`);
+  await type('URL', `http://${shop}/stock?q=`);
   await pick('URL', '$item.SKU');
   await editor.click('button', 'Run');
   await person.sees(/Item 3 of the loop has failed.*Draft/);
@@ -73,6 +73,8 @@ await scenario('a spreadsheet, an API for each row, and a mail with a table', {}
   await addAt('after', 'loop', 'mail', 'Send an email');
   await type('To', 'team@example.test');
   await type('Subject', 'Stock');
+  // An edit that changes nothing must not block the later selections and the deployment.
+  for (const key of ['x', 'Backspace']) await editor.field('Subject').press(key);
   await person.click('checkbox', 'shelf');
   await pick('Text', 'all as lines');
   await pick('Formatted text', 'all as a table');
@@ -86,7 +88,7 @@ await scenario('a spreadsheet, an API for each row, and a mail with a table', {}
   await editor.startBy('Schedule');
   await editor.choose('Repeat', 'Every day');
   await editor.deploy();
-  assert.match(await editor.source.inputValue(), /\$item\.SKU \| values \|= @uri.*map\(del\(/s);
+  assert.match(await editor.source.inputValue(), /\$item\.SKU \| nulls \|= error\("the value of SKU is missing"\) \| @uri.*map\(del\(/s);
   assert(!(await editor.source.inputValue()).includes(PASSWORD));
   assert.deepEqual((await api.get('/schedules')).schedules.map(({ cron }) => cron), ['0 8 * * *']);
   await person.click('link', 'Open the workflow');

@@ -60,28 +60,57 @@ function isMessage(pointer) {
 }
 
 const EMPTY_IF_MISSING = ' | nulls |= ""';
-const FAIL_IF_MISSING = ' | nulls |= error("a value is missing")';
 const FAIL_IF_EMPTY = ' | if IN(null, "") then error("a value is empty or missing") else . end';
 /** An expression that is only a path. The group is the text before the place for a filter. */
 const PLAIN_PATH = /(\$\{ *(?!\$secrets)[.$](?:[\w.]|\[(?:\d+|"(?:[^"\\]|\\.)*")\])*) *\}/g;
 
 /**
+ * The filter that fails with the name of a missing value. The name has no sign with a meaning in YAML, jq or an address.
+ * @param {string} path
+ */
+function failIfMissing(path) {
+  const name = path.replace(/\$(item|context|workflow\.input)(?=[.[])/, '').match(/[\p{L}\p{N}_-]+/gu)?.join(' ');
+  return ` | nulls |= error("${name ? `the value of ${name}` : 'the input'} is missing")`;
+}
+
+/**
+ * Where the expression `match` stands: whether it is a whole value, which keeps its type, and in which quotes of YAML.
+ * @param {HTMLInputElement | HTMLTextAreaElement} field
+ * @param {RegExpExecArray} match
+ * @returns {{isAlone: boolean, quote?: string}}
+ */
+function placeOfExpression(field, match) {
+  const isFlow = /^[[{"]/.test(field.value);
+  const isYaml = isFlow || (field instanceof HTMLTextAreaElement && (field.closest('.as-text') || field.value.startsWith('- ')));
+  if (!isYaml || field.value.startsWith('${')) return { isAlone: match[0] === field.value.trim() };
+
+  const before = field.value.slice(0, match.index).split('\n').at(-1) ?? '';
+  const after = field.value.slice(match.index + match[0].length).split('\n')[0].trim();
+  const quoted = before.match(/(?:^|[:,[{-]) *("(?:[^"\\]|\\.)*|'(?:[^']|'')*)$/)?.[1];
+  if (quoted) return { isAlone: quoted.length === 1 && (!after || after[0] === quoted), quote: quoted[0] };
+  if (isFlow) return { isAlone: /[:,[] *$/.test(before) && /^[,}\]]/.test(after) };
+  return { isAlone: !after && /^ *(- +|[^:]+: +)$/.test(before) };
+}
+
+/**
  * The filter that keeps the word "null" out of a text. Without one of its parts, a name would mean another file, recipient or row.
  * @param {HTMLInputElement | HTMLTextAreaElement} field
- * @param {boolean} isAlone whether the value is all of the field, and so keeps its type
+ * @param {RegExpExecArray} match of `PLAIN_PATH` in the field
  */
-function filterForMissing(field, isAlone) {
+function filterForMissing(field, match) {
   const pointer = field.closest('[data-field]')?.getAttribute('data-field') ?? '';
-  if (!pointer || (isAlone && !isMessage(pointer))) return '';
+  if (!pointer) return '';
+  if (/\/(text|html|subject|title|caption|description|detail|message|prompt|system)$/.test(pointer)) {
+    return match[0] === field.value.trim() && !isMessage(pointer) ? '' : EMPTY_IF_MISSING;
+  }
 
-  const isCell = field instanceof HTMLInputElement;
-  const isYaml = isCell ? /^[[{"]/.test(field.value) : field.closest('.as-text') || /^(- |[[{"])/.test(field.value);
-  if (/\/(text|html|subject|title|caption|description|detail|message|prompt|system)$/.test(pointer)) return EMPTY_IF_MISSING;
-  if (isYaml) return '';
-  if (/\/(path|from|to|cc|bcc|saveTo|folder|key|name|sheet|channel|selector|attachments|parameters)$/.test(pointer)) return FAIL_IF_EMPTY;
-  if (/\/(content|value)$/.test(pointer)) return EMPTY_IF_MISSING;
-  if (!isCell) return '';
-  return /\/(rows|cells|show|values)$/.test(pointer) ? EMPTY_IF_MISSING : FAIL_IF_MISSING;
+  const { isAlone, quote } = placeOfExpression(field, match);
+  if (isAlone && !/\/(endpoint|uri|url|query)$/.test(pointer)) return '';
+
+  let filter = failIfMissing(match[1]);
+  if (/\/(path|from|to|cc|bcc|saveTo|folder|key|name|sheet|channel|selector|attachments|parameters)$/.test(pointer)) filter = FAIL_IF_EMPTY;
+  if (/\/(content|value|rows|cells|show|values)$/.test(pointer)) filter = EMPTY_IF_MISSING;
+  return quote === '"' ? filter.replaceAll('"', '\\"') : filter;
 }
 
 // Each plain path in an edited text gets the filter. A deletion adds none, so that a filter can be removed.
@@ -91,7 +120,7 @@ document.addEventListener('input', event => {
   if (event instanceof InputEvent && /^(delete|history)/.test(event.inputType)) return;
 
   for (const match of [...field.value.matchAll(PLAIN_PATH)].reverse()) {
-    const filter = filterForMissing(field, match[0] === field.value.trim());
+    const filter = filterForMissing(field, match);
     const end = match.index + match[1].length;
     const isBeingTyped = (field.selectionStart ?? 0) > match.index && (field.selectionStart ?? 0) < match.index + match[0].length;
     if (filter && !isBeingTyped) field.setRangeText(filter, end, end, 'preserve');
@@ -144,8 +173,7 @@ function insertPicked(button) {
   const pointer = field.dataset.field ?? '';
   // A value that begins an address has the server. A later one must not select another resource.
   const isInAddress = /\/(endpoint|uri|url)$/.test(pointer) && start > 0 && !isBare && !isReplaced;
-  // A missing value stays `null`, so that the job refuses the address.
-  const expression = pickedExpression(button, pointer) + (isInAddress ? ' | values |= @uri' : '');
+  const expression = pickedExpression(button, pointer) + (isInAddress ? `${failIfMissing(button.dataset.path ?? '.')} | @uri` : '');
 
   const name = field.closest('.pair-cells')?.querySelector('input');
   if (name && !name.value) name.value = button.dataset.member ?? '';

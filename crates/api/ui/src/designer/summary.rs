@@ -133,7 +133,6 @@ fn template(text: &str) -> String {
 
 fn expression(text: &str) -> &str {
     let bare = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or(text).trim();
-    let bare = bare.trim_end_matches(" | values |= @uri");
     let bare = bare.split(" | nulls |= ").next().unwrap_or(bare);
     let bare = bare.split(" | if IN(null, ").next().unwrap_or(bare);
     let quoted = ["$item", "$workflow.input", "$context", "."]
@@ -159,7 +158,10 @@ mod tests {
             ("{for: {in: '${ .rows }'}, do: []}", "Items of rows"),
             ("{switch: [{small: {}}, {large: {}}]}", "small, large"),
             ("{call: http, with: {method: get, endpoint: 'https://chat/abcdefghij0123456789/a'}}", "GET chat/…/a"),
-            ("{call: http, with: {method: get, endpoint: 'https://erp/${ .id | values |= @uri }'}}", "GET erp/‹id›"),
+            (
+                "{call: http, with: {method: get, endpoint: 'https://erp/${ .id | nulls |= error | @uri }'}}",
+                "GET erp/‹id›",
+            ),
             (r#"{call: email.send, with: {subject: 'For ${ .["Full name"] }'}}"#, "For ‹Full name›"),
             ("3", ""),
         ] {
