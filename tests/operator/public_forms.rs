@@ -102,14 +102,19 @@ impl Site {
         self.admin.must(&["approval", "grant", job]).await;
         assert!(output_of(&self.cluster.client(), job).await.to_string().contains(&scan()));
     }
+}
 
-    /// The errors of a job in `namespace` with one call.
-    async fn errors_of(&self, [namespace, name, version]: [&str; 3], call: &str, with: Value) -> Option<String> {
-        let document = json!({ "dsl": "1.0.3", "namespace": namespace, "name": name, "version": version });
-        let file = json!({ "document": document, "do": [{ "step": { "call": call, "with": with } }] }).to_string();
-        let run = self.admin.run_with(&words("submit - --wait"), file.as_bytes()).await;
-        (run.code != Some(0)).then_some(run.stderr)
-    }
+/// The errors of a job with one task.
+async fn errors_of(
+    operator: &Operator,
+    [namespace, name, version]: [&str; 3],
+    task: Value,
+    input: &Value,
+) -> Option<String> {
+    let document = json!({ "dsl": "1.0.3", "namespace": namespace, "name": name, "version": version });
+    let file = json!({ "document": document, "do": [{ "step": task }] }).to_string();
+    let run = operator.run_with(&["submit", "-", "--wait", "--input", &input.to_string()], file.as_bytes()).await;
+    (run.code != Some(0)).then_some(run.stderr)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -145,18 +150,33 @@ async fn submission_starts_one_job_with_its_files() {
     let changed = site.admin.json(&["job", "get", &second]).await["error"].to_string();
     assert!(changed.contains("cannot be changed"), "{changed}");
 
-    let test = "2.0.0-designer-test";
-    let path = json!({ "path": input["scan"] });
-    assert_eq!(site.errors_of(["backoffice", "intake", test], "files.read", path.clone()).await, None);
-    for workflow in [["backoffice", "intake", "2.0.0"], ["backoffice", "other", test], ["sales", "intake", test]] {
-        let foreign = site.errors_of(workflow, "files.read", path.clone()).await.unwrap();
-        assert!(foreign.contains("belongs to another job"), "{foreign}");
-    }
+    only_test_runs_of_readers_get_the_upload(&site, &input["scan"]).await;
 
     // Retention deletes this folder with the first job.
     let retry = text(&site.admin.json(&["job", "retry", &job]).await["jobId"]);
     std::fs::remove_dir_all(site.cluster.nodes[0].data_dir.join("files").join(&job)).unwrap();
     site.finish(&retry).await;
+}
+
+async fn only_test_runs_of_readers_get_the_upload(site: &Site, upload: &Value) {
+    let test = "2.0.0-designer-test";
+    let own = ["backoffice", "intake", test];
+    let path = json!({ "path": upload });
+    let read = async |operator: &Operator, workflow, input: &Value| {
+        errors_of(operator, workflow, json!({ "call": "files.read", "with": path }), input).await
+    };
+    assert_eq!(read(&site.admin, own, &path).await, None);
+    for workflow in [["backoffice", "intake", "2.0.0"], ["backoffice", "other", test], ["sales", "intake", test]] {
+        let foreign = read(&site.admin, workflow, &path).await.unwrap();
+        assert!(foreign.contains("belongs to another job"), "{foreign}");
+    }
+    let only_in_the_file = read(&site.admin, own, &json!({})).await.unwrap();
+    assert!(only_in_the_file.contains("belongs to another job"), "{only_in_the_file}");
+
+    site.admin.must(&words("role create author --allow job.submit --allow job.get --allow job.watch")).await;
+    let author = site.admin.with_key(&site.admin.create_key("author", &words("--role author")).await);
+    let refusal = read(&author, own, &path).await.unwrap();
+    assert!(refusal.contains("does not include job.files"), "{refusal}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

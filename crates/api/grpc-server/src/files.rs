@@ -5,7 +5,7 @@ mod journal;
 mod local;
 mod replicas;
 mod retention;
-mod uploads;
+pub(crate) mod uploads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -18,6 +18,7 @@ mod rpc;
 pub(crate) mod schedules;
 mod site_checks;
 mod status;
+mod test_runs;
 mod triggers;
 mod voters;
 mod waiting;

@@ -1,8 +1,7 @@
 //! The files that arrive with a form. They are files of its job, but the job's input lists them, and not its journal.
 //!
 //! Invariants: a majority of the voters has an upload before its job exists, and a retry gets its own copy if there is room.
-//! A reference in data grants nothing: its content is searched only among the files of the reader's lineage. Only a test run,
-//! which an author of the namespace starts, also reads the uploads of its workflow.
+//! A reference in data grants nothing: its content is searched only among the files of the reader's lineage.
 
 use std::sync::Arc;
 
@@ -14,7 +13,6 @@ use fleet_job_runtime::job_files::{NewFile, Replicas, UPLOAD_KEEP_MS, on_disk};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
-use fleet_store::record::Content;
 use fleet_store::state::jobs;
 use fleet_triggers::forms::{UploadStore, media_type};
 use futures_util::future::BoxFuture;
@@ -81,32 +79,25 @@ impl Files {
         let uploads = self.own_uploads(&state, ended).await?;
         drop(state);
 
-        let store = ReplicatedUploads { files: self.local.files.clone(), voters: VoterReplicas(self.site.clone()) };
         for upload in uploads {
-            let copied = match self.read_upload(&upload, ended).await {
-                Ok(content) => store.keep(&Upload { job: retry, ..upload }, content).await,
-                Err(error) => Err(error),
-            };
             // Without a copy, the retry reads the original. If that is gone too, a task that needs it fails and says so.
-            if let Err(error) = copied {
+            if let Err(error) = self.copy_upload(upload, ended, retry).await {
                 tracing::warn!(job = %retry, %error, "the retry has no copy of an upload, and needs the earlier job");
             }
         }
         Ok(())
     }
 
+    /// Stores `upload` for the job `receiver`, if the lineage of the job `giver` has it.
+    pub(crate) async fn copy_upload(&self, upload: Upload, giver: JobId, receiver: JobId) -> Result<(), Error> {
+        let content = self.read_upload(&upload, giver).await?;
+        let store = ReplicatedUploads { files: self.local.files.clone(), voters: VoterReplicas(self.site.clone()) };
+        store.keep(&Upload { job: receiver, ..upload }, content).await
+    }
+
     /// The content of `upload`, if the lineage of the job `reader` has it.
     pub(crate) async fn read_upload(&self, upload: &Upload, reader: JobId) -> Result<Vec<u8>, Error> {
-        let state = self.site.whole_state()?;
-        let mut lineage = state.read(|state| journal::lineage(state, reader)).await?;
-        let delivery = state.read(|state| delivery_for_test(state, reader, upload.job)).await?;
-        drop(state);
-        if let Some(input) = delivery
-            && named_in(&self.contents.read(input).await?).contains(upload)
-        {
-            lineage.push(upload.job.as_bytes().to_vec());
-        }
-
+        let lineage = self.site.whole_state()?.read(|state| journal::lineage(state, reader)).await?;
         let is_own = lineage.iter().any(|own| own == upload.job.as_bytes());
         let explained = |error: Error| {
             if is_own || error.kind != ErrorKind::NotFound {
@@ -135,21 +126,8 @@ impl Files {
     }
 }
 
-/// The input of the job `owner`, if `reader` is a test run of the same workflow.
-fn delivery_for_test(state: &StateReader, reader: JobId, owner: JobId) -> Result<Option<Content>, Error> {
-    if let Some(test) = jobs::spec(state, reader).map_err(read_failed)?
-        && test.is_test_run()
-        && let Some(delivery) = jobs::spec(state, owner).map_err(read_failed)?
-        && delivery.workflow.namespace == test.workflow.namespace
-        && delivery.workflow.name == test.workflow.name
-    {
-        return jobs::input(state, owner).map_err(read_failed);
-    }
-    Ok(None)
-}
-
 /// The uploads in the fields of a job's `input`.
-fn named_in(input: &[u8]) -> Vec<Upload> {
+pub(crate) fn named_in(input: &[u8]) -> Vec<Upload> {
     let Ok(Value::Object(fields)) = serde_json::from_slice(input) else { return Vec::new() };
     let values = fields.values().flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
     values.filter_map(|value| Upload::parse(value.as_str()?)).collect()

@@ -18,6 +18,7 @@ use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
 
 use super::FleetService;
+use super::test_runs::may_be_test_run;
 
 /// How long a node without a copy waits for a leader from which it can read a result.
 const ELECTED_WITHIN: Duration = Duration::from_secs(3);
@@ -29,6 +30,13 @@ const KEY_IS_USED: &str = "That job has this idempotency key, but another input 
 fn take_wait(wait_ms: &mut u32) -> Option<Duration> {
     let wait = Duration::from_millis(u64::from(std::mem::take(wait_ms)));
     (!wait.is_zero()).then(|| wait.min(JOB_WAIT_MAX))
+}
+
+/// Fails if `job`, which has this `id`, is outside the scope of `caller`.
+pub(super) fn check_scope(job: &v1::Job, id: JobId, caller: &PeerIdentity) -> Result<(), Error> {
+    let queue = if job.queue.is_empty() { DEFAULT_QUEUE } else { &job.queue };
+    let outside = caller.scope().filter(|scope| !scope.has_jobs(&job.workflow, queue, &job.site));
+    outside.map_or(Ok(()), |scope| Err(scope.refusal(format!("job {id}"))))
 }
 
 impl FleetService {
@@ -43,6 +51,12 @@ impl FleetService {
             // Before the job exists, so that a refusal has no effect.
             access::check(Protocol::Client, Method::FleetGetJob.path(), &caller).map_err(|error| status_of(&error))?;
         }
+        if may_be_test_run(request.get_ref()) {
+            Box::pin(self.copy_uploads_for_test(request.get_ref(), &caller))
+                .await
+                .map_err(|error| status_of(&error))?;
+        }
+
         let here = self.for_sender(&mut request);
         let submit = |request: v1::SubmitRequest| async move {
             let has_key = !request.idempotency_key.is_empty();
@@ -80,10 +94,7 @@ impl FleetService {
         let job = until_led(ELECTED_WITHIN, || async { self.site.whole_state()?.read_async(result).await }).await?;
 
         // An idempotency key can name an earlier job of another queue.
-        let queue = if job.queue.is_empty() { DEFAULT_QUEUE } else { &job.queue };
-        if let Some(scope) = caller.scope().filter(|scope| !scope.has_jobs(&job.workflow, queue, &job.site)) {
-            return Err(scope.refusal(format!("job {id}")));
-        }
+        check_scope(&job, id, caller)?;
         Ok(job)
     }
 
