@@ -3,6 +3,10 @@
 let origin = null;
 addEventListener("message", ({ data }) => (origin = data));
 
+// Where the page has seen the pointer since the last report.
+let pointer = null;
+addEventListener("pointermove", (event) => (pointer = event), true);
+
 const all = (root) => [...root.querySelectorAll("*")].flatMap((own) => [own, ...(own.shadowRoot ? all(own.shadowRoot) : [])]);
 
 function tell() {
@@ -17,7 +21,10 @@ function tell() {
     if (!element.dataset?.mark || !width) continue;
     marks.set(name, point.join(" "));
     if (element.matches(":focus")) marks.set(`${name}-focus`, point.join(" "));
+    const distance = pointer ? Math.hypot(pointer.clientX - left - width / 2, pointer.clientY - top - height / 2) : Infinity;
+    if (distance < Math.max(3, Math.min(width, height) / 2)) marks.set(`${name}-pointed`, point.join(" "));
   }
+  pointer = null;
   new Image().src = `/marks?${marks}&time=${performance.now()}`;
 }
 

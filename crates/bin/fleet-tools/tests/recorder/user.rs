@@ -167,9 +167,24 @@ impl User {
         })
     }
 
+    /// Moves the pointer until the page sees it on the element. A new page runs its scripts before it takes input, and
+    /// before the browser's bars have their final size.
     pub(crate) fn point_at(&self, mark: &str) {
-        let point = self.find(mark);
-        assert!(self.xdotool(&["mousemove"].into_iter().chain(point.split(' ')).collect::<Vec<_>>()));
+        let mut point = self.find(mark);
+        self.until(&format!("the pointer on {mark}"), || {
+            let mut marks = std::mem::take(&mut lock(&self.site).marks);
+            if marks.get(&format!("{mark}-pointed")) == Some(&point) {
+                return Some(());
+            }
+            if let Some(moved) = marks.remove(mark) {
+                point = moved;
+            }
+
+            // A pointer that is already there would cause no event.
+            let moves = format!("mousemove {point} mousemove_relative 1 0 mousemove {point}");
+            assert!(self.xdotool(&moves.split(' ').collect::<Vec<_>>()));
+            None
+        });
     }
 
     pub(crate) fn click(&self, mark: &str) {
