@@ -1,4 +1,5 @@
 # The image from `deploy/package image`, in your registry. The default tag is the version of the chart.
+# For Python and TypeScript, use the tag VERSION-code from `deploy/package code-image`, and set `config.robot.allow.shell: true`.
 image:
   repository: fleet
   tag: ""
