@@ -153,7 +153,10 @@ impl Interpreter {
                 Command::SetTimer { path, due_ms } => Event::TimerFired { path, at_ms: due_ms },
                 Command::Complete { output } => return Some(output).filter(|_| number != FRAGILE),
                 Command::Fail { error } => panic!("workflow {number} fails: {error:?}"),
-                Command::AwaitChild { .. } | Command::Cancel { .. } | Command::CancelTimer { .. } => continue,
+                Command::AwaitChild { .. }
+                | Command::Cancel { .. }
+                | Command::Interrupt { .. }
+                | Command::CancelTimer { .. } => continue,
             };
             commands.extend(machine.apply(&event));
         }

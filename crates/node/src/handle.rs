@@ -20,7 +20,7 @@ use tokio::task::JoinHandle;
 use fleet_core::limits::INTERPRETER_TIMEOUT;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, JobId, NodeId, SiteName, Timestamp};
-use fleet_replication::command::{Action, Outcome, Submission};
+use fleet_replication::command::{Action, Outcome, QueueCommand, Submission};
 use fleet_store::record::{CommandId, JobSpec, JobState, Payload, StopCause};
 use fleet_store::state::jobs;
 use serde::Serialize;
@@ -110,6 +110,8 @@ pub struct JobRequest {
 pub enum JobAction {
     /// Cancels it.
     Cancel,
+    /// Cancels it without a cleanup.
+    ForceCancel,
     /// Stops it before its next effect; it becomes suspended.
     Pause,
     /// Queues a suspended job again.
@@ -266,6 +268,7 @@ impl Node {
     pub async fn control_as(&self, id: CommandId, job: JobId, action: JobAction) -> Result<JobState, Error> {
         let (operation, action) = match action {
             JobAction::Cancel => ("cancel a job", Action::Stop { job, cause: StopCause::Cancel }),
+            JobAction::ForceCancel => ("cancel a job", Action::Queue(Box::new(QueueCommand::ForceCancel { job }))),
             JobAction::Pause => ("pause a job", Action::Stop { job, cause: StopCause::Pause }),
             JobAction::Resume => ("resume a job", Action::Resume { job }),
         };

@@ -12,7 +12,7 @@ use fleet_operations::views::document;
 use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::{Content, Ending, Job, JobSpec, JournalMark, Mirror, Reason};
+use fleet_store::record::{Content, Ending, Job, JobSpec, JobState, JournalMark, Mirror, Reason};
 use fleet_store::state::jobs as state;
 use fleet_store::state::listing::{Found, Listed, find, listed};
 use fleet_store::state::{children, queues};
@@ -433,6 +433,9 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
     };
 
     terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;
+    if spec.cleanup_ms().is_some() {
+        explain_cleanup(reader, rows, &mut view)?;
+    }
     if let Some(due) = job.retry_due() {
         let error = match queues::failed_attempts(reader, *id).map_err(read_failed)?.pop().map(|attempt| attempt.error)
         {
@@ -442,6 +445,19 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         view.retry = Some(v1::NextAttempt { at_ms: due.0, error });
     }
     Ok(view)
+}
+
+/// Completes the reason of a job whose workflow has a cleanup.
+fn explain_cleanup(reader: &StateReader, Rows { id, job, .. }: &Rows, view: &mut v1::Job) -> Result<(), Error> {
+    let was_stopped = matches!(job.state, JobState::Cancelled | JobState::TimedOut) && job.attempt > 0;
+    if let Some(cleanup) = state::cleanup(reader, *id).map_err(read_failed)? {
+        view.reason = cleanup.reason(job.state, job.reason.as_ref());
+        view.continues_ms = 0;
+    } else if was_stopped && !view.reason.contains("cleanup") {
+        // A worker outside the fleet had the job, or the site was not upgraded yet.
+        view.reason.push_str("; no cleanup ran");
+    }
+    Ok(())
 }
 
 /// The job for a list. A list does not wait for blobs of other nodes, so only `job get` shows very large errors.

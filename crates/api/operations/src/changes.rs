@@ -70,6 +70,9 @@ pub struct Change {
     /// then also selects the jobs that were discarded earlier and still have their references.
     #[serde(default)]
     pub free_reference: bool,
+    /// For `cancel`: stop at once, without the cleanup of their workflows.
+    #[serde(default)]
+    pub force: bool,
     /// For `retry`: repeat all steps, also completed ones.
     #[serde(default)]
     pub from_beginning: bool,
@@ -90,7 +93,19 @@ impl Change {
     /// `action` for the jobs with the conditions of `filter`.
     pub fn new(action: Action, filter: Option<Conditions>) -> Self {
         let (jobs, note, free_reference, from_beginning, corrections, limit, page, retry) = Default::default();
-        Self { action, filter, jobs, note, free_reference, from_beginning, corrections, limit, page, retry }
+        Self {
+            action,
+            filter,
+            jobs,
+            note,
+            free_reference,
+            force: false,
+            from_beginning,
+            corrections,
+            limit,
+            page,
+            retry,
+        }
     }
 
     /// The conditions of the jobs that it changes, unless it names them.
@@ -100,17 +115,24 @@ impl Change {
     pub fn selected(&self) -> Result<Option<Conditions>, Error> {
         let Some(filter) = self.filter.clone() else { return Ok(None) };
         let with_discarded = self.free_reference && !filter.unresolved;
-        Conditions { with_discarded, ..filter }.narrowed(self.action).map(Some)
+        Conditions { with_discarded, ..filter }.narrowed_exactly(self.exact_action()?).map(Some)
+    }
+
+    fn exact_action(&self) -> Result<v1::JobsAction, Error> {
+        let refused = |message: &'static str| Err(Error::new(ErrorKind::InvalidInput, message));
+        match (self.action, self.free_reference, self.force) {
+            (action, false, false) => Ok(action.into()),
+            (Action::Discard, true, false) => Ok(v1::JobsAction::DiscardAndFree),
+            (Action::Cancel, false, true) => Ok(v1::JobsAction::ForceCancel),
+            (Action::Discard, _, true) | (_, false, true) => refused("force: it needs the action `cancel`"),
+            (_, true, _) => refused("freeReference: it needs the action `discard`"),
+        }
     }
 }
 
 async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
     let filter = change.selected()?;
-    let action = match (change.action, change.free_reference) {
-        (action, false) => v1::JobsAction::from(action),
-        (Action::Discard, true) => v1::JobsAction::DiscardAndFree,
-        (_, true) => return Err(Error::new(ErrorKind::InvalidInput, "freeReference: it needs the action `discard`")),
-    };
+    let action = change.exact_action()?;
     let request = v1::ChangeJobsRequest {
         filter: filter.map(Into::into),
         action: action.into(),
@@ -131,11 +153,23 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
 
 /// A node of a release does not know the action that frees references, and takes it for a missing one.
 fn of_old_node(action: v1::JobsAction, error: Error) -> Error {
+    if action == v1::JobsAction::ForceCancel {
+        return without_force(error);
+    }
     if action != v1::JobsAction::DiscardAndFree || !error.message.ends_with("no action given") {
         return error;
     }
     Error::new(ErrorKind::FailedPrecondition, "change jobs: the program of this node cannot free references")
         .with_next_step("Upgrade fleetd on all nodes.")
+}
+
+/// The same for a forced cancellation.
+pub(crate) fn without_force(error: Error) -> Error {
+    if !error.message.ends_with("no action given") {
+        return error;
+    }
+    Error::new(ErrorKind::FailedPrecondition, "the program of this node cannot force a cancellation")
+        .with_next_step("Cancel without force. At this site, that stops a job at once.")
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
+use super::changes::without_force;
 use super::filter::Conditions;
 use super::workflows::Source;
 use crate::calls::{Calls, PATIENCE};
@@ -49,7 +50,7 @@ operations! {
     /// List the files of a job, such as screenshots and reports
     FILES: Which => JobFiles = "job files", FleetListJobFiles, Get "/jobs/{job}/files", files;
     /// Cancel a job
-    CANCEL: Which => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
+    CANCEL: Cancellation => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
     /// Pause a job before its next effect
     PAUSE: Which => Job = "job pause", FleetControlJob, Post "/jobs/{job}/pause", pause;
     /// Resume a paused job, or start the retry for which a job waits
@@ -65,6 +66,16 @@ operations! {
 pub struct Which {
     /// Id of the job, or a unique prefix.
     pub job: String,
+}
+
+/// Selects a job to cancel.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+pub struct Cancellation {
+    /// Id of the job, or a unique prefix.
+    pub job: String,
+    /// Stop at once, without the cleanup of its workflow.
+    #[serde(default)]
+    pub force: bool,
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -323,8 +334,9 @@ async fn files(calls: Calls, which: Which) -> Result<JobFiles, Error> {
     Ok(JobFiles::from(&files[..]))
 }
 
-pub(crate) async fn cancel(calls: Calls, which: Which) -> Result<Job, Error> {
-    control(&calls, which, v1::JobAction::Cancel).await
+pub(crate) async fn cancel(calls: Calls, Cancellation { job, force }: Cancellation) -> Result<Job, Error> {
+    let action = if force { v1::JobAction::ForceCancel } else { v1::JobAction::Cancel };
+    control(&calls, Which { job }, action).await.map_err(without_force)
 }
 
 async fn pause(calls: Calls, which: Which) -> Result<Job, Error> {

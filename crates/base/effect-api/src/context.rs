@@ -7,7 +7,7 @@ use fleet_journal::event::EffectPath;
 use fleet_journal::kept::EffectKey;
 use tokio::sync::watch;
 
-use crate::Lease;
+use crate::{Grace, Lease};
 
 /// The context of one run of an effect.
 #[derive(Clone, Debug)]
@@ -28,6 +28,8 @@ pub struct EffectContext {
     pub deadline: Option<Timestamp>,
     /// Becomes true when the effect is cancelled. If the sender is dropped, the effect cannot be cancelled any more.
     pub cancelled: watch::Receiver<bool>,
+    /// Begins when a job with a cleanup is cancelled.
+    pub grace: Grace,
     /// Bounds the run.
     pub lease: Lease,
 }
@@ -96,6 +98,7 @@ mod tests {
             path: EffectPath("/do/0/get%20it/é #1".to_owned()),
             earlier_runs: 0,
             inherited: None,
+            grace: Grace::NEVER,
             cancelled,
             deadline: None,
             lease: Lease::unlimited(),
@@ -113,6 +116,7 @@ mod tests {
             path: EffectPath(path.to_owned()),
             earlier_runs: 0,
             inherited: None,
+            grace: Grace::NEVER,
             cancelled: watch::channel(false).1,
             deadline: None,
             lease: Lease::unlimited(),

@@ -6,7 +6,9 @@
 mod context;
 mod lease;
 mod report;
+mod stopping;
 
 pub use context::EffectContext;
 pub use lease::{Lease, LeaseKeeper};
 pub use report::{EffectReport, Interruption};
+pub use stopping::{Grace, Stopper};

@@ -200,6 +200,18 @@ pub enum Event {
         /// The state in the robot's format, as Base64.
         state: String,
     },
+    /// The job was cancelled or has missed a deadline, and its workflow may clean up.
+    Cancelled {
+        /// When, milliseconds since the epoch.
+        at_ms: u64,
+    },
+    /// A child job is cancelled by this record. Its parent still waits for its end.
+    ChildCancelled {
+        /// When, milliseconds since the epoch.
+        at_ms: u64,
+        /// The child job's id.
+        job: String,
+    },
 }
 
 impl Event {
@@ -242,6 +254,8 @@ impl Event {
             | Self::Retried { at_ms, .. }
             | Self::Kept { at_ms, .. }
             | Self::Checkpoint { at_ms, .. }
+            | Self::Cancelled { at_ms }
+            | Self::ChildCancelled { at_ms, .. }
             | Self::Overrun { at_ms } => *at_ms,
         }
     }
@@ -261,6 +275,8 @@ impl Event {
             | Self::ChildLeft { path, .. } => Some(path),
             Self::Started { .. }
             | Self::Overrun { .. }
+            | Self::Cancelled { .. }
+            | Self::ChildCancelled { .. }
             | Self::Continued { .. }
             | Self::Retried { .. }
             | Self::Checkpoint { .. }

@@ -3,6 +3,7 @@
 //! The interpreter writes these types, and the store and the HTTP server read them without depending on the interpreter.
 //! So this crate has no expressions, schemas or YAML. All types are stored as JSON, and every later release must read them.
 
+pub mod cleanup;
 pub mod cloud_event;
 pub mod code_path;
 pub mod error;

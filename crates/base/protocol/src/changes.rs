@@ -31,6 +31,12 @@ impl Rules {
                 &["queued", "assigned", "running", "waiting", "suspended", "transferring"],
                 stopping,
             ),
+            v1::JobsAction::ForceCancel => rules(
+                "cancel",
+                "cancelled",
+                &["queued", "assigned", "running", "waiting", "suspended", "transferring", "stopping"],
+                &["awaiting_approval"],
+            ),
             v1::JobsAction::Pause => rules("pause", "paused", running, &["awaiting_approval"]),
             v1::JobsAction::Resume => rules("resume", "resumed", &["suspended"], &[]),
             v1::JobsAction::Retry => rules("retry", "retried", failed, &["cancelled", "completed"]),

@@ -122,7 +122,10 @@ fn value(event: Event) -> String {
         }
         Event::EventsRead { position, .. } => format!("up to event {position}"),
         Event::ChildBegun { job, version, .. } if !version.is_empty() => format!("{job}, version {version}"),
-        Event::ChildBegun { job, .. } | Event::ChildLeft { job, .. } | Event::Continued { job, .. } => job,
+        Event::ChildBegun { job, .. }
+        | Event::ChildLeft { job, .. }
+        | Event::ChildCancelled { job, .. }
+        | Event::Continued { job, .. } => job,
         Event::Kept { steps, .. } => steps.len().to_string(),
         Event::Retried { failed: Some(failed), .. } => format!("retry from record {failed}"),
         Event::Retried { failed: None, .. } => "retry from the beginning".to_owned(),
@@ -131,6 +134,7 @@ fn value(event: Event) -> String {
         | Event::EffectLost { .. }
         | Event::TimerFired { .. }
         | Event::Checkpoint { .. }
+        | Event::Cancelled { .. }
         | Event::Overrun { .. } => String::new(),
     }
 }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock, Timestamp};
-use fleet_effects::{EffectContext, EffectReport, Effects, Interruption, Lease};
+use fleet_effects::{EffectContext, EffectReport, Effects, Interruption, Lease, Stopper};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath, OnLost};
 use fleet_workflow::machine::effect::Effect;
@@ -51,7 +51,7 @@ pub(crate) struct Runner {
     shown: Option<Vec<TaskReport>>,
     timers: BTreeMap<EffectPath, Timestamp>,
     running: JoinSet<Finished>,
-    cancels: BTreeMap<EffectPath, watch::Sender<bool>>,
+    cancels: BTreeMap<EffectPath, Stopper>,
     /// The events that the workflow emitted. It receives no others.
     events: Vec<CloudEvent>,
     /// Events that are being emitted.
@@ -89,9 +89,7 @@ impl Runner {
     /// Runs to the end. No effect or process remains afterwards.
     pub(crate) async fn run(mut self) -> Result<Ended, Error> {
         let ended = self.drive().await;
-        for cancel in self.cancels.values() {
-            cancel.send_replace(true);
-        }
+        self.cancels.values().for_each(Stopper::cancel);
         while self.running.join_next().await.is_some() {}
         self.effects.end_all().await;
         self.show_warnings();
@@ -113,7 +111,12 @@ impl Runner {
             }
             event = tokio::select! {
                 stop = tokio::signal::ctrl_c() => {
-                    return stop.map(|()| Ended::Interrupted).map_err(|source| internal("listen for Ctrl-C", source));
+                    stop.map_err(|source| internal("listen for Ctrl-C", source))?;
+                    if !self.machine.can_begin_cleanup() {
+                        return Ok(Ended::Interrupted);
+                    }
+                    say("Cleaning up. Press Ctrl-C again to stop at once.");
+                    Event::Cancelled { at_ms: SystemClock.now().0 }
                 }
                 event = next_event(&mut self.running, &mut self.timers) => event?,
             };
@@ -144,8 +147,13 @@ impl Runner {
                         self.start(path, effect, deadline_ms);
                     }
                     Command::Cancel { path } => {
-                        if let Some(cancel) = self.cancels.remove(&path) {
-                            cancel.send_replace(true);
+                        if let Some(stopper) = self.cancels.remove(&path) {
+                            stopper.cancel();
+                        }
+                    }
+                    Command::Interrupt { path, due_ms } => {
+                        if let Some(stopper) = self.cancels.get(&path) {
+                            stopper.interrupt(Timestamp(due_ms));
                         }
                     }
                     Command::SetTimer { path, due_ms } => {
@@ -203,8 +211,8 @@ impl Runner {
             | Effect::Code(_)
             | Effect::Approval(_) => {}
         }
-        let (cancel, cancelled) = watch::channel(false);
-        self.cancels.insert(path.clone(), cancel);
+        let (stopper, cancelled, grace) = Stopper::channels();
+        self.cancels.insert(path.clone(), stopper);
         let context = EffectContext {
             job: self.job_id,
             node_name: self.node_name.into(),
@@ -213,6 +221,7 @@ impl Runner {
             earlier_runs: 0,
             inherited: None,
             cancelled,
+            grace,
             deadline: deadline_ms.map(Timestamp),
             lease: Lease::unlimited(),
         };

@@ -16,6 +16,7 @@ mod arrivals;
 mod assign;
 mod batches;
 mod children;
+mod cleanup;
 mod continuation;
 mod control;
 mod definitions;

@@ -52,7 +52,7 @@ pub fn report(
         None => String::new(),
     };
     // The source already shows where the job is, so no reason is needed before it ends.
-    let reason = row.reason.as_ref().map(ToString::to_string).unwrap_or_default();
+    let reason = jobs::reason(state, job, &row)?;
     let standing = ReportedState {
         state: row.state,
         reason,

@@ -8,6 +8,7 @@ mod approvals_model;
 mod backfills;
 mod batches;
 mod children;
+mod cleanup;
 mod continuation;
 mod cost;
 mod documents;

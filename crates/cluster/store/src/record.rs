@@ -8,6 +8,7 @@ pub mod approval;
 pub mod batch;
 pub mod catalog;
 pub mod child;
+pub mod cleanup;
 pub mod content;
 pub mod definition;
 pub mod document;
@@ -42,6 +43,7 @@ pub use access::{AccessKind, AccessRow, AuditEntry, AuditLog, AuditRow, AuditSen
 pub use approval::{Approval, ApprovalRequest, ApprovalVerdict, Decision, EscalationLevel};
 pub use catalog::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, SignedBy};
 pub use child::{ChildJob, Parent};
+pub use cleanup::Cleanup;
 pub use content::{BlobUse, Content, Payload};
 pub use definition::DefinitionUse;
 pub use document::{DocumentCount, DocumentKey, DocumentRow};

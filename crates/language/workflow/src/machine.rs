@@ -7,6 +7,7 @@
 //!
 //! The interpreter has no clock (events carry the time), no randomness, no I/O, and no knowledge of nodes.
 
+mod cancellation;
 pub mod command;
 mod continuation;
 pub mod effect;
@@ -36,6 +37,7 @@ mod waits;
 
 /// The events in a job's journal, and their errors.
 pub mod event {
+    pub use fleet_journal::cleanup::RUNS_UNTIL;
     pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception, RESPONSES_SINCE};
     pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
 
@@ -182,6 +184,7 @@ impl Machine {
         if self.state.ended.is_none() {
             self.dispatch(event);
             self.run_steps();
+            self.spread_cancellation();
         }
     }
 
@@ -192,7 +195,7 @@ impl Machine {
         }
         let mut waiting: Vec<_> = self.state.waiting.values().collect();
         waiting.sort_by_key(|waiting| waiting.number);
-        waiting.into_iter().map(|waiting| waiting.command.clone()).collect()
+        waiting.into_iter().map(|waiting| waiting.command.clone()).chain(self.interruptions()).collect()
     }
 
     /// Whether the workflow ended.

@@ -4,6 +4,7 @@ mod addresses;
 mod agents;
 mod approvals;
 mod calls;
+mod cancellation;
 mod children;
 mod code;
 mod components;

@@ -59,7 +59,9 @@ pub fn rejection_reason(spec: &JobSpec, own: &[RobotView]) -> Option<String> {
 
 /// Requirements of a job at any site. The interpreter version is not included; the target site checks it.
 pub fn site_independent_needs(spec: &JobSpec) -> Needs {
-    Needs { tags: spec.tags.clone(), capabilities: spec.capabilities.clone() }
+    let mut spec = spec.clone();
+    spec.set_cleanup_ms(None);
+    Needs { tags: spec.tags, capabilities: spec.capabilities }
 }
 
 /// Removes the needs that only policies see for a site with `robots` of an older release, whose leader may reject a need that

@@ -46,7 +46,11 @@ impl RecordSize {
         size.add_content(record.event.length());
 
         match &record.mark {
-            JournalMark::Plain | JournalMark::Checkpoint | JournalMark::ChildLeft(_) => {}
+            JournalMark::Plain
+            | JournalMark::Checkpoint
+            | JournalMark::ChildLeft(_)
+            | JournalMark::Cancelled
+            | JournalMark::ChildCancelled(_) => {}
             JournalMark::Listens(types) => size.add_text(types.iter().map(|name| name.len()).sum()),
             // The path of a nested effect can be long and is stored next to the event.
             JournalMark::EffectStarted(path) | JournalMark::EffectEnded(path) => size.add_text(path.len()),

@@ -14,6 +14,7 @@ use tracing::Instrument;
 
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
+use fleet_effect_api::Stopper;
 use fleet_replication::Attention;
 use fleet_replication::command::{Next, Records};
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, JournalMark, Payload, StopCause};
@@ -175,7 +176,7 @@ struct Execution<'a> {
     machine: Option<Box<dyn JobMachine>>,
     state: ExecutionState,
     effects: FuturesUnordered<BoxFuture<'static, Effect>>,
-    cancels: BTreeMap<EffectPath, watch::Sender<bool>>,
+    cancels: BTreeMap<EffectPath, Stopper>,
     /// The write to the own journal in progress; at most one at a time.
     saving: Option<BoxFuture<'static, Result<(), fleet_core::Error>>>,
     /// Changes when there may be new events for listeners.
@@ -373,6 +374,11 @@ impl Execution<'_> {
 
     /// Processes a bounded number of inputs, then executes the next steps.
     async fn run_steps(&mut self) -> Result<(), ExitReason> {
+        if self.state.must_cancel() {
+            let at_ms = self.deps.clock.now().0;
+            Box::pin(self.apply_events(vec![Event::Cancelled { at_ms }])).await?;
+        }
+
         // Read once: later changes wake this task again, so that control messages are checked in between.
         let revision = *self.revision.borrow_and_update();
         for _ in 0..INPUTS_AT_ONCE_MAX {
@@ -380,6 +386,11 @@ impl Execution<'_> {
                 break;
             }
         }
+        let unstarted = self.interrupt_effects();
+        if !unstarted.is_empty() {
+            Box::pin(self.apply_events(unstarted)).await?;
+        }
+
         if self.interpreter >= LARGE_DATA_SINCE && self.state.wants_checkpoint() {
             Box::pin(self.write_checkpoint()).await?;
         }
@@ -388,8 +399,8 @@ impl Execution<'_> {
             match command {
                 ExecutionCommand::Start(start) => self.start(*start, now)?,
                 ExecutionCommand::Cancel(path) => {
-                    if let Some(cancel) = self.cancels.get(&path) {
-                        cancel.send_replace(true);
+                    if let Some(stopper) = self.cancels.get(&path) {
+                        stopper.cancel();
                     }
                 }
                 ExecutionCommand::Send(mut records) => {
@@ -406,6 +417,20 @@ impl Execution<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Asks the interrupted effects to stop. Returns the ends of those that do not run here.
+    fn interrupt_effects(&mut self) -> Vec<Event> {
+        let mut ends = Vec::new();
+        for (path, due) in self.state.take_interrupted() {
+            if let Some(stopper) = self.cancels.get(&path) {
+                stopper.interrupt(due);
+            } else {
+                let outcome = EffectOutcome::Err(ErrorObject::interrupted());
+                ends.push(Event::effect_ended(path, self.deps.clock.now().0, outcome));
+            }
+        }
+        ends
     }
 
     /// Journals the state of the machine, unless it is too large or cannot be saved now.
@@ -517,8 +542,8 @@ impl Execution<'_> {
         }
 
         let path = start.path.clone();
-        let (cancel, cancelled) = watch::channel(false);
-        self.cancels.insert(path.clone(), cancel);
+        let (stopper, cancelled, grace) = Stopper::channels();
+        self.cancels.insert(path.clone(), stopper);
         let span = tracing::info_span!("task", task = start.task, path = start.path.0);
 
         // After a known outcome, the next attempt of the job needs a key of its own.
@@ -539,6 +564,7 @@ impl Execution<'_> {
             earlier_runs: start.earlier_runs,
             deadline: start.deadline,
             cancelled,
+            grace,
             lease: self.lease.clone(),
         };
         let run = self.run(start.task, start.effect, context);
@@ -694,9 +720,7 @@ impl Execution<'_> {
     }
 
     fn cancel_all(&self) {
-        for cancel in self.cancels.values() {
-            cancel.send_replace(true);
-        }
+        self.cancels.values().for_each(Stopper::cancel);
     }
 
     /// Cancels all effects and completes the current write: the own journal must be complete before it is delivered or

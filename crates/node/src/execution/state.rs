@@ -5,6 +5,7 @@
 //! continue the job, they must be stored on this robot's disk instead. At most one batch of records is in flight.
 //! Nothing starts after the batch with which the job leaves this robot.
 
+mod cancellation;
 mod effects;
 mod listening;
 mod own_journal;
@@ -22,9 +23,10 @@ use fleet_store::record::{Content, JournalMark, JournalRecord, Payload, StopCaus
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event};
-use fleet_workflow::machine::retrying::{RetryFrom, ends_with};
+use fleet_workflow::machine::retrying::{RetryFrom, earlier_runs_of, ends_with};
 use fleet_workflow::machine::{Listener, is_turn};
 
+use self::cancellation::Cancellation;
 use self::effects::WaitingEffect;
 use super::batch_size::{batch_length, content_bytes};
 use super::checkpoint::Pace;
@@ -136,6 +138,7 @@ pub struct ExecutionState {
     end: Option<WorkflowEnd>,
     is_timed_out: bool,
     stop: Option<StopCause>,
+    cancellation: Cancellation,
     has_left: bool,
     /// Whether the group must still be notified that the job runs here.
     must_announce: bool,
@@ -179,6 +182,7 @@ impl ExecutionState {
             end: None,
             is_timed_out: false,
             stop: None,
+            cancellation: Cancellation::default(),
             has_left: false,
             must_announce: false,
             batch_at: None,
@@ -218,6 +222,8 @@ impl ExecutionState {
             Event::TimerFired { path, .. } => drop(self.timers.remove(path)),
             Event::EventEmitted { path, .. } | Event::ChildBegun { path, .. } => self.remove_effect(path),
             Event::ChildEnded { path, .. } | Event::ChildLeft { path, .. } => self.children.settle(path),
+            Event::Cancelled { .. } => self.cancellation.is_requested = false,
+            Event::ChildCancelled { job, .. } => self.cancellation.children.retain(|child| child != job),
             Event::Started { .. } | Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
             Event::Continued { .. } | Event::Retried { .. } | Event::Kept { .. } | Event::Checkpoint { .. } => {}
         }
@@ -304,12 +310,13 @@ impl ExecutionState {
                 // Requested again when the journal is replayed.
                 Command::Start { .. } if self.stop.is_some() => {}
                 Command::Start { path, task, effect, on_lost, deadline_ms } => {
-                    let earlier_runs = self.earlier_runs.get(&path).copied().unwrap_or_default();
+                    let earlier_runs = earlier_runs_of(&self.earlier_runs, &path);
                     let deadline = deadline_ms.map(Timestamp);
                     self.queue_effect(EffectStart { path, task, effect, deadline, earlier_runs }, on_lost);
                 }
                 Command::AwaitChild { path, job } => self.children.wait_for(path, job),
                 Command::Cancel { path } => self.cancel_child_or_effect(path),
+                Command::Interrupt { path, due_ms } => self.interrupt(path, Timestamp(due_ms)),
 
                 Command::SetTimer { path, due_ms } => {
                     self.timers.insert(path, Timestamp(due_ms));
@@ -372,6 +379,7 @@ impl ExecutionState {
         for (path, job) in self.children.take_abandoned() {
             self.append_own(Event::ChildLeft { path, at_ms: now.0, job })?;
         }
+        self.cancel_children(now)?;
         self.start_ready_effects(now, &mut commands)?;
         commands.extend(self.save_locally());
         if self.sent.is_none() && !self.delays_batch(now) {

@@ -66,6 +66,8 @@ impl JobMachine for WordMachine {
             | Event::Retried { .. }
             | Event::EffectStarted { .. }
             | Event::Overrun { .. }
+            | Event::Cancelled { .. }
+            | Event::ChildCancelled { .. }
             | Event::Continued { .. }
             | Event::Kept { .. }
             | Event::Checkpoint { .. }

@@ -28,7 +28,7 @@ pub fn of_table(number: u8) -> Option<Coverage> {
         101..=104, // the audit log and policies
         125..=129, // additions to events, queues, policies and jobs
         130..=159, // graphs, the state between jobs, time and patience
-        160..=165, // batches, and statuses without retries
+        160..=167, // batches, statuses without retries, and cleanups
     ];
     let encrypted = [
         14..=19,   // trust and other sites

@@ -66,6 +66,11 @@ pub enum ToProcess<'a> {
         /// The workflow's secrets by name.
         secrets: &'a Value,
     },
+    /// Asks the running function of a step to stop. It has no response.
+    Stop {
+        /// The step.
+        name: &'a str,
+    },
 }
 
 /// An ended step, for the workflow function.

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fleet_core::JobId;
-use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
 use fleet_workflow::machine::effect::code::CodeRequest;
 use fleet_workflow::machine::event::Outcome;
 use parking_lot::{Mutex, MutexGuard};
@@ -58,7 +58,9 @@ impl Code {
             let session = self.session_for(&context, request);
             let mut pending =
                 session.call(Call { context: context.clone(), request: request.clone(), mask: mask.clone() });
-            let answer = match while_allowed(context.clone(), context.deadline, pending.answer()).await {
+            // The session ends a grace period itself, because a kill must wait for the other steps.
+            let bounds = EffectContext { grace: Grace::NEVER, ..context.clone() };
+            let answer = match while_allowed(bounds, context.deadline, pending.answer()).await {
                 Ok(answer) => answer,
                 Err(stop) => return EffectReport { outcome: stop.report().outcome, ..pending.stop().await },
             };

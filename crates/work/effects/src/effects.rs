@@ -443,6 +443,8 @@ pub(crate) enum Stop {
     Interrupted(Interruption),
     /// Its deadline passed.
     Deadline,
+    /// It was asked to stop, and has not completed in its grace period.
+    Asked,
 }
 
 impl Stop {
@@ -450,6 +452,7 @@ impl Stop {
     pub(crate) fn report(self) -> EffectReport {
         match self {
             Self::Interrupted(interruption) => EffectReport::interrupted(interruption),
+            Self::Asked => EffectReport::of(Outcome::Err(ErrorObject::interrupted())),
             Self::Deadline => EffectReport::of(Outcome::Err(ErrorObject::standard(
                 "timeout",
                 408,
@@ -486,18 +489,23 @@ pub(crate) async fn while_allowed<T>(
     .await
 }
 
-/// Completes when the effect of `context` must stop: it was cancelled, its lease ended or `deadline` passed.
+/// Completes when the effect of `context` must stop: it was cancelled, its lease or grace period ended, or `deadline` passed.
 pub(crate) async fn stopped(mut context: EffectContext, deadline: Option<Timestamp>) -> Stop {
     let cancelled = async {
         if context.cancelled.wait_for(|cancelled| *cancelled).await.is_err() {
             std::future::pending::<()>().await;
         }
     };
+    let grace_ended = async {
+        context.grace.begun().await;
+        reached(context.grace.end()).await;
+    };
     tokio::select! {
         biased;
         () = context.lease.ended() => Stop::Interrupted(Interruption::LeaseEnded),
         () = cancelled => Stop::Interrupted(Interruption::Cancelled),
         () = reached(deadline) => Stop::Deadline,
+        () = grace_ended => Stop::Asked,
     }
 }
 
@@ -527,7 +535,7 @@ fn bounded(mut report: EffectReport, interpreter: u32) -> EffectReport {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use fleet_effect_api::Lease;
+    use fleet_effect_api::{Grace, Lease};
     use fleet_workflow::machine::command::EffectPath;
     use fleet_workflow::machine::effect::{ProcessRequest, ProcessReturn, Program};
     use fleet_workflow::machine::secret::{SecretEffect, SecretPlace};
@@ -543,6 +551,7 @@ mod tests {
             path: EffectPath("do/0/call".to_owned()),
             earlier_runs: 0,
             inherited: None,
+            grace: Grace::NEVER,
             cancelled: watch::channel(false).1,
             deadline: None,
             lease,

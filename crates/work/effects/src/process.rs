@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
 use fleet_core::{JobId, Timestamp};
-use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
 use fleet_tool_api::reserved::Extent;
 use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -240,6 +240,7 @@ impl Processes {
         let decode = outcome::decoding(context.interpreter);
         let entry = DetachedEntry { list: self.detached.clone(), number, _held: end.clone() };
         context.cancelled = end;
+        context.grace = Grace::NEVER;
         context.deadline = None;
         let started = async {
             let mut guarded = Guarded::start(self.options.guard_dir.as_deref(), launch).await?;
@@ -304,6 +305,9 @@ async fn supervise(
 ) -> (Option<Stop>, io::Result<Ending>) {
     let mut lease = context.lease.clone();
     let deadline = context.deadline;
+    // A tool server gets no signal, because its call may still complete.
+    let mut grace = if session.is_some() { Grace::NEVER } else { context.grace.clone() };
+    let mut is_signalled = false;
     let stop = stopped(context, deadline);
     tokio::pin!(stop);
     let mut stopped_by = None;
@@ -328,11 +332,16 @@ async fn supervise(
                     // The guard checks the clock itself and may notice the end of the lease first.
                     let lease_ended = Stop::Interrupted(Interruption::LeaseEnded);
                     let stop = stopped_by.or_else(|| (ending == Ending::LeaseEnded).then_some(lease_ended));
-                    return (stop, Ok(ending));
+                    // After the signal, even the exit code 0 does not show that the work is complete.
+                    return (stop.or(is_signalled.then_some(Stop::Asked)), Ok(ending));
                 }
                 Err(error) => return (stopped_by, Err(error)),
             },
             end = lease.renewed() => guarded.renew(end).await,
+            () = grace.begun(), if !is_signalled => {
+                is_signalled = true;
+                guarded.signal("SIGTERM").await;
+            }
             () = &mut exit_timeout => {
                 exit_timeout.set(tokio::time::sleep(Duration::MAX));
                 guarded.end().await;

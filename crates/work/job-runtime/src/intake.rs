@@ -200,7 +200,7 @@ impl Intake {
     /// The requirements of a job of `definition`, with the tags in `asked` added.
     fn spec(&self, definition: &Definition, asked: &[String]) -> Result<JobSpec, Error> {
         let settings = &definition.settings;
-        Ok(JobSpec {
+        let mut spec = JobSpec {
             workflow: definition.name.clone(),
             definition: definition.digest,
             interpreter: definition.interpreter,
@@ -211,7 +211,9 @@ impl Intake {
             finish_within_ms: finish_within_ms(settings),
             retry_of: None,
             principal: None,
-        })
+        };
+        spec.set_cleanup_ms(settings.cleanup.map(|cleanup| cleanup.limit_ms));
+        Ok(spec)
     }
 
     fn definition(&self, file: &[u8]) -> Result<Arc<Definition>, Error> {

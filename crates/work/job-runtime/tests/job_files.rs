@@ -164,6 +164,7 @@ fn context() -> EffectContext {
         path: EffectPath("/do/0/a".to_owned()),
         earlier_runs: 0,
         inherited: None,
+        grace: fleet_effects::Grace::NEVER,
         deadline: None,
         cancelled: watch::channel(false).1,
         lease: Lease::unlimited(),

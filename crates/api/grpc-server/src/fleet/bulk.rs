@@ -212,6 +212,7 @@ impl FleetService {
     async fn change_one(self, id: JobId, order: Order) -> Result<Change, Error> {
         let action = match order.action {
             v1::JobsAction::Cancel => v1::JobAction::Cancel,
+            v1::JobsAction::ForceCancel => v1::JobAction::ForceCancel,
             v1::JobsAction::Pause => v1::JobAction::Pause,
             v1::JobsAction::Resume => v1::JobAction::Resume,
             v1::JobsAction::Retry => {

@@ -10,11 +10,12 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::rpc::{Messages, Stub};
 use fleet_protocol::status::{error_of, status_of};
+use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::forward::{Place, TIMEOUT_HEADER, passed_on, place};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{CommandId, JobState};
-use fleet_store::state::moves;
+use fleet_store::state::{jobs, moves};
 use futures_util::TryStreamExt;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
@@ -59,10 +60,11 @@ impl FleetService {
         if (is_held || job.state == JobState::Queued.as_str())
             && let Some(reason) = self.node.explain(id).await
         {
-            job.reason = reason;
+            let cleans_up = jobs::cleanup(reader, id).map_err(read_failed)?.is_some();
+            job.reason = if cleans_up { format!("{}; {reason}", job.reason) } else { reason };
         }
         let is_restored = |site: fleet_store::record::Site| site.is_restored();
-        if job.state == JobState::Queued.as_str() && fleet_store::state::jobs::site(reader).is_ok_and(is_restored) {
+        if job.state == JobState::Queued.as_str() && jobs::site(reader).is_ok_and(is_restored) {
             "no jobs start after the restore until an admin runs `fleetctl backup release`".clone_into(&mut job.reason);
         }
         if let Some(reason) = self.explain_move(reader, &job, id)? {
@@ -74,6 +76,7 @@ impl FleetService {
     pub(super) async fn control_here(self, request: v1::ControlJobRequest) -> Result<v1::Job, Error> {
         let action = match request.action() {
             v1::JobAction::Cancel => JobAction::Cancel,
+            v1::JobAction::ForceCancel => JobAction::ForceCancel,
             v1::JobAction::Pause => JobAction::Pause,
             v1::JobAction::Resume => JobAction::Resume,
             v1::JobAction::Unspecified => {
@@ -86,6 +89,11 @@ impl FleetService {
             let there = v1::ControlJobRequest { job: id.to_string(), ..request };
             return self.others_for_sender().ask(&site, "ControlJob", &there).await;
         }
+
+        // Until all nodes are upgraded, no job cleans up.
+        let is_plain = action == JobAction::ForceCancel
+            && jobs::site(&self.site.reader()?).map_err(read_failed)?.gate < TIME_VERSION;
+        let action = if is_plain { JobAction::Cancel } else { action };
         self.node
             .control_as(command_id(&request.request_id)?, id, action)
             .await

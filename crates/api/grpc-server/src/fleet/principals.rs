@@ -45,6 +45,9 @@ impl FleetService {
         if job.spec.capabilities.iter().any(|word| word == STATE) {
             check_gate(&self.site.reader()?, TIME_VERSION, "has state between jobs", "accept this workflow")?;
         }
+        if job.spec.cleanup_ms().is_some() {
+            check_gate(&self.site.reader()?, TIME_VERSION, "lets jobs clean up", "accept this workflow")?;
+        }
         // A client that runs a deployed workflow is not its author, even if it sends the file.
         let is_trusted = self.trust_of(&job.spec).await?;
         self.admit_playbook(job, is_trusted == Some(false)).await?;

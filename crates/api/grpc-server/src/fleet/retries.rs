@@ -102,7 +102,10 @@ impl FleetService {
 
         self.check_retry(id, &rows, order)?;
         let new = self.new_job(&rows, new_job, order).await?;
-        let Planned { mut plan, continuation } = match order.start == Start::Beginning && !order.is_preview {
+        // Only the journal shows whether a saga is half undone.
+        let may_have_saga = rows.spec.cleanup_ms().is_some() && rows.elsewhere.is_none();
+        let is_unplanned = order.start == Start::Beginning && !order.is_preview && !may_have_saga;
+        let Planned { mut plan, continuation } = match is_unplanned {
             true => Planned::from_beginning(&new),
             false => self.plan_retry(&rows, &new, order).await?,
         };

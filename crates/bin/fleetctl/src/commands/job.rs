@@ -15,6 +15,7 @@ use fleet_operations::retries::{Options, Preview, Retry};
 use fleet_operations::views::Job;
 use fleet_operations::{Operation, jobs, words};
 use fleet_protocol::FleetConnection;
+use fleet_workflow::machine::event::RUNS_UNTIL;
 
 use self::details::details;
 use self::listing::Conditions;
@@ -122,7 +123,14 @@ pub(crate) enum Command {
     /// Print the workflow as a job runs it, also if it was not deployed
     Definition(Which),
     /// Cancel a job, or all selected ones
-    Cancel(Targets),
+    Cancel {
+        /// The jobs
+        #[command(flatten)]
+        targets: Targets,
+        /// Stop at once, without the cleanup of the workflow
+        #[arg(long)]
+        force: bool,
+    },
     /// Recall a job that is being sent to another site
     Recall {
         /// Id of the job, a unique prefix, or its reference
@@ -158,7 +166,10 @@ impl Command {
         let which = match self {
             Self::List(_) | Self::Export(_) => return None,
             Self::Recall { job } => return Some((job, None)),
-            Self::Cancel(targets) | Self::Pause(targets) | Self::Resume(targets) | Self::Retry { targets, .. } => {
+            Self::Cancel { targets, .. }
+            | Self::Pause(targets)
+            | Self::Resume(targets)
+            | Self::Retry { targets, .. } => {
                 // A job beside conditions is refused without a request.
                 let job = targets.job.as_mut().filter(|_| targets.conditions.is_empty())?;
                 return Some((job, targets.site.as_deref()));
@@ -196,7 +207,7 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
         Command::Journal { which, from } => journal(session, which, from).await,
         Command::Runs(flags) => runs::run(session, flags).await,
         Command::Definition(which) => definition(session, which).await,
-        Command::Cancel(targets) => control(session, targets, jobs::CANCEL, Action::Cancel).await,
+        Command::Cancel { targets, force } => cancel(session, targets, force).await,
         Command::Pause(targets) => control(session, targets, jobs::PAUSE, Action::Pause).await,
         Command::Resume(targets) => control(session, targets, jobs::RESUME, Action::Resume).await,
         Command::Retry { targets, from, from_beginning, corrections } => {
@@ -226,7 +237,25 @@ async fn control(
 ) -> Result<(), Failure> {
     let Some(job) = targets.one()? else { return targets.change(session, to_all, None).await };
     let job = session.run(operation, targets.site.as_deref(), jobs::Which { job }).await?;
-    Ok(render::data(session.format, &job, || format!("{} {}", job.id(), words::state(&job.state)))?)
+    show_state(session, &job)
+}
+
+async fn cancel(session: &Session, targets: Targets, force: bool) -> Result<(), Failure> {
+    let site = targets.site.as_deref();
+    let Some(job) = targets.one()? else {
+        let change = Change { force, ..Change::new(Action::Cancel, Some(targets.conditions.to_change()?)) };
+        return Box::pin(selection::change(session, site, change, targets.yes, None)).await;
+    };
+
+    let job = session.run(jobs::CANCEL, site, jobs::Cancellation { job, force }).await?;
+    if let Some(reason) = job.reason.as_deref().filter(|reason| reason.contains(RUNS_UNTIL)) {
+        render::say(&render::one_line(&format!("The job cleans up ({reason}). `--force` stops it at once.")));
+    }
+    show_state(session, &job)
+}
+
+fn show_state(session: &Session, job: &Job) -> Result<(), Failure> {
+    Ok(render::data(session.format, job, || format!("{} {}", job.id(), words::state(&job.state)))?)
 }
 
 async fn retry(session: &Session, targets: Targets, options: Options, is_preview: bool) -> Result<(), Failure> {

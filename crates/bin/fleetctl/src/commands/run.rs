@@ -74,6 +74,10 @@ pub(crate) async fn run(flags: RunFlags, format: Format) -> Result<(), Failure> 
         if flags.verbose || asks { run.await } else { progress::during(&format!("running {}", flags.file), run).await };
     match ended? {
         Ended::Completed(output) => Ok(render::output(format, &output)?),
+        Ended::Failed(error) if error.is_cancellation() => {
+            let message = format!("the run was interrupted; {}", error.detail.unwrap_or_default());
+            Err(Error::new(ErrorKind::FailedPrecondition, render::plain(&message)).into())
+        }
         Ended::Failed(error) => {
             if let Some(trace) = error.detail.as_deref().and_then(|detail| split_trace(detail).1) {
                 render::say(&format!("{trace}\n"));

@@ -325,7 +325,9 @@ pub struct Records {
 impl Records {
     /// The version that introduced the newest of their parts.
     fn version(&self) -> u32 {
-        if self.records.iter().any(|record| matches!(record.mark, JournalMark::Listens(_))) {
+        if self.records.iter().any(|record| {
+            matches!(record.mark, JournalMark::Listens(_) | JournalMark::Cancelled | JournalMark::ChildCancelled(_))
+        }) {
             return TIME_VERSION;
         }
         if self.records.iter().any(|record| record.mark == JournalMark::Checkpoint) {

@@ -118,6 +118,11 @@ pub enum QueueCommand {
         /// The row.
         row: BatchRow,
     },
+    /// Cancels a job without a cleanup, or ends the one that runs.
+    ForceCancel {
+        /// The job.
+        job: JobId,
+    },
 }
 
 impl QueueCommand {
@@ -133,6 +138,7 @@ impl QueueCommand {
             Self::SetKeys(_)
             | Self::PutWithStatuses { .. }
             | Self::EndAttempts { .. }
+            | Self::ForceCancel { .. }
             | Self::OpenBatch { .. }
             | Self::SubmitRow { .. }
             | Self::LeaveOutRow { .. } => super::TIME_VERSION,

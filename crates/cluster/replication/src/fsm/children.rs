@@ -41,6 +41,10 @@ pub(super) fn check(scope: &Scope<'_, '_>, records: &[JournalRecord]) -> Result<
 pub(super) fn obey(scope: &mut Scope<'_, '_>, parent: &Transition, mark: &JournalMark) -> Result<(), Halt> {
     match mark {
         JournalMark::ChildBegun(child) => begin(scope, parent, child),
+        JournalMark::ChildCancelled(child) => {
+            let awaited = scope.transaction.get(&CHILDREN, &(parent.id, ChildState::UnderWay as u8, *child))?;
+            if awaited.is_some() { cancel(scope, *child) } else { Ok(()) }
+        }
         JournalMark::ChildLeft(child) => leave(scope, parent.id, *child),
         _ => Ok(()),
     }
@@ -120,6 +124,9 @@ pub(super) fn cancelled(scope: &Scope<'_, '_>, job: JobId) -> Result<Reason, Err
     let Some(parent) = children::parent(scope.transaction, job)?.filter(|parent| parent.awaits) else {
         return Ok(Reason::CancelledByOperator);
     };
+    if jobs::cleanup(scope.transaction, parent.job)?.is_some() {
+        return Ok(Reason::Text(format!("its parent {} is being stopped", parent.job)));
+    }
     let is_awaited = scope.transaction.get(&CHILDREN, &(parent.job, ChildState::UnderWay as u8, job))?.is_some();
     Ok(if is_awaited { Reason::CancelledByOperator } else { Reason::LeftByParent { job: parent.job } })
 }

@@ -2,14 +2,15 @@
 
 use fleet_core::JobId;
 use fleet_store::record::{Content, JobState, Reason, StopCause};
+use fleet_store::state::jobs;
 use fleet_store::state::tables::INBOX;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{children, moves, terms};
+use super::{children, cleanup, moves, terms};
 use crate::command::{Outcome, Refusal, TIME_VERSION};
 
-/// Stops `job`: immediately if no robot holds it, otherwise after its robot has stopped it.
+/// Stops `job`: immediately if no robot holds it, otherwise after its robot has stopped it. A cleanup comes first.
 pub(super) fn stop(scope: &mut Scope<'_, '_>, job: JobId, cause: StopCause) -> Result<Outcome, Halt> {
     if cause == StopCause::Cancel
         && let Some(outcome) = moves::cancel(scope, job)?
@@ -24,7 +25,20 @@ pub(super) fn stop(scope: &mut Scope<'_, '_>, job: JobId, cause: StopCause) -> R
     if state.is_ended() {
         return Err(Refusal::JobEnded { job, state }.into());
     }
+    if cause == StopCause::Pause && jobs::cleanup(scope.transaction, job)?.is_some() {
+        return Err(Refusal::WrongState { job, state: JobState::Stopping, wanted: JobState::Running }.into());
+    }
+
+    let cleans_up = match cause {
+        StopCause::Drain | StopCause::Pause => false,
+        StopCause::TimeOut => cleanup::begin(scope, &mut transition, JobState::TimedOut, &Reason::TimeOver)?,
+        StopCause::Cancel | StopCause::CleanUp => {
+            let reason = children::cancelled(scope, job)?;
+            cleanup::begin(scope, &mut transition, JobState::Cancelled, &reason)?
+        }
+    };
     match state {
+        _ if cleans_up => {}
         JobState::Transferring => {
             return Err(Refusal::WrongState { job, state, wanted: JobState::Queued }.into());
         }
@@ -36,7 +50,7 @@ pub(super) fn stop(scope: &mut Scope<'_, '_>, job: JobId, cause: StopCause) -> R
             StopCause::Drain => {}
             StopCause::Pause => transition.rest(JobState::Suspended, Some(Reason::PausedByOperator)),
             StopCause::TimeOut => transition.end(scope, JobState::TimedOut, Some(Reason::TimeOver)),
-            StopCause::Cancel => {
+            StopCause::Cancel | StopCause::CleanUp => {
                 let reason = children::cancelled(scope, job)?;
                 transition.end(scope, JobState::Cancelled, Some(reason));
             }

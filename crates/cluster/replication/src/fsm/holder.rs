@@ -9,7 +9,7 @@ use fleet_store::state::jobs;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{approvals, children, events, retries};
+use super::{approvals, children, cleanup, events, retries};
 use crate::command::{Next, Outcome, Records, Refusal, TEAMS_VERSION};
 
 /// Appends records of the job's robot, at most once even if they are repeated, and continues the job.
@@ -97,6 +97,12 @@ fn go_on(scope: &mut Scope<'_, '_>, transition: &mut Transition, records: &Recor
         let journal_length = transition.job.journal_length;
         transition.job.settled = Some(Settled { fence: records.fence, journal_length });
     }
+    if let Next::Fail { error } | Next::Fault { error, .. } | Next::TimeOut { error } = &records.next
+        && cleanup::finish(scope, transition, error)?
+    {
+        return Ok(());
+    }
+
     match &records.next {
         Next::Continue => {}
         Next::Park { wake_at, inbox_read } => {
@@ -112,7 +118,8 @@ fn go_on(scope: &mut Scope<'_, '_>, transition: &mut Transition, records: &Recor
         Next::Fault { error, failed } => retries::fault(scope, transition, error, *failed)?,
         Next::TimeOut { error } => {
             transition.leave(scope, &Ending::Error(error.clone()))?;
-            transition.end(scope, JobState::TimedOut, Some(Reason::TimeOver));
+            let reason = cleanup::timeout_reason(scope, transition, error)?;
+            transition.end(scope, JobState::TimedOut, Some(reason));
         }
         Next::HandBack => let_go(scope, transition)?,
         Next::Listen { wake_at, awaited } => events::listen(scope, transition, *wake_at, awaited)?,

@@ -20,7 +20,7 @@ use super::scope::{Halt, Scope};
 use super::submit::{check_room, create, is_known, submit};
 use super::terms::free_reference;
 use super::transition::Transition;
-use super::{Event, batches, continuation, retries, schedules};
+use super::{Event, batches, cleanup, continuation, retries, schedules};
 use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission, TEAMS_VERSION};
 
 /// Applies a command about queues and their jobs.
@@ -47,6 +47,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
             set_statuses(scope, name, statuses)
         }
         QueueCommand::EndAttempts { job, attempt } => retries::end_attempts(scope, *job, *attempt),
+        QueueCommand::ForceCancel { job } => cleanup::force(scope, *job),
         QueueCommand::OpenBatch { id, file } => batches::open(scope, *id, file),
         QueueCommand::SubmitRow { submission, terms, place, cells } => {
             batches::submit(scope, submission, terms, *place, cells.as_ref())

@@ -7,7 +7,7 @@ use fleet_store::state::jobs;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{children, losses};
+use super::{children, cleanup, losses};
 use crate::command::{Outcome, Refusal, ReleaseCause, TIME_VERSION};
 
 /// Ends the assignment with `fence`.
@@ -72,6 +72,11 @@ pub(super) fn lose(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Re
 fn leave(scope: &mut Scope<'_, '_>, transition: &mut Transition, reason: Option<Reason>) -> Result<(), Error> {
     match transition.job.stop {
         None => transition.leave_holder(scope, JobState::Queued, reason),
+        Some(StopCause::CleanUp) => {
+            // The request precedes the records of lost effects, so that these do not fail the workflow.
+            cleanup::journal(scope, transition)?;
+            transition.leave_holder(scope, JobState::Queued, reason)
+        }
         Some(StopCause::Drain) => {
             let drained = drained(transition.job.node);
             transition.leave_holder(scope, JobState::Queued, drained)

@@ -7,16 +7,16 @@ use fleet_core::JobId;
 use fleet_core::limits::{RETRIES_MAX, TIME_LIMITS_PER_ENTRY_MAX};
 use fleet_store::record::{DEFAULT_QUEUE, Job, JobState, Reason, StopCause, Terms};
 use fleet_store::state::index::time_limit;
-use fleet_store::state::queues;
 use fleet_store::state::tables::{
     FAILED_ATTEMPTS, JOBS_BY_QUEUE, NAMESPACE_REFERENCES, QUEUE_COUNTERS, REFERENCES, RESOLUTIONS, SCHEDULED_JOBS,
     SCHEDULED_TIMES, TERMS, TERMS_USES, TIME_LIMITS,
 };
+use fleet_store::state::{jobs, queues};
 use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{batches, schedules};
+use super::{batches, cleanup, schedules};
 use crate::command::{TEAMS_VERSION, TIME_VERSION};
 
 /// Writes the terms of a new job, before its first save.
@@ -128,6 +128,12 @@ fn change_place(
     }
 }
 
+/// Sets the time limit of a job anew, although its state may be the same.
+pub(super) fn review_limit(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<(), Error> {
+    let Some(terms) = queues::terms(scope.transaction, id)? else { return Ok(()) };
+    change_limit(scope, id, job, &terms)
+}
+
 /// Counts the time for which a robot or worker held the job, and sets its next time limit.
 fn change_limit(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, terms: &Terms) -> Result<(), Error> {
     let known = queues::terms_use(scope.transaction, id)?;
@@ -139,6 +145,9 @@ fn change_limit(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, terms: &Terms) 
         used.ran_ms = used.ran_ms.saturating_add(scope.due_until().0.saturating_sub(since.0));
     }
     used.due = time_limit(job, terms, &used).map(|(due, _)| due);
+    if used.due.is_some() && jobs::cleanup(scope.transaction, id)?.is_some() {
+        used.due = None;
+    }
     scope.change_due(&TIME_LIMITS, &id, known.due, used.due)?;
     scope.transaction.put(&TERMS_USES, &id, &used)
 }
@@ -157,6 +166,8 @@ pub(super) fn enforce_time_limits(scope: &mut Scope<'_, '_>) -> Result<(u32, boo
         let Some((_, reason)) = limit else { continue };
         if matches!(reason, Reason::NotStarted { .. }) {
             transition.end(scope, JobState::DeadLettered, Some(reason));
+        } else if cleanup::begin(scope, &mut transition, JobState::TimedOut, &reason)? {
+            // The job ends after its cleanup.
         } else if transition.job.state.has_holder() {
             transition.job.state = JobState::Stopping;
             transition.job.stop = Some(StopCause::TimeOut);

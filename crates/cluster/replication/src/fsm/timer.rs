@@ -8,7 +8,7 @@ use fleet_store::state::tables::TIMERS;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{approvals, children, events, release, terms, triggers};
+use super::{approvals, children, cleanup, events, release, terms, triggers};
 use crate::command::Outcome;
 
 /// Queues the jobs whose timers are due at the time of the command, earliest first, up to a limit.
@@ -31,8 +31,9 @@ pub(super) fn fire(scope: &mut Scope<'_, '_>) -> Result<Outcome, Halt> {
     let (woken, has_more) = events::wake_more(scope)?;
     let (stopped, has_left) = children::stop_left_alone(scope)?;
     let (limited, has_limited) = terms::enforce_time_limits(scope)?;
+    let (overdue, has_overdue) = cleanup::enforce_limits(scope)?;
     let (expired, has_expired) = approvals::fire(scope)?;
     let has_files = triggers::forget_files(scope)?;
-    let more = more || has_more || has_left || has_limited || has_expired || has_files;
-    Ok(Outcome::Fired { jobs: jobs + woken + stopped + limited + expired, more })
+    let more = more || has_more || has_left || has_limited || has_overdue || has_expired || has_files;
+    Ok(Outcome::Fired { jobs: jobs + woken + stopped + limited + overdue + expired, more })
 }

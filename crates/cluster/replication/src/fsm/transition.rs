@@ -12,7 +12,7 @@ use fleet_store::state::tables::{JOBS, JOBS_BY_STATE, JOURNAL, LOSSES, TIMERS};
 use fleet_store::state::{jobs, moves};
 
 use super::scope::{Halt, Scope};
-use super::{Event, children, events, lifecycle, reports, terms};
+use super::{Event, children, cleanup, events, lifecycle, reports, terms};
 use crate::command::Refusal;
 
 /// Commands of operators and senders that a job remembers.
@@ -93,7 +93,9 @@ impl Transition {
             | JournalMark::Listens(_)
             | JournalMark::ChildBegun(_)
             | JournalMark::ChildLeft(_)
+            | JournalMark::ChildCancelled(_)
             | JournalMark::ApprovalAsked(_) => {}
+            JournalMark::Cancelled => cleanup::note_journaled(scope, self.id)?,
             JournalMark::EffectStarted(path) => {
                 if !self.job.in_flight.contains(path) {
                     self.job.in_flight.push(path.clone());
@@ -148,7 +150,11 @@ impl Transition {
 
     /// Writes the job and all dependent rows. Returns the job's state.
     pub(super) fn save(self, scope: &mut Scope<'_, '_>) -> Result<JobState, Error> {
-        let Self { id, job, by_holder, before } = self;
+        let Self { id, mut job, by_holder, before } = self;
+        if job.state.is_ended() {
+            cleanup::conclude(scope, id, &mut job)?;
+        }
+
         debug_assert_eq!(job.assignment.is_some(), job.state.has_holder(), "job {id}: holder and state disagree");
         debug_assert_eq!(job.stop.is_some(), job.state == JobState::Stopping, "job {id}: stop and state disagree");
         debug_assert!(before.as_ref().is_none_or(|before| !before.state.is_ended()), "job {id}: changed after its end");

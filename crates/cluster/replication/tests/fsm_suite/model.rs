@@ -127,7 +127,7 @@ impl Model {
     /// The next state of a job that its robot released.
     fn target(&self) -> JobState {
         match self.stop {
-            None | Some(StopCause::Drain) => JobState::Queued,
+            None | Some(StopCause::Drain | StopCause::CleanUp) => JobState::Queued,
             Some(StopCause::Pause) => JobState::Suspended,
             Some(StopCause::TimeOut) => JobState::TimedOut,
             Some(StopCause::Cancel) => JobState::Cancelled,
@@ -153,7 +153,7 @@ impl Model {
     /// A stop ends or suspends a job immediately if no robot has it. Otherwise the job is stopping.
     pub(crate) fn stop(&mut self, id: CommandId, cause: StopCause) -> bool {
         let there = match cause {
-            StopCause::Drain => None,
+            StopCause::Drain | StopCause::CleanUp => None,
             StopCause::Pause => Some(JobState::Suspended),
             StopCause::TimeOut => Some(JobState::TimedOut),
             StopCause::Cancel => Some(JobState::Cancelled),

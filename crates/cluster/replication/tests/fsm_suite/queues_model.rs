@@ -151,7 +151,7 @@ impl Job {
     /// The state of a job whose robot released it.
     fn released(&self) -> JobState {
         match self.stop {
-            None | Some(StopCause::Drain) => JobState::Queued,
+            None | Some(StopCause::Drain | StopCause::CleanUp) => JobState::Queued,
             Some(StopCause::Pause) => JobState::Suspended,
             Some(StopCause::TimeOut) => JobState::TimedOut,
             Some(StopCause::Cancel) => JobState::Cancelled,

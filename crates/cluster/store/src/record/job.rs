@@ -1,6 +1,7 @@
 //! Jobs: the specification (`JobSpec`, written once) and the current state (`Job`, small because every step rewrites
 //! it).
 
+use std::cmp::Ordering;
 use std::fmt;
 
 use fleet_core::{Digest, Fence, JobId, NodeId, SessionId, SiteName, Timestamp};
@@ -138,7 +139,7 @@ pub struct JobSpec {
     pub site: SiteName,
     /// Tags its robot must have, sorted.
     pub tags: Vec<String>,
-    /// Capabilities its robot must allow, and the word of its mandate if it has one; sorted.
+    /// Capabilities its robot must allow, and the words of its mandate and its cleanup; sorted.
     pub capabilities: Vec<String>,
     /// Number of lost robots after which it is dead-lettered.
     pub lost_max: u32,
@@ -153,6 +154,8 @@ pub struct JobSpec {
 /// The prefix of the word that has the mandate of a playbook. It is stored among the capabilities, so every copy of a
 /// specification has it, and other jobs keep their format and size. No workflow can need a capability with this prefix.
 const MANDATE_WORD: &str = "principal:";
+/// The same for the time limit of its cleanup.
+const CLEANUP_WORD: &str = "cleanup:";
 
 impl JobSpec {
     /// Whether the designer has started it. Such a job counts in no figure, and notifies nobody of its failure.
@@ -172,9 +175,24 @@ impl JobSpec {
 
     /// Replaces or removes the mandate.
     pub fn set_mandate(&mut self, mandate: Option<&str>) {
-        self.capabilities.retain(|word| !word.starts_with(MANDATE_WORD));
-        if let Some(mandate) = mandate {
-            self.capabilities.push(format!("{MANDATE_WORD}{mandate}"));
+        self.set_word(MANDATE_WORD, mandate);
+    }
+
+    /// The time limit of its cleanup in milliseconds, if its workflow has one.
+    #[must_use]
+    pub fn cleanup_ms(&self) -> Option<u64> {
+        self.capabilities.iter().find_map(|word| word.strip_prefix(CLEANUP_WORD)?.parse().ok())
+    }
+
+    /// Replaces or removes that limit.
+    pub fn set_cleanup_ms(&mut self, limit_ms: Option<u64>) {
+        self.set_word(CLEANUP_WORD, limit_ms);
+    }
+
+    fn set_word(&mut self, prefix: &str, value: Option<impl fmt::Display>) {
+        self.capabilities.retain(|word| !word.starts_with(prefix));
+        if let Some(value) = value {
+            self.capabilities.push(format!("{prefix}{value}"));
             self.capabilities.sort();
         }
     }
@@ -192,7 +210,7 @@ pub struct Assignment {
 }
 
 /// Reason why a robot must stop a job. A later reason replaces a lower one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StopCause {
     /// The node is being drained: the job returns to the queue.
     Drain,
@@ -202,6 +220,28 @@ pub enum StopCause {
     TimeOut,
     /// An operator cancelled the job.
     Cancel,
+    /// The job must end, but its robot keeps it for its cleanup. Only the state machine sets this cause.
+    CleanUp,
+}
+
+/// The order of the variants is stored, so it cannot express their ranks.
+impl Ord for StopCause {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let rank = |cause: Self| match cause {
+            Self::Drain => 0_u8,
+            Self::Pause => 1,
+            Self::CleanUp => 2,
+            Self::TimeOut => 3,
+            Self::Cancel => 4,
+        };
+        rank(*self).cmp(&rank(*other))
+    }
+}
+
+impl PartialOrd for StopCause {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// The last batch of records with which a robot released the job. A repeat gets the same reply.

@@ -36,6 +36,10 @@ pub enum JournalMark {
     Checkpoint,
     /// A task has begun to listen for these types of events about jobs or tasks, which the site stores only on demand.
     Listens(Vec<String>),
+    /// The workflow has learned of its cancellation.
+    Cancelled,
+    /// This child job is cancelled, and the job still waits for it.
+    ChildCancelled(JobId),
 }
 
 /// A record of a journal.
@@ -60,6 +64,16 @@ impl JournalRecord {
         Self::of_event(None, &Event::Continued { job: ended.to_string(), at_ms: at.0 })
     }
 
+    /// The group's record of the start of an attempt that no robot has recorded.
+    pub fn started(at: Timestamp, scheduled: Option<Timestamp>) -> Result<Self, Error> {
+        Self::of_event(None, &Event::Started { at_ms: at.0, scheduled_ms: scheduled.map(|time| time.0) })
+    }
+
+    /// The group's record of a request to clean up.
+    pub fn cancelled(at: Timestamp) -> Result<Self, Error> {
+        Self::of_event(None, &Event::Cancelled { at_ms: at.0 })
+    }
+
     /// The group's record of an effect at `path` that was lost in flight.
     pub fn effect_lost(path: &str, at: Timestamp) -> Result<Self, Error> {
         Self::of_event(None, &Event::EffectLost { path: EffectPath(path.to_owned()), at_ms: at.0 })
@@ -79,6 +93,8 @@ impl JournalMark {
                 job.parse().map_or(Self::Plain, Self::ChildLeft)
             }
             Event::Checkpoint { .. } => Self::Checkpoint,
+            Event::Cancelled { .. } => Self::Cancelled,
+            Event::ChildCancelled { job, .. } => job.parse().map_or(Self::Plain, Self::ChildCancelled),
             // The marks of `ChildBegun` need more data than the event has. The code that starts the child job or opens
             // the approval creates them.
             _ => Self::Plain,

@@ -190,7 +190,7 @@ pub fn status_of(error: &Content) -> Option<u32> {
     inline_error(error).map(|error| error.status.into())
 }
 
-fn inline_error(error: &Content) -> Option<ErrorObject> {
+pub(super) fn inline_error(error: &Content) -> Option<ErrorObject> {
     match error {
         Content::Inline(payload) => serde_json::from_slice(payload.as_slice()).ok(),
         Content::Blob { .. } => None,

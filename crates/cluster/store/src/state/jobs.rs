@@ -3,9 +3,10 @@
 use fleet_core::{Digest, JobId};
 
 use super::tables::{
-    BLOB_USES, DEFINITION_USES, DEFINITIONS, DRAFTS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS, JOURNAL, SITE,
+    BLOB_USES, CLEANUPS, DEFINITION_USES, DEFINITIONS, DRAFTS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS,
+    JOURNAL, SITE,
 };
-use crate::record::{Content, Draft, Ending, Job, JobSpec, JournalRecord, Site};
+use crate::record::{Cleanup, Content, Draft, Ending, Job, JobSpec, JournalRecord, Site};
 use crate::{Error, StateRead};
 
 /// The row about the site, with its counters. Empty before the first command.
@@ -21,6 +22,20 @@ pub fn job(state: &impl StateRead, job: JobId) -> Result<Option<Job>, Error> {
 /// The specification of a job.
 pub fn spec(state: &impl StateRead, job: JobId) -> Result<Option<JobSpec>, Error> {
     state.get(&JOB_SPECS, &job)
+}
+
+/// The cleanup of a job that has not ended, if one was requested.
+pub fn cleanup(state: &impl StateRead, job: JobId) -> Result<Option<Cleanup>, Error> {
+    state.get(&CLEANUPS, &job)
+}
+
+/// The reason of the job with `row`, for people. It is empty if there is none.
+pub fn reason(state: &impl StateRead, job: JobId, row: &Job) -> Result<String, Error> {
+    let requested = if row.state.is_ended() { None } else { cleanup(state, job)? };
+    Ok(match requested {
+        Some(requested) => requested.reason(row.state, row.reason.as_ref()),
+        None => row.reason.as_ref().map(ToString::to_string).unwrap_or_default(),
+    })
 }
 
 /// The input of a job.

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use fleet_core::{JobId, Timestamp};
 
 use super::index::rank_of_priority;
-use super::tables::{APPROVAL_TIMES, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING};
+use super::tables::{
+    APPROVAL_TIMES, CLEANUP_TIMES, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING,
+};
 use crate::record::{Job, JobState};
 use crate::{Error, StateKey, StateRead, StateTable};
 
@@ -91,6 +93,11 @@ pub fn next_timer(state: &impl StateRead) -> Result<Option<Timestamp>, Error> {
     {
         return Ok(Some(Timestamp(0)));
     }
-    let next = [first_due(state, &TIMERS)?, first_due(state, &TIME_LIMITS)?, first_due(state, &APPROVAL_TIMES)?];
+    let next = [
+        first_due(state, &TIMERS)?,
+        first_due(state, &TIME_LIMITS)?,
+        first_due(state, &APPROVAL_TIMES)?,
+        first_due(state, &CLEANUP_TIMES)?,
+    ];
     Ok(next.into_iter().flatten().min())
 }

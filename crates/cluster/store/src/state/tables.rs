@@ -13,12 +13,12 @@ use crate::record::run::RunMark;
 use crate::record::schedule::DroppedTimes;
 use crate::record::state_value::{StateReceipt, StateTotals, StateUsage, StateValue};
 use crate::record::{
-    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, CountedTime,
-    DefinitionUse, DeletedEvent, DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin,
-    EventPlace, FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Losses, Move, NodeRecord,
-    Origin, Outgoing, Parent, Patience, Peer, Policy, PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption,
-    RemovedSite, Resolution, Schedule, SeenFile, Serial, Share, Site, SiteRecord, StartedTicks, Subscription, Terms,
-    TermsUse, Timeline, TokenRecord, Trigger, TrustRow,
+    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Cleanup, Content,
+    CountedTime, DefinitionUse, DeletedEvent, DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog,
+    EventOrigin, EventPlace, FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Losses, Move,
+    NodeRecord, Origin, Outgoing, Parent, Patience, Peer, Policy, PolicyKey, Queue, QueueCounters, QueueNamespaces,
+    Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Share, Site, SiteRecord, StartedTicks,
+    Subscription, Terms, TermsUse, Timeline, TokenRecord, Trigger, TrustRow,
 };
 use crate::{ExcerptMark, StateTable};
 
@@ -257,6 +257,10 @@ pub const BATCH_ROWS: StateTable<(JobId, u64), BatchRow> = StateTable::new(163, 
 pub const ROWS_OF_JOBS: StateTable<JobId, RowPlace> = StateTable::new(164, "rows_of_jobs");
 /// The statuses that a queue does not retry.
 pub const NO_RETRY_STATUSES: StateTable<String, NoRetryStatuses> = StateTable::new(165, "no_retry_statuses");
+/// The jobs that clean up.
+pub const CLEANUPS: StateTable<JobId, Cleanup> = StateTable::new(166, "cleanups");
+/// Those whose cleanup has no result yet, by the end of its time limit.
+pub const CLEANUP_TIMES: StateTable<(Timestamp, JobId), ()> = StateTable::new(167, "cleanup_times");
 
 impl Record for StateValue {
     const NAME: &'static str = "value of a key";
@@ -304,6 +308,10 @@ impl Record for StartedTicks {
 
 impl Record for Patience {
     const NAME: &'static str = "patience";
+}
+
+impl Record for Cleanup {
+    const NAME: &'static str = "cleanup of a job";
 }
 
 impl Record for Losses {

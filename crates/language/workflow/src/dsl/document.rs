@@ -63,6 +63,17 @@ pub struct FleetSettings {
     pub connections: Vec<String>,
     /// How the files of the job are stored.
     pub files: FileRules,
+    /// The times of its cleanup. Without them, a cancellation stops a job at once.
+    pub cleanup: Option<CleanupTimes>,
+}
+
+/// `cleanup` and `grace` in `document.metadata.fleet`. Both count from the cancellation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CleanupTimes {
+    /// The time until the job is stopped, milliseconds.
+    pub limit_ms: u64,
+    /// The time that running work gets, milliseconds.
+    pub grace_ms: u64,
 }
 
 impl FleetSettings {
@@ -103,6 +114,11 @@ pub enum OnDisconnect {
 
 /// Maximum `finishWithinSeconds`: one day.
 const MAX_FINISH_SECONDS: i64 = 24 * 60 * 60;
+
+/// The interpreter version from which a workflow can clean up.
+const CLEANUP_SINCE: u32 = 10;
+/// The default of `grace`, unless that is more than half of `cleanup`.
+const GRACE_DEFAULT_MS: u64 = 10_000;
 
 /// The named priorities.
 const PRIORITIES: [(&str, u8); 4] = [("low", 5), ("normal", 10), ("high", 15), ("critical", 20)];
@@ -178,6 +194,12 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     let tools = fields.optional("tools", reader, tools::read_servers).unwrap_or_default();
     let connections = fields.optional("connections", reader, |place, reader| list(place, reader, read_name));
     let files = fields.optional("files", reader, tools::read_file_rules).unwrap_or_default();
+    let limit = fields.take("cleanup");
+    let grace = fields.take("grace");
+    let cleanup = limit.as_ref().and_then(|limit| read_cleanup(limit, grace.as_ref(), reader));
+    if let (None, Some(place)) = (&limit, &grace) {
+        reader.problem(place, "`grace` requires `cleanup`");
+    }
     fields.finish(what, reader);
     Some(FleetSettings {
         tags,
@@ -192,7 +214,22 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         tools,
         connections: connections.unwrap_or_default(),
         files,
+        cleanup,
     })
+}
+
+fn read_cleanup(limit: &Place<'_>, grace: Option<&Place<'_>>, reader: &mut Reader) -> Option<CleanupTimes> {
+    reader.requires_interpreter(CLEANUP_SINCE);
+    let limit_ms = constant_milliseconds(limit, reader)?;
+    let grace_ms = match grace {
+        Some(place) => constant_milliseconds(place, reader)?,
+        None => GRACE_DEFAULT_MS.min(limit_ms / 2),
+    };
+
+    if limit_ms <= grace_ms {
+        reader.problem(limit, "must be longer than `grace`, because it includes that time");
+    }
+    Some(CleanupTimes { limit_ms, grace_ms })
 }
 
 fn read_schedule(place: &Place<'_>, reader: &mut Reader) -> Option<ScheduleSettings> {

@@ -47,6 +47,14 @@ pub enum Command {
         /// Its path.
         path: EffectPath,
     },
+    /// Ask an effect or a child job to stop, and reply as usual when it has ended. An effect that has not started must not
+    /// start: its reply is [`ErrorObject::interrupted`].
+    Interrupt {
+        /// Its path.
+        path: EffectPath,
+        /// The end of an effect's grace period, milliseconds since the epoch.
+        due_ms: u64,
+    },
     /// Reply with `Event::TimerFired` for `path` when wall time reaches `due_ms`.
     SetTimer {
         /// The timer's path.

@@ -311,6 +311,11 @@ impl Machine {
 
     /// Continues the parent after a task of its scope has ended.
     fn child_done(&mut self, parent: Option<ActivationId>, place: usize, output: Val, flow: Flow) {
+        if flow == Flow::End && self.is_disturbed() {
+            // The end of the workflow would skip the other cleanups.
+            let handler = parent.and_then(|id| self.protector(id));
+            return self.pass_error(handler.or(parent), place, fault::cancelled());
+        }
         match parent.and_then(|id| Some((id, &self.state.activations.get(&id)?.running))) {
             Some((id, Running::Fork(_))) => self.branch_done(id, place, output, flow),
             Some((id, Running::Code(_))) => self.step_ended(id, place, Ok(output)),
@@ -319,6 +324,9 @@ impl Machine {
     }
 
     fn fault_now(&mut self, id: ActivationId, mut error: ErrorObject) {
+        if self.absorb_error(id) {
+            return;
+        }
         let Some(activation) = self.state.activations.get(&id) else { return };
         let (parent, place) = (activation.parent, activation.place);
         error = self.fit(error);
@@ -327,11 +335,25 @@ impl Machine {
         }
         let (now_ms, event) = (self.state.now_ms, self.state.events);
         self.cancel_children(id);
-        self.report(id, |report| report.fault(&error, now_ms, event));
-        self.note(id, TaskMilestone::Faulted, Some(&error));
+        if self.state.cancellation.is_some() && error.is_cancellation() {
+            self.report(id, |report| report.cancel(now_ms, event));
+            self.note(id, TaskMilestone::Cancelled, None);
+        } else {
+            self.report(id, |report| report.fault(&error, now_ms, event));
+            self.note(id, TaskMilestone::Faulted, Some(&error));
+        }
+
+        let error = self.error_to_pass(id, error);
         self.close(id);
+        self.pass_error(parent, place, error);
+    }
+
+    /// Gives the error of the task at `place` to its `parent`.
+    fn pass_error(&mut self, parent: Option<ActivationId>, place: usize, error: ErrorObject) {
         match parent.and_then(|id| Some((id, &self.state.activations.get(&id)?.running))) {
             None => self.fail(error),
+            // It receives the cancellation when all its branches have cleaned up.
+            Some((id, Running::Fork(_) | Running::Parallel(_))) if self.is_cancelled(id) => {}
             Some((id, Running::Try(_))) => self.try_failed(id, error),
             Some((id, Running::Fork(_))) => self.branch_failed(id, error),
             Some((id, Running::Code(_))) => self.step_ended(id, place, Err(error)),
@@ -409,6 +431,7 @@ impl Machine {
     }
 
     fn end(&mut self, command: Command) {
+        let command = self.end_after_cleanup(command);
         let running: Vec<ActivationId> = self.state.activations.keys().copied().collect();
         let (now_ms, event) = (self.state.now_ms, self.state.events);
         for id in running {

@@ -31,3 +31,8 @@ pub(crate) fn runtime(detail: impl Into<String>) -> ErrorObject {
 pub(super) fn lost() -> ErrorObject {
     ErrorObject::standard("lost", 500, "Effect Lost", "the robot died while the effect was in flight")
 }
+
+/// The job was cancelled or has timed out, and may clean up.
+pub(super) fn cancelled() -> ErrorObject {
+    ErrorObject::cancellation("the job is being stopped")
+}

@@ -20,6 +20,7 @@ mod preview;
 mod request;
 mod reserve;
 mod reuse;
+mod undone;
 
 use std::collections::BTreeMap;
 

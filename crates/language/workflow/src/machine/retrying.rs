@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_journal::error::{is_type, is_uncertain};
+use serde_json::json;
 
 use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, Event, Outcome, ToolSession};
@@ -70,10 +71,34 @@ fn has_requests(turn: &serde_json::Value) -> bool {
     !turn.is_null() && turn["requests"].as_array().is_none_or(|requests| !requests.is_empty())
 }
 
+/// The compensations that a turn has requested: the name of each, and that of the step which it undoes.
+fn undos_in(turn: &serde_json::Value) -> impl Iterator<Item = [&str; 2]> {
+    let requests = turn["requests"].as_array().into_iter().flatten();
+    requests.filter_map(|request| Some([request["name"].as_str()?, request["undoes"].as_str()?]))
+}
+
+/// The number in the key of the effect at `path`, from [`Effective::earlier_runs`]. That of a step counts for all its attempts.
+#[must_use]
+pub fn earlier_runs_of(earlier_runs: &BTreeMap<EffectPath, u32>, path: &EffectPath) -> u32 {
+    if earlier_runs.is_empty() {
+        return 0;
+    }
+    let step = path::step_of(path).filter(|step| step != path);
+    step.iter().chain([path]).filter_map(|own| earlier_runs.get(own)).sum()
+}
+
 fn drop_data(outcome: &mut Outcome) {
     match outcome {
-        // It stays visible whether a turn has asked for something.
-        Outcome::Ok(value) => *value = has_requests(value).then_some(true).into(),
+        // It stays visible whether a turn has asked for something, and what it undoes.
+        Outcome::Ok(value) => {
+            let undos: Vec<_> =
+                undos_in(value).map(|[name, undoes]| json!({ "name": name, "undoes": undoes })).collect();
+            *value = if undos.is_empty() {
+                has_requests(value).then_some(true).into()
+            } else {
+                json!({ "requests": undos })
+            };
+        }
         Outcome::Err(error) => {
             error.exception = None;
             if let Some(response) = &mut error.response {
@@ -124,13 +149,39 @@ impl Journal {
                 self.repeat(usize::try_from(*failed).unwrap_or(usize::MAX).saturating_add(self.shift));
             }
             Event::Retried { failed: None, .. } => {
+                let undone = self.undone_steps();
                 (self.origins.len()..self.records.len()).for_each(|position| self.drop_record(position));
+                for step in undone {
+                    self.renew_key(step);
+                }
                 self.records.push(None);
                 return;
             }
             _ => {}
         }
         self.records.push(Some(event));
+    }
+
+    /// The steps that sagas have undone, and their compensations.
+    fn undone_steps(&self) -> Vec<EffectPath> {
+        let mut steps = Vec::new();
+        for event in self.records.iter().flatten() {
+            if let Event::EffectEnded { path, outcome: Outcome::Ok(turn), .. } = event
+                && let Some(code) = path::task_of_turn(path)
+            {
+                steps.extend(undos_in(turn).flatten().map(|name| EffectPath(path::step(code, name))));
+            }
+        }
+        steps
+    }
+
+    /// Gives all attempts of `step` a key that none of them has had, even if their outcomes are unknown.
+    fn renew_key(&mut self, step: EffectPath) {
+        let is_own = |own: &EffectPath| path::step_of(own).as_ref() == Some(&step);
+        let runs: u32 = self.earlier_runs.iter().filter(|(own, _)| is_own(own)).map(|(_, runs)| *runs).sum();
+        self.earlier_runs.retain(|own, _| !is_own(own));
+        self.uncertain.retain(|own| !is_own(own));
+        self.earlier_runs.insert(step, runs + 1);
     }
 
     /// The effect with the failure at `failed` runs again, and so do the effects that the robot stopped because of it.
@@ -280,11 +331,13 @@ fn is_in_try(error: &ErrorObject) -> bool {
 impl Machine {
     /// Where another attempt can avoid the error with which `last` has just ended the workflow. `None` if the error is
     /// final: the author raised it, every attempt would repeat it, or an approver denied the step. An effect that was
-    /// lost with its robot is final too, because of its setting `onLost: fail`.
+    /// lost with its robot is final too, because of its setting `onLost: fail`. So are a cancellation and a half undone saga.
     pub fn retry_from(&self, last: &Event) -> Option<RetryFrom> {
         let Some(Command::Fail { error }) = self.ended() else { return None };
         if self.workflow.interpreter() < RETRIES_SINCE
             || self.is_timed_out()
+            || self.state.cancellation.is_some()
+            || self.state.undos.values().any(|undo| !undo.is_done)
             || FINAL_ERRORS.iter().any(|slug| is_type(error, slug))
             || self.is_raised(error)
         {

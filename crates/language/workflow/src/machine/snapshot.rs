@@ -40,6 +40,9 @@ pub enum SnapshotError {
     /// The workflow is written as code. Its process needs all results, so a snapshot would save nothing.
     #[error("a job with code has no snapshots")]
     Code,
+    /// The job cleans up, and so ends soon.
+    #[error("a job that cleans up has no snapshots")]
+    Cleanup,
     /// It belongs to another definition.
     #[error("the snapshot is of another workflow")]
     OtherWorkflow,
@@ -50,6 +53,9 @@ impl Machine {
     pub fn snapshot(&self) -> Result<Vec<u8>, SnapshotError> {
         if self.workflow.has_code() {
             return Err(SnapshotError::Code);
+        }
+        if self.state.cancellation.is_some() {
+            return Err(SnapshotError::Cleanup);
         }
         let mut bytes = vec![SNAPSHOT_VERSION];
         bytes.extend(self.workflow.fingerprint.to_be_bytes());

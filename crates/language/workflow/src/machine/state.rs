@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::cancellation::Cancellation;
 use super::command::{Command, EffectPath};
 use super::event::ErrorObject;
 use super::filter::Keys;
 use super::kept::Reserve;
 use super::plan::{BlockId, Flow, TaskId};
 use super::report::Report;
-use super::tasks::code::{Conversation, Failure};
+use super::tasks::code::{Conversation, Failure, Undo};
 use crate::asyncapi::Channel;
 use crate::expr::Val;
 
@@ -76,6 +77,12 @@ pub(super) struct State {
     /// Set when the workflow function has failed.
     #[serde(skip)]
     pub(super) code_failure: Option<Failure>,
+    /// Set while the job cleans up. It has no snapshots then.
+    #[serde(skip)]
+    pub(super) cancellation: Option<Box<Cancellation>>,
+    /// The compensations that sagas have requested or announced, by the names of the steps that they undo.
+    #[serde(skip)]
+    pub(super) undos: BTreeMap<String, Undo>,
     /// One for each task of the definition.
     pub(super) reports: Vec<Report>,
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::cancellation::Cause;
 use super::command::{Command, EffectPath, OnLost};
 use super::effect::Effect;
 use super::event::{ErrorObject, Event, Outcome};
@@ -73,7 +74,8 @@ impl Machine {
                 }
             }
             // The command was issued together with its cause.
-            Event::ChildLeft { .. } => {}
+            Event::ChildLeft { .. } | Event::ChildCancelled { .. } => {}
+            Event::Cancelled { .. } => self.begin_cleanup(Cause::Cancelled),
             Event::Overrun { .. } => self.fail(ErrorObject::overrun()),
             Event::Continued { job, .. } => self.note_origin(job),
             Event::Kept { steps, inserted, items, first_number, rules, .. } => {
@@ -171,8 +173,7 @@ impl Machine {
         };
         let done = match (purpose, activation) {
             (Purpose::Timeout, None) => {
-                let error = fault::timeout("the workflow took longer than its timeout");
-                self.fail(ErrorObject { instance: Some("/".to_owned()), ..error });
+                self.workflow_timed_out();
                 Ok(())
             }
             (Purpose::Timeout, Some(id)) => Err((id, self.timed_out(id))),

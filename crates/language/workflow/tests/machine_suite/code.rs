@@ -1,5 +1,7 @@
 //! Workflows as code. A function from the results so far to requests takes the place of the process.
 
+mod cleanup;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,8 +18,14 @@ use serde_json::{Value, json};
 use crate::machine_suite::driver::{Driver, START_MS, compile, context, run, web};
 use crate::machine_suite::fixtures::Fixture;
 
+/// The source of a workflow with the setting `cleanup`.
+const CLEANING: &str = "cleaning";
+
 fn code(source: &str) -> Arc<CompiledWorkflow> {
-    let document = json!({ "dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0" });
+    let mut document = json!({ "dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0" });
+    if source == CLEANING {
+        document["metadata"] = json!({ "fleet": { "cleanup": "5m" } });
+    }
     let with = json!({
         "language": "python", "main": "a.py", "files": { "a.py": source }, "tools": ["pdf"], "children": ["t/report"],
     });

@@ -35,7 +35,7 @@ fn obey(known: &mut BTreeMap<EffectPath, Command>, commands: Vec<Command>) {
                 known.insert(path.clone(), command);
             }
             Command::Cancel { path } | Command::CancelTimer { path } => drop(known.remove(path)),
-            Command::Complete { .. } | Command::Fail { .. } => {}
+            Command::Interrupt { .. } | Command::Complete { .. } | Command::Fail { .. } => {}
         }
     }
 }

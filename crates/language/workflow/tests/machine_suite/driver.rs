@@ -116,7 +116,7 @@ impl Driver {
                 Command::Cancel { path } | Command::CancelTimer { path } => {
                     assert!(self.pending.remove(path).is_some(), "cancelled, but not pending: {path:?}");
                 }
-                Command::Complete { .. } | Command::Fail { .. } => {}
+                Command::Interrupt { .. } | Command::Complete { .. } | Command::Fail { .. } => {}
             }
         }
     }

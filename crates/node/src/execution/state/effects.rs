@@ -87,7 +87,13 @@ impl ExecutionState {
 
     /// Stops the job for the leader. Returns whether running effects must be cancelled. Waiting effects do not start.
     /// Exception: on a pause, an effect whose start is journaled still runs, because it would count as lost otherwise.
+    /// For a cleanup, the job goes on, and its machine decides what stops.
     pub fn stop(&mut self, cause: StopCause) -> bool {
+        if cause == StopCause::CleanUp {
+            self.cancellation.is_requested = true;
+            return false;
+        }
+
         self.stop = self.stop.max(Some(cause));
         let cancels = self.stop != Some(StopCause::Pause);
         for waiting in std::mem::take(&mut self.waiting) {
@@ -111,6 +117,11 @@ impl ExecutionState {
 
     pub(super) fn remove_effect(&mut self, path: &EffectPath) {
         self.required.remove(path);
+        self.withhold_effect(path);
+    }
+
+    /// Keeps the effect at `path` from starting.
+    pub(super) fn withhold_effect(&mut self, path: &EffectPath) {
         self.waiting.retain(|waiting| waiting.start.path != *path);
     }
 }

@@ -148,7 +148,12 @@ impl Trace {
             | Event::EventReceived { path, at_ms, .. }
             | Event::ChildLeft { path, at_ms, .. } => self.step(WAIT, &path.0, *at_ms, None, node),
             Event::EventEmitted { path, at_ms, .. } => self.step("emit", &path.0, *at_ms, None, node),
-            Event::EventsRead { .. } | Event::Overrun { .. } | Event::Kept { .. } | Event::Checkpoint { .. } => {}
+            Event::EventsRead { .. }
+            | Event::Overrun { .. }
+            | Event::Cancelled { .. }
+            | Event::ChildCancelled { .. }
+            | Event::Kept { .. }
+            | Event::Checkpoint { .. } => {}
         }
     }
 

@@ -189,6 +189,7 @@ impl Check {
             path: EffectPath(format!("/triggers/{}", self.name)),
             earlier_runs: 0,
             inherited: None,
+            grace: fleet_effects::Grace::NEVER,
             deadline: None,
             cancelled: watch::channel(false).1,
             // The call changes nothing, so it needs no lease.

@@ -9,7 +9,7 @@ use fleet_core::Digest;
 use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease};
 use fleet_workflow::machine::effect::code::CodeRequest;
 use fleet_workflow::machine::event::ErrorObject;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 pub(super) use self::driver::unexpected;
 use super::Code;
@@ -51,6 +51,8 @@ pub(super) struct Session {
     reason: watch::Sender<Option<Reason>>,
     /// Whether the process only finishes its running steps.
     is_retiring: Arc<AtomicBool>,
+    /// Tells the process's task that the grace period of a step has begun.
+    interrupted: Arc<Notify>,
     program: Digest,
     lease: Lease,
 }
@@ -61,14 +63,23 @@ impl Session {
         let (orders, receiver) = mpsc::channel(1);
         let (reason, stopped) = watch::channel(None);
         let is_retiring = Arc::default();
+        let interrupted = Arc::new(Notify::new());
         tokio::spawn(driver::run(
             Arc::clone(&code.processes),
             Arc::clone(&code.starts),
             receiver,
             stopped,
             Arc::clone(&is_retiring),
+            Arc::clone(&interrupted),
         ));
-        Self { orders, reason, is_retiring, program: request.past.program.digest, lease: context.lease.clone() }
+        Self {
+            orders,
+            reason,
+            is_retiring,
+            interrupted,
+            program: request.past.program.digest,
+            lease: context.lease.clone(),
+        }
     }
 
     /// Whether the process has the code of `request`, and ends with the lease of `context`.
@@ -117,9 +128,19 @@ pub(super) struct Pending<'a> {
 impl Pending<'_> {
     /// Sends the call and returns its answer. `None` if the process has ended before the call began.
     pub(super) async fn answer(&mut self) -> Option<Answer> {
-        self.session.orders.send(self.order.take()?).await.ok()?;
+        let order = self.order.take()?;
+        let mut grace = order.0.context.grace.clone();
+        self.session.orders.send(order).await.ok()?;
         self.is_sent = true;
-        let answer = (&mut self.answer).await.ok();
+
+        let answer = tokio::select! {
+            biased;
+            answer = &mut self.answer => answer.ok(),
+            () = grace.begun() => {
+                self.session.interrupted.notify_one();
+                (&mut self.answer).await.ok()
+            }
+        };
         self.is_sent = false;
         answer
     }

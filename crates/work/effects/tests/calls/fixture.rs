@@ -19,6 +19,7 @@ pub(crate) fn context() -> EffectContext {
         path: EffectPath("do/0/call".to_owned()),
         earlier_runs: 0,
         inherited: None,
+        grace: fleet_effects::Grace::NEVER,
         cancelled: watch::channel(false).1,
         deadline: None,
         lease: Lease::unlimited(),

@@ -66,6 +66,7 @@ impl Fixture {
             path: EffectPath("do/0/it".to_owned()),
             earlier_runs: 0,
             inherited: None,
+            grace: fleet_effects::Grace::NEVER,
             cancelled,
             deadline: None,
             lease,

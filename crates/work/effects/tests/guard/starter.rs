@@ -43,6 +43,7 @@ pub(crate) fn run(mut arguments: impl Iterator<Item = String>) -> ExitCode {
             path,
             earlier_runs: 0,
             inherited: None,
+            grace: fleet_effects::Grace::NEVER,
             cancelled,
             deadline: None,
             lease,

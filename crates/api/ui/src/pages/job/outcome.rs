@@ -1,6 +1,7 @@
 //! The top of a job's page: why it failed or waits, and the buttons for the next step.
 
 use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
+use fleet_journal::cleanup::RUNS_UNTIL;
 use fleet_operations::views::job::{Job, SubmittedJob, Task};
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::views::time_ms;
@@ -30,6 +31,11 @@ const CANCEL: Action = Action {
     reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
     ..Action::new("job_cancel", &jobs::CANCEL, ["Cancel", "Cancel the job", "The job is being cancelled"])
 };
+const FORCE_CANCEL: Action = Action {
+    reversal: Reversal::Final("The cleanup is stopped. What it has not undone yet remains."),
+    prepare: |input| drop(input.insert("force".to_owned(), Value::Bool(true))),
+    ..Action::new("job_force_cancel", &jobs::CANCEL, ["Stop now", "Stop the cleanup", "The job is being stopped"])
+};
 const PAUSE: Action = Action {
     reversal: Reversal::Undo("job_resume"),
     ..Action::new("job_pause", &jobs::PAUSE, ["Pause", "Pause the job", "The job pauses before its next step"])
@@ -42,7 +48,7 @@ const RECALL: Action =
     Action::new("job_recall", &jobs::RECALL, ["Recall", "Recall the job", "The job is being recalled"]);
 const TRY_NOW: Action =
     Action::new("job_try_now", &jobs::RESUME, ["Try now", "Try the job now", "The job is tried now"]);
-pub(crate) const ACTIONS: [Action; 6] = [RETRY, TRY_NOW, CANCEL, PAUSE, RESUME, RECALL];
+pub(crate) const ACTIONS: [Action; 7] = [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, PAUSE, RESUME, RECALL];
 
 /// The page of the job that an operation has created.
 pub(super) fn address_of_new(visit: &Visit, submitted: &SubmittedJob) -> Address {
@@ -138,6 +144,7 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
         @match shown.job.state {
             JobState::Completed => (button(RETRY)),
             _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
+            _ if shown.job.reason.as_deref().is_some_and(|reason| reason.contains(RUNS_UNTIL)) => (button(FORCE_CANCEL)),
             JobState::Suspended => { (button(RESUME)) (button(CANCEL)) }
             JobState::Transferring => { (button(RECALL)) (button(CANCEL)) }
             _ => { (button(PAUSE)) (button(CANCEL)) }

@@ -21,6 +21,8 @@ const HELP: &[(&str, &str, &str)] = &[
     ("metadata-fleet", "site", "The site that runs the jobs."),
     ("metadata-fleet", "platform", "The operating system that a robot must have."),
     ("metadata-fleet", "priority", "Jobs with a higher priority run first. The default is normal (10)."),
+    ("metadata-fleet", "cleanup", "How long a cancelled job may run its `catch` tasks, such as `5m`."),
+    ("metadata-fleet", "grace", "How long running work may take to stop before the cleanup. The default is `10s`."),
     ("metadata-fleet", "maxLost", "How many robots may end in a row while they run the job. The default is 5. With 0, any lost robot ends the job."),
     ("metadata-fleet", "onDisconnect", "Whether a disconnected robot stops the job or finishes it."),
     ("metadata-fleet", "schedule", "How the schedule starts jobs: time zone, input, overlap and missed times."),

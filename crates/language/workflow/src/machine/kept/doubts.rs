@@ -29,7 +29,7 @@ impl Change {
         }
     }
 
-    fn is_any(self) -> bool {
+    pub(super) fn is_any(self) -> bool {
         self.has_other_input || self.has_other_workflow
     }
 }

@@ -6,6 +6,7 @@ use fleet_journal::error::{is_type, is_uncertain, is_unsent};
 use serde_json::Value;
 
 use super::request::{Request, RequestKind, item_digest};
+use super::undone::CleanupRequests;
 use super::{Choice, EARLIER_VERSION, EffectKey, Fate, KeptStep, SessionUse, are_concurrent};
 use crate::expr::Val;
 use crate::machine::Machine;
@@ -14,7 +15,7 @@ use crate::machine::effect::{Effect, WorkflowRequest};
 use crate::machine::event::{ErrorObject, Event, Outcome, ToolSession};
 use crate::machine::path::{LANE, is_turn, step_of};
 use crate::machine::plan::TaskId;
-use crate::machine::retrying::{Effective, effective, is_failure};
+use crate::machine::retrying::{Effective, earlier_runs_of, effective, is_failure};
 
 /// The steps of an ended job, in the order of its journal.
 #[derive(Debug)]
@@ -32,6 +33,8 @@ pub struct History {
     pub(super) compensated: Option<String>,
     /// The places of all steps with such an error.
     pub(super) compensations: Vec<usize>,
+    /// The task after whose cancellation or error a cleanup has run that may have undone any step.
+    pub(super) cleaned_up: Option<String>,
     /// Whether all robots of the site know the [`Rule`](super::Rule)s.
     pub(super) has_rules: bool,
 }
@@ -73,6 +76,14 @@ impl Recorded {
     pub(super) fn start_anew(&mut self) {
         self.repeat();
         self.step.fate = Fate::Failed;
+    }
+
+    /// Drops its result and its key for good, and leaves it out of the preview.
+    pub(super) fn discard(&mut self) {
+        self.again = Fate::Failed;
+        self.step.fate = Fate::Failed;
+        self.may_differ = false;
+        self.is_repeated = false;
     }
 
     /// Drops its result at the operator's order. The preview then also lists an error that may have had an effect.
@@ -175,6 +186,8 @@ struct Recorder {
     uncertain: BTreeSet<EffectPath>,
     /// The loops that have requests, by their paths.
     loops: BTreeMap<String, LoopItems>,
+    /// Which requests answer a cancellation.
+    cleanup: CleanupRequests,
 }
 
 impl Recorder {
@@ -183,6 +196,7 @@ impl Recorder {
         self.follow(machine);
         let session = session_of(machine, event);
         let answered = self.answer(machine, event);
+        let is_interrupted = event.path().is_some_and(|path| machine.is_interrupted(path));
         machine.take_in(event);
         machine.commands.clear();
         if let Some((open, mut events)) = answered {
@@ -193,6 +207,9 @@ impl Recorder {
             let session = session.map(|found| SessionUse { is_open: is_open(&found), server: found.0, id: found.1 });
             let mut recorded = recorded(open, events, session);
             recorded.position = position;
+            if is_interrupted && recorded.has_failed() {
+                recorded.run_again();
+            }
             // The error that ended the workflow was never handled.
             if let Some(Command::Fail { error }) = machine.ended()
                 && recorded.may_differ
@@ -243,6 +260,7 @@ impl Recorder {
         for path in paths {
             if !self.open.contains_key(&path) {
                 let mut open = self.opened(machine, machine.request_at(&path));
+                self.cleanup.note(machine, &path);
                 let mut equal_items = 1;
                 for (around, all, index) in machine.loops_around(&path) {
                     let items = self.loops.entry(around.to_owned()).or_default();
@@ -269,7 +287,7 @@ impl Recorder {
         let key = EffectKey {
             job: machine.context.job_id.clone(),
             path: path.clone(),
-            earlier_runs: self.earlier_runs.get(path).copied().unwrap_or_default(),
+            earlier_runs: earlier_runs_of(&self.earlier_runs, path),
             interpreter: machine.workflow.interpreter(),
         };
         let is_once = machine.fails_if_lost(path);
@@ -365,7 +383,7 @@ fn compensations(steps: &[Recorded]) -> Vec<usize> {
 
 /// Lets only the last attempt of each step of code matter. The steps that are named in `unhandled` run again from their first
 /// attempt, which takes over the fate of the last one.
-fn join_attempts(steps: &mut [Recorded], unhandled: &[String]) {
+pub(super) fn join_attempts(steps: &mut [Recorded], unhandled: &[String]) {
     let mut attempts: BTreeMap<String, Vec<&mut Recorded>> = BTreeMap::new();
     for recorded in steps.iter_mut().filter(|recorded| step_of(&recorded.step.request.path).is_some()) {
         let is_unhandled = unhandled.contains(&recorded.step.request.task);
@@ -425,7 +443,8 @@ impl History {
         }
         let open: Vec<EffectPath> = recorder.open.keys().cloned().collect();
         open.iter().for_each(|path| recorder.close(path));
-        if machine.workflow.has_code() {
+        // With a cleanup, further steps may run again: see `drop_undone_work`.
+        if machine.workflow.has_code() && !machine.has_cleanup() {
             let unhandled = machine.state.code_failure.as_ref().map_or(&[][..], |failure| &failure.unhandled);
             join_attempts(&mut recorder.steps, unhandled);
         }
@@ -439,8 +458,9 @@ impl History {
         }
         note_equal_items(&mut recorder.steps);
 
-        Self {
-            compensations: compensations(&recorder.steps),
+        let mut history = Self {
+            compensations: Vec::new(),
+            cleaned_up: None,
             steps: recorder.steps,
             machine,
             items: items.into_iter().collect(),
@@ -448,7 +468,10 @@ impl History {
             repeats_task: false,
             compensated: None,
             has_rules: true,
-        }
+        };
+        history.drop_undone_work(&recorder.cleanup);
+        history.compensations = compensations(&history.steps);
+        history
     }
 
     /// Plans only what robots of release `f3bf53e3` replay in the same way.
@@ -463,6 +486,7 @@ impl History {
     pub fn repeat_all(&mut self) {
         self.steps.iter_mut().for_each(Recorded::start_anew);
         self.compensations.clear();
+        self.cleaned_up = None;
     }
 
     /// Lets the latest run of a task and all later steps run again. Other branches of its forks keep their results. `from`

@@ -190,6 +190,7 @@ impl History {
         };
         let choices = &choices;
         let mut doubts = self.settle_doubts(&mut steps, change, choices);
+        doubts.extend(self.settle_undone(&mut steps, change, choices));
         decide_all(&mut steps, choices, self.machine.state.now_ms);
 
         let inserted = machine.inserted_since(&self.machine);

@@ -73,11 +73,13 @@ pub enum Subject {
     Undone,
     /// Steps of code that the ended job did not have, while some of its steps have no match.
     NewSteps,
+    /// A step whose compensation has failed or has not finished.
+    Compensation,
 }
 
 impl Subject {
     /// The subjects whose questions have the name of their task in the id, with an ending.
-    const WITH_ENDING: [Self; 4] = [Self::Unknown, Self::Session, Self::ByIndex, Self::Undone];
+    const WITH_ENDING: [Self; 5] = [Self::Compensation, Self::Unknown, Self::Session, Self::ByIndex, Self::Undone];
 
     /// The name of the task or server in the id of a question.
     pub(super) fn name_in(id: &str) -> &str {
@@ -113,6 +115,7 @@ impl Subject {
             Self::Session => format!("{name}:session"),
             Self::ByIndex => format!("{name}:index"),
             Self::Undone => format!("{name}:undone"),
+            Self::Compensation => format!("{name}:compensation"),
             Self::NewSteps => "steps:new".to_owned(),
             _ => name.to_owned(),
         }
@@ -167,6 +170,7 @@ impl Question {
                 "all its requests are sent; choose this if you have removed the finished items",
             ],
             Subject::Undone => ["the earlier results still hold", "all steps run again"],
+            Subject::Compensation => ["", "you have undone the step yourself, and it runs again with a new key"],
             Subject::NewSteps => ["", "the new steps run"],
         }
     }
@@ -193,6 +197,7 @@ impl Question {
                 format!("task `{name}` finished {times} in a loop over indexes, and the input has changed")
             }
             Subject::Undone => format!("steps that followed the error of task `{name}` may have undone earlier ones"),
+            Subject::Compensation => format!("the compensation of step `{name}` did not finish"),
             Subject::NewSteps => format!("step `{name}` is new, and may repeat a step that has no match"),
         }
     }

@@ -4,6 +4,7 @@
 //! workflow, inside this one. There is one turn at a time; results that arrive meanwhile wait for the next one.
 //! `docs/internals/code.md` has the whole picture.
 
+mod cleanup;
 mod connected;
 mod left;
 mod steps;
@@ -31,6 +32,8 @@ use crate::dsl::call::code::CodeCall;
 use crate::expr::Val;
 use crate::source::pointer_join;
 
+pub(in super::super) use self::cleanup::Undo;
+
 /// Most steps of a job. Each has a report, and a new process receives all results.
 const STEPS_MAX: usize = 10_000;
 /// Most steps that run at the same time.
@@ -45,6 +48,8 @@ pub(in super::super) struct Conversation {
     /// The name and the task of each step, in the order of the requests.
     steps: Vec<(String, TaskId)>,
     names: BTreeSet<String>,
+    /// The places of the steps that a cancellation does not stop.
+    protected: BTreeSet<usize>,
     /// The number of turns that were requested.
     turns: u32,
     /// The number of results that the running turn has, if there is one.
@@ -97,6 +102,7 @@ impl Machine {
             digest,
             steps,
             names,
+            protected: BTreeSet::new(),
             turns: 0,
             given: None,
             answered: 0,
@@ -170,6 +176,7 @@ impl Machine {
 
     /// The step at `place` of the conversation `id` has ended.
     pub(in super::super) fn step_ended(&mut self, id: ActivationId, place: usize, outcome: Result<Val, ErrorObject>) {
+        self.note_cleanup_result(id, place, outcome.as_ref().err());
         let at_ms = self.clock_ms();
         let Some(conversation) = self.conversation_mut(id) else { return };
         let Some((name, _)) = conversation.steps.get(place).cloned() else { return };
@@ -188,6 +195,7 @@ impl Machine {
             Outcome::Err(error) => Err(self.code_failed(id, error)),
             Outcome::Ok(turn) => match Option::<Turn>::deserialize(turn) {
                 Ok(Some(Turn::Output { output })) => {
+                    self.note_code_end(id);
                     self.cancel_children(id);
                     return self.finish(id, Val::from(&output));
                 }
@@ -209,11 +217,13 @@ impl Machine {
 
     /// Starts the steps of `requests`: all of them, or none.
     fn ask(&mut self, id: ActivationId, requests: Vec<Map<String, Value>>) -> Result<(), ErrorObject> {
+        let failed = if self.has_cleanup() { self.unhandled_steps(id) } else { Vec::new() };
         let mut entries = Vec::new();
-        for request in requests {
+        for mut request in requests {
             let asked = Asked::deserialize(&request)
                 .map_err(|error| fault::runtime(format!("a request is damaged: {error}")))?;
-            let entry = self.add_step(id, &asked, request);
+            let entry =
+                self.take_role(id, &asked, &mut request, &failed).and_then(|()| self.add_step(id, &asked, request));
             entries.push(
                 entry.map_err(|why| fault::configuration(format!("step `{}` at {}: {why}", asked.name, asked.at)))?,
             );
@@ -259,11 +269,18 @@ impl Machine {
         Ok(Step::Enter { parent: Some(id), task: outer, place, path, input: Val::from(&input) })
     }
 
+    /// The failed steps after whose errors the function has asked for nothing.
+    fn unhandled_steps(&self, id: ActivationId) -> Vec<String> {
+        let Some(Conversation { past, answered, .. }) = self.conversation(id) else { return Vec::new() };
+        let failed = past.results.since(*answered).into_iter().filter(|ended| ended.outcome.is_err());
+        failed.map(|ended| ended.name.clone()).collect()
+    }
+
     /// Notes why the turn with this `error` has failed, and returns the error of the workflow.
     fn code_failed(&mut self, id: ActivationId, error: &ErrorObject) -> ErrorObject {
-        let Some(Conversation { past, steps, answered, .. }) = self.conversation(id) else { return error.clone() };
-        let failed = past.results.since(*answered).into_iter().filter(|ended| ended.outcome.is_err());
-        let unhandled: Vec<String> = failed.map(|ended| ended.name.clone()).collect();
+        self.note_code_end(id);
+        let Some(Conversation { steps, .. }) = self.conversation(id) else { return error.clone() };
+        let unhandled = self.unhandled_steps(id);
         let cause = steps.iter().find(|(name, _)| Some(name) == error.instance.as_ref());
         let cause = cause.map(|(_, task)| &self.workflow.tasks[*task]);
         let retry_from = match cause {

@@ -50,6 +50,10 @@ impl Machine {
             return;
         }
         let competes = self.competes(id);
+        // A winner would end the cleanups of the other branches.
+        if competes && self.is_cancelled(id) {
+            return;
+        }
         let Some(activation) = self.state.activations.get_mut(&id) else { return };
         let Running::Fork(branches) = &mut activation.running else { return };
         if competes {

@@ -30,6 +30,8 @@ impl Machine {
 
     /// Starts the next iteration of the loop `id` if there is room, or ends the loop after its last one.
     pub(in super::super) fn fill_lanes(&mut self, id: ActivationId) {
+        let is_cancelled = self.is_cancelled(id);
+        let may_lack_outputs = is_cancelled && self.has_raised_cancellation();
         let workflow = Arc::clone(&self.workflow);
         let Some(activation) = self.state.activations.get_mut(&id) else { return };
         let (Kind::For(plan), Running::Parallel(all)) =
@@ -39,7 +41,7 @@ impl Machine {
         };
         let index = all.outputs.len();
         if all.is_stopped || index >= all.items.as_items().map_or(0, <[Val]>::len) {
-            if activation.children.is_empty() {
+            if activation.children.is_empty() && !may_lack_outputs {
                 let outputs = std::mem::take(&mut all.outputs);
                 let output = if plan.collects { with_items(&all.items, outputs) } else { Val::from_items(outputs) };
                 // Further steps of this kind do nothing.
@@ -48,7 +50,7 @@ impl Machine {
             }
             return;
         }
-        if activation.children.len() >= plan.parallel.unwrap_or(1) {
+        if is_cancelled || activation.children.len() >= plan.parallel.unwrap_or(1) {
             return;
         }
         let sequence =

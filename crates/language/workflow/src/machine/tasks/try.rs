@@ -160,6 +160,9 @@ impl Machine {
         {
             return Ok(Decision::Pass);
         }
+        if self.is_cancelled(id) {
+            return Ok(plan.handler.map_or(Decision::Pass, Decision::Handle));
+        }
         if let Some(retry) = &plan.retry
             && let Some(due_ms) = self.next_attempt_ms(id, retry)?
         {
@@ -195,6 +198,11 @@ impl Machine {
     /// Continues after the tasks of `try` or `catch.do` have ended.
     pub(super) fn end_try_block(&mut self, id: ActivationId, output: Val) {
         self.cancel_timers(id, Purpose::AttemptTimeout);
+        let caught = self.trial(id).and_then(|trial| trial.error.as_ref());
+        if self.is_cancelled(id) && caught.is_some_and(ErrorObject::is_cancellation) {
+            self.note_finding(|findings| findings.has_cleanup_step = true);
+            return self.fault(id, fault::cancelled());
+        }
         self.finish(id, output);
     }
 

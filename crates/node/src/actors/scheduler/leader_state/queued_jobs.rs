@@ -320,6 +320,7 @@ fn allows_large_data(word: &str) -> bool {
 /// The requirements of a job.
 fn needs_of(mut spec: JobSpec) -> Needs {
     spec.set_mandate(None);
+    spec.set_cleanup_ms(None);
     let mut capabilities = spec.capabilities;
     let interpreter = format!("{INTERPRETER_CAPABILITY}{}", spec.interpreter);
     if let Err(place) = capabilities.binary_search(&interpreter) {

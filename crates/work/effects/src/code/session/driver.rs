@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
-use fleet_core::JobId;
-use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_core::{Clock, JobId, site_clock};
+use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
 use fleet_workflow::machine::effect::code::{CodeRequest, LEFT_STEPS_SINCE, Left, Past};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use fleet_workflow::machine::secret::confidential_parts;
 use fleet_workflow::machine::step_of;
 use serde_json::Value;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use super::{Answer, Call, Order, Reason, lost};
@@ -38,6 +38,8 @@ struct Open {
     is_once: bool,
     /// When the function of a step must have ended.
     due: Option<Instant>,
+    /// The request to stop, until the function has received it.
+    grace: Grace,
     /// The secrets that a step has received.
     secrets: Value,
     /// The mask of its effect.
@@ -65,6 +67,8 @@ struct Driver {
     open_pings: u32,
     /// Whether a step was overdue.
     is_retiring: Arc<AtomicBool>,
+    /// Notified when the grace period of a step has begun.
+    interrupted: Arc<Notify>,
     /// Whether the process repeats earlier turns, whose output is in the log already.
     is_replaying: bool,
     /// The secrets of all calls so far.
@@ -78,8 +82,9 @@ pub(super) async fn run(
     mut orders: mpsc::Receiver<Order>,
     mut stopped: watch::Receiver<Option<Reason>>,
     is_retiring: Arc<AtomicBool>,
+    interrupted: Arc<Notify>,
 ) {
-    let mut driver = Driver::new(processes, starts, is_retiring);
+    let mut driver = Driver::new(processes, starts, is_retiring, interrupted);
     let mut served = tokio::select! {
         biased;
         _ = stopped.changed() => Ok(()),
@@ -105,7 +110,12 @@ pub(super) async fn run(
 }
 
 impl Driver {
-    fn new(processes: Arc<Processes>, starts: Arc<Semaphore>, is_retiring: Arc<AtomicBool>) -> Self {
+    fn new(
+        processes: Arc<Processes>,
+        starts: Arc<Semaphore>,
+        is_retiring: Arc<AtomicBool>,
+        interrupted: Arc<Notify>,
+    ) -> Self {
         Self {
             processes,
             starts,
@@ -119,6 +129,7 @@ impl Driver {
             ping_at: None,
             open_pings: 0,
             is_retiring,
+            interrupted,
             is_replaying: false,
             mask: Mask::default(),
         }
@@ -209,6 +220,7 @@ impl Driver {
             log,
             is_once: request.once,
             due: None,
+            grace: context.grace.clone(),
             secrets: request.secrets.expose().clone(),
             mask,
         });
@@ -285,6 +297,11 @@ impl Driver {
             return Ok(());
         }
 
+        if let Some(open) = self.current.take_if(|open| open.grace.end().is_some()) {
+            self.answer(open, Answer::Report, Ok(Outcome::Err(ErrorObject::interrupted())));
+            return Ok(());
+        }
+
         let due = request.limit_ms.map(|limit_ms| Instant::now() + Duration::from_millis(limit_ms));
         if let Some(open) = self.current.take() {
             self.steps.insert(name.to_owned(), Open { due, ..open });
@@ -335,7 +352,16 @@ impl Driver {
             if self.has_retired() {
                 return Err(broken("a step has timed out".to_owned()));
             }
-            let message = match self.next().await? {
+            let interrupted = Arc::clone(&self.interrupted);
+            let written = tokio::select! {
+                biased;
+                () = interrupted.notified() => {
+                    self.stop_next_step().await?;
+                    continue;
+                }
+                written = self.next() => written?,
+            };
+            let message = match written {
                 None => continue,
                 Some(Written::Message(message)) => *message,
                 Some(Written::Output(stream, bytes)) => {
@@ -361,6 +387,19 @@ impl Driver {
                 other => return Ok(other),
             }
         }
+    }
+
+    /// Asks one function whose grace period has begun to stop. The end of that period becomes its time limit.
+    async fn stop_next_step(&mut self) -> Result<(), ErrorObject> {
+        let asked = self.steps.iter_mut().find_map(|(name, open)| Some((open.grace.end()?, name.clone(), open)));
+        let Some((end, name, open)) = asked else { return Ok(()) };
+        let due = Instant::now() + end.saturating_since(site_clock().now());
+        open.due = Some(open.due.map_or(due, |own| own.min(due)));
+        open.grace = Grace::NEVER;
+
+        // One notification may stand for several steps.
+        self.interrupted.notify_one();
+        self.send(&ToProcess::Stop { name: &name }).await
     }
 
     /// The next thing that the process writes. `None` if a step has exceeded its time limit first, and the process lives on.

@@ -1,0 +1,166 @@
+//! Jobs that clean up after a cancellation or a missed deadline.
+//!
+//! The job's robot writes the request into the journal. If no robot holds the job, or the robot leaves it first, the group does.
+//!
+//! Invariants: a job has a row in `CLEANUPS` from the request until its end, and one in `CLEANUP_TIMES` until the cleanup has a
+//! result. Such a job is never paused or retried, and has no other time limit.
+
+use fleet_core::limits::TIME_LIMITS_PER_ENTRY_MAX;
+use fleet_core::{JobId, Timestamp};
+use fleet_store::Error;
+use fleet_store::record::cleanup::{OUT_OF_TIME, report_in};
+use fleet_store::record::{Cleanup, Content, EXTERNAL_TAG, Ending, Job, JobState, JournalRecord, Reason, StopCause};
+use fleet_store::state::tables::{CLEANUP_TIMES, CLEANUPS};
+use fleet_store::state::{jobs, schedules};
+
+use super::scope::{Halt, Scope};
+use super::transition::Transition;
+use super::{children, control, terms};
+use crate::command::{Outcome, TIME_VERSION};
+
+/// Every member writes this text into its state, so it must never change.
+const FORCED: &str = "the cancellation was forced, so the cleanup did not finish";
+
+/// The time limit of the job's cleanup. `None` if it has none, or no robot can have done anything for it.
+fn limit_ms(scope: &Scope<'_, '_>, id: JobId, job: &Job) -> Result<Option<u64>, Error> {
+    if scope.site.gate < TIME_VERSION || job.state.is_ended() {
+        return Ok(None);
+    }
+    let Some(spec) = jobs::spec(scope.transaction, id)? else { return Ok(None) };
+
+    // A robot starts the first effect before the first record is stored.
+    let had_robot = job.assignment.is_some() || job.attempt > 0 && !spec.tags.iter().any(|tag| tag == EXTERNAL_TAG);
+    Ok(spec.cleanup_ms().filter(|_| had_robot || job.journal_length > 0))
+}
+
+/// Lets the job clean up before it reaches the state `end`. Returns false if it must stop at once instead.
+pub(super) fn begin(
+    scope: &mut Scope<'_, '_>,
+    transition: &mut Transition,
+    end: JobState,
+    cause: &Reason,
+) -> Result<bool, Error> {
+    let id = transition.id;
+    let Some(limit_ms) = limit_ms(scope, id, &transition.job)? else { return Ok(false) };
+    if transition.job.stop > Some(StopCause::CleanUp) {
+        return Ok(false);
+    }
+    if jobs::cleanup(scope.transaction, id)?.is_some() {
+        return Ok(true);
+    }
+
+    let due = Timestamp(scope.now.0.saturating_add(limit_ms));
+    let cleanup = Cleanup { end, cause: cause.clone(), due, is_journaled: false, result: None };
+    scope.transaction.put(&CLEANUPS, &id, &cleanup)?;
+    scope.transaction.put(&CLEANUP_TIMES, &(due, id), &())?;
+    terms::review_limit(scope, id, &transition.job)?;
+
+    if transition.job.state.has_holder() {
+        transition.job.state = JobState::Stopping;
+        transition.job.stop = Some(StopCause::CleanUp);
+    } else {
+        journal(scope, transition)?;
+        transition.rest(JobState::Queued, None);
+    }
+    Ok(true)
+}
+
+/// Writes the request into the journal, unless a robot has done so.
+pub(super) fn journal(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
+    let id = transition.id;
+    if jobs::cleanup(scope.transaction, id)?.is_none_or(|cleanup| cleanup.is_journaled) {
+        return Ok(());
+    }
+
+    if transition.job.journal_length == 0 || jobs::is_retried(scope.transaction, id, &transition.job)? {
+        let started = JournalRecord::started(scope.now, schedules::time_of(scope.transaction, id)?)?;
+        transition.append(scope, &started)?;
+    }
+    let cancelled = JournalRecord::cancelled(scope.now)?;
+    transition.append(scope, &cancelled)
+}
+
+/// The journal of the job `id` has received the request.
+pub(super) fn note_journaled(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
+    let Some(cleanup) = jobs::cleanup(scope.transaction, id)? else { return Ok(()) };
+    scope.transaction.put(&CLEANUPS, &id, &Cleanup { is_journaled: true, ..cleanup })
+}
+
+/// Ends a job whose workflow has ended with `error`, if a cleanup was requested. Returns whether that is so.
+pub(super) fn finish(scope: &mut Scope<'_, '_>, transition: &mut Transition, error: &Content) -> Result<bool, Error> {
+    let Some(cleanup) = jobs::cleanup(scope.transaction, transition.id)? else { return Ok(false) };
+    let report = report_in(error);
+    if report.is_none() {
+        transition.leave(scope, &Ending::Error(error.clone()))?;
+    }
+
+    transition.end(scope, cleanup.end, None);
+    let result = report.unwrap_or_else(|| cleanup.failure(error));
+    set_result(scope, transition.id, cleanup, result)?;
+    Ok(true)
+}
+
+/// The reason of a job whose workflow has ended with the `error` of its own timeout.
+pub(super) fn timeout_reason(scope: &Scope<'_, '_>, transition: &Transition, error: &Content) -> Result<Reason, Error> {
+    let report = limit_ms(scope, transition.id, &transition.job)?.and_then(|_| report_in(error));
+    Ok(report.map_or(Reason::TimeOver, Reason::Text))
+}
+
+/// Cancels `job` without waiting for a cleanup.
+pub(super) fn force(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, Halt> {
+    let row = jobs::job(scope.transaction, job)?;
+    if row.map(|row| limit_ms(scope, job, &row)).transpose()?.flatten().is_none() {
+        return control::stop(scope, job, StopCause::Cancel);
+    }
+
+    let cause = children::cancelled(scope, job)?;
+    let skipped = Cleanup { end: JobState::Cancelled, cause, due: scope.now, is_journaled: false, result: None };
+    let cleanup = jobs::cleanup(scope.transaction, job)?.unwrap_or(skipped);
+    Ok(Outcome::Changed { state: cut_short(scope, job, cleanup, FORCED)? })
+}
+
+/// Stops the jobs whose cleanups have run out of time. Returns their number, and whether there are more.
+pub(super) fn enforce_limits(scope: &mut Scope<'_, '_>) -> Result<(u32, bool), Halt> {
+    let (due, has_more) = scope.due(&CLEANUP_TIMES, TIME_LIMITS_PER_ENTRY_MAX)?;
+    let mut count = 0;
+    for job in due {
+        if let Some(cleanup) = jobs::cleanup(scope.transaction, job)? {
+            cut_short(scope, job, cleanup, OUT_OF_TIME)?;
+            count += 1;
+        }
+    }
+    Ok((count, has_more))
+}
+
+fn cut_short(scope: &mut Scope<'_, '_>, job: JobId, cleanup: Cleanup, result: &str) -> Result<JobState, Halt> {
+    let mut transition = Transition::load(scope, job)?;
+    if transition.job.state.has_holder() {
+        transition.job.state = JobState::Stopping;
+        transition.job.stop = Some(StopCause::Cancel);
+    } else {
+        transition.end(scope, cleanup.end, None);
+    }
+
+    if cleanup.result.is_none() {
+        set_result(scope, job, cleanup, result.to_owned())?;
+    }
+    Ok(transition.save(scope)?)
+}
+
+fn set_result(scope: &mut Scope<'_, '_>, id: JobId, cleanup: Cleanup, result: String) -> Result<(), Error> {
+    scope.transaction.remove(&CLEANUP_TIMES, &(cleanup.due, id))?;
+    scope.transaction.put(&CLEANUPS, &id, &Cleanup { result: Some(result), ..cleanup })
+}
+
+/// Gives a `job` that ends in any way the state and reason of its cleanup. A workflow that has done all its work stays completed.
+pub(super) fn conclude(scope: &mut Scope<'_, '_>, id: JobId, job: &mut Job) -> Result<(), Error> {
+    let Some(cleanup) = jobs::cleanup(scope.transaction, id)? else { return Ok(()) };
+    scope.transaction.remove(&CLEANUPS, &id)?;
+    scope.transaction.remove(&CLEANUP_TIMES, &(cleanup.due, id))?;
+
+    if job.state != JobState::Completed {
+        job.state = cleanup.end;
+        job.reason = Some(Reason::Text(cleanup.reason(job.state, job.reason.as_ref())));
+    }
+    Ok(())
+}

@@ -1,0 +1,129 @@
+//! Jobs that clean up after a cancellation or a missed deadline.
+
+use fleet_core::{JobId, Timestamp};
+use fleet_replication::command::{Action, Next, QueueCommand, ReleaseCause, TIME_VERSION};
+use fleet_store::record::{Content, JobState, JournalMark, JournalRecord, Retries, StopCause, Terms};
+use fleet_store::state::{jobs, queue};
+
+use crate::fsm_suite::children::{PARKED, begins, child, records};
+use crate::fsm_suite::test_site::{TestSite, check_consistency, complete, job_id, put_queue, record, submission};
+
+const LIMIT_MS: u64 = 5_000;
+const DEADLINE: Timestamp = Timestamp(3_000);
+const REPORT: &str = r#"{"type":"https://serverlessworkflow.io/spec/1.0.0/errors/cancelled","status":499,
+    "instance":"/","title":"Job cancelled","detail":"the cleanup finished"}"#;
+
+/// A site with a queued job that has a cleanup, retries and a deadline.
+fn queued() -> (TestSite, JobId) {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(put_queue("q"));
+
+    let mut submission = submission(1);
+    submission.spec.set_cleanup_ms(Some(LIMIT_MS));
+    let retries = Retries { max: 2, ..Retries::default() };
+    let terms = Terms { queue: "q".to_owned(), retries, end_by: Some(DEADLINE), ..Terms::default() };
+    site.must(Action::Queue(Box::new(QueueCommand::Submit { submission, terms, kept_records: None })));
+    (site, job_id(1))
+}
+
+fn cancel(job: JobId) -> Action {
+    Action::Stop { job, cause: StopCause::Cancel }
+}
+
+fn requests(site: &TestSite, job: JobId) -> usize {
+    let journal = jobs::journal(&site.reader(), job, 0, 100).unwrap();
+    journal.iter().filter(|record| record.mark == JournalMark::Cancelled).count()
+}
+
+fn assert_end(site: &TestSite, job: JobId, state: JobState, words: &str) {
+    let reason = jobs::reason(&site.reader(), job, &site.job(job)).unwrap();
+    assert!(site.state(job) == state && reason.ends_with(words), "{}: {reason}", site.state(job));
+    assert_eq!(jobs::cleanup(&site.reader(), job).unwrap(), None);
+    assert_eq!(queue::next_timer(&site.reader()).unwrap(), None);
+    check_consistency(&site.reader());
+}
+
+#[test]
+fn job_that_never_started_is_cancelled_at_once() {
+    let (mut site, job) = queued();
+    site.must(cancel(job));
+    assert_end(&site, job, JobState::Cancelled, "cancelled by an operator");
+}
+
+#[test]
+fn request_reaches_the_journal_once_whenever_the_robot_is_lost() {
+    for written in [vec![], vec![JournalRecord::cancelled(Timestamp(1)).unwrap()]] {
+        let (mut site, job) = queued();
+        let fence = site.assign(job, 1, 1);
+        site.must(cancel(job));
+        assert_eq!(site.job(job).stop, Some(StopCause::CleanUp));
+        site.must(records(job, fence, 0, written, Next::Continue));
+        site.must(Action::Release { job, fence, cause: ReleaseCause::Lost });
+
+        site.must(cancel(job));
+        site.refused(Action::Stop { job, cause: StopCause::Pause });
+        assert_eq!(requests(&site, job), 1);
+
+        let fence = site.assign(job, 2, 1);
+        site.must(record(job, fence, 0, &[], Next::Fail { error: Content::inline(REPORT) }));
+        assert_end(&site, job, JobState::Cancelled, "cancelled by an operator; the cleanup finished");
+    }
+}
+
+#[test]
+fn workflow_that_ends_first_is_neither_cleaned_up_nor_retried() {
+    let fault = Next::Fault { error: Content::inline(r#"{"type":"x","status":503,"title":"busy"}"#), failed: Some(0) };
+    for (next, state, words) in
+        [(complete(), JobState::Completed, ""), (fault, JobState::Cancelled, "before its cleanup: busy")]
+    {
+        let (mut site, job) = queued();
+        let fence = site.assign(job, 1, 1);
+        site.must(cancel(job));
+        site.must(record(job, fence, 0, &["a"], next));
+        assert_end(&site, job, state, words);
+    }
+}
+
+#[test]
+fn deadline_begins_a_cleanup_whose_limit_needs_no_robot() {
+    let (mut site, job) = queued();
+    let fence = site.assign(job, 1, 1);
+    site.must(record(job, fence, 0, &["a"], PARKED));
+    site.now = DEADLINE;
+    site.must(Action::FireTimers);
+    assert_eq!((site.state(job), requests(&site, job)), (JobState::Queued, 1));
+
+    site.now = Timestamp(site.now.0 + LIMIT_MS);
+    assert_eq!(queue::next_timer(&site.reader()).unwrap(), Some(site.now));
+    site.must(Action::FireTimers);
+    assert_end(&site, job, JobState::TimedOut, "the cleanup ran out of time");
+}
+
+#[test]
+fn force_ends_a_cleanup() {
+    let (mut site, job) = queued();
+    let fence = site.assign(job, 1, 1);
+    site.must(cancel(job));
+    site.must(Action::Queue(Box::new(QueueCommand::ForceCancel { job })));
+    site.must(cancel(job));
+    assert_eq!(site.job(job).stop, Some(StopCause::Cancel));
+
+    site.must(Action::Release { job, fence, cause: ReleaseCause::Stopped });
+    assert_end(&site, job, JobState::Cancelled, "forced, so the cleanup did not finish");
+}
+
+#[test]
+fn parent_waits_for_the_child_that_it_has_cancelled() {
+    let (mut site, job) = queued();
+    let fence = site.assign(job, 1, 1);
+    let child = child(job, "/do/0/a", true);
+    site.must(records(job, fence, 0, vec![begins(&child)], Next::Continue));
+    let of_child = site.assign(child.job, 2, 1);
+
+    let cancels = JournalRecord { mark: JournalMark::ChildCancelled(child.job), ..begins(&child) };
+    site.must(records(job, fence, 1, vec![cancels], PARKED));
+    assert_eq!([site.state(job), site.state(child.job)], [JobState::Waiting, JobState::Stopping]);
+    site.must(Action::Release { job: child.job, fence: of_child, cause: ReleaseCause::Stopped });
+    assert_eq!([site.state(job), site.state(child.job)], [JobState::Queued, JobState::Cancelled]);
+}

@@ -1,0 +1,53 @@
+//! The cleanup of a job that was cancelled or has missed a deadline.
+
+use fleet_core::Timestamp;
+use fleet_journal::cleanup::RUNS_UNTIL;
+use serde::{Deserialize, Serialize};
+
+use super::queue::inline_error;
+use super::{Content, JobState, Reason};
+
+pub use fleet_journal::cleanup::OUT_OF_TIME;
+
+/// A request to clean up. It exists until its job ends. Each member writes its texts into its state, so they never change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cleanup {
+    /// The state in which the job ends.
+    pub end: JobState,
+    /// Why the job must end.
+    pub cause: Reason,
+    /// The end of its time limit.
+    pub due: Timestamp,
+    /// Whether the job's journal has the request.
+    pub is_journaled: bool,
+    /// How it has ended, once that is decided.
+    pub result: Option<String>,
+}
+
+impl Cleanup {
+    /// The job's reason, with the `other` one that its row has.
+    #[must_use]
+    pub fn reason(&self, state: JobState, other: Option<&Reason>) -> String {
+        let cause = &self.cause;
+        let other = other.map(|reason| format!(": {reason}")).unwrap_or_default();
+        match &self.result {
+            Some(result) => format!("{cause}; {result}"),
+            None if state.is_ended() => format!("{cause}; the cleanup did not finish{other}"),
+            None => format!("{cause}; {RUNS_UNTIL} {}{other}", self.due),
+        }
+    }
+
+    /// Its result if the workflow has ended with an `error` that is no [report](report_in).
+    #[must_use]
+    pub fn failure(&self, error: &Content) -> String {
+        let what = if self.is_journaled { "the cleanup failed" } else { "the job had failed before its cleanup" };
+        inline_error(error).map_or_else(|| what.to_owned(), |error| format!("{what}: {}", error.brief()))
+    }
+}
+
+/// The interpreter's report on a cleanup, if the last `error` of a workflow is a cancellation or its own timeout.
+#[must_use]
+pub fn report_in(error: &Content) -> Option<String> {
+    let error = inline_error(error).filter(|error| error.instance.as_deref() == Some("/"))?;
+    if error.is_cancellation() || error.status == 408 { error.detail } else { None }
+}

@@ -1,0 +1,137 @@
+//! The cleanup of a cancelled workflow in YAML.
+
+use std::sync::Arc;
+
+use fleet_workflow::machine::command::Command;
+use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use fleet_workflow::machine::kept::{Choice, Choices, History, Question};
+use fleet_workflow::machine::{CompiledWorkflow, Machine};
+use serde_json::{Value, json};
+
+use crate::machine_suite::driver::{START_MS, compile, context};
+
+fn call(name: &str) -> Value {
+    json!({ name: { "call": "http", "with": { "method": "post", "endpoint": format!("https://example.com/{name}") } } })
+}
+
+fn guarded(work: &Value, cleanup: &str) -> Value {
+    let retry = json!({ "delay": "1s", "limit": { "attempt": { "count": 1 } } });
+    let name = format!("with-{cleanup}");
+    json!({ name: { "try": [work], "catch": { "retry": retry, "do": [call(cleanup)] } } })
+}
+
+struct Job {
+    workflow: Arc<CompiledWorkflow>,
+    journal: Vec<Event>,
+}
+
+impl Job {
+    fn new(tasks: &[Value]) -> Self {
+        let mut document = json!({ "dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0" });
+        document["metadata"] = json!({ "fleet": { "cleanup": "5m" } });
+        let definition = json!({ "document": document, "timeout": { "after": "1h" }, "do": tasks });
+        Self { workflow: compile(&definition.to_string()), journal: vec![Event::started(START_MS)] }
+    }
+
+    fn machine(&self) -> Machine {
+        Machine::replay(Arc::clone(&self.workflow), context(), &json!({}), &self.journal).0
+    }
+
+    /// Adds `event`. Returns the tasks that start, and after `!` those that are interrupted.
+    fn apply(&mut self, event: Event) -> String {
+        let commands = self.machine().apply(&event);
+        self.journal.push(event);
+        let words = commands.iter().filter_map(|command| match command {
+            Command::Start { path, .. } => Some(path.0.rsplit('/').next()?.to_owned()),
+            Command::Interrupt { path, .. } => Some(format!("!{}", path.0.rsplit('/').next()?)),
+            _ => None,
+        });
+        words.collect::<Vec<_>>().join(" ")
+    }
+
+    fn cancel(&mut self) -> String {
+        self.apply(Event::Cancelled { at_ms: START_MS })
+    }
+
+    /// Answers the effect or timer whose path ends with `name`.
+    fn answer(&mut self, name: &str, outcome: &Outcome) -> String {
+        let event = self.machine().outstanding().into_iter().find_map(|command| match command {
+            Command::Start { path, .. } if path.0.ends_with(name) => {
+                Some(Event::effect_ended(path, START_MS, outcome.clone()))
+            }
+            Command::SetTimer { path, due_ms } if path.0.ends_with(name) => {
+                Some(Event::TimerFired { path, at_ms: due_ms })
+            }
+            _ => None,
+        });
+        self.apply(event.expect(name))
+    }
+
+    fn finish(&mut self, name: &str) -> String {
+        self.answer(name, &Outcome::Ok(Value::Null))
+    }
+
+    fn fail(&mut self, name: &str) -> String {
+        self.answer(name, &Outcome::Err(ErrorObject::interrupted()))
+    }
+
+    fn result(&self) -> String {
+        self.machine().error().and_then(|error| error.detail.clone()).expect("it has failed")
+    }
+}
+
+#[test]
+fn branches_clean_up_after_all_work_has_ended() {
+    let branches = [guarded(&call("a"), "undo-a"), guarded(&call("b"), "undo-b")];
+    let mut job =
+        Job::new(&[guarded(&json!({ "both": { "fork": { "branches": branches } } }), "outer"), call("never")]);
+
+    assert_eq!([job.cancel(), job.cancel()], ["!a !b", ""]);
+    assert_eq!([job.fail("a"), job.fail("b")], ["", "undo-a undo-b"]);
+    assert_eq!([job.fail("undo-a"), job.finish("undo-b"), job.finish("outer")], ["", "outer", ""]);
+    assert!(job.result().starts_with("the cleanup failed: interrupted"), "{}", job.result());
+}
+
+#[test]
+fn result_within_the_grace_period_counts() {
+    let mut last = Job::new(&[call("create")]);
+    assert_eq!([last.cancel(), last.finish("create")], ["!create", ""]);
+    assert!(matches!(last.machine().ended(), Some(Command::Complete { .. })));
+
+    let mut job = Job::new(&[call("create"), guarded(&call("work"), "destroy")]);
+    assert_eq!([job.cancel(), job.finish("create"), job.finish("destroy")], ["!create", "destroy", ""]);
+    assert_eq!(job.result(), "the cleanup finished");
+}
+
+#[test]
+fn running_handler_is_not_disturbed() {
+    let mut job = Job::new(&[guarded(&call("work"), "destroy"), call("never")]);
+    assert_eq!([job.fail("work"), job.finish("retry"), job.fail("work")], ["", "work", "destroy"]);
+    assert_eq!([job.cancel(), job.finish("destroy")], ["", ""]);
+    assert_eq!(job.result(), "the cleanup finished");
+}
+
+#[test]
+fn timeout_cleans_up_within_the_limit() {
+    let mut job = Job::new(&[guarded(&call("work"), "destroy")]);
+    assert_eq!([job.fail("work"), job.finish("/timeout"), job.finish("/cleanup/timeout")], ["", "destroy", ""]);
+    assert!(job.machine().is_timed_out());
+    assert_eq!(job.result(), "the workflow took longer than its timeout; the cleanup ran out of time");
+}
+
+#[test]
+fn retry_asks_what_the_cleanup_has_undone() {
+    let mut job = Job::new(&[call("create"), guarded(&call("work"), "destroy")]);
+    let steps = [job.finish("create"), job.cancel(), job.fail("work"), job.finish("destroy")];
+    assert_eq!(steps, ["work", "!work", "destroy", ""]);
+    assert_eq!(job.result(), "the cleanup finished; `work` was interrupted, and may have had its effect");
+
+    let fresh = Machine::start(job.workflow, context(), &json!({}));
+    let history = History::read(fresh.clone(), job.journal);
+    let questions = history.plan(&fresh, &Choices::new()).preview.questions;
+    assert_eq!(questions.iter().map(Question::id).collect::<Vec<_>>(), ["work:undone"]);
+    for (choice, first) in [(Choice::Keep, "work"), (Choice::Again, "create")] {
+        let preview = history.plan(&fresh, &Choices::from([("work:undone".to_owned(), choice)])).preview;
+        assert_eq!((preview.questions, preview.runs), (vec![], vec![first.to_owned()]));
+    }
+}
