@@ -24,6 +24,7 @@ macro_rules! in_each_language {
 }
 
 mod archives;
+mod cleanup;
 mod continuing;
 mod failures;
 mod fleet;

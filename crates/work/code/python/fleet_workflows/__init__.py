@@ -6,14 +6,16 @@ Every job pays for imports, so the client and the tool server are loaded only wh
 from typing import TYPE_CHECKING
 
 from ._definitions import Invocation, Workflow, task, workflow
-from ._errors import FinalError, StepError, UsageError
+from ._errors import Cancelled, CompensationFailed, FinalError, StepError, UsageError
 from ._job import Job
 from ._run import Future
 from ._step import Step
 from ._values import Secret
 
 __all__ = [
+    "Cancelled",
     "Client",
+    "CompensationFailed",
     "FinalError",
     "Future",
     "Invocation",

@@ -94,6 +94,8 @@ def workflow(
     tools: Sequence[str] = (),
     children: Sequence[str | Workflow[Any]] | None = None,
     timeout: "Duration | None" = None,
+    cleanup: "Duration | None" = None,
+    grace: "Duration | None" = None,
     schedule: Mapping[str, Any] | None = None,
     tags: Sequence[str] = (),
     settings: Mapping[str, Any] | None = None,
@@ -102,12 +104,21 @@ def workflow(
 
     `schedule` is that of a YAML workflow, and `settings` its `metadata.fleet`. `tools` lists standard servers whose
     tools the source does not name literally. `children` lists the workflows that `job.child` may start.
+
+    With `cleanup`, a cancelled job has this time for `job.cleanup` and `job.saga`. Running steps get `grace` of it.
     """
     if not isinstance(name, str) or name.count("/") != 1:
         raise UsageError('a workflow needs a namespace and a name, as in `@workflow("billing/invoice")`')
     fleet = dict(settings or {})
     if tags and "tags" in fleet:
         raise UsageError("`tags` is also in `settings`; remove one of them")
+    for setting, given in {"cleanup": cleanup, "grace": grace}.items():
+        if given is not None:
+            if setting in fleet:
+                raise UsageError(f"`{setting}` is also in `settings`; remove one of them")
+            length = duration(given, setting)
+            fleet[setting] = length if isinstance(length, str) else {"milliseconds": length}
+
     optional = {
         "title": title,
         "secrets": texts(secrets, "secrets"),

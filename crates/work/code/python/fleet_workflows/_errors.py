@@ -15,6 +15,9 @@ CANCELLED = {
 }
 """The error of a step that the workflow has cancelled."""
 
+JOB_CANCELLED = CANCELLED | {"title": "Job cancelled", "detail": "the job is being stopped"}
+"""The error of each unprotected step after the cancellation of its job."""
+
 
 def warn(problem: str) -> None:
     """Writes a warning to the job's log."""
@@ -27,6 +30,21 @@ class FinalError(Exception):
 
 class UsageError(FinalError):
     """The code breaks a rule of workflows, or a value does not have its declared type."""
+
+
+class CompensationFailed(FinalError):
+    """A saga is only partly undone. The message names the failed compensations, and the error that has led to them."""
+
+
+class Cancelled(BaseException):
+    """The job was cancelled or has timed out during `step`. `except Exception` does not catch this."""
+
+    def __init__(self, step: str) -> None:
+        super().__init__(step)
+        self.step = step
+
+    def __str__(self) -> str:
+        return f"the job was stopped at step `{self.step}`"
 
 
 class StepError(Exception):

@@ -14,6 +14,8 @@ from ._values import Secret
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from ._saga import Saga
+
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 _Item = TypeVar("_Item")
@@ -76,6 +78,14 @@ class Steps:
         return self.start.approve(name, title, **question).result()
 
 
+class Cleanup(Steps):
+    """Steps that a cancellation does not stop."""
+
+    def options(self, **options: Unpack[Options]) -> Steps:
+        """Such steps with these settings."""
+        return Steps(self._run, step_settings(options) | {"cleanup": True})
+
+
 class Job(Steps):
     """The running job. `id` is its id, and `input` its whole input as JSON."""
 
@@ -88,6 +98,19 @@ class Job(Steps):
     def options(self, **options: Unpack[Options]) -> Steps:
         """Steps with these settings, as in `job.options(retries=3).call(…)`."""
         return Steps(self._run, step_settings(options))
+
+    @property
+    def cleanup(self) -> Cleanup:
+        """Steps that also run after a cancellation, as in `finally: job.cleanup.step(…)`."""
+        self._run.require_cleanup("job.cleanup")
+        return Cleanup(self._run, {"cleanup": True})
+
+    def saga(self, **options: Unpack[Options]) -> "Saga":
+        """For `with`: undoes its steps after an error or a cancellation. `options` apply to the compensations."""
+        from ._saga import Saga
+
+        self._run.require_cleanup("job.saga")
+        return Saga(self._run, step_settings(options))
 
     def first(self, futures: Iterable[Future[_T]]) -> Future[_T]:
         """Waits for the step that ends first, and returns its future or raises its error. The others go on."""

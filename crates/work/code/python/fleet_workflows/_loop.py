@@ -10,6 +10,7 @@ from threading import Lock, Thread
 from typing import Any
 
 from ._async_tasks import new_loop, owning_tasks
+from ._step import StopSignal
 
 # A job has at most this many open steps, and each may wait in `asyncio.to_thread`.
 _THREADS_MAX = 1000
@@ -17,10 +18,12 @@ _THREADS_MAX = 1000
 _starting = Lock()
 
 
-def complete(coroutine: Coroutine[Any, Any, Any], root: str) -> Any:
+def complete(coroutine: Coroutine[Any, Any, Any], root: str, signal: StopSignal | None = None) -> Any:
     """Runs `coroutine` on the loop, in a copy of the caller's context, and waits for it. Its code is in `root`."""
     with _starting:
         loop = _running_loop()
+    if signal is not None:
+        coroutine = _until_stopped(coroutine, signal)
     value, error = asyncio.run_coroutine_threadsafe(_outcome(owning_tasks(coroutine, root)), loop).result()
     if error is not None:
         raise error
@@ -31,6 +34,25 @@ def call_soon(callback: Callable[[], None]) -> None:
     """Calls `callback` on the loop, unless a step blocks it."""
     with _starting:
         _running_loop().call_soon_threadsafe(callback)
+
+
+async def _until_stopped(coroutine: Coroutine[Any, Any, Any], signal: StopSignal) -> Any:
+    """Awaits `coroutine`, and cancels it at the `signal`."""
+    task = asyncio.current_task()
+    assert task is not None
+
+    def cancel_once() -> None:
+        if signal.on_stop:
+            signal.on_stop = None
+            task.cancel()
+
+    signal.on_stop = lambda: call_soon(cancel_once)
+    if signal.is_set():
+        cancel_once()
+    try:
+        return await coroutine
+    finally:
+        signal.on_stop = None
 
 
 async def _outcome(coroutine: Coroutine[Any, Any, Any]) -> tuple[Any, BaseException | None]:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator, Iterable
 from functools import partial
 from typing import Any, NamedTuple
 
-from ._errors import UsageError
+from ._errors import Cancelled, CompensationFailed, UsageError
 from ._run import Future, Run
 
 _Steps = Generator[Future[Any], Any, Any]
@@ -32,7 +32,7 @@ class Map:
         self._limit = limit
         self._running: list[_Running] = []
         self._outcomes: dict[int, Any] = {}
-        self._failure: Exception | None = None
+        self._failure: BaseException | None = None
 
     def results(self, items: Iterable[Any], start: Callable[[Any], Any]) -> list[Any]:
         for position, item in enumerate(items):
@@ -80,7 +80,7 @@ class Map:
             if isinstance(end.value, Future):
                 raise UsageError(f"an item returns the future `{end.value.name}`; write `return (yield …)`") from None
             self._outcomes[position] = end.value
-        except Exception as error:
+        except (Exception, Cancelled) as error:
             self._note(error)
 
     def _fail_with(self, failed: Future[Any]) -> None:
@@ -92,17 +92,17 @@ class Map:
 
         try:
             failed.result()
-        except Exception as error:
+        except (Exception, Cancelled) as error:
             self._note(error)
 
-    def _note(self, error: Exception) -> None:
-        if self._failure is None:
+    def _note(self, error: BaseException) -> None:
+        if self._failure is None or isinstance(error, CompensationFailed):
             self._failure = error
 
 
 def _pass_result(ended: Future[Any], steps: _Steps) -> Future[Any]:
     try:
         value = ended.result()
-    except Exception as error:
+    except (Exception, Cancelled) as error:
         return steps.throw(error)
     return steps.send(value)

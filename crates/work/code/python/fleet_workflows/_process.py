@@ -123,6 +123,8 @@ class _Process:
                     return list(message["results"])
                 case "run":
                     self._dispatch(message)
+                case "stop" if self._run:
+                    self._run.stop_attempt(message["name"])
                 case "ping":
                     self._answer_ping()
                 case "start":

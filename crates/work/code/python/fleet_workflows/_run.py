@@ -16,10 +16,10 @@ from typing import Any, Generic, NamedTuple, NoReturn, TypeVar
 from ._call import Call
 from ._definitions import Workflow
 from ._determinism import watching
-from ._errors import CANCELLED, StepError, UsageError, warn
+from ._errors import CANCELLED, JOB_CANCELLED, Cancelled, StepError, UsageError, warn
 from ._places import caller_outside, place
 from ._shapes import Shape
-from ._step import Step, current_step, secrets_read
+from ._step import Step, StopSignal, current_step, secrets_read
 from ._task_options import running_request
 from ._threads import independent_copy, run_on_thread
 
@@ -37,13 +37,17 @@ class Future(Generic[_T]):
         self._kind: str = request["kind"]
         self._at: str = request["at"]
         self._has_timeout = "timeout" in request
+        self._is_protected = "cleanup" in request
         self._is_read = False
         self._number = run.request_count
 
     def result(self) -> _T:
-        """Waits for the step. Returns its result, or raises `StepError`."""
+        """Waits for the step. Returns its result, or raises `StepError` or `Cancelled`."""
         result = self._run.result_of(self._run.first([self]))
         if "error" in result:
+            if all(result["error"].get(key) == JOB_CANCELLED[key] for key in ("type", "title")):
+                self._run.is_cancelled = True
+                raise Cancelled(self.name)
             raise _step_error(self.name, self._kind, result["error"])
         value: _T = self._shape.decode(result.get("value"), (f"the result of `{self.name}`",))
         return value
@@ -104,6 +108,12 @@ class Run:
         """How the function has left steps without reading their results, by their names."""
         self.newest_read = 0
         """The number of the latest request whose result the function has read. The first request has the number 1."""
+        self._has_cleanup = "cleanup" in workflow._entry.get("settings", ())
+        self._signals: dict[str, StopSignal] = {}
+        self.futures: list[Future[Any]] = []
+        """All requested steps, if the workflow has a cleanup."""
+        self.is_cancelled = False
+        """Whether the function has received `Cancelled`."""
 
     @property
     def request_count(self) -> int:
@@ -119,13 +129,32 @@ class Run:
     def _end(self, job: object) -> Message:
         self._thread = get_ident()
         try:
-            value = self.workflow._call(job, deepcopy(self.start.get("input")))
+            value = self._call_workflow(job)
             self._require_all_awaited()
             end = {"value": self.workflow._output(value)}
         except BaseException as error:
             end = {"error": self._report(error)}
         self._thread = None
         return end
+
+    def _call_workflow(self, job: object) -> Any:
+        try:
+            return self.workflow._call(job, deepcopy(self.start.get("input")))
+        except (Exception, Cancelled):
+            # The end of the job would stop the protected steps.
+            self.finish_work([future for future in self.futures if future._is_protected])
+            raise
+
+    def finish_work(self, futures: list[Future[Any]]) -> None:
+        """Waits for those of `futures` that may have an effect, and ignores their errors."""
+        for future in futures:
+            if future._kind not in ("sleep", "listen", "approve"):
+                self.first([future])
+
+    def require_cleanup(self, feature: str) -> None:
+        """Refuses `feature` in a workflow that a cancellation stops at once."""
+        if not self._has_cleanup:
+            raise UsageError(f'`{feature}` needs the setting `cleanup`, as in `@workflow(…, cleanup="5m")`')
 
     def warn(self, problem: str) -> None:
         """Warns once about the current line of the workflow. A test does not fail."""
@@ -149,7 +178,7 @@ class Run:
     def _report(self, error: BaseException) -> Message:
         from ._reports import report
 
-        if isinstance(error, StepError) and "error" in self._results.get(error.step, (0, {}))[1]:
+        if isinstance(error, StepError | Cancelled) and "error" in self._results.get(error.step, (0, {}))[1]:
             return report(error, self._root, step=error.step)
         return report(error, self._root)
 
@@ -170,6 +199,9 @@ class Run:
         """Adds `request` to the current turn. `shape` is that of its result. A replay does not need `call`."""
         self.require_workflow()
         name, request["at"] = request["name"], place(caller_outside(sys._getframe()), self._root)
+        if self.is_cancelled and "cleanup" not in request:
+            request["afterCancel"] = True
+            self._complain(f"a step cannot run after the cancellation; request it with `job.cleanup` ({request['at']})")
         self._requests.append(request)
         # The robot fails a job that repeats a name. With the earlier result, a loop might never end its turn.
         while name in self._names:
@@ -178,6 +210,8 @@ class Run:
         if call and name not in self._results:
             self._calls[name] = call(), request
         future: Future[Any] = Future(self, request, shape)
+        if self._has_cleanup:
+            self.futures.append(future)
         if request["kind"] not in ("sleep", "listen"):
             self._unawaited[name] = future
         return future
@@ -235,17 +269,25 @@ class Run:
 
     def start_attempt(self, message: Message, deliver: Callable[[Message], None]) -> None:
         """Starts the function that the message `run` names. `deliver` gets its `value` or `error` on another thread."""
+        if self._has_cleanup:
+            self._signals[message["name"]] = StopSignal()
         run_on_thread(partial(independent_copy(self._host.context).run, self._attempt, message), deliver)
+
+    def stop_attempt(self, name: str) -> None:
+        """Asks the function of the step `name` to stop, unless it has ended."""
+        if signal := self._signals.get(name):
+            signal.stop()
 
     def _attempt(self, message: Message) -> Message:
         name, secrets = message["name"], message.get("secrets") or {}
-        step = Step(name, message["key"], message["attempt"], self.start["id"], secrets)
+        step = Step(name, message["key"], message["attempt"], self.start["id"], secrets, self._signals.get(name))
         at = None
         try:
             call, request = self._calls[name]
             at = request["at"]
             running_request.set((request, self._complain))
-            value = call.run(step, self._complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
+            complete = partial(self._complete, step._signal)
+            value = call.run(step, complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})
         except BaseException as error:
@@ -253,8 +295,10 @@ class Run:
 
             note_secrets(secrets)
             return {"name": name, "error": report(error, self._root, at=at) | {"exception": describe(error)}}
+        finally:
+            self._signals.pop(name, None)
 
-    def _complete(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+    def _complete(self, signal: StopSignal | None, coroutine: Coroutine[Any, Any, Any]) -> Any:
         from ._loop import complete
 
-        return complete(coroutine, self._root)
+        return complete(coroutine, self._root, signal)

@@ -96,9 +96,12 @@ class Start:
     def _request(
         self, kind: str, name: str, members: Message, shape: Shape = _ANY, call: Callable[[], Call] | None = None
     ) -> Future[Any]:
-        for setting in self._settings.keys() - _SETTINGS.get(kind, ()):
+        for setting in self._settings.keys() - _SETTINGS.get(kind, ()) - {"cleanup"}:
             raise UsageError(f"`job.{kind}` does not have the option `{setting.replace('Delay', '_delay')}`")
-        return self._run.request({"name": text(name, "name"), "kind": kind} | members | self._settings, shape, call)
+        return self._submit({"name": text(name, "name"), "kind": kind} | members | self._settings, shape, call)
+
+    def _submit(self, request: Message, shape: Shape, call: Callable[[], Call] | None) -> Future[Any]:
+        return self._run.request(request, shape, call)
 
     @overload
     def step(

@@ -1,10 +1,13 @@
 """What the function of a step knows about its own run."""
 
+import time
+from collections.abc import Callable
 from contextvars import ContextVar
 from copy import deepcopy
+from threading import Event
 from typing import Any, TypeVar
 
-from ._errors import UsageError
+from ._errors import Cancelled, UsageError
 
 _T = TypeVar("_T")
 
@@ -13,6 +16,17 @@ current_step: ContextVar[str | None] = ContextVar("current_step", default=None)
 
 # The name and keys of each secret that a step of this process has read. A variable may keep it for any later step.
 _read: set[tuple[str, ...]] = set()
+
+
+class StopSignal(Event):
+    """Set when the robot asks a running function to stop."""
+
+    on_stop: Callable[[], object] | None = None
+
+    def stop(self) -> None:
+        self.set()
+        if on_stop := self.on_stop:
+            on_stop()
 
 
 class Step:
@@ -25,8 +39,10 @@ class Step:
         attempt: int | None = None,
         job_id: str | None = None,
         secrets: dict[str, Any] | None = None,
+        signal: StopSignal | None = None,
     ) -> None:
         self.name = name
+        self._signal = signal
         self._key, self._attempt, self._job_id, self._secrets = idempotency_key, attempt, job_id, secrets
 
     @property
@@ -43,6 +59,18 @@ class Step:
     def job_id(self) -> str:
         """The id of the job."""
         return _given(self._job_id, "job_id")
+
+    @property
+    def cancelled(self) -> bool:
+        """Whether the function should stop. If its work is incomplete, it must raise an exception and not return."""
+        return self._signal is not None and self._signal.is_set()
+
+    def sleep(self, seconds: float) -> None:
+        """Like `time.sleep`, but raises `Cancelled` as soon as the function should stop."""
+        if self._signal is None:
+            time.sleep(seconds)
+        elif self._signal.wait(seconds):
+            raise Cancelled(self.name)
 
     def secret(self, name: str, *keys: str) -> Any:
         """The value of a secret that the workflow declares, or its member at `keys`."""

@@ -18,7 +18,7 @@ from queue import SimpleQueue
 from typing import Any, NoReturn
 
 from ._definitions import Workflow
-from ._errors import CANCELLED, StepError
+from ._errors import CANCELLED, JOB_CANCELLED, StepError
 from ._hints import Program
 from ._job import Job
 from ._reports import describe
@@ -66,23 +66,28 @@ def run(
     results: Mapping[str, Any] | None = None,
     secrets: Mapping[str, Any] | None = None,
     now: datetime = _START,
+    cancel_at: str | None = None,
 ) -> Outcome:
     """Runs `workflow`. `results` has a value or an exception for steps, by name. Functions without one really run.
 
     Raises `WorkflowFailed` if the workflow fails, and `AssertionError` if it breaks a rule or `results` do not fit.
+
+    `cancel_at` cancels the job when it requests this step. After its cleanup, it fails with the title `Job cancelled`.
     """
     Program.main = workflow._function.file
     start = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
     start["input"] = workflow._input(input, "the input")
     declared = workflow._entry.get("secrets", [])
     robot = _Robot(workflow, start, results or {}, {k: v for k, v in (secrets or {}).items() if k in declared})
-    end = robot.execute()
+    end = robot.execute(cancel_at)
     if unused := [name for name in results or {} if name not in robot.requests]:
         failure = "; the workflow failed with {title}: {detail}".format_map(end["error"]) if "error" in end else ""
         raise AssertionError(f"`results` has `{unused[0]}`, but the workflow has no step of this name{failure}")
     _require_same_replay(workflow, start, robot, end)
     if "error" in end:
         raise WorkflowFailed(robot.cause(end["error"]), robot.requests)
+    if robot._run.is_cancelled:
+        raise WorkflowFailed(JOB_CANCELLED, robot.requests)
     return Outcome(end["value"], robot.requests)
 
 
@@ -113,12 +118,19 @@ class _Robot:
         self._problem: str | None = None
         self.requests: dict[str, Message] = {}
         self.results: dict[str, Message] = {}
+        self._cancel_at: str | None = None
 
-    def execute(self) -> Message:
+    def execute(self, cancel_at: str | None) -> Message:
+        if cancel_at is not None:
+            self._run.require_cleanup("cancel_at")
+        self._cancel_at = cancel_at
+
         turn = self._run.execute(Job(self._run), [])
         if self._problem:
             raise AssertionError(self._problem)
         self.requests |= {request["name"]: request for request in turn["requests"]}
+        if cancel_at is not None and cancel_at not in self.requests:
+            raise AssertionError(f"`cancel_at` is `{cancel_at}`, but the workflow has requested no step of this name")
         end: Message = turn["end"]
         return end
 
@@ -148,6 +160,8 @@ class _Robot:
         name = request["name"]
         if earlier := self.requests.get(name):
             self._stop(f"the step name `{name}` is used twice, at {earlier['at']} and at {request['at']}")
+        if "afterCancel" in request:
+            raise _Stop
         self.requests[name] = request
         if request["kind"] == "sleep":
             self._due_ms[name] = request["untilMs"] if "untilMs" in request else self._now_ms + self._pause_ms(request)
@@ -161,6 +175,8 @@ class _Robot:
         """The step that ends next."""
         ended = self.results.keys() | {name for name, how in self._run.left.items() if how == "cancelled"}
         pending = [request for name, request in self.requests.items() if name not in ended]
+        for request in filter(self._is_cancelled, pending):
+            return request
         for request in pending:
             if request["kind"] in ("step", "emit") or request["name"] in self._given:
                 return request
@@ -171,8 +187,13 @@ class _Robot:
         waiting = ", ".join(f"`{request['name']}` ({request['at']})" for request in pending)
         self._stop(f"the workflow waits for {waiting}; add a value or an error to `results`")
 
+    def _is_cancelled(self, request: Message) -> bool:
+        return self._cancel_at in self.requests and "cleanup" not in request
+
     def _result(self, request: Message) -> Message:
         name = request["name"]
+        if self._is_cancelled(request):
+            return {"error": JOB_CANCELLED}
         if name not in self._given:
             return self._attempts(request) if request["kind"] == "step" else {"value": None}
         given = self._given[name]

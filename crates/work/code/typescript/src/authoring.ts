@@ -1,7 +1,8 @@
 // Everything that the code of workflows and tasks uses. Robots load this module if that code needs no client.
 
-export { FinalError, StepError, UsageError } from './errors.ts';
-export { Job } from './job.ts';
+export { Cancelled, CompensationFailed, FinalError, StepError, UsageError } from './errors.ts';
+export { Job, type Steps } from './job.ts';
+export type { Saga } from './saga.ts';
 export { Step, type StepFunction } from './runtime/attempt.ts';
 export type {
   ApprovalLevel,

@@ -33,6 +33,23 @@ export class UsageError extends FinalError {
   override name = 'UsageError';
 }
 
+/** A saga is only partly undone. The message names the failed compensations, and the error that has led to them. */
+export class CompensationFailed extends FinalError {
+  override name = 'CompensationFailed';
+}
+
+/** The job was cancelled or has timed out. */
+export class Cancelled extends Error {
+  override name = 'Cancelled';
+  /** The name of the step that was stopped. */
+  readonly step: string;
+
+  constructor(step: string) {
+    super(`the job was stopped at step \`${step}\``);
+    this.step = step;
+  }
+}
+
 /** A step has failed, and has no retries left. */
 export class StepError extends Error {
   override name = 'StepError';
@@ -110,3 +127,6 @@ export const CANCELLED: Problem = {
   title: 'Step cancelled',
   detail: 'the workflow has cancelled this step',
 };
+
+/** The error of each unprotected step after the cancellation of its job. */
+export const JOB_CANCELLED = { ...CANCELLED, title: 'Job cancelled', detail: 'the job is being stopped' };

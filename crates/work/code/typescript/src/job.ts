@@ -1,10 +1,11 @@
 // The `job` of a workflow function. Each method turns its arguments into a request for a named step.
 
 import { hash } from 'node:crypto';
-import { UsageError } from './errors.ts';
+import { CompensationFailed, UsageError } from './errors.ts';
 import type { Kind } from './protocol.ts';
 import type { StepFunction } from './runtime/attempt.ts';
 import type { Execution } from './runtime/execution.ts';
+import { runSaga, type Saga } from './saga.ts';
 import {
   type ApprovalSettings,
   type Duration,
@@ -22,16 +23,37 @@ type ChildArguments<I> = [I] extends [never]
   ? [input?: unknown, settings?: RetrySettings & { version?: string }]
   : [input: NoInfer<I>, settings?: RetrySettings];
 
+/** The methods of a job that request steps. */
+export type Steps = Pick<Job, 'step' | 'call' | 'child' | 'sleep' | 'listen' | 'emit' | 'approve'>;
+
+/** Receives the requests of a job. */
+export type Submit = Execution['request'];
+
 /** A running job. Each step needs a name that is unique in the job. A failed step rejects with a `StepError`. */
 export class Job {
   /** The id of the job. */
   readonly id: string;
   readonly #execution: Execution;
+  readonly #submit: Submit;
   #draws = 0;
 
-  constructor(execution: Execution) {
+  constructor(execution: Execution, submit: Submit = execution.request.bind(execution)) {
     this.id = execution.start.id;
     this.#execution = execution;
+    this.#submit = submit;
+  }
+
+  /** Steps that also run after a cancellation, as in `finally { await job.cleanup.step(…) }`. */
+  get cleanup(): Steps {
+    this.#execution.requireCleanup('job.cleanup');
+    const submit: Submit = (kind, name, members, body) => this.#submit(kind, name, { ...members, cleanup: true }, body);
+    return new Job(this.#execution, submit);
+  }
+
+  /** Runs `body`. After an error or a cancellation, the compensations that it has registered run in reverse order. */
+  saga<O>(body: (saga: Saga) => Promise<O>): Promise<O> {
+    this.#execution.requireCleanup('job.saga');
+    return runSaga(this.#execution, (submit) => new Job(this.#execution, submit), body);
   }
 
   /** Runs a function with `settings.input`, and stores its result. */
@@ -58,7 +80,7 @@ export class Job {
     }
     checkNotGenerator(task.body);
     const members = { ...readSettings('step', task.settings), ...readSettings('step', settings) };
-    return this.#execution.request('step', name, members, task.body);
+    return this.#submit('step', name, members, task.body);
   }
 
   /** Calls a tool such as `pdf.text`. Its arguments may contain `job.secret()`. */
@@ -148,7 +170,7 @@ export class Job {
     };
     // After a failure, the running items finish, so that none is cancelled half done.
     await Promise.all(all.slice(0, settings.limit).map(() => work().catch((error) => errors.push(error))));
-    if (errors.length > 0) throw errors[0];
+    if (errors.length > 0) throw errors.find((error) => error instanceof CompensationFailed) ?? errors[0];
     return results;
   }
 
@@ -183,6 +205,6 @@ export class Job {
   }
 
   #request<O>(kind: Kind, name: string, members: object): Promise<O> {
-    return this.#execution.request(kind, name, members) as Promise<O>;
+    return this.#submit(kind, name, members) as Promise<O>;
   }
 }

@@ -4,7 +4,7 @@
 
 import { AssertionError } from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
-import { type Problem, StepError } from './errors.ts';
+import { JOB_CANCELLED, type Problem, StepError } from './errors.ts';
 import type { Failure, Outcome, Request, Result } from './protocol.ts';
 import { watchChance } from './runtime/determinism.ts';
 import { exceptionOf } from './runtime/exceptions.ts';
@@ -35,6 +35,8 @@ export interface RunSettings {
   secrets?: Record<string, unknown>;
   /** The start of the job. The default is the start of 2030. */
   now?: Date;
+  /** Cancels the job when it requests this step. After its cleanup, it fails with the title `Job cancelled`. */
+  cancelAt?: string;
 }
 
 /** The workflow has failed. */
@@ -59,7 +61,7 @@ export class WorkflowFailed extends Error {
 export async function run<I, O>(
   workflow: Workflow<I, O>,
   input: NoInfer<I> = {} as I,
-  { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z') }: RunSettings = {},
+  { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z'), cancelAt }: RunSettings = {},
 ): Promise<{ output: Stored<O>; requests: Requests }> {
   setRoot(process.cwd());
   // Node.js opens these streams at their first use, which would count as I/O of the workflow function.
@@ -69,9 +71,14 @@ export async function run<I, O>(
   const allowed = Object.fromEntries(Object.entries(secrets).filter(([name]) => declared.includes(name)));
   const problems: string[] = [];
   const newExecution = (): Execution => new Execution(workflow, start, (problem) => problems.push(problem));
-  const robot = new Robot(newExecution(), results, allowed);
-  const end = await robot.execute();
+  const execution = newExecution();
+  if (cancelAt !== undefined) execution.requireCleanup('cancelAt');
+  const robot = new Robot(execution, results, allowed);
+  const end = await robot.execute(cancelAt);
   problems.forEach(refuse);
+  if (cancelAt !== undefined && !robot.requests.has(cancelAt)) {
+    refuse(`\`cancelAt\` is \`${cancelAt}\`, but the workflow has requested no step of this name`);
+  }
   const unused = Object.keys(results).find((name) => !robot.requests.has(name));
   if (unused !== undefined) {
     const failure = 'error' in end ? `; the workflow failed with ${end.error.title}: ${end.error.detail}` : '';
@@ -79,6 +86,7 @@ export async function run<I, O>(
   }
   await requireSameReplay(newExecution(), robot, end);
   const requests = Object.fromEntries(robot.requests);
+  if ('value' in end && execution.isJobCancelled) throw new WorkflowFailed(JOB_CANCELLED, requests);
   if ('value' in end) return { output: end.value as Stored<O>, requests };
   // As on a robot, an uncaught failure of a step is that step's own error.
   throw new WorkflowFailed({ ...end.error, ...robot.results.get(end.error.step ?? '')?.error }, requests);
@@ -100,13 +108,19 @@ class Robot {
     this.#nowMs = execution.start.startedMs;
   }
 
-  async execute(): Promise<Outcome> {
+  async execute(cancelAt: string | undefined): Promise<Outcome> {
     for (let results: Result[] = []; ;) {
       const { requests, end } = await this.#execution.advance(results);
       requests.forEach((request) => this.#accept(request));
       if (end) return end;
-      const request = this.#next();
-      const result = { name: request.name, atMs: this.#nowMs, ...(await this.#result(request)) };
+      // The run has broken a rule, and may never end.
+      if (requests.some(({ afterCancel }) => afterCancel)) return { error: JOB_CANCELLED };
+
+      const isCancelled = cancelAt !== undefined && this.requests.has(cancelAt);
+      const stopped = isCancelled ? this.#open().find(({ cleanup }) => !cleanup) : undefined;
+      const request = stopped ?? this.#next();
+      const outcome = stopped ? { error: JOB_CANCELLED } : await this.#result(request);
+      const result = { name: request.name, atMs: this.#nowMs, ...outcome };
       this.results.set(request.name, result);
       results = [result];
     }
@@ -120,11 +134,15 @@ class Robot {
     if (kind === 'sleep') this.#dueMs.set(name, typeof untilMs === 'number' ? untilMs : this.#nowMs + pauseMs(request));
   }
 
-  /** The step that ends next. */
-  #next(): Request {
-    const open = [...this.requests.values()].filter(
+  #open(): Request[] {
+    return [...this.requests.values()].filter(
       ({ name }) => !this.results.has(name) && !this.#execution.isCancelled(name),
     );
+  }
+
+  /** The step that ends next. */
+  #next(): Request {
+    const open = this.#open();
     const ready = open.find(({ name, kind }) => kind === 'step' || kind === 'emit' || Object.hasOwn(this.#given, name));
     if (ready) return ready;
     const dueMs = ({ name }: Request): number => this.#dueMs.get(name) ?? 0;

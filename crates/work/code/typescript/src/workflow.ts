@@ -28,6 +28,10 @@ export interface WorkflowSettings<S = Schema> {
   children?: readonly (string | AnyWorkflow)[];
   /** The time limit of a job. */
   timeout?: Duration;
+  /** The time that a cancelled job has for `job.cleanup` and `job.saga`. Without it, the job stops at once. */
+  cleanup?: Duration;
+  /** The part of that time in which running steps may end. The default is 10 s. */
+  grace?: Duration;
   /** As `schedule` in YAML, such as `{ cron: '0 2 * * *' }`. */
   schedule?: { [key: string]: Json };
   /** The tags that a robot must have. */
@@ -65,6 +69,8 @@ const SETTINGS = [
   'tools',
   'children',
   'timeout',
+  'cleanup',
+  'grace',
   'schedule',
   'tags',
   'settings',
@@ -100,11 +106,15 @@ export function workflow(
   if (isStandard(all.input)) return parsingWorkflow(name, all, all.input, body);
 
   if (typeof (all.timeout ?? '') !== 'string') throw new UsageError("`timeout` must be a duration such as '30s'");
-  const { tags, settings, fillDefaults, ...rest } = all;
+  const { tags, cleanup, grace, settings, fillDefaults, ...rest } = all;
   if (typeof (fillDefaults ?? false) !== 'boolean') throw new UsageError('`fillDefaults` must be true or false');
-  if (tags && settings?.tags) throw new UsageError('give either `tags` or `settings.tags`, not both');
+  const own = Object.entries({ tags: tags || undefined, cleanup, grace }).filter(([, value]) => value !== undefined);
+  for (const [key] of own) {
+    if (settings?.[key]) throw new UsageError(`give either \`${key}\` or \`settings.${key}\`, not both`);
+  }
+  const fleet = own.length > 0 ? { ...settings, ...Object.fromEntries(own) } : settings;
   const children = all.children?.map((child) => (typeof child === 'string' ? child : `${child.name}:${child.version}`));
-  const members = { name, ...rest, children, settings: tags ? { ...settings, tags } : settings };
+  const members = { name, ...rest, children, settings: fleet };
   const manifest = toJson(members, `the settings of workflow \`${name}\``);
   if (fillDefaults) checkDefaults(all.input);
   const definition = { name, version: all.version, body, fillDefaults, at: place(callers()) ?? name, manifest };

@@ -39,9 +39,10 @@ class JobHandle:
         """The job as it is now, with its input and its tasks."""
         return cast(JobRecord, self._transport.call("GET", "/jobs/{job}", {"job": self.id}))
 
-    def cancel(self) -> JobRecord:
-        """Asks the fleet to cancel the job. A running job ends a little later."""
-        return cast(JobRecord, self._transport.call("POST", "/jobs/{job}/cancel", {"job": self.id}, repeatable=True))
+    def cancel(self, *, force: bool = False) -> JobRecord:
+        """Asks the fleet to cancel the job. A running job ends a little later. `force` skips its cleanup."""
+        members = {"job": self.id, "force": True} if force else {"job": self.id}
+        return cast(JobRecord, self._transport.call("POST", "/jobs/{job}/cancel", members, repeatable=True))
 
     def wait(self, timeout: float | None = None) -> JobRecord:
         """The job after its end, in any state. Raises `WaitTimeout` after `timeout` seconds."""

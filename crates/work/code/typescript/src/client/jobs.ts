@@ -52,9 +52,10 @@ export class JobHandle<O = unknown> {
     return this.#transport.call('GET', '/jobs/{job}', { job: this.id });
   }
 
-  /** Asks the fleet to cancel the job. A running job ends a little later. */
-  cancel(): Promise<JobRecord> {
-    return this.#transport.call('POST', '/jobs/{job}/cancel', { job: this.id }, { repeatable: true });
+  /** Asks the fleet to cancel the job. A running job ends a little later. `force` skips its cleanup. */
+  cancel(options: { force?: boolean } = {}): Promise<JobRecord> {
+    const members = { job: this.id, ...(options.force && { force: true }) };
+    return this.#transport.call('POST', '/jobs/{job}/cancel', members, { repeatable: true });
   }
 
   /** The job after its end, in any state. Throws `WaitTimeout` after `timeoutMs`. */

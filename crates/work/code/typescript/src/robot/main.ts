@@ -19,6 +19,7 @@ type Message =
   | ({ type: 'start'; workflow: string } & Start)
   | { type: 'advance'; results: Result[] }
   | ({ type: 'run' } & Attempt)
+  | { type: 'stop'; name: string }
   | { type: 'ping' };
 
 const exit = process.exit.bind(process);
@@ -59,6 +60,8 @@ class Session {
   async #handle(message: Message): Promise<void> {
     if (message.type === 'ping') {
       this.#respond({ type: 'pong' });
+    } else if (message.type === 'stop') {
+      this.#execution?.stoppers.get(message.name)?.();
     } else if (message.type === 'start') {
       const workflow = this.#workflows.find(({ name }) => name === message.workflow);
       if (workflow === undefined) throw new Error(`the program has no workflow \`${message.workflow}\``);

@@ -1,6 +1,6 @@
 // Runs the function of a step once, and gives it the facts of this attempt.
 
-import { UsageError, warn } from '../errors.ts';
+import { Cancelled, UsageError, warn } from '../errors.ts';
 import type { Attempt, Outcome, Request } from '../protocol.ts';
 import { lengthMs } from '../settings.ts';
 import { type Json, toJson } from '../values.ts';
@@ -16,7 +16,7 @@ export type StepFunction<I, O> = (step: Step, input: I) => O | Promise<O>;
 /** A function may leave endless work behind on purpose, so its step does not wait for ever. */
 const UNFINISHED_MS_MAX = 10_000;
 
-type Facts = Partial<Attempt & { jobId: string }>;
+type Facts = Partial<Attempt & { jobId: string; signal: AbortSignal }>;
 
 /** The name and keys of each secret that a step of this process has read. A variable may keep it for any later step. */
 const secretsRead = new Map<string, [string, ...string[]]>();
@@ -47,6 +47,11 @@ export class Step {
   /** The id of the job. */
   get jobId(): string {
     return this.#facts.jobId ?? unavailable('jobId');
+  }
+
+  /** Aborts when the function should stop. If its work is incomplete, it must throw an error and not return. */
+  get signal(): AbortSignal {
+    return (this.#facts.signal ??= new AbortController().signal);
   }
 
   /** The value of a secret that the workflow declares, or its member at `keys`. */
@@ -100,8 +105,9 @@ export async function runAttempt(
   const fail = (error: unknown): void => (owner.running.has(abort) ? abort(error) : owner.fail(error));
   owner.running.add(abort);
   const [work, startedMs] = [new Work(), performance.now()];
+  const stopper = owner.hasCleanup ? new AbortController() : undefined;
   const call = async (): Promise<Outcome> => {
-    const step = new Step(name, { ...attempt, jobId: owner.start.id });
+    const step = new Step(name, { ...attempt, jobId: owner.start.id, signal: stopper?.signal });
     const returned = await body(step, structuredClone(input) as never);
     const value = storedResult(returned, `step \`${name}\``);
     await finishWork(work, request, performance.now() - startedMs);
@@ -111,6 +117,7 @@ export async function runAttempt(
   };
   const complain = (problem: string): void => owner.complain(problem);
   const scope: Scope = { owner, step: name, request, work, fail, complain, race: () => work.race() };
+  if (stopper) owner.stoppers.set(name, () => scopes.run(scope, () => stopper.abort(new Cancelled(name))));
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
@@ -119,6 +126,7 @@ export async function runAttempt(
     return { error: { ...describe(error, at), exception, ...(isStray ? { final: true } : {}) } };
   } finally {
     owner.running.delete(abort);
+    owner.stoppers.delete(name);
     work.close();
   }
 }

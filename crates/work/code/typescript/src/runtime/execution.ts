@@ -2,7 +2,7 @@
 // result, the function runs until it waits again. So a replay takes the same path as the first run, also through races.
 
 import { Job } from '../job.ts';
-import { CANCELLED, StepError, UsageError } from '../errors.ts';
+import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError } from '../errors.ts';
 import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
@@ -19,6 +19,8 @@ interface Entry {
   body: StepFunction<never, unknown> | undefined;
   isAwaited: boolean;
   endedMs?: number;
+  /** Whether it has ended with the cancellation of the job. */
+  isStopped?: boolean;
   resolve(value: Json): void;
   reject(error: unknown): void;
 }
@@ -44,6 +46,12 @@ export class Execution {
   nowMs: number;
   /** Ends each running attempt with an error. */
   readonly running = new Set<(error: unknown) => void>();
+  /** Asks the running function of a step to stop. */
+  readonly stoppers = new Map<string, () => void>();
+  /** Whether the workflow has the setting `cleanup`. */
+  readonly hasCleanup: boolean;
+  /** Whether the function has received `Cancelled`. */
+  isJobCancelled = false;
 
   readonly #workflow: AnyWorkflow;
   readonly #onProblem: (problem: string) => void;
@@ -52,6 +60,7 @@ export class Execution {
   readonly #races = new Races();
   /** The results that were not delivered yet, in the order in which their steps ended. */
   readonly #results: Result[] = [];
+  readonly #waiters = new Set<{ isReady(): boolean; resume(): void }>();
   #requests: Request[] = [];
   #end: Outcome | undefined;
   #hasBegun = false;
@@ -72,6 +81,7 @@ export class Execution {
     this.#onProblem = onProblem;
     this.#workflow = workflow;
     this.start = start;
+    this.hasCleanup = (workflow.manifest as { settings?: { cleanup?: Json } }).settings?.cleanup !== undefined;
     this.nowMs = start.startedMs;
   }
 
@@ -81,7 +91,7 @@ export class Execution {
     this.#isInTurn = true;
     if (!this.#hasBegun) void scopes.run(this.#scope, () => this.#begin());
     do await microtasksDone();
-    while (this.#end === undefined && this.#deliverNext());
+    while (this.#end === undefined && (this.#resumeNext() || this.#deliverNext()));
     this.#isInTurn = false;
     await rejectionsReported();
     this.#checkProgress();
@@ -105,6 +115,7 @@ export class Execution {
     const frames = callers();
     const at = place(frames) ?? this.#workflow.at;
     const request = toJson({ name, at, kind, ...members }, `the request of step \`${name}\``) as Request;
+    if (this.hasCleanup) this.#admit(request);
     const promise = new StepPromise((resolve, reject) => {
       this.#entries.set(name, { request, frames, body, isAwaited: false, resolve, reject });
     });
@@ -113,7 +124,7 @@ export class Execution {
     promise.catch(() => {});
     promise.onAwait = () => {
       entry.isAwaited = true;
-      this.#moveClock(entry);
+      this.#noteUse(entry);
     };
     if (kind === 'listen') {
       const isOpen = (): boolean => entry.endedMs === undefined;
@@ -140,6 +151,31 @@ export class Execution {
   /** Whether the function has cancelled the step `name`. */
   isCancelled(name: string): boolean {
     return this.#races.left.get(name) === 'cancelled';
+  }
+
+  /** Refuses `feature` in a workflow that a cancellation stops at once. */
+  requireCleanup(feature: string): void {
+    if (!this.hasCleanup) throw new UsageError(`\`${feature}\` needs the workflow's setting \`cleanup\`, such as '5m'`);
+  }
+
+  /** Whether the function has requested the step `name`. */
+  hasRequested(name: string): boolean {
+    return this.#entries.has(name);
+  }
+
+  /** Whether one of these steps is open, and may have an effect or is about to be cancelled. */
+  isAnyWorking(names: string[]): boolean {
+    return names.some((name) => {
+      const entry = this.#entries.get(name);
+      if (!entry || entry.endedMs !== undefined) return false;
+      const { kind, cleanup } = entry.request;
+      return !['sleep', 'listen', 'approve'].includes(kind) || (cleanup ? entry.isAwaited : this.isJobCancelled);
+    });
+  }
+
+  /** Resolves when all branches of the function wait, and `isReady` holds. */
+  until(isReady: () => boolean): Promise<void> {
+    return new Promise((resume) => this.#waiters.add({ isReady, resume }));
   }
 
   /** Refuses a use of `job` that a replay would not repeat. */
@@ -179,8 +215,33 @@ export class Execution {
       this.#checkAllAwaited();
       this.#end ??= { value };
     } catch (error) {
+      // `Promise.all` rejects while its other branches still clean up.
+      if (this.hasCleanup) await this.until(() => this.#waiters.size === 1 && !this.#isCleaningUp());
       this.fail(error);
     }
+  }
+
+  #isCleaningUp(): boolean {
+    const open = this.#openEntries().filter(({ request }) => request.cleanup || this.isJobCancelled);
+    return this.isAnyWorking(open.map(({ request }) => request.name));
+  }
+
+  /** Tells the sagas around `request` of it, and marks it if its author seems to have forgotten `job.cleanup`. */
+  #admit(request: Request): void {
+    scopes.getStore()?.onRequest?.(request.name, request.cleanup === true);
+    if (!this.isJobCancelled || request.cleanup) return;
+    request.afterCancel = true;
+    this.complain(`a step cannot run after the cancellation; request it with \`job.cleanup\` (${request.at})`);
+  }
+
+  /** Resumes the earliest call of `until` that is ready. Returns whether there was one. */
+  #resumeNext(): boolean {
+    for (const waiter of this.#waiters) {
+      if (!waiter.isReady()) continue;
+      waiter.resume();
+      return this.#waiters.delete(waiter);
+    }
+    return false;
   }
 
   /** Delivers the earliest result whose step was requested. Returns whether there was one. */
@@ -191,8 +252,10 @@ export class Execution {
     if (this.isCancelled(name)) return true;
     const entry = this.#entries.get(name) as Entry;
     entry.endedMs = atMs;
-    this.#moveClock(entry);
+    entry.isStopped = error?.type === JOB_CANCELLED.type && error.title === JOB_CANCELLED.title;
+    this.#noteUse(entry);
     try {
+      if (entry.isStopped) throw new Cancelled(name);
       if (error) throw new StepError(name, error, entry.request.kind === 'step');
       // A grant without a form is true, so that `if (await job.approve(…))` means what it says.
       const isGrant = entry.request.kind === 'approve' && entry.request.form === undefined;
@@ -204,7 +267,8 @@ export class Execution {
     return true;
   }
 
-  #moveClock({ isAwaited, endedMs }: Entry): void {
+  #noteUse({ isAwaited, endedMs, isStopped }: Entry): void {
+    if (isAwaited && isStopped) this.isJobCancelled = true;
     if (isAwaited && endedMs !== undefined) this.nowMs = Math.max(this.nowMs, endedMs);
   }
 
@@ -213,6 +277,7 @@ export class Execution {
   }
 
   #checkProgress(): void {
+    if (this.#waiters.size > 0) return;
     if (this.#end !== undefined || this.#openEntries().some(({ isAwaited }) => isAwaited)) return;
     this.fail(new UsageError(`the workflow waits for a promise that is not a step; ${ONLY_STEPS}`));
   }

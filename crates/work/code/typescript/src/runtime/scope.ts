@@ -26,6 +26,8 @@ export interface Scope {
   race(): void;
   /** In a workflow function: its listeners. */
   readonly races?: Races;
+  /** In a saga: learns of each step before it is requested. */
+  onRequest?(name: string, isProtected: boolean): void;
 }
 
 /** The scope of the running code. */

@@ -2,7 +2,7 @@
 
 import { dirname, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { FinalError, StepError } from '../errors.ts';
+import { Cancelled, FinalError, StepError } from '../errors.ts';
 import type { Failure } from '../protocol.ts';
 
 const PACKAGE = new URL('..', import.meta.url).href;
@@ -90,7 +90,7 @@ export function describe(thrown: unknown, fallback?: string): Failure {
 
 /** The report of an error that the workflow function did not catch. */
 export function describeEnd(thrown: unknown, fallback?: string): Failure {
-  if (!(thrown instanceof StepError)) return describe(thrown, fallback);
+  if (!(thrown instanceof StepError || thrown instanceof Cancelled)) return describe(thrown, fallback);
   return { title: thrown.name, detail: shorten(trace(thrown), DETAIL_BYTES_MAX), step: thrown.step };
 }
 

@@ -1,0 +1,93 @@
+//! Cancelled jobs clean up, and retries understand sagas.
+
+use std::collections::BTreeSet;
+
+use super::fleet::CodeFleet;
+use super::language::Language;
+use crate::harness::jobs::{JOB_BOUND, until_state};
+use crate::harness::tool::text;
+use crate::harness::wait::until;
+
+/// Submits `workflow`, and cancels it while `step` runs.
+async fn cancel_during(fleet: &CodeFleet, workflow: &str, label: &str, step: &str) -> String {
+    let job = fleet.submit(workflow, &fleet.input(label), &[]).await;
+    fleet.recorder.until_requested(&format!("{label}-{step}")).await;
+    fleet.fleetctl(&["job", "cancel", &job]).await;
+    job
+}
+
+async fn assert_cancelled(fleet: &CodeFleet, job: &str, words: &str) {
+    let reason = until_state(&fleet.cluster.client(), job, "cancelled").await.reason;
+    assert!(reason.contains(words), "{reason}");
+}
+
+async fn cleanup_is_cut_short(fleet: &CodeFleet) {
+    fleet.hold("hasty-work");
+    let hasty = cancel_during(fleet, "test/hasty", "hasty", "work").await;
+    fleet.hold("forced-destroy");
+    let forced = cancel_during(fleet, "test/machine", "forced", "work").await;
+    fleet.recorder.until_requested("forced-destroy").await;
+
+    let repeated = fleet.fleetctl(&["job", "cancel", &forced]).await;
+    assert!(text(&repeated["reason"]).contains("the cleanup may run until"), "{repeated}");
+    fleet.fleetctl(&["job", "cancel", &forced, "--force"]).await;
+    assert_cancelled(fleet, &forced, "was forced").await;
+    assert_cancelled(fleet, &hasty, "ran out of time").await;
+}
+
+/// The saga is cancelled while its function ignores the signal, then fails, and then completes.
+async fn saga_is_retried(fleet: &CodeFleet) {
+    fleet.hold("trip-flight");
+    let first = cancel_during(fleet, "test/trip", "trip", "flight").await;
+    assert_cancelled(fleet, &first, "the cleanup finished").await;
+    fleet.release("trip-flight");
+
+    fleet.hold("full");
+    let second = text(&fleet.fleetctl(&["job", "retry", &first, "--from", "failed-task"]).await["jobId"]);
+    fleet.error(&second).await;
+    fleet.release("full");
+    let third = text(&fleet.fleetctl(&["job", "retry", &second, "--from", "hotel"]).await["jobId"]);
+    fleet.output(&third).await;
+
+    let steps = ["flight", "undo-flight", "hotel"];
+    assert_eq!(fleet.runs("trip", steps), [3, 2, 2]);
+    assert_eq!(steps.map(|step| BTreeSet::from_iter(fleet.keys(&format!("trip-{step}"))).len()), [3, 2, 1]);
+}
+
+/// A parent in YAML is cancelled, and the node is killed while its child cleans up.
+async fn cleanup_survives_a_kill(fleet: &mut CodeFleet) {
+    fleet.hold("parent-destroy");
+    let parent = fleet.submit("cleanup.yaml", &fleet.input("parent"), &[]).await;
+    fleet.recorder.until_requested("parent-work").await;
+    until_file(fleet, "ready").await;
+    fleet.fleetctl(&["job", "cancel", &parent]).await;
+    fleet.recorder.until_requested("parent-destroy").await;
+    until_file(fleet, "signalled").await;
+
+    fleet.cluster.nodes[0].kill();
+    fleet.restart(&[0]).await;
+    fleet.recorder.until_repeated("parent-destroy", 1).await;
+    fleet.release("parent-destroy");
+
+    assert_cancelled(fleet, &parent, "the cleanup finished").await;
+    assert_eq!(fleet.runs("parent", ["work", "stopped", "destroy"]), [1, 1, 2]);
+    assert_eq!(BTreeSet::from_iter(fleet.keys("parent-destroy")).len(), 1);
+}
+
+async fn until_file(fleet: &CodeFleet, name: &str) {
+    let file = fleet.cluster.root().join("holds").join(name);
+    let look = || std::future::ready(file.metadata().map(drop).map_err(|error| error.to_string()));
+    until("the process to write its file", JOB_BOUND, look).await;
+}
+
+async fn cancelled_jobs_clean_up(language: Language) {
+    let mut fleet = CodeFleet::start("cleanup", language, 1).await;
+    fleet.deploy("cleanup").await;
+    tokio::join!(Box::pin(cleanup_is_cut_short(&fleet)), Box::pin(saga_is_retried(&fleet)));
+    Box::pin(cleanup_survives_a_kill(&mut fleet)).await;
+}
+
+in_each_language! {
+    #[ignore = "needs Python 3.11 and Node.js 22"]
+    cancelled_jobs_clean_up
+}

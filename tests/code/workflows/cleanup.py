@@ -1,0 +1,41 @@
+"""Workflows that clean up. `visit` ignores the request to stop, and `work` follows it."""
+
+import os
+
+from fleet_workflows import Job, Step, workflow
+from outside import Outside, record, visit
+
+
+def work(step: Step, outside: Outside) -> None:
+    try:
+        record(step, outside, "work")
+        step.sleep(3600)
+    finally:
+        record(step, outside, "stopped")
+
+
+def book(step: Step, outside: Outside) -> None:
+    record(step, outside, "hotel")
+    if os.path.exists(f"{outside['holds']}/full"):
+        raise ValueError("the hotel is full")
+
+
+@workflow("test/machine", cleanup="10m", grace="5m")
+def machine(job: Job, outside: Outside) -> None:
+    try:
+        job.step("work", work, outside)
+    finally:
+        job.cleanup.step("destroy", visit, outside)
+
+
+@workflow("test/hasty", cleanup="1s")
+def hasty(job: Job, outside: Outside) -> None:
+    job.cleanup.step("work", visit, outside)
+
+
+@workflow("test/trip", cleanup="10m", grace="1s")
+def trip(job: Job, outside: Outside) -> None:
+    with job.saga() as saga:
+        saga.undo("flight", visit, outside)
+        job.step("flight", visit, outside)
+        job.step("hotel", book, outside)
