@@ -41,8 +41,8 @@ pub use within_node::until_led;
 
 /// Default timeout of a call, including all retries.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(15);
-/// Timeout of a call that retries jobs.
-const RETRY_DEADLINE: Duration = Duration::from_secs(120);
+/// Timeout of a call that writes many log entries.
+const LONG_WRITE_DEADLINE: Duration = Duration::from_secs(120);
 /// Default address of a node.
 pub const ENDPOINT_DEFAULT: &str = "127.0.0.1:7000";
 
@@ -169,10 +169,11 @@ impl FleetConnection {
         Self { read_patience, ..self.clone() }
     }
 
-    /// The same client for retries of jobs, which take long if they copy a long journal.
+    /// The same client for calls that write many log entries, such as a retry that copies a journal. Each attempt begins that
+    /// work again, so short attempts would never succeed on a slow machine.
     #[must_use]
-    fn for_retries(&self) -> Self {
-        Self { deadline: RETRY_DEADLINE, try_timeout: RETRY_DEADLINE / 4, ..self.clone() }
+    fn for_long_writes(&self) -> Self {
+        Self { deadline: LONG_WRITE_DEADLINE, try_timeout: LONG_WRITE_DEADLINE / 4, ..self.clone() }
     }
 
     /// The site that must handle calls. None means the site of the called node.
@@ -211,8 +212,9 @@ impl FleetConnection {
 
     /// The same client, with the timeouts that this encoded `request` needs.
     pub(crate) fn timed_for(&self, method: Method, request: &[u8]) -> Self {
-        let retries_jobs = match method {
+        let is_long_write = match method {
             Method::FleetRetryJob | Method::FleetCorrectJobs | Method::FleetPreviewRetries => true,
+            Method::GraphsCommitGraph => request.len() > fleet_core::limits::DOCUMENT_BYTES_MAX / 2,
             Method::FleetChangeJobs => {
                 v1::ChangeJobsRequest::decode(request).is_ok_and(|change| change.action() == v1::JobsAction::Retry)
             }
@@ -225,7 +227,7 @@ impl FleetConnection {
         };
         let wait = Duration::from_millis(u64::from(wait_ms)).min(JOB_WAIT_MAX);
         let (deadline, try_timeout) = (self.deadline.saturating_add(wait), self.try_timeout.saturating_add(wait));
-        if retries_jobs { self.for_retries() } else { Self { deadline, try_timeout, ..self.clone() } }
+        if is_long_write { self.for_long_writes() } else { Self { deadline, try_timeout, ..self.clone() } }
     }
 
     /// Carries a call of a generated client. `send` makes one attempt, and gets its timeout.
@@ -314,15 +316,18 @@ mod tests {
     }
 
     #[test]
-    fn only_retries_of_jobs_get_the_long_deadline() {
+    fn only_retries_and_large_commits_get_the_long_deadline() {
         let deadline = |method, action: v1::JobsAction| {
             let request = v1::ChangeJobsRequest { action: action.into(), ..Default::default() };
             client(ENDPOINT_DEFAULT).timed_for(method, &request.encode_to_vec()).deadline
         };
-        assert_eq!(deadline(Method::FleetChangeJobs, v1::JobsAction::Retry), RETRY_DEADLINE);
+        assert_eq!(deadline(Method::FleetChangeJobs, v1::JobsAction::Retry), LONG_WRITE_DEADLINE);
         assert_eq!(deadline(Method::FleetChangeJobs, v1::JobsAction::Cancel), DEADLINE_DEFAULT);
-        assert_eq!(deadline(Method::FleetPreviewRetries, v1::JobsAction::Count), RETRY_DEADLINE);
+        assert_eq!(deadline(Method::FleetPreviewRetries, v1::JobsAction::Count), LONG_WRITE_DEADLINE);
         assert_eq!(deadline(Method::FleetSubmit, v1::JobsAction::Retry), DEADLINE_DEFAULT);
+
+        let commit = |bytes| client(ENDPOINT_DEFAULT).timed_for(Method::GraphsCommitGraph, &vec![0; bytes]).deadline;
+        assert_eq!([commit(1_000), commit(100_000)], [DEADLINE_DEFAULT, LONG_WRITE_DEADLINE]);
     }
 
     #[tokio::test]

@@ -13,7 +13,7 @@ use fleet_store::StateReader;
 use fleet_store::state::graphs;
 use tonic::{Request, Response, Status};
 
-use crate::{Graphs, reading};
+use crate::{Graphs, beside, reading};
 
 type Reply<Message> = Result<Response<Message>, Status>;
 
@@ -30,8 +30,7 @@ impl Graphs {
         let failed = || Error::new(ErrorKind::Internal, "read a graph");
         let permit = Arc::clone(&self.0.reads).acquire_owned().await.map_err(|source| failed().with_source(source))?;
         let state = self.0.site.current_reader().await?;
-        let reading = tokio::task::spawn_blocking(move || (read(&state, &asked), permit).0);
-        reading.await.map_err(|source| failed().with_source(source))?
+        beside(move || (read(&state, &asked), permit).0).await
     }
 
     async fn events(&self, asked: v1::ListGraphEventsRequest) -> Result<v1::GraphEvents, Error> {

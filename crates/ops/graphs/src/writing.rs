@@ -14,10 +14,10 @@ use fleet_store::state::tables::DELETED_GRAPHS;
 use fleet_store::{StateRead, StateReader};
 use uuid::Uuid;
 
-use crate::Shared;
 use crate::committing::{self, Plan};
 use crate::mutations::Mutations;
 use crate::reading::{Found, check_reach, info, tag_message};
+use crate::{Shared, beside};
 
 /// Most graphs of a site, and most tags of a graph. Their lists must fit into a message.
 pub(crate) const GRAPHS_MAX: u64 = 10_000;
@@ -43,6 +43,24 @@ fn parts(mutations: Vec<GraphMutation>) -> Vec<Vec<GraphMutation>> {
     }
     parts.push(last);
     parts
+}
+
+/// A decided request for a commit. A known commit has no warnings and no parts.
+struct Prepared {
+    /// The state on which it was decided.
+    state: StateReader,
+    plan: Plan,
+    warnings: Vec<String>,
+    parts: Vec<Vec<GraphMutation>>,
+}
+
+fn prepare(state: StateReader, asked: &v1::CommitGraphRequest, mutations: &Mutations) -> Result<Prepared, Error> {
+    let plan = committing::plan(&state, asked, mutations)?;
+    let Plan::New { parent, .. } = plan else {
+        return Ok(Prepared { state, plan, warnings: Vec::new(), parts: Vec::new() });
+    };
+    let warnings = committing::warnings(&state, &asked.graph, parent, mutations)?;
+    Ok(Prepared { state, plan, warnings, parts: parts(mutations.stored()) })
 }
 
 impl Shared {
@@ -90,25 +108,29 @@ impl Shared {
 
     pub(crate) async fn commit(
         &self,
-        asked: v1::CommitGraphRequest,
+        mut asked: v1::CommitGraphRequest,
         by: String,
     ) -> Result<v1::CommitGraphResponse, Error> {
         check_reach(&asked.graph, &asked.within)?;
         if asked.is_first && !asked.parent.is_empty() {
             return Err(Error::new(ErrorKind::InvalidInput, "the first commit of a graph has no parent"));
         }
-        let mutations =
-            Mutations::parse(&asked.mutations, if asked.is_first { Code::EmptySeed } else { Code::EmptyMutations })?;
+        let if_empty = if asked.is_first { Code::EmptySeed } else { Code::EmptyMutations };
+        let json = std::mem::take(&mut asked.mutations);
+        let mutations = beside(move || Mutations::parse(&json, if_empty)).await?;
+
         let _writing = self.writing.lock().await;
         let state = self.current().await?;
-        let mut warnings = Vec::new();
-        let (position, is_new) = match committing::plan(&state, &asked, &mutations)? {
+        let request = asked.clone();
+        let Prepared { state, plan, warnings, mut parts } =
+            beside(move || prepare(state, &request, &mutations)).await?;
+        let (position, is_new) = match plan {
             Plan::Known(position) => (position, false),
             Plan::New { id, parent, is_parent_implied } => {
                 check_reserve(&self.site, self.reserve_bytes)?;
-                warnings = committing::warnings(&state, &asked.graph, parent, &mutations)?;
 
-                let (mut parts, attempt, mut count) = (parts(mutations.stored()), Uuid::new_v4().as_u128(), 0);
+                let attempt = Uuid::new_v4().as_u128();
+                let mut count = 0;
                 let last = parts.pop().unwrap_or_default();
                 for mutations in parts {
                     self.propose(GraphCommand::Draft { part: count, draft: GraphDraft { attempt, mutations } }).await?;
