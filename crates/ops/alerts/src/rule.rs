@@ -1,6 +1,7 @@
 //! Rules, and their files in the format of Prometheus. Pure.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use fleet_core::Timestamp;
@@ -15,7 +16,11 @@ use crate::query::{Query, parse_duration};
 use crate::template::Template;
 use crate::text::{bounded, line};
 
-const BUILT_IN: &str = include_str!("../../../../config/alerts.yaml");
+/// The built-in rules, and their problems. A node reads its settings several times.
+static BUILT_IN: LazyLock<(Vec<Rule>, Vec<String>)> = LazyLock::new(|| {
+    let mut problems = Vec::new();
+    (parse_file("built in", include_bytes!("../../../../config/alerts.yaml"), &mut problems), problems)
+});
 
 /// A condition that fires an alert for each of its series.
 #[derive(Clone, Debug, PartialEq)]
@@ -148,7 +153,8 @@ fn read_groups(bytes: &[u8]) -> Result<Vec<Value>, String> {
 
 /// The built-in rules that `own` does not replace, and `own`; both without the `disabled` ones.
 pub fn combine(own: Vec<Rule>, disabled: &[String], problems: &mut Vec<String>) -> Vec<Rule> {
-    let mut rules = parse_file("built in", BUILT_IN.as_bytes(), problems);
+    let (mut rules, built_in_problems) = BUILT_IN.clone();
+    problems.extend(built_in_problems);
     rules.retain(|rule| own.iter().all(|other| other.name != rule.name));
     rules.extend(own);
     for name in disabled.iter().filter(|name| rules.iter().all(|rule| rule.name != **name)) {
