@@ -192,7 +192,8 @@ pub fn add_case(text: &str, task: &str) -> Result<Edited, Error> {
     let named = cases.as_array().into_iter().flatten().filter_map(|case| case.as_object()?.iter().next());
     let default = named.enumerate().find(|(_, (_, case))| case.get("when").is_none());
     let target = default.map(|(index, (name, _))| Target::Before(format!("{list}/{index}/{}", escape(name))));
-    let (name, body) = ("case".to_owned(), "when: (.done | tostring) == \"true\"\nthen: continue".to_owned());
+    let (name, body) =
+        ("case".to_owned(), "when: (.done | tostring | ascii_downcase) == \"true\"\nthen: continue".to_owned());
     Ok(Edited {
         task: None,
         ..apply(text, &Edit::Insert { target: target.unwrap_or(Target::Inside(list)), name, body })?

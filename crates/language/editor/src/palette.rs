@@ -62,7 +62,7 @@ const EXAMPLES: [(&str, &str, &str); 23] = [
         "raise:\n  error:\n    type: https://example.com/errors/refused\n    status: 400\n    title: Refused"),
     ("set", "assign", "set:\n  done: true"),
     ("switch", "decide",
-        "switch:\n  - finished:\n      when: (.done | tostring) == \"true\"\n      then: end\n  - otherwise:\n      then: continue"),
+        "switch:\n  - finished:\n      when: (.done | tostring | ascii_downcase) == \"true\"\n      then: end\n  - otherwise:\n      then: continue"),
     ("try", "attempt",
         "try:\n  - step:\n      set:\n        done: true\ncatch:\n  retry:\n    delay: PT5S\n    limit:\n      \
          attempt:\n        count: 3"),

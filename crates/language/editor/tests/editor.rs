@@ -709,13 +709,18 @@ fn comparisons_convert_numeric_texts_and_refuse_to_order_other_values() {
         (json!("05"), "==", ".five", Some(false)),
         (json!("true"), "==", "true", Some(true)),
         (json!(false), "==", "false", Some(true)),
+        (json!("TRUE"), "==", "true", Some(true)),
+        (json!("True"), "!=", "true", Some(false)),
+        (json!("TRUE"), "==", ".yes", Some(true)),
+        (json!(true), "==", "TRUE", Some(true)),
+        (json!("TRUE"), "==", "\"true\"", Some(false)),
     ] {
         let row = [".left", sign, right];
         let fields = form::fields(&with_row(&with_new_task("log"), "/if", None, &row), "/do/0/a").unwrap();
         let field = fields.iter().find(|field| field.pointer == "/if").unwrap();
         assert_eq!(field.rows, form::rows::Rows::Comparisons(vec![row.map(str::to_owned)]));
 
-        let result = evaluate(&field.value, &json!({"left": left, "five": "5"}), &Map::new(), 0);
+        let result = evaluate(&field.value, &json!({"left": left, "five": "5", "yes": true}), &Map::new(), 0);
         assert_eq!(result.ok(), expected.map(Value::from), "{left}: {}", field.value);
     }
 }
@@ -750,7 +755,7 @@ fn hints_for_lists_suit_the_texts_of_a_csv_file() {
         hint.split('`').skip(1).step_by(2).map(|example| evaluate(example, &input, &Map::new(), 0).unwrap()).collect()
     };
 
-    let paid = json!({"paid": "true", "amount": "100"});
+    let paid = json!({"paid": "TRUE", "amount": "100"});
     let open = json!({"paid": "false", "amount": "20"});
     assert_eq!(results(json!({"rows": [paid, open]})), json!([[paid], [open, paid], 120]));
     assert_eq!(results(json!({"rows": []})), json!([[], [], 0]));

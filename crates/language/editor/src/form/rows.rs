@@ -35,9 +35,14 @@ const FILTERS: [(&str, &str, &str); 5] = [
 const AS_NUMBER: &str = " | tonumber";
 const AS_NUMBER_IF_POSSIBLE: &str = " | tonumber? // .";
 const AS_TEXT: &str = " | tostring";
+/// A spreadsheet exports `true` as `TRUE`.
+const AS_LOWERCASE: &str = " | tostring | ascii_downcase";
+const AS_UPPERCASE: &str = " | tostring | ascii_upcase";
 /// Gives two values the same type. Two texts stay, so `007` is not `7`.
-const PAIR_FOR_EQUALITY: &str =
-    r#"if any(type == "number") then map(tonumber? // .) else map(booleans |= tostring) end"#;
+const PAIR_FOR_EQUALITY: &str = concat!(
+    r#"if any(type == "number") then map(tonumber? // .) "#,
+    r#"elif any(type == "boolean") then map(tostring | ascii_downcase) else . end"#
+);
 /// Only dates and times with the same shape and offset are ordered as texts.
 const PAIR_FOR_ORDER: &str = concat!(
     r#"if all(tostring | test("^[0-9][0-9]([0-9][0-9]-|:)[-0-9:.TZ+ ]*$")) | not then map(tonumber) "#,
@@ -255,7 +260,8 @@ fn with_conversion(left: &str, sign: &str, right: &str) -> String {
     match (matches!(sign, "==" | "!="), serde_json::from_str::<Value>(right)) {
         (false, Ok(Value::Number(_))) => format!("({left}{AS_NUMBER}) {sign} {right}"),
         (true, Ok(Value::Number(_))) => format!("({left}{AS_NUMBER_IF_POSSIBLE}) {sign} {right}"),
-        (true, Ok(Value::Bool(_))) => format!("({left}{AS_TEXT}) {sign} \"{right}\""),
+        (true, Ok(Value::Bool(_))) => format!("({left}{AS_LOWERCASE}) {sign} \"{right}\""),
+        (true, Ok(value)) if value == "TRUE" || value == "FALSE" => format!("({left}{AS_UPPERCASE}) {sign} {right}"),
         (true, Ok(Value::String(text))) if is_scalar(&text) => format!("({left}{AS_TEXT}) {sign} {right}"),
         (true, Ok(_)) => format!("{left} {sign} {right}"),
         _ => format!("([{left}, {right}{}", pair_ending(sign)),
@@ -294,7 +300,8 @@ fn readings(text: &str) -> Vec<[&str; 3]> {
     });
     let converted = with_operator.clone().filter_map(|[left, sign, right]| {
         let inner = left.strip_prefix('(')?.strip_suffix(')')?;
-        let left = [AS_NUMBER, AS_NUMBER_IF_POSSIBLE, AS_TEXT].into_iter().find_map(|end| inner.strip_suffix(end))?;
+        let conversions = [AS_NUMBER, AS_NUMBER_IF_POSSIBLE, AS_TEXT, AS_LOWERCASE, AS_UPPERCASE];
+        let left = conversions.into_iter().find_map(|end| inner.strip_suffix(end))?;
         Some([left, sign, right])
     });
     let as_pair = COMPARISONS.into_iter().filter_map(|(sign, _)| {
