@@ -154,6 +154,8 @@ struct World<'a> {
     is_probe: bool,
     /// Those requests, by the names of their tasks.
     at_other_time: BTreeMap<String, Effect>,
+    /// The requests that have received a recorded result, by the names of their tasks.
+    answered: BTreeMap<&'a str, Vec<Effect>>,
     unanswered: BTreeSet<String>,
     now_ms: u64,
     /// The position of the latest event.
@@ -172,6 +174,7 @@ impl<'a> World<'a> {
             at_other_time: BTreeMap::new(),
             samples,
             recorded,
+            answered: BTreeMap::new(),
             unanswered: BTreeSet::new(),
             now_ms,
             position: 0,
@@ -190,12 +193,17 @@ impl<'a> World<'a> {
             .all(|(pointer, other)| *other != name && !(task.starts_with(&format!("{pointer}/")) && is_loop(pointer)));
         // An approval without a form has no result.
         let is_plain = matches!(request, Effect::Approval(question) if question.form.is_none());
+
+        let answered = self.answered.entry(name).or_default();
+        let repeats = answered.iter().filter(|earlier| *earlier == request).count();
         let found = if self.is_probe {
             self.at_other_time.insert(name.to_owned(), request.clone());
-            recorded.result(name, request, None).or(recorded.only_result(name))
+            recorded.result(name, request, repeats, None).or(recorded.only_result(name))
         } else {
-            recorded.result(name, request, self.at_other_time.get(name).filter(|_| is_alone))
+            recorded.result(name, request, repeats, self.at_other_time.get(name).filter(|_| is_alone))
         };
+        answered.extend(found.map(|_| request.clone()));
+
         let result = found.cloned().or(is_plain.then_some(Outcome::Ok(Value::Null)));
         self.unanswered.extend(result.is_none().then(|| task.to_owned()));
         result

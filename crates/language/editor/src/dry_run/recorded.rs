@@ -1,6 +1,6 @@
 //! What the calls of real jobs have returned. A dry run that makes the same request gets the same result.
 //!
-//! The order of results would not do: a changed list, or a parallel loop, would give one item the result of another.
+//! Order counts only among equal requests. Otherwise a changed list, or a parallel loop, would give one item the result of another.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,8 +18,8 @@ type Exchange = (Effect, Outcome);
 /// The ended calls of some jobs.
 #[derive(Clone, Debug, Default)]
 pub struct Recorded {
-    /// By the name of the task, oldest first.
-    calls: BTreeMap<String, Vec<Exchange>>,
+    /// For each job, by the name of the task. The oldest job and call are first.
+    calls: Vec<BTreeMap<String, Vec<Exchange>>>,
     /// The only successful call of each task that the latest job with it has run once, outside of any loop.
     only: BTreeMap<String, Exchange>,
 }
@@ -72,6 +72,7 @@ impl Recorded {
             }
         }
         let (tasks, trace) = (machine.tasks(), machine.take_trace());
+        let mut calls = BTreeMap::<String, Vec<Exchange>>::new();
         for task in &tasks {
             let Some(exchanges) = ended.remove(&task.pointer) else { continue };
             let is_alone = tasks.iter().filter(|other| other.name == task.name).count() == 1
@@ -81,15 +82,28 @@ impl Recorded {
                 (Some(only), None) if is_alone => self.only.insert(task.name.clone(), only.clone()),
                 _ => self.only.remove(&task.name),
             };
-            self.calls.entry(task.name.clone()).or_default().extend(exchanges);
+            calls.entry(task.name.clone()).or_default().extend(exchanges);
         }
+        self.calls.push(calls);
         Some(trace)
     }
 
     /// The result of this `request` of the task `name`. If the same task makes the request `at_other_time` with the same data, its
     /// only result also stands for a request that differs in the time or the job's id.
-    pub(super) fn result(&self, name: &str, request: &Effect, at_other_time: Option<&Effect>) -> Option<&Outcome> {
-        let same = self.calls.get(name)?.iter().rfind(|(effect, _)| effect == request);
+    ///
+    /// `repeats` counts the equal requests before this one. They get the results of the latest job in order, and the last repeats.
+    pub(super) fn result(
+        &self,
+        name: &str,
+        request: &Effect,
+        repeats: usize,
+        at_other_time: Option<&Effect>,
+    ) -> Option<&Outcome> {
+        let same = self
+            .calls
+            .iter()
+            .rev()
+            .find_map(|job| job.get(name)?.iter().filter(|(effect, _)| effect == request).take(repeats + 1).last());
         let fits = |(recorded, _): &&Exchange| {
             at_other_time.is_some_and(|other| differs_only_by_time(request, recorded, other))
         };
@@ -131,6 +145,29 @@ mod tests {
         let workflow = fleet_workflow::parse_definition(file.to_string().as_bytes()).unwrap().workflow;
         let run = run_recorded(&workflow, &json!({}), &recorded, 9_000, &|| false).unwrap();
         assert_eq!(run.end, End::Completed(json!({"status": 422})));
+    }
+
+    #[test]
+    fn equal_requests_get_the_results_of_the_latest_job_in_order() {
+        let pay = json!({"pay": {"call": "http", "with": {"method": "post", "endpoint": "http://h/"}}});
+        let mut file = definition(0);
+        file["do"] = json!([{"first": {"do": [pay]}}, {"second": {"do": [pay]}}]);
+        let ended = |path: &str, status: u16| {
+            Event::effect_ended(EffectPath(path.to_owned()), 2_000, Outcome::Ok(json!(status)))
+        };
+        let mut recorded = Recorded::default();
+        for (id, first, second) in [("earlier", 500, 503), ("latest", 201, 409)] {
+            let journal =
+                [Event::started(1_000), ended("/do/0/first/do/0/pay", first), ended("/do/1/second/do/0/pay", second)];
+            recorded.add(id, &file, &json!({}), &journal).expect("it is replayed");
+        }
+
+        for (rows, last) in [("[1]", 201), ("[1, 1]", 409), ("[1, 1, 1]", 409)] {
+            file["do"] = json!([{"each": {"for": {"in": rows}, "do": [pay]}}]);
+            let workflow = fleet_workflow::parse_definition(file.to_string().as_bytes()).unwrap().workflow;
+            let run = run_recorded(&workflow, &json!({}), &recorded, 9_000, &|| false).unwrap();
+            assert_eq!(run.end, End::Completed(json!(last)), "{rows}");
+        }
     }
 
     #[test]
