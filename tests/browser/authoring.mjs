@@ -67,8 +67,13 @@ await scenario('refunds with an approval, retries, a schedule and a notice', {},
   await addAt('after', 'approve', 'fetch');
   await fill('Name', 'pay');
   await choose('Method', 'post');
+  await person.find('textbox', 'URL').fill(`${address}/\${ .id | @uri }`);
+  assert.match(await person.find('textbox', 'URL').inputValue(), /\.id \| nulls \|= error.* \| @uri \}$/);
   await fill('URL', `${address}/pay`);
   await page.locator('#field-with-body-box summary').click();
+  const bodyText = person.find('textbox', 'Body as text');
+  await bodyText.fill('- note: |\n    Name: ${ .name }\n  id: ${ .id }');
+  assert.match(await bodyText.inputValue(), /Name: \$\{ \.name \| nulls \|= error.*\n {2}id: \$\{ \.id \}$/);
   await fill('Body as text', '{"id": ${ $item.id }}');
   await person.sees(/^Not applied.*quotes/);
   assert(await person.find('button', 'Run').isDisabled() && await person.find('button', 'Deploy').isDisabled());

@@ -127,6 +127,12 @@ await scenario('secrets, messages of approvals, extracted fields and new rows', 
   await pick('Details', '.amount');
   await editor.field('Details').pressSequentially(' EUR');
   assert.equal(await editor.field('Details').inputValue(), '${ .amount | nulls |= "" } EUR');
+  await editor.field('Details').fill('Pay ${ }');
+  await editor.field('Details').press('ArrowLeft');
+  await editor.field('Details').pressSequentially('.amount ');
+  await editor.field('Details').blur();
+  await editor.settled();
+  await has(/Pay \$\{ \.amount \| nulls \|= "" \}/);
   await type('Details', '');
   await editor.choose('Notify by', 'Slack');
   await person.click('link', 'New connection', person.page.locator('#task-form'));

@@ -61,8 +61,8 @@ function isMessage(pointer) {
 
 const EMPTY_IF_MISSING = ' | nulls |= ""';
 const FAIL_IF_EMPTY = ' | if IN(null, "") then error("a value is empty or missing") else . end';
-/** An expression that is only a path. The group is the text before the place for a filter. */
-const PLAIN_PATH = /(\$\{ *(?!\$secrets)[.$](?:[\w.]|\[(?:\d+|"(?:[^"\\]|\\.)*")\])*) *\}/g;
+/** An expression that is only a path, perhaps escaped. The group is the text before the place for a filter. */
+const PLAIN_PATH = /(\$\{ *(?!\$secrets)[.$](?:[\w.]|\[(?:\d+|"(?:[^"\\]|\\.)*")\])*) *(?:\| *@(?:uri|html) *)?\}/g;
 
 /**
  * The filter that fails with the name of a missing value. The name has no sign with a meaning in YAML, jq or an address.
@@ -71,6 +71,20 @@ const PLAIN_PATH = /(\$\{ *(?!\$secrets)[.$](?:[\w.]|\[(?:\d+|"(?:[^"\\]|\\.)*")
 function failIfMissing(path) {
   const name = path.replace(/\$(item|context|workflow\.input)(?=[.[])/, '').match(/[\p{L}\p{N}_-]+/gu)?.join(' ');
   return ` | nulls |= error("${name ? `the value of ${name}` : 'the input'} is missing")`;
+}
+
+/**
+ * Whether the last line of `yaml` belongs to a text that `|` or `>` has begun.
+ * @param {string} yaml
+ */
+function endsInBlockText(yaml) {
+  let keyColumn = Infinity;
+  let isInside = false;
+  for (const line of yaml.split('\n').filter(text => text.trim())) {
+    isInside = line.search(/\S/) > keyColumn;
+    if (!isInside) keyColumn = line.match(/^( *(?:- +)*)(?:[^\s#].*: +|- +|^)[|>][-+\d]* *(?:#.*)?$/)?.[1].length ?? Infinity;
+  }
+  return isInside;
 }
 
 /**
@@ -83,6 +97,7 @@ function placeOfExpression(field, match) {
   const isFlow = /^[[{"]/.test(field.value);
   const isYaml = isFlow || (field instanceof HTMLTextAreaElement && (field.closest('.as-text') || field.value.startsWith('- ')));
   if (!isYaml || field.value.startsWith('${')) return { isAlone: match[0] === field.value.trim() };
+  if (endsInBlockText(field.value.slice(0, match.index + 1))) return { isAlone: false };
 
   const before = field.value.slice(0, match.index).split('\n').at(-1) ?? '';
   const after = field.value.slice(match.index + match[0].length).split('\n')[0].trim();
@@ -113,19 +128,29 @@ function filterForMissing(field, match) {
   return quote === '"' ? filter.replaceAll('"', '\\"') : filter;
 }
 
-// Each plain path in an edited text gets the filter. A deletion adds none, so that a filter can be removed.
-document.addEventListener('input', event => {
-  const field = event.target;
-  if (!(field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement) || field.dataset.takes !== 'text') return;
-  if (event instanceof InputEvent && /^(delete|history)/.test(event.inputType)) return;
+/** The fields with a path that has no filter yet, because the caret was in it. @type {WeakSet<Element>} */
+const unguardedFields = new WeakSet();
 
-  for (const match of [...field.value.matchAll(PLAIN_PATH)].reverse()) {
-    const filter = filterForMissing(field, match);
-    const end = match.index + match[1].length;
-    const isBeingTyped = (field.selectionStart ?? 0) > match.index && (field.selectionStart ?? 0) < match.index + match[0].length;
-    if (filter && !isBeingTyped) field.setRangeText(filter, end, end, 'preserve');
-  }
-}, { capture: true });
+// Each plain path in an edited text gets the filter, at the latest when the text is applied. A deletion adds none, so that a filter
+// can be removed.
+for (const type of ['input', 'change', 'focusout']) {
+  document.addEventListener(type, event => {
+    const field = event.target;
+    if (!(field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement) || field.dataset.takes !== 'text') return;
+    if (event instanceof InputEvent && /^(delete|history)/.test(event.inputType)) return;
+    if (type !== 'input' && !unguardedFields.has(field)) return;
+
+    unguardedFields.delete(field);
+    for (const match of [...field.value.matchAll(PLAIN_PATH)].reverse()) {
+      const filter = filterForMissing(field, match);
+      const end = match.index + match[1].length;
+      const caret = field.selectionStart ?? 0;
+      const isBeingTyped = type === 'input' && caret > match.index && caret < match.index + match[0].length;
+      if (isBeingTyped) unguardedFields.add(field);
+      else if (filter) field.setRangeText(filter, end, end, 'preserve');
+    }
+  }, { capture: true });
+}
 
 /**
  * The expression that `button` inserts. A list takes the form that suits the field, and data never becomes markup in HTML.

@@ -9,15 +9,31 @@ use serde_json::Value;
 pub(super) fn of(field: &Field, file: &Value) -> Option<&'static str> {
     let text = field.value.trim();
     let has_data = text.split("${").skip(1).any(|rest| rest.starts_with([' ', '.', '$']));
+    let is_address = matches!(field.pointer.rsplit('/').next(), Some("endpoint" | "uri" | "url"));
     match field.pointer.as_str() {
+        "/with/html" if has_unescaped_data(text, &["@html", "as_html_table"]) => Some(
+            "A value could add markup to this mail. End its expression with `| @html`, unless it is your own HTML.",
+        ),
         "/with/html" if text.contains('\n') && !text.contains('<') => {
             Some("Mail programs ignore these line breaks. Write `<br>` for each.")
         }
         "/with/prompt" if has_upload(text, file) => Some(
             "The model receives only the name of this file. Add “Read the text of a PDF” before it, and pick its text.",
         ),
+        // A value that begins an address has the server.
+        _ if is_address && has_unescaped_data(text.trim_start_matches("${"), &["@uri"]) => {
+            Some("A value with `&`, `/` or `#` would change this address. End its expression with `| @uri`.")
+        }
         _ => field.advice_for_data.filter(|_| has_data),
     }
+}
+
+/// Whether an expression in `text` begins with data, and has none of the `escapes`.
+fn has_unescaped_data(text: &str, escapes: &[&str]) -> bool {
+    text.split("${").skip(1).map(str::trim_start).any(|rest| {
+        let is_data = rest.starts_with(['.', '$', '(']) && !rest.starts_with("$secrets");
+        is_data && !escapes.iter().any(|escape| rest.contains(escape))
+    })
 }
 
 /// Whether `text` inserts an input of the workflow that is a file.
@@ -40,6 +56,10 @@ mod tests {
         for (call, argument, misleading, sound) in [
             ("llm.extract", "prompt", "${ .bill }", "${ .note }"),
             ("email.send", "html", "a\nb", "a<br>\nb"),
+            ("email.send", "html", "<p>${ .note | nulls |= \"\" }</p>", "<p>${ .note | nulls |= \"\" | @html }</p>"),
+            ("email.send", "html", "${ .note } ${ .bill | @html }", "${ .rows | map({id}) | as_html_table }"),
+            ("http", "endpoint", "https://erp/?customer=${ .note }", "https://erp/?customer=${ .note | @uri }"),
+            ("browser.open", "url", "${ .server }/${ .note }", "${ .server }/${ $secrets.path }"),
             ("sql.query", "sql", "SELECT ${ .note }", "SELECT $1"),
         ] {
             let is_warned = |value: &str| {
