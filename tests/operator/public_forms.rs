@@ -151,6 +151,7 @@ async fn submission_starts_one_job_with_its_files() {
     assert!(changed.contains("cannot be changed"), "{changed}");
 
     only_test_runs_of_readers_get_the_upload(&site, &input["scan"]).await;
+    only_new_jobs_get_a_copy_of_a_listed_upload(&site, &text(&input["scan"])).await;
 
     // Retention deletes this folder with the first job.
     let retry = text(&site.admin.json(&["job", "retry", &job]).await["jobId"]);
@@ -177,6 +178,25 @@ async fn only_test_runs_of_readers_get_the_upload(site: &Site, upload: &Value) {
     let author = site.admin.with_key(&site.admin.create_key("author", &words("--role author")).await);
     let refusal = read(&author, own, &path).await.unwrap();
     assert!(refusal.contains("does not include job.files"), "{refusal}");
+}
+
+async fn only_new_jobs_get_a_copy_of_a_listed_upload(site: &Site, upload: &str) {
+    let document =
+        json!({ "dsl": "1.0.3", "namespace": "backoffice", "name": "intake", "version": "2.0.0-designer-test" });
+    let file = json!({ "document": document, "do": [{ "step": { "set": { "done": true } } }] }).to_string();
+    let submit = async |key: &str, reference: &str| {
+        let input = json!({ "scan": reference }).to_string();
+        let arguments = ["submit", "-", "-o", "json", "--idempotency-key", key, "--input", &input];
+        site.admin.run_with(&arguments, file.as_bytes()).await
+    };
+    let has_copy = |job: &Value| site.cluster.nodes[0].data_dir.join("files").join(text(&job["jobId"])).exists();
+    assert!(has_copy(&submit("first", upload).await.json(0)));
+
+    let unlisted = submit("second", &upload.replace("März", "other")).await.json(0);
+    assert!(!has_copy(&unlisted));
+
+    let conflict = submit("second", upload).await;
+    assert!(conflict.code != Some(0) && !has_copy(&unlisted), "{conflict:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

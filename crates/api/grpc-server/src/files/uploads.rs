@@ -59,7 +59,7 @@ impl Files {
     }
 
     /// The uploads in the input of `job`, without those that are known to belong to others.
-    async fn own_uploads(&self, state: &StateReader, job: JobId) -> Result<Vec<Upload>, Error> {
+    pub(crate) async fn own_uploads(&self, state: &StateReader, job: JobId) -> Result<Vec<Upload>, Error> {
         let Some(input) = jobs::input(state, job).map_err(read_failed)? else { return Ok(Vec::new()) };
         let mut uploads = named_in(&self.contents.read(input).await?);
         let lineage: Vec<JobId> = journal::lineage(state, job)?.iter().filter_map(|id| JobId::from_slice(id)).collect();

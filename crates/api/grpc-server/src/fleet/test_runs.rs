@@ -4,10 +4,13 @@
 //! if the caller could also download them.
 
 use fleet_core::names::TEST_SUFFIX;
+use fleet_core::upload::Upload;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
+use fleet_site_access::read_failed;
 use fleet_store::StateReader;
+use fleet_store::state::jobs;
 use fleet_trust::access::{self, Protocol};
 use fleet_trust::caller::PeerIdentity;
 use serde_json::Value;
@@ -39,13 +42,17 @@ impl FleetService {
         // A node that forwards the request has made the copies.
         let is_forwarded = matches!(caller, PeerIdentity::Node(_));
         let Some(tested) = tested_workflow(&request.workflow).filter(|_| !is_forwarded) else { return Ok(()) };
-        let Some(test) = JobId::from_slice(&request.job_id) else { return Ok(()) };
+        let uploads = named_in(&request.input);
+        if uploads.is_empty() {
+            return Ok(());
+        }
+        access::check(Protocol::Client, Method::FleetGetJobFile.path(), caller)?;
+        let Some(test) = self.id_of_new_job(request, &tested.0).await? else { return Ok(()) };
 
-        for upload in named_in(&request.input) {
-            access::check(Protocol::Client, Method::FleetGetJobFile.path(), caller)?;
+        for upload in uploads {
             let owner = upload.job;
             let copied = async {
-                if self.visible_workflow(owner, caller).await? == tested {
+                if self.visible_workflow(owner, caller).await? == tested && self.is_offered_by_its_job(&upload).await? {
                     self.files.copy_upload(upload, owner, test).await?;
                 }
                 Ok::<_, Error>(())
@@ -56,6 +63,22 @@ impl FleetService {
             }
         }
         Ok(())
+    }
+
+    /// The id that the job of `request` will have. `None` if that job exists, because it may belong to others.
+    async fn id_of_new_job(&self, request: &v1::SubmitRequest, namespace: &str) -> Result<Option<JobId>, Error> {
+        let site = self.intake.targets(request.workflow.clone()).await?.site;
+        let id = self.intake.job_id(request, namespace, site.as_deref())?;
+        let existing = self.site.whole_state()?.read(|state| jobs::spec(state, id).map_err(read_failed)).await?;
+        Ok(existing.is_none().then_some(id))
+    }
+
+    /// Whether the job that `upload` names lists it among its files. The digest alone would also find a file of its parent.
+    async fn is_offered_by_its_job(&self, upload: &Upload) -> Result<bool, Error> {
+        let owner = upload.job;
+        let read = |reader: StateReader| async move { self.files.own_uploads(&reader, owner).await };
+        let offered = self.site.whole_state()?.read_async(read).await?;
+        Ok(offered.contains(upload))
     }
 
     /// The namespace and name of the workflow of the job `id`, which must be in the scope of `caller`.
