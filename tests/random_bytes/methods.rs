@@ -95,6 +95,14 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::FleetListJobFiles => v1::ListJobFilesRequest { job, from: 1 }.encode_to_vec(),
         Method::FleetGetJobFile => v1::GetJobFileRequest { job, file: text("1.1"), offset: 7 }.encode_to_vec(),
+        Method::FleetSendToJob => v1::SendToJobRequest {
+            job,
+            r#type: "add".to_owned(),
+            data: b"1".to_vec(),
+            idempotency_key: "key".to_owned(),
+            wait_ms: 0,
+        }
+        .encode_to_vec(),
         Method::FleetControlJob => v1::ControlJobRequest { job, action: 1, ..Default::default() }.encode_to_vec(),
         Method::FleetRetryJob => v1::RetryJobRequest { job, new_job_id: id(), from: None }.encode_to_vec(),
         Method::FleetDrainNode => v1::DrainNodeRequest { node, drain: true, deadline_ms: Some(9) }.encode_to_vec(),
@@ -351,7 +359,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::PeerReadOutput => {
             let after = vec![peer::OutputPosition { node: id(), position: 7 }];
-            peer::ReadOutputRequest { job: id(), after }.encode_to_vec()
+            peer::ReadOutputRequest { job: id(), after, progress: false }.encode_to_vec()
         }
         Method::PeerKeepOutput => {
             let parts = br#"{"position":1,"startedMs":1,"path":"/a","stream":"stdout","text":"x"}"#.to_vec();

@@ -6,6 +6,8 @@ mod group;
 mod own_journal;
 mod sites;
 
+use std::collections::BTreeSet;
+
 use futures_util::future::BoxFuture;
 
 use fleet_core::{Error, JobId, NodeId, Timestamp};
@@ -98,6 +100,11 @@ pub trait JobMachine: Send {
     fn first_number(&self) -> Option<u64> {
         None
     }
+    /// If the workflow continues as new, with its output as the input: the places of the events that it has read.
+    fn succession(&self) -> Option<&BTreeSet<u64>> {
+        None
+    }
+
     /// Until when its tool servers hold state that it would lose if it left this robot.
     fn sessions_until(&self) -> Option<Timestamp> {
         None

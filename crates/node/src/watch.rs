@@ -81,7 +81,7 @@ impl Watchers {
         self.lock().clear();
     }
 
-    /// Changes when there is a new site event, when a child job ended, and when an assignment to this node was applied,
+    /// Changes when there is a new site event or request, when a child job ended, and when an assignment to this node was applied,
     /// which makes its events readable.
     pub(crate) fn revision(&self) -> watch::Receiver<u64> {
         self.revision.subscribe()
@@ -114,7 +114,7 @@ impl Watchers {
             Event::JobChanged { to: JobState::Assigned, assignment, .. } => {
                 assignment.is_some_and(|assignment| assignment.session.node == self.node)
             }
-            _ => matches!(event, Event::EventKept { .. } | Event::ChildEnded { .. }),
+            _ => matches!(event, Event::EventKept { .. } | Event::ChildEnded { .. } | Event::RequestStored),
         };
         if events.iter().any(concerns_listeners) {
             self.revision.send_modify(|revision| *revision += 1);

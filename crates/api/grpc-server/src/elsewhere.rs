@@ -180,8 +180,11 @@ fn without_wait(method: Method, message: Vec<u8>) -> Vec<u8> {
     let changed = match method {
         Method::FleetSubmit => (v1::SubmitRequest::decode(message.as_slice()).ok().filter(|submit| submit.wait_ms > 0))
             .map(|submit| v1::SubmitRequest { wait_ms: 0, ..submit }.encode_to_vec()),
-        Method::FleetGetJob => (v1::GetJobRequest::decode(message.as_slice()).ok().filter(|get| get.wait_ms > 0))
-            .map(|get| v1::GetJobRequest { wait_ms: 0, ..get }.encode_to_vec()),
+        Method::FleetGetJob => {
+            (v1::GetJobRequest::decode(message.as_slice()).ok().filter(|get| get.wait_ms > 0)).map(|get| {
+                v1::GetJobRequest { wait_ms: 0, current: get.current || get.wait_ms > 0, ..get }.encode_to_vec()
+            })
+        }
         _ => None,
     };
     changed.unwrap_or(message)

@@ -13,6 +13,7 @@ mod previews;
 mod principals;
 mod queue_reasons;
 mod queues;
+mod requests;
 mod retries;
 mod rpc;
 pub(crate) mod schedules;

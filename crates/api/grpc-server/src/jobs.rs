@@ -15,9 +15,9 @@ use fleet_store::StateReader;
 use fleet_store::record::{Content, Ending, Job, JobSpec, JobState, JournalMark, Mirror, Reason};
 use fleet_store::state::jobs as state;
 use fleet_store::state::listing::{Found, Listed, find, listed};
-use fleet_store::state::{children, queues};
+use fleet_store::state::{chains, children, queues};
 use fleet_workflow::explain::without_trace;
-use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::machine::event::{ErrorObject, Event, Notice};
 use fleet_workflow::validate::credential::is_credential;
 use prost::Message;
 
@@ -114,6 +114,20 @@ impl Jobs {
         Ok(Rows { id, job, spec, elsewhere })
     }
 
+    /// The rows of the job `id`, or of its latest successor.
+    pub(super) fn current_rows(&self, reader: &StateReader, id: JobId) -> Result<Rows, Error> {
+        self.rows(reader, chains::current(reader, id).map_err(read_failed)?)
+    }
+
+    /// The notice in a stored `event` of a journal.
+    pub(super) async fn notice(&self, event: Option<Content>) -> Result<Option<Notice>, Error> {
+        let Some(event) = event else { return Ok(None) };
+        match serde_json::from_slice::<Event>(&self.contents.read(event).await?) {
+            Ok(Event::Notice { notice, .. }) => Ok(Some(notice)),
+            _ => Err(Error::new(ErrorKind::Internal, "the record of a state or response is damaged")),
+        }
+    }
+
     /// The job without input, output and tasks.
     pub(super) async fn brief(&self, reader: &StateReader, rows: &Rows) -> Result<v1::Job, Error> {
         let mut view = row(reader, rows, &Names::only(reader, rows.job.node)?)?;
@@ -131,6 +145,12 @@ impl Jobs {
             view.output = self.contents.read(output).await?;
         }
         view.failed_attempts = self.failed_attempts(reader, rows.id).await?;
+
+        let current = JobId::from_slice(&view.current_job).unwrap_or(rows.id);
+        let stored = chains::workflow_state(reader, current).map_err(read_failed)?;
+        if let Some(Notice::State(state)) = self.notice(stored).await? {
+            view.workflow_state = state.to_string().into_bytes();
+        }
         Ok(view)
     }
 
@@ -433,6 +453,12 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
     };
 
     terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;
+    if let Some((link, chain)) = chains::of(reader, *id).map_err(read_failed)? {
+        let bytes = |job: Option<JobId>| job.map(|job| job.as_bytes().to_vec()).unwrap_or_default();
+        view.continued_from = bytes(link.previous);
+        view.continued_as = bytes(link.next);
+        view.current_job = bytes(link.next.and(Some(chain.current)));
+    }
     if spec.cleanup_ms().is_some() {
         explain_cleanup(reader, rows, &mut view)?;
     }

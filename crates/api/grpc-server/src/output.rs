@@ -15,6 +15,7 @@ use fleet_protocol::pb::{peer, v1};
 use fleet_protocol::status::error_of;
 use fleet_site_access::{Purpose, Site};
 use futures_util::{StreamExt, stream};
+use prost::Message;
 use tonic::Request;
 
 use super::contents::Contents;
@@ -24,6 +25,8 @@ pub use copying::copy_output;
 
 /// The deadline for a node. After it, copies are used.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// The same for progress, which must hardly delay the view of a job.
+const PROGRESS_PATIENCE: Duration = Duration::from_millis(500);
 /// Nodes that are called concurrently.
 const ASKED_AT_ONCE_MAX: usize = 16;
 /// Bytes of output that a node returns for each node. A slow link must transfer them within [`PATIENCE`].
@@ -121,7 +124,7 @@ impl ProcessOutput {
             position: *position,
         };
         let after = after.iter().map(position).collect();
-        let request = Request::new(peer::ReadOutputRequest { job: job.as_bytes().to_vec(), after });
+        let request = Request::new(peer::ReadOutputRequest { job: job.as_bytes().to_vec(), after, progress: false });
         let mut client = self.site.peers().client(node, Purpose::Forward)?;
         let response = client.read_output(request).await.map_err(|status| error_of(&status))?.into_inner();
         let output = |output: peer::NodeOutput| {
@@ -129,6 +132,35 @@ impl ProcessOutput {
             Some((node, NodeOutput { parts: decode(&output.parts), has_more: output.has_more }))
         };
         Ok(response.nodes.into_iter().filter_map(output).collect())
+    }
+
+    /// The progress of the functions that `job` runs on `node`. Empty if the node does not respond.
+    pub(super) async fn progress(&self, node: NodeId, job: JobId) -> Vec<v1::StepProgress> {
+        if node == self.site.group().node() {
+            return self.progress_here(job);
+        }
+
+        let asking = async {
+            let request = Request::new(peer::ReadOutputRequest {
+                job: job.as_bytes().to_vec(),
+                after: Vec::new(),
+                progress: true,
+            });
+            let mut client = self.site.peers().client(node, Purpose::Forward)?;
+            let response = client.read_output(request).await.map_err(|status| error_of(&status))?;
+            Ok::<_, Error>(response.into_inner().progress)
+        };
+        let Ok(Ok(encoded)) = tokio::time::timeout(PROGRESS_PATIENCE, asking).await else {
+            tracing::debug!(%node, %job, "cannot read the progress of a job");
+            return Vec::new();
+        };
+        encoded.iter().filter_map(|bytes| v1::StepProgress::decode(bytes.as_slice()).ok()).collect()
+    }
+
+    fn progress_here(&self, job: JobId) -> Vec<v1::StepProgress> {
+        let all = self.logs.progress(job).into_iter();
+        all.map(|one| v1::StepProgress { step: one.step, done: one.done, total: one.total, message: one.message })
+            .collect()
     }
 
     /// The output that this node has.
@@ -140,6 +172,11 @@ impl ProcessOutput {
 
     /// Responds to another node that reads.
     pub(super) async fn answer(&self, request: peer::ReadOutputRequest) -> Result<peer::ReadOutputResponse, Error> {
+        if request.progress {
+            let progress = self.progress_here(job_of(&request.job)?).iter().map(Message::encode_to_vec).collect();
+            return Ok(peer::ReadOutputResponse { nodes: Vec::new(), progress });
+        }
+
         let position = |after: &peer::OutputPosition| Some((NodeId::from_slice(&after.node)?, after.position));
         let after = request.after.iter().filter_map(position).collect();
         let encoded = |(node, output): (NodeId, NodeOutput)| peer::NodeOutput {
@@ -148,7 +185,7 @@ impl ProcessOutput {
             has_more: output.has_more,
         };
         let output = self.here(job_of(&request.job)?, after).await;
-        Ok(peer::ReadOutputResponse { nodes: output.into_iter().map(encoded).collect() })
+        Ok(peer::ReadOutputResponse { nodes: output.into_iter().map(encoded).collect(), progress: Vec::new() })
     }
 
     /// Stores output of processes on `node`.

@@ -1,4 +1,4 @@
-//! Watches a job: sends its current state, and then each change until the job has ended.
+//! Watches a job: sends its current state, and then each change until the job or its last successor has ended.
 //!
 //! A change only wakes the watch, which then compares the state with the last sent one. So one message may cover
 //! several changes. A reassigned job shows another node and attempt.
@@ -45,10 +45,16 @@ pub(super) async fn follow(
     let (sender, receiver) = mpsc::channel(CHANGES_WAITING_MAX);
     let tasks = request.tasks.then(TaskFollower::default);
     let mut follower = Follower { site, jobs, others, id, sender, told: None, tasks, asks_again: false };
+    let node = node.clone();
     // The task ends with the job or the client's stream.
     tokio::spawn(async move {
         loop {
+            let watched = follower.id;
             match follower.tell().await {
+                Ok(true) if follower.id != watched => {
+                    changes = node.watch(follower.id, Interest::All);
+                    continue;
+                }
                 Ok(true) => {}
                 Ok(false) => return,
                 Err(error) => return follower.give_up(&error).await,
@@ -125,7 +131,13 @@ impl Follower {
     /// Sends the changes. Returns whether more can follow.
     async fn tell(&mut self) -> Result<bool, Error> {
         let reader = self.site.reader()?;
-        let rows = self.jobs.rows(&reader, self.id)?;
+        let rows = self.jobs.current_rows(&reader, self.id)?;
+        if rows.id != self.id {
+            self.id = rows.id;
+            self.told = None;
+            self.tasks = self.tasks.take().map(|_| TaskFollower::default());
+        }
+
         let has_ended = rows.job.state.is_ended();
         let changed = self.changed_tasks(&reader, &rows).await?;
         let look = job_look(&rows.job);

@@ -117,7 +117,7 @@ pub struct Submission {
 }
 
 /// `timeout_ms` for a request that waits. It is never 0, which would mean a request without a wait.
-fn wait_ms(timeout_ms: Option<u64>) -> u32 {
+pub(crate) fn wait_ms(timeout_ms: Option<u64>) -> u32 {
     let longest = u32::try_from(JOB_WAIT_MAX.as_millis()).unwrap_or(u32::MAX);
     timeout_ms.and_then(|ms| u32::try_from(ms).ok()).map_or(longest, |ms| ms.clamp(1, longest))
 }
@@ -239,7 +239,13 @@ async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
     // and other sites.
     loop {
         let left = u64::try_from(until.saturating_duration_since(Instant::now()).as_millis()).ok();
-        let request = v1::GetJobRequest { job: job.clone(), wait_ms: wait_ms(left), brief: true, ..Default::default() };
+        let request = v1::GetJobRequest {
+            job: job.clone(),
+            wait_ms: wait_ms(left),
+            brief: true,
+            current: true,
+            ..Default::default()
+        };
         match calls.fleet_once(FleetClient::get_job, request).await {
             Ok(seen) => {
                 (job, failing_since) = (job_id(&seen.job_id).unwrap_or(job), None);
@@ -260,7 +266,13 @@ async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
             break;
         }
     }
-    get(calls, Which { job }).await
+
+    // The job may have continued as new since the last request.
+    loop {
+        let found = get(calls.clone(), Which { job }).await?;
+        let Some(current) = found.current_job.clone() else { return Ok(found) };
+        job = current;
+    }
 }
 
 async fn definition(calls: Calls, which: Which) -> Result<JobDefinition, Error> {

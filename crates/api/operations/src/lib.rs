@@ -41,6 +41,7 @@ pub mod notifications;
 pub mod policies;
 pub mod queues;
 pub mod receivers;
+pub mod requests;
 pub mod retries;
 pub mod schedules;
 pub mod secrets;

@@ -13,6 +13,7 @@ pub fn all() -> &'static [AnyOperation] {
 fn collect() -> Vec<AnyOperation> {
     let groups = [
         crate::jobs::all(),
+        crate::requests::all(),
         crate::retries::all(),
         crate::changes::all(),
         crate::workflows::all(),

@@ -44,6 +44,7 @@ pub fn record(event: &Value) -> &str {
         "childLeft" | "childCancelled" => "child cancelled",
         "cancelled" => "cleanup requested",
         "checkpoint" => "state saved",
+        "notice" => "news for callers",
         "kept" => "steps kept for later",
         "continued" => "earlier job continued",
         "retried" => "attempt failed",

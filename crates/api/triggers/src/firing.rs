@@ -183,6 +183,7 @@ impl Hooks {
         until_ended(&self.site, &self.node, job, wait).await?;
         let (row, ending) = {
             let reader = self.site.reader()?;
+            let job = fleet_store::state::chains::current(&reader, job).map_err(read_failed)?;
             (listed(&reader, job).map_err(read_failed)?, jobs::ending(&reader, job).map_err(read_failed)?)
         };
         if let Some(state) = row.map(|row| row.state()).filter(|state| state.is_ended()) {

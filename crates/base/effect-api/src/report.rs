@@ -1,6 +1,7 @@
 //! The report of a run of an effect.
 
 use fleet_journal::event::{JobFile, Outcome, ProcessWarning, ToolSession};
+use fleet_journal::notice::Notice;
 
 /// How one run of an effect ended.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,6 +22,8 @@ pub struct EffectReport {
     pub session: Option<ToolSession>,
     /// The files that the effect produced, each with its content.
     pub files: Vec<(JobFile, Vec<u8>)>,
+    /// What a turn of code tells the callers of its job, even if it has failed.
+    pub notices: Vec<Notice>,
 }
 
 /// Why the robot stopped an effect.
@@ -54,6 +57,7 @@ impl EffectReport {
             warnings: Vec::new(),
             session: None,
             files: Vec::new(),
+            notices: Vec::new(),
         }
     }
 }

@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::cloud_event::CloudEvent;
 use crate::error::ErrorObject;
 use crate::kept::{KeptStep, Rule};
+use crate::notice::Notice;
 
 /// The beginning of the JSON of [`Event::Retried`].
 const RETRIED: &[u8] = br#"{"event":"retried","#;
@@ -212,6 +213,13 @@ pub enum Event {
         /// The child job's id.
         job: String,
     },
+    /// The code has news for its callers. It precedes the record of its turn, and changes nothing in the interpreter.
+    Notice {
+        /// When, milliseconds since the epoch.
+        at_ms: u64,
+        /// The news.
+        notice: Notice,
+    },
 }
 
 impl Event {
@@ -254,6 +262,7 @@ impl Event {
             | Self::Retried { at_ms, .. }
             | Self::Kept { at_ms, .. }
             | Self::Checkpoint { at_ms, .. }
+            | Self::Notice { at_ms, .. }
             | Self::Cancelled { at_ms }
             | Self::ChildCancelled { at_ms, .. }
             | Self::Overrun { at_ms } => *at_ms,
@@ -280,6 +289,7 @@ impl Event {
             | Self::Continued { .. }
             | Self::Retried { .. }
             | Self::Checkpoint { .. }
+            | Self::Notice { .. }
             | Self::Kept { .. } => None,
         }
     }

@@ -10,6 +10,7 @@ pub mod error;
 pub mod event;
 pub mod kept;
 pub mod lifecycle;
+pub mod notice;
 pub mod trace;
 
 use serde_json::Value;

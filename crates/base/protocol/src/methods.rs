@@ -115,6 +115,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListJobFiles, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetGetJobFile, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetControlJob, change("job.control").by_nodes().remote().idempotent().scoped()),
+    (Method::FleetSendToJob, change("job.send").by_nodes().remote().idempotent().frequent().scoped()),
     (Method::FleetRetryJob, change("job.retry").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListNodes, read("node.list").by_nodes().remote().shared()),
     (Method::FleetDrainNode, change("node.drain").by_nodes().remote().idempotent()),

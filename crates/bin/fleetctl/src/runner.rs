@@ -3,7 +3,7 @@
 
 mod files;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -58,6 +58,8 @@ pub(crate) struct Runner {
     emitting: BTreeMap<EffectPath, CloudEvent>,
     /// The folder for files that tools return.
     folder: PathBuf,
+    /// Whether Ctrl-C has begun a cleanup. That also holds for a successor.
+    is_cancelled: bool,
 }
 
 impl Runner {
@@ -82,18 +84,43 @@ impl Runner {
             cancels: BTreeMap::new(),
             events: Vec::new(),
             emitting: BTreeMap::new(),
+            is_cancelled: false,
             folder: folder.unwrap_or_else(|| std::env::temp_dir().join(format!("fleet-{job_id}"))),
         }
     }
 
     /// Runs to the end. No effect or process remains afterwards.
     pub(crate) async fn run(mut self) -> Result<Ended, Error> {
-        let ended = self.drive().await;
-        self.cancels.values().for_each(Stopper::cancel);
-        while self.running.join_next().await.is_some() {}
+        let unstarted = self.machine.clone();
+        let ended = loop {
+            let ended = self.drive().await;
+            self.cancels.values().for_each(Stopper::cancel);
+            while self.running.join_next().await.is_some() {}
+            self.show_warnings();
+
+            match (ended, self.machine.succession().cloned()) {
+                (Ok(Ended::Completed(input)), Some(consumed)) => {
+                    self.effects.end_job(self.job_id).await;
+                    self.continue_as_new(&unstarted, &input, &consumed);
+                }
+                (ended, _) => break ended,
+            }
+        };
         self.effects.end_all().await;
-        self.show_warnings();
         ended
+    }
+
+    /// Prepares the successor of the ended job, which has read the events at the positions in `consumed`.
+    fn continue_as_new(&mut self, unstarted: &Machine, input: &Value, consumed: &BTreeSet<u64>) {
+        self.job_id = JobId::generate();
+        self.machine = unstarted.for_job(self.job_id.to_string(), input);
+        self.shown = self.shown.take().map(|_| Vec::new());
+        self.timers.clear();
+        self.cancels.clear();
+        self.emitting.clear();
+
+        let events = (1_u64..).zip(std::mem::take(&mut self.events));
+        self.events = events.filter(|(position, _)| !consumed.contains(position)).map(|(_, event)| event).collect();
     }
 
     async fn drive(&mut self) -> Result<Ended, Error> {
@@ -102,12 +129,17 @@ impl Runner {
             if let Some(ended) = self.apply(&event)? {
                 return Ok(ended);
             }
+            if self.is_cancelled && matches!(event, Event::Started { .. }) {
+                event = Event::Cancelled { at_ms: SystemClock.now().0 };
+                continue;
+            }
             if let Some(read) = self.read_events()? {
                 event = read;
                 continue;
             }
             if self.running.is_empty() && self.timers.is_empty() && !self.machine.listeners().is_empty() {
-                return Err(no_event_source());
+                let needs_request = self.machine.listeners().iter().any(Listener::takes_requests);
+                return Err(if needs_request { no_request_source() } else { no_event_source() });
             }
             event = tokio::select! {
                 stop = tokio::signal::ctrl_c() => {
@@ -116,6 +148,7 @@ impl Runner {
                         return Ok(Ended::Interrupted);
                     }
                     say("Cleaning up. Press Ctrl-C again to stop at once.");
+                    self.is_cancelled = true;
                     Event::Cancelled { at_ms: SystemClock.now().0 }
                 }
                 event = next_event(&mut self.running, &mut self.timers) => event?,
@@ -285,6 +318,11 @@ fn no_event_source() -> Error {
         "the workflow waits for an event, but without a fleet it receives only the events that it emits itself";
     Error::new(ErrorKind::FailedPrecondition, message)
         .with_next_step("Submit the workflow to a fleet, then publish the event with `fleetctl event publish`.")
+}
+
+fn no_request_source() -> Error {
+    Error::new(ErrorKind::FailedPrecondition, "the workflow waits for a request, but without a fleet it receives none")
+        .with_next_step("Submit the workflow to a fleet, then use `fleetctl job send`.")
 }
 
 /// The next event: an effect ended or a timer is due. Never completes if there is neither.

@@ -24,8 +24,8 @@ mod time;
 pub use access::AccessCommand;
 pub use action::{
     ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, OPERATIONS_VERSION, Records,
-    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TEAMS_VERSION, TIME_VERSION,
-    TOOLS_VERSION, TokenGrant, TrustEntry,
+    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, Succession, TEAMS_VERSION,
+    TIME_VERSION, TOOLS_VERSION, TokenGrant, TrustEntry,
 };
 pub use batch::Batch;
 pub use document::{DocumentChange, DocumentCommand};

@@ -15,6 +15,7 @@ mod approvals;
 mod arrivals;
 mod assign;
 mod batches;
+mod chains;
 mod children;
 mod cleanup;
 mod continuation;
@@ -42,6 +43,7 @@ mod queues;
 mod registry;
 mod release;
 mod reports;
+mod requests;
 mod retries;
 mod runs;
 mod schedules;
@@ -50,6 +52,7 @@ mod site;
 mod state_values;
 mod submit;
 mod subscriptions;
+mod succession;
 mod terms;
 mod time;
 mod timer;
@@ -134,6 +137,7 @@ fn apply_one(scope: &mut Scope<'_, '_>, command: &Command) -> Result<Outcome, Ha
         Action::Release { job, fence, cause } => release::release(scope, *job, *fence, *cause),
         Action::Resume { job } => control::resume(scope, *job),
         Action::Deliver { job, event } => control::deliver(scope, *job, event),
+        Action::Send { job, request } => requests::send(scope, *job, request),
         Action::FireTimers => timer::fire(scope),
         Action::PutNode(admission) => node::put(scope, admission),
         Action::DrainNode { node, deadline } => node::drain(scope, *node, *deadline),

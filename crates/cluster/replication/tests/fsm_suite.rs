@@ -7,6 +7,7 @@ mod approvals;
 mod approvals_model;
 mod backfills;
 mod batches;
+mod chains;
 mod children;
 mod cleanup;
 mod continuation;

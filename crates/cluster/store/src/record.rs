@@ -7,6 +7,7 @@ pub mod access;
 pub mod approval;
 pub mod batch;
 pub mod catalog;
+pub mod chain;
 pub mod child;
 pub mod cleanup;
 pub mod content;

@@ -6,6 +6,7 @@
 pub mod access;
 pub mod approvals;
 pub mod batches;
+pub mod chains;
 pub mod children;
 pub mod documents;
 pub mod events;

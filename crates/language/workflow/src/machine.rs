@@ -40,6 +40,7 @@ pub mod event {
     pub use fleet_journal::cleanup::RUNS_UNTIL;
     pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception, RESPONSES_SINCE};
     pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
+    pub use fleet_journal::notice::{BEFORE_REQUESTS, Notice};
 
     pub use super::tool_warnings::warnings_of;
 }
@@ -94,6 +95,14 @@ pub struct Listener {
     pub types: Option<BTreeSet<String>>,
 }
 
+impl Listener {
+    /// Whether it waits for requests to its job, and not for the site's events.
+    #[must_use]
+    pub const fn takes_requests(&self) -> bool {
+        fleet_journal::notice::is_of_requests(self.read)
+    }
+}
+
 /// The interpreter of one job.
 #[derive(Clone, Debug)]
 pub struct Machine {
@@ -142,6 +151,12 @@ impl Machine {
         }
     }
 
+    /// A machine for another job with the same workflow. This one must be in its initial state.
+    #[must_use]
+    pub fn for_job(&self, job_id: String, input: &serde_json::Value) -> Self {
+        Self::start(Arc::clone(&self.workflow), JobContext { job_id, ..self.context.clone() }, input)
+    }
+
     /// Applies all events of a journal. Returns the machine and its outstanding commands, for a driver that has no
     /// state of its own. An effect whose start is journaled ([`Machine::is_started`]) must not be started again: the
     /// driver replies to its command with [`Event::EffectLost`].
@@ -161,7 +176,7 @@ impl Machine {
 
     /// Applies the next event of the journal and returns the resulting commands in order.
     pub fn apply(&mut self, event: &Event) -> Vec<Command> {
-        if matches!(event, Event::Checkpoint { .. }) {
+        if matches!(event, Event::Checkpoint { .. } | Event::Notice { .. }) {
             self.state.events += 1;
             return Vec::new();
         }
@@ -206,6 +221,13 @@ impl Machine {
     /// How the workflow ended: [`Command::Complete`] or [`Command::Fail`].
     pub fn ended(&self) -> Option<&Command> {
         self.state.ended.as_ref()
+    }
+
+    /// If the workflow continues as new: the positions of the events that it has read. The output of [`Command::Complete`] is then
+    /// the input of its successor.
+    #[must_use]
+    pub fn succession(&self) -> Option<&BTreeSet<u64>> {
+        self.state.succession.as_ref()
     }
 
     /// The error with which the workflow ended, if it did.

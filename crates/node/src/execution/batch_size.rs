@@ -50,7 +50,9 @@ impl RecordSize {
             | JournalMark::Checkpoint
             | JournalMark::ChildLeft(_)
             | JournalMark::Cancelled
+            | JournalMark::StateSet
             | JournalMark::ChildCancelled(_) => {}
+            JournalMark::RequestTaken(id) | JournalMark::RequestAnswered(id) => size.add_text(id.0.len()),
             JournalMark::Listens(types) => size.add_text(types.iter().map(|name| name.len()).sum()),
             // The path of a nested effect can be long and is stored next to the event.
             JournalMark::EffectStarted(path) | JournalMark::EffectEnded(path) => size.add_text(path.len()),

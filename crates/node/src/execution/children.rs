@@ -14,7 +14,7 @@ use fleet_replication::command::{CONTINUE_VERSION, Next};
 use fleet_store::StateReader;
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, Ending, EscalationLevel, JobState};
 use fleet_store::state::children::{self, ChildState};
-use fleet_store::state::jobs;
+use fleet_store::state::{chains, jobs};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
@@ -234,7 +234,7 @@ fn ended_of(
     while let Some((path, job)) = found.next_if(|_| rows.len() < RESULTS_AT_ONCE_MAX && bytes < RESULTS_BYTES) {
         let id =
             job.parse().map_err(|source| Error::new(ErrorKind::Internal, "read a job's id").with_source(source))?;
-        let result = result_of(reader, id)?;
+        let result = result_of(reader, chains::current(reader, id).map_err(failed)?)?;
         bytes += result.length();
         rows.push((path.clone(), job.clone(), result));
     }

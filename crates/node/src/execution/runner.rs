@@ -16,7 +16,7 @@ use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
 use fleet_effect_api::Stopper;
 use fleet_replication::Attention;
-use fleet_replication::command::{Next, Records};
+use fleet_replication::command::{Next, Records, Succession};
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, JournalMark, Payload, StopCause};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
@@ -405,6 +405,7 @@ impl Execution<'_> {
                 }
                 ExecutionCommand::Send(mut records) => {
                     self.deps.site_events.adapt(self.held_job, &mut records.next);
+                    self.add_succession(&mut records.next);
                     // The job may run elsewhere once it is handed back, so nothing of it may continue here.
                     if records.next == Next::HandBack {
                         self.deps.effects.end_job(records.job).await;
@@ -417,6 +418,16 @@ impl Execution<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Replaces the completion of a workflow that continues as new.
+    fn add_succession(&self, next: &mut Next) {
+        if let Next::Complete { output } = next
+            && let Some(machine) = &self.machine
+            && let Some(consumed) = machine.succession()
+        {
+            *next = Next::ContinueAsNew(Box::new(Succession::new(output.clone(), machine.first_number(), consumed)));
+        }
     }
 
     /// Asks the interrupted effects to stop. Returns the ends of those that do not run here.
@@ -624,7 +635,7 @@ impl Execution<'_> {
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
-        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, .. } = ended.report;
+        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, notices, .. } = ended.report;
         let Ok(outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
@@ -633,6 +644,7 @@ impl Execution<'_> {
             return if lease_expired { Err(ExitReason::Ended(EndKind::HandedBack)) } else { Ok(()) };
         };
         let (path, at_ms) = (ended.path, self.deps.clock.now().0);
+        self.state.add_notices(notices, at_ms).map_err(failed)?;
         let event = match (ended.follow_up, outcome) {
             (EffectFollowUp::Event(cloud_event), EffectOutcome::Ok(_)) => {
                 Event::EventEmitted { path, at_ms, cloud_event }

@@ -13,7 +13,7 @@ use fleet_replication::Attention;
 use fleet_replication::command::TIME_VERSION;
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Envelope, EventOrigin, Job, JobSpec, KeptEvent, Milestone, TaskMilestone};
-use fleet_store::state::{events, jobs};
+use fleet_store::state::{chains, events, jobs};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
 use serde::de::DeserializeOwned;
@@ -47,7 +47,7 @@ pub(crate) struct Page {
     pub(crate) upto: u64,
     /// Whether more events may follow.
     pub(crate) has_more: bool,
-    /// Whether matching events were skipped: those about the job itself, or about other teams.
+    /// Whether matching events were skipped: those about the job itself or other teams, or those that its chain has read.
     pub(crate) has_skipped: bool,
     /// The position up to which the site has deleted events, if the listener should have read some of them.
     pub(crate) gap_until: Option<u64>,
@@ -126,15 +126,23 @@ impl SiteEvents {
         listener: &Listener,
         first_number: Option<u64>,
     ) -> Result<Option<Page>, Error> {
+        if listener.takes_requests() {
+            return Box::pin(self.read_requests(held_job, listener.read)).await;
+        }
+
         let reading = self.read_assigned(held_job, |state, job| {
             Unread::read(state, held_job.job, listener, first_number.unwrap_or(job.number)).map_err(failed)
         });
         let Some((unread, group)) = reading.await?.zip(self.group.as_ref()) else { return Ok(None) };
-        let Unread { stored, gap_until, demanded, mut reach } = unread;
+        let Unread { stored, consumed, gap_until, demanded, mut reach } = unread;
 
         let mut events = Vec::with_capacity(stored.events.len());
         let mut has_skipped = false;
         for (position, event, noted) in stored.events {
+            if consumed.binary_search(&position).is_ok() {
+                has_skipped = true;
+                continue;
+            }
             let Envelope { cloud_event: event, origin, .. } =
                 read_json(&**group, event.content, "read a site event").await?;
             let is_received = reach.receives(&group.reader()?, noted.or(origin).as_ref()).map_err(failed)?;
@@ -146,11 +154,30 @@ impl SiteEvents {
         }
         Ok(Some(Page { events, upto: stored.upto, has_more: stored.has_more, has_skipped, gap_until, demanded }))
     }
+
+    /// The unread requests to `held_job` after the position `after`.
+    async fn read_requests(&self, held_job: HeldJob, after: u64) -> Result<Option<Page>, Error> {
+        let reading = self.read_assigned(held_job, |state, _| {
+            let last = chains::last_request(state).map_err(failed)?;
+            Ok((last, chains::open_requests(state, held_job.job, after, PAGE).map_err(failed)?))
+        });
+        let Some(((last, open), group)) = reading.await?.zip(self.group.as_ref()) else { return Ok(None) };
+
+        let has_more = open.len() == PAGE;
+        let upto = open.last().filter(|_| has_more).map_or(last, |(position, _)| *position);
+        let mut events = Vec::with_capacity(open.len());
+        for (position, request) in open {
+            events.push((position, read_json::<CloudEvent>(&**group, request.content, "read a request").await?));
+        }
+        Ok(Some(Page { events, upto, has_more, has_skipped: false, gap_until: None, demanded: Vec::new() }))
+    }
 }
 
 /// What the state has for a [`Page`].
 struct Unread {
     stored: StoredPage,
+    /// The places of its events that earlier jobs of the chain have read, sorted.
+    consumed: Vec<u64>,
     gap_until: Option<u64>,
     demanded: Vec<String>,
     reach: Reach,
@@ -159,6 +186,8 @@ struct Unread {
 impl Unread {
     /// For `listener` of `job`, which sees no events from before the job with `number` was accepted.
     fn read(state: &StateReader, job: JobId, listener: &Listener, number: u64) -> Result<Self, fleet_store::Error> {
+        let chain = chains::of(state, job)?;
+        let number = chain.and_then(|(_, chain)| chain.first_number).unwrap_or(number);
         let from = match listener.read {
             0 => events::before_job(state, number)?,
             read => read,
@@ -167,8 +196,14 @@ impl Unread {
         let missed = deleted.iter().filter(|event| event.place > listener.read && event.jobs >= number);
         let may_demand = listener.read == 0 && jobs::site(state)?.gate >= TIME_VERSION;
 
+        let stored = StoredPage::read(state, listener.types.as_ref(), from)?;
+        let consumed = match (chain, stored.events.first(), stored.events.last()) {
+            (Some((link, _)), Some(first), Some(last)) => chains::consumed(state, link.chain, first.0, last.0)?,
+            _ => Vec::new(),
+        };
         Ok(Self {
-            stored: StoredPage::read(state, listener.types.as_ref(), from)?,
+            stored,
+            consumed,
             gap_until: missed.map(|event| event.place).max(),
             demanded: listener
                 .types

@@ -22,7 +22,7 @@ use fleet_replication::command::{Next, Records};
 use fleet_store::record::{Content, JournalMark, JournalRecord, Payload, StopCause};
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
-use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::machine::event::{ErrorObject, Event, Notice};
 use fleet_workflow::machine::retrying::{RetryFrom, earlier_runs_of, ends_with};
 use fleet_workflow::machine::{Listener, is_turn};
 
@@ -80,7 +80,7 @@ pub enum ExecutionCommand {
 /// The next input of the machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NextInput {
-    /// New site events for one of these listeners, which are all that the job has.
+    /// News for one of these listeners: all that wait for site events, or all that wait for requests.
     Events(Vec<Listener>),
     /// Results of child jobs.
     Children,
@@ -154,6 +154,8 @@ pub struct ExecutionState {
     /// Events that were journaled here and not applied to the machine yet. A replay applies them, so a checkpoint needs them.
     pub(super) own_events: Vec<Event>,
     pub(super) pace: Pace,
+    /// The latest state of the workflow in the records of this attempt.
+    workflow_state: Option<serde_json::Value>,
 }
 
 impl ExecutionState {
@@ -192,6 +194,7 @@ impl ExecutionState {
             earlier_runs: BTreeMap::new(),
             own_events: Vec::new(),
             pace: Pace::default(),
+            workflow_state: None,
         }
     }
 
@@ -224,7 +227,9 @@ impl ExecutionState {
             Event::ChildEnded { path, .. } | Event::ChildLeft { path, .. } => self.children.settle(path),
             Event::Cancelled { .. } => self.cancellation.is_requested = false,
             Event::ChildCancelled { job, .. } => self.cancellation.children.retain(|child| child != job),
-            Event::Started { .. } | Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
+            Event::Notice { notice: Notice::State(state), .. } => self.workflow_state = Some(state.clone()),
+            Event::Started { .. } => self.workflow_state = None,
+            Event::Notice { .. } | Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
             Event::Continued { .. } | Event::Retried { .. } | Event::Kept { .. } | Event::Checkpoint { .. } => {}
         }
     }
@@ -250,6 +255,18 @@ impl ExecutionState {
         let record = self.record(&event)?;
         self.append(record);
         self.own_events.push(event);
+        Ok(())
+    }
+
+    /// Journals the `notices` of a turn, except a state that has not changed.
+    pub(super) fn add_notices(&mut self, notices: Vec<Notice>, at_ms: u64) -> Result<(), Error> {
+        for notice in notices {
+            if !matches!(&notice, Notice::State(state) if self.workflow_state.as_ref() == Some(state)) {
+                let event = Event::Notice { at_ms, notice };
+                self.replayed(&event);
+                self.append_own(event)?;
+            }
+        }
         Ok(())
     }
 

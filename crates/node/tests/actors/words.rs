@@ -70,6 +70,7 @@ impl JobMachine for WordMachine {
             | Event::ChildCancelled { .. }
             | Event::Continued { .. }
             | Event::Kept { .. }
+            | Event::Notice { .. }
             | Event::Checkpoint { .. }
             | Event::ChildBegun { .. }
             | Event::ChildEnded { .. }

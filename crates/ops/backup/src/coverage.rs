@@ -29,6 +29,7 @@ pub fn of_table(number: u8) -> Option<Coverage> {
         125..=129, // additions to events, queues, policies and jobs
         130..=159, // graphs, the state between jobs, time and patience
         160..=167, // batches, statuses without retries, and cleanups
+        168..=175, // chains of jobs, their requests and states
     ];
     let encrypted = [
         14..=19,   // trust and other sites

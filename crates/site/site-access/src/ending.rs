@@ -7,6 +7,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_node::{Interest, Node};
 use fleet_protocol::client::until_led;
+use fleet_store::state::chains;
 use fleet_store::state::listing::listed;
 
 use crate::{Site, read_failed};
@@ -15,12 +16,19 @@ use crate::{Site, read_failed};
 const APPLIED_WITHIN: Duration = Duration::from_secs(3);
 
 /// Completes when `job` has ended, here or at another site, or after `longest`. The job may be unknown here at first. Returns
-/// whether it has ended.
+/// whether it has ended. A job that continues as new ends with its last successor.
 ///
 /// # Errors
 /// `Unavailable` if the node stops.
 pub async fn until_ended(site: &Site, node: &Node, job: JobId, longest: Duration) -> Result<bool, Error> {
-    until(site, node, job, Interest::End, longest).await
+    let began = tokio::time::Instant::now();
+    let mut awaited = job;
+    loop {
+        match until(site, node, awaited, Interest::End, longest.saturating_sub(began.elapsed())).await? {
+            Some(current) if current != awaited => awaited = current,
+            ended => return Ok(ended.is_some()),
+        }
+    }
 }
 
 /// Completes when this node knows the accepted `job`, or after `APPLIED_WITHIN`.
@@ -31,25 +39,40 @@ pub async fn until_known(site: &Site, node: &Node, job: JobId) -> Result<(), Err
     until(site, node, job, Interest::All, APPLIED_WITHIN).await.map(drop)
 }
 
-async fn until(site: &Site, node: &Node, job: JobId, interest: Interest, longest: Duration) -> Result<bool, Error> {
+/// Returns the current job in the chain of `job`, or `None` after `longest`.
+async fn until(
+    site: &Site,
+    node: &Node,
+    job: JobId,
+    interest: Interest,
+    longest: Duration,
+) -> Result<Option<JobId>, Error> {
     let needs_end = matches!(interest, Interest::End);
     // Subscribed before the first read, so that no change is missed.
     let mut changes = node.watch(job, interest);
     let _attention = site.group().attend();
     let read_state = || async {
         let state = site.whole_state()?;
-        state.read(|state| Ok(listed(state, job).map_err(read_failed)?.map(|job| job.state()))).await
+        state
+            .read(|state| {
+                let is_reached =
+                    listed(state, job).map_err(read_failed)?.is_some_and(|job| !needs_end || job.state().is_ended());
+                is_reached.then(|| chains::current(state, job).map_err(read_failed)).transpose()
+            })
+            .await
     };
 
     let ended = async {
         // With a copy, only a failed store is unavailable, and the caller should try another node.
         let patience = if site.group().has_copy() { Duration::ZERO } else { longest };
-        while until_led(patience, read_state).await?.is_none_or(|state| needs_end && !state.is_ended()) {
+        loop {
+            if let Some(current) = until_led(patience, read_state).await? {
+                return Ok(Some(current));
+            }
             if !changes.changed().await {
                 return Err(Error::new(ErrorKind::Unavailable, "wait for a job: the node is stopping"));
             }
         }
-        Ok(true)
     };
-    tokio::time::timeout(longest, ended).await.unwrap_or(Ok(false))
+    tokio::time::timeout(longest, ended).await.unwrap_or(Ok(None))
 }

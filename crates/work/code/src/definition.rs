@@ -43,7 +43,7 @@ pub fn definition(call: &CodeCall, described: Description) -> Result<Value, Stri
         "language": call.language.as_str(),
         "main": call.main,
         "tools": (!tools.is_empty()).then_some(tools),
-        "children": children.or_else(|| has_any(call, &[".child(", ".child<"]).then(|| vec![ANY_CHILD.to_owned()])),
+        "children": children.or_else(|| has_any(call, &[".child(", ".child<", "job.detach("]).then(|| vec![ANY_CHILD.to_owned()])),
         "image": call.image,
         "project": call.files.contains_key(PROJECT_FILE).then_some(true),
         "files": call.files,

@@ -3,11 +3,11 @@
 //! Invariant: before a step runs or a turn is reported, the process has made every request of the journal, unchanged. Their
 //! order does not matter.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::Digest;
 use fleet_workflow::machine::effect::code::{Asked, Left, Past, Turn};
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::{ErrorObject, Notice, Outcome};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -32,6 +32,8 @@ pub struct Ledger {
     compared: usize,
     /// The number of results that the process has; `None` before its first turn.
     delivered: Option<usize>,
+    /// The state after the repeated turns, until the next turn reports it.
+    replayed_state: Option<Notice>,
 }
 
 impl Ledger {
@@ -72,6 +74,19 @@ impl Ledger {
                 Err(differs("the workflow function has returned, although it had not before"))
             }
         }
+    }
+
+    /// Keeps the state among the `notices` of repeated turns. After a retry, callers may still see that of the failure.
+    pub fn note_replayed(&mut self, notices: Vec<Notice>) {
+        if let Some(state @ Notice::State(_)) = notices.into_iter().next() {
+            self.replayed_state = Some(state);
+        }
+    }
+
+    /// The `notices` of a new turn, with that state unless they have a later one.
+    pub fn with_state(&mut self, notices: Vec<Notice>) -> Vec<Notice> {
+        let replayed = self.replayed_state.take().filter(|_| !matches!(notices.first(), Some(Notice::State(_))));
+        replayed.into_iter().chain(notices).collect()
     }
 
     /// Checks that the process has made all requests of the journal.
@@ -116,13 +131,17 @@ impl Ledger {
         requests: Vec<Map<String, Value>>,
         left: &BTreeMap<String, Left>,
         end: Option<End>,
+        unread: Option<BTreeSet<String>>,
     ) -> Outcome {
         if let Err(error) = self.note(requests) {
             return Outcome::Err(error);
         }
         let fresh: Vec<_> = std::mem::take(&mut self.fresh).into_values().collect();
         match end {
-            Some(End(Ok(output))) => Outcome::Ok(json!(Turn::Output { output })),
+            Some(End(Ok(output))) => match unread {
+                Some(unread) => Outcome::Ok(json!(Turn::Successor { input: output, unread })),
+                None => Outcome::Ok(json!(Turn::Output { output })),
+            },
             Some(End(Err(error))) => Outcome::Err(failure(past, error)),
             None => {
                 let names = left.keys().chain(past.left.keys()).filter(|name| left.get(*name) != past.left.get(*name));
@@ -227,7 +246,7 @@ mod tests {
         assert!(ledger.catch_up(&past).is_none());
         assert_eq!(json!(ledger.advance(&past))["results"], json!([{ "name": "a", "atMs": 5, "value": null }]));
         let Outcome::Ok(turn) =
-            ledger.turn(&past, vec![step("c", 9, json!("x".repeat(INPUT_BYTES_MAX)))], &BTreeMap::new(), None)
+            ledger.turn(&past, vec![step("c", 9, json!("x".repeat(INPUT_BYTES_MAX)))], &BTreeMap::new(), None, None)
         else {
             panic!("the turn has failed")
         };

@@ -10,5 +10,5 @@ mod package;
 
 pub use definition::{Description, definition};
 pub use ledger::Ledger;
-pub use message::{End, FromProcess, MESSAGE_MARK, Packed, ProcessError, Stream, ToProcess, Turn};
+pub use message::{End, FromProcess, MESSAGE_MARK, Packed, ProcessError, Progress, Stream, ToProcess, Turn};
 pub use package::{Package, language_of};

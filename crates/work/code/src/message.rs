@@ -1,10 +1,10 @@
 //! The messages between a robot and a process with code. Each is one line of JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_workflow::expr::Val;
 use fleet_workflow::machine::effect::code::{Ended, Left, PROCESS_STATUS};
-use fleet_workflow::machine::event::{ErrorObject, Exception};
+use fleet_workflow::machine::event::{ErrorObject, Exception, Notice};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
@@ -122,6 +122,8 @@ pub enum FromProcess {
         #[serde(flatten)]
         end: End,
     },
+    /// A running function reports its progress.
+    Progress(Progress),
     /// Output for the job's log.
     Log {
         /// The step that has written it; `None` for the workflow function.
@@ -147,6 +149,36 @@ pub struct Turn {
     /// Whether child processes are still running at the job's end. The process then serves no further job.
     #[serde(default)]
     pub has_children: bool,
+    /// The news for the job's callers. A state comes first.
+    #[serde(default)]
+    pub notices: Vec<Notice>,
+    /// Only if the function continues as new, with the value of `end` as the input: the listeners that it has not read.
+    pub unread: Option<BTreeSet<String>>,
+}
+
+impl Turn {
+    /// Whether it has set a state, waited for a request, detached a child job or continued as new.
+    #[must_use]
+    pub fn is_of_long_job(&self) -> bool {
+        let is_new = |request: &Map<String, Value>| {
+            request.contains_key("requests") || request.get("kind").is_some_and(|kind| kind == "detach")
+        };
+        !self.notices.is_empty() || self.unread.is_some() || self.requests.iter().any(is_new)
+    }
+}
+
+/// How far the function of a step has come.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Progress {
+    /// The step.
+    pub step: String,
+    /// The finished units of work.
+    pub done: u64,
+    /// All units, if they are known.
+    pub total: Option<u64>,
+    /// What it is doing.
+    #[serde(default)]
+    pub message: String,
 }
 
 /// The files of a program.

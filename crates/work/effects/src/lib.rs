@@ -44,6 +44,7 @@ pub use fleet_tool_api::reserved::{Extent, ReservedFolders};
 
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;
+pub use fleet_code::Progress;
 pub use functions::Functions;
 pub use http::certificates::{ClientFiles, TlsFiles};
 pub use http::json_client::{JsonClient, node_client};

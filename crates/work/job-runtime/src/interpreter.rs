@@ -1,5 +1,6 @@
 //! Compiles workflow definitions once, shares them, and creates the state machines of jobs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fleet_core::cache::Cache;
@@ -119,6 +120,10 @@ impl JobMachine for RunningMachine {
 
     fn first_number(&self) -> Option<u64> {
         self.0.first_number()
+    }
+
+    fn succession(&self) -> Option<&BTreeSet<u64>> {
+        self.0.succession()
     }
 
     fn sessions_until(&self) -> Option<Timestamp> {

@@ -15,7 +15,7 @@ use fleet_site_access::forward::{Place, TIMEOUT_HEADER, passed_on, place};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{CommandId, JobState};
-use fleet_store::state::{jobs, moves};
+use fleet_store::state::{chains, jobs, moves};
 use futures_util::TryStreamExt;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
@@ -32,7 +32,25 @@ impl FleetService {
     pub(super) async fn get_here(self, request: v1::GetJobRequest) -> Result<v1::Job, Error> {
         let reader = self.site.current_reader().await?;
         let id = self.jobs.id(&reader, &request.job)?;
-        self.explained(&reader, self.jobs.view(&reader, id, &request).await?, id).await
+        let id = if request.current { chains::current(&reader, id).map_err(read_failed)? } else { id };
+        let mut job = self.jobs.view(&reader, id, &request).await?;
+        if !request.brief && request.tasks_from.is_none() {
+            job.progress = Box::pin(self.progress(&reader, id, &job)).await?;
+        }
+        self.explained(&reader, job, id).await
+    }
+
+    /// The progress of the job `id` or its latest successor. Its robot is asked only if `view` may have a running function.
+    async fn progress(&self, reader: &StateReader, id: JobId, view: &v1::Job) -> Result<Vec<v1::StepProgress>, Error> {
+        let successor = JobId::from_slice(&view.current_job);
+        if successor.is_none() && !view.tasks.iter().any(|task| task.task.contains("/steps/")) {
+            return Ok(Vec::new());
+        }
+
+        let current = successor.unwrap_or(id);
+        let assignment = jobs::job(reader, current).map_err(read_failed)?.and_then(|job| job.assignment);
+        let Some(assignment) = assignment else { return Ok(Vec::new()) };
+        Ok(self.output.progress(assignment.session.node, current).await)
     }
 
     pub(super) async fn list_here(&self, request: &v1::ListJobsRequest) -> Result<v1::ListJobsResponse, Error> {
@@ -99,7 +117,7 @@ impl FleetService {
             .await
             .map_err(|error| self.site.node_failed(error))?;
         let reader = self.site.reader()?;
-        self.jobs.brief(&reader, &self.jobs.rows(&reader, id)?).await
+        self.jobs.brief(&reader, &self.jobs.current_rows(&reader, id)?).await
     }
 
     /// The records of a job's journal, from the site that has the job.
@@ -173,7 +191,7 @@ impl FleetService {
     }
 
     /// The job that `named` names, the reader that found it, and the other site that has it, if any.
-    async fn find(&self, named: &str) -> Result<(StateReader, JobId, Option<SiteName>), Error> {
+    pub(super) async fn find(&self, named: &str) -> Result<(StateReader, JobId, Option<SiteName>), Error> {
         let reader = self.site.current_reader().await?;
         let id = self.jobs.id(&reader, named)?;
         let elsewhere = self.jobs.rows(&reader, id)?.other_site().cloned();

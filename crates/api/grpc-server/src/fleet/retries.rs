@@ -18,7 +18,7 @@ use fleet_site_access::{check_gate, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{JobState, ResolutionKind};
 use fleet_store::state::listing::listed;
-use fleet_store::state::{jobs as state, queues};
+use fleet_store::state::{chains, jobs as state, queues};
 use fleet_workflow::machine::kept::Choice;
 use parking_lot::Mutex;
 
@@ -103,7 +103,7 @@ impl FleetService {
         self.check_retry(id, &rows, order)?;
         let new = self.new_job(&rows, new_job, order).await?;
         // Only the journal shows whether a saga is half undone.
-        let may_have_saga = rows.spec.cleanup_ms().is_some() && rows.elsewhere.is_none();
+        let may_have_saga = rows.spec.cleanup_ms().is_some() && rows.other_site().is_none();
         let is_unplanned = order.start == Start::Beginning && !order.is_preview && !may_have_saga;
         let Planned { mut plan, continuation } = match is_unplanned {
             true => Planned::from_beginning(&new),
@@ -189,6 +189,13 @@ impl FleetService {
             let message = format!("cannot continue job {named}: {reason}");
             Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step))
         };
+        let current = chains::current(&self.site.reader()?, id).map_err(read_failed)?;
+        if current != id {
+            return refused(
+                format!("it has continued as new, most recently as job {current}"),
+                "Retry that job instead.".to_owned(),
+            );
+        }
         if id != named && (!state.is_ended() || state == JobState::Completed) {
             let reason = format!("it was already retried as job {id}, which is {state}");
             return refused(reason, format!("Run `fleetctl job get {id}`."));
@@ -197,6 +204,11 @@ impl FleetService {
         let replaces_attempt = rows.job.retry_due().is_some() && (order.has_correction() || order.is_preview);
         if !state.is_ended() && !replaces_attempt {
             return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
+        }
+        let restarts = order.start == Start::Beginning && state != JobState::Completed;
+        if restarts && chains::has_taken_requests(&self.site.reader()?, id).map_err(read_failed)? {
+            let reason = "from the beginning, it would lack the requests that it has read".to_owned();
+            return refused(reason, "Use `--from failed-task`, or submit a new job.".to_owned());
         }
         if let Some(site) = rows.job.declined_by().filter(|_| order.has_correction()) {
             return refused(format!("site {site} declined it"), "Submit it as a new job.".to_owned());

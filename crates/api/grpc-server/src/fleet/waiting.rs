@@ -88,8 +88,9 @@ impl FleetService {
         self.confirm(caller)?;
 
         let result = |reader: StateReader| async move {
-            let job = self.jobs.result(&reader, &self.jobs.rows(&reader, id)?).await?;
-            self.explained(&reader, job, id).await
+            let rows = self.jobs.current_rows(&reader, id)?;
+            let job = self.jobs.result(&reader, &rows).await?;
+            self.explained(&reader, job, rows.id).await
         };
         let job = until_led(ELECTED_WITHIN, || async { self.site.whole_state()?.read_async(result).await }).await?;
 
@@ -108,6 +109,7 @@ impl FleetService {
             self.confirm(&PeerIdentity::of_request(request.extensions())).map_err(|error| status_of(&error))?;
             // A prefix may have more jobs by now.
             request.get_mut().job = id.to_string();
+            request.get_mut().current = true;
         }
         answer(&self.site, request, |request| self.clone().get_here(request), FleetClient::get_job).await
     }

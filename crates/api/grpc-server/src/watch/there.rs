@@ -33,7 +33,7 @@ pub(crate) async fn follow(
     site: SiteName,
     request: v1::WatchJobRequest,
 ) -> Result<impl Stream<Item = Result<v1::JobChange, Status>> + Send + use<>, Error> {
-    let brief = v1::GetJobRequest { job: request.job, brief: true, ..v1::GetJobRequest::default() };
+    let brief = v1::GetJobRequest { job: request.job, brief: true, current: true, ..v1::GetJobRequest::default() };
     let first: v1::Job = others.ask(&site, "GetJob", &brief).await?;
     let job = JobId::from_slice(&first.job_id).map_or(brief.job, |id| id.to_string());
     let (sender, receiver) = mpsc::channel(CHANGES_WAITING_MAX);
@@ -95,13 +95,19 @@ struct Follower {
 impl Follower {
     /// Requests the job's current state.
     async fn look(&self) -> Result<v1::Job, Error> {
-        let brief = v1::GetJobRequest { job: self.job.clone(), brief: true, ..v1::GetJobRequest::default() };
+        let brief =
+            v1::GetJobRequest { job: self.job.clone(), brief: true, current: true, ..v1::GetJobRequest::default() };
         self.others.ask(&self.site, "GetJob", &brief).await
     }
 
     /// Sends the changes of the job since `seen`. Returns whether more can follow.
     async fn tell(&mut self, seen: Result<v1::Job, Error>) -> Result<bool, Error> {
         let job = seen?;
+        if let Some(successor) = JobId::from_slice(&job.job_id).map(|id| id.to_string()).filter(|id| *id != self.job) {
+            self.job = successor;
+            self.tasks = self.tasks.take().map(|_| TaskFollower::default());
+        }
+
         let is_back = std::mem::take(&mut self.is_away);
         if self.told.as_ref() == Some(&job) && !is_back {
             return Ok(true);

@@ -1,5 +1,7 @@
 //! Jobs, their tasks, journals and logs.
 
+use std::fmt;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -55,6 +57,17 @@ pub struct Job {
     pub first_fields: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry: Option<NextAttempt>,
+    /// The state that its workflow has set. If it has continued as new, that of the current job. Absent in lists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub workflow_state: Option<Value>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub progress: Vec<StepProgress>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub continued_from: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub continued_as: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub current_job: Option<String>,
     /// The time at which it continues, if `reason` names one. Older nodes send only `reason`.
     #[serde(skip)]
     pub continues_ms: Option<u64>,
@@ -131,8 +144,68 @@ impl From<&v1::Job> for Job {
             row: job.row.as_ref().map(JobRow::from),
             first_fields: job.first_fields.clone(),
             retry: job.retry.as_ref().map(|retry| NextAttempt { at: time(retry.at_ms), error: retry.error.clone() }),
+            workflow_state: (!job.workflow_state.is_empty()).then(|| document(&job.workflow_state)),
+            progress: all(&job.progress),
+            continued_from: job_id(&job.continued_from),
+            continued_as: job_id(&job.continued_as),
+            current_job: job_id(&job.current_job),
             continues_ms: (job.continues_ms > 0).then_some(job.continues_ms),
             approval_title: text(&job.approval_title),
+        }
+    }
+}
+
+/// How far a running function has come.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[schemars(transform = described_by::<v1::StepProgress>)]
+pub struct StepProgress {
+    pub step: String,
+    pub done: u64,
+    pub total: Option<u64>,
+    pub message: Option<String>,
+}
+
+impl From<&v1::StepProgress> for StepProgress {
+    fn from(progress: &v1::StepProgress) -> Self {
+        Self {
+            step: progress.step.clone(),
+            done: progress.done,
+            total: progress.total,
+            message: text(&progress.message),
+        }
+    }
+}
+
+impl fmt::Display for StepProgress {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let total = self.total.map(|total| format!(" of {total}")).unwrap_or_default();
+        let message = self.message.as_ref().map(|message| format!(" ({message})")).unwrap_or_default();
+        write!(formatter, "{}: {}{total}{message}", self.step, self.done)
+    }
+}
+
+/// What has become of a request to a job.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[schemars(transform = described_by::<v1::JobReply>)]
+pub struct JobReply {
+    pub job_id: Option<String>,
+    pub state: String,
+    /// The response; `null` if there is none.
+    pub response: Value,
+    pub reason: Option<String>,
+    /// The key with which the call can be repeated to get the response.
+    pub idempotency_key: String,
+}
+
+impl JobReply {
+    pub(crate) fn new(reply: &v1::JobReply, idempotency_key: String) -> Self {
+        Self {
+            job_id: job_id(&reply.job_id),
+            state: reply.state.clone(),
+            response: document(&reply.response),
+            reason: text(&reply.reason),
+            idempotency_key,
         }
     }
 }

@@ -137,12 +137,18 @@ impl Poll<'_> {
     async fn output(&self) -> Result<Result<Vec<u8>, String>, Error> {
         let Hooks { site, node, .. } = self.hooks;
         let job = self.source_job();
-        let state = || Ok::<_, Error>(listed(&site.reader()?, job).map_err(read_failed)?.map(|row| row.state()));
+        let state = || {
+            let reader = site.reader()?;
+            let current = fleet_store::state::chains::current(&reader, job).map_err(read_failed)?;
+            Ok::<_, Error>(listed(&reader, current).map_err(read_failed)?.map(|row| (current, row.state())))
+        };
         if state()?.is_some() {
             until_ended(site, node, job, SOURCE_LATE_AFTER).await?;
         }
 
-        let Some(state) = state()? else { return Ok(Err("it was deleted before its list was processed".to_owned())) };
+        let Some((job, state)) = state()? else {
+            return Ok(Err("it was deleted before its list was processed".to_owned()));
+        };
         if !state.is_ended() {
             let error = Error::new(ErrorKind::DeadlineExceeded, format!("source job {job} is still {state}"));
             return Err(error.with_next_step("The next poll begins when it ends or is cancelled."));

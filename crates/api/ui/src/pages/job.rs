@@ -200,7 +200,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                     _ => { (tasks::timeline(&shown)) @if selected.is_some() { (task::details(&shown)) } @else { (data(&shown)) } }
                 }
             }
-            div.stack { (drawn) (parts::sheet("Details", details(&shown, &approvals, next.is_none()))) }
+            div.stack { (workflow_state(&shown)) (drawn) (parts::sheet("Details", details(&shown, &approvals, next.is_none()))) }
         }
     };
     let page = Page::new(format!("{} ({})", job.workflow_name(), state::word(&job.state)), content);
@@ -243,6 +243,14 @@ fn data(shown: &Shown<'_>) -> Markup {
             (json::viewer(visit, "Input", "input", &job.input))
             @if !job.error.is_null() { (json::viewer(visit, "Error", "error", &job.error)) }
             @else if job.state == JobState::Completed { (json::viewer(visit, "Output", "output", &job.output)) }
+        }
+    }
+}
+
+fn workflow_state(shown: &Shown<'_>) -> Markup {
+    html! {
+        @if let Some(state) = &shown.job.workflow_state {
+            section.sheet { (json::viewer(shown.visit, "Workflow state", "workflow-state", state)) }
         }
     }
 }
@@ -304,6 +312,7 @@ fn details(shown: &Shown<'_>, approvals: &[Approval], has_all_records: bool) -> 
     parts::facts([
         ("Id", parts::copyable(shown.job.id())),
         ("Workflow", workflow),
+        ("Progress", html! { @for progress in &job.progress { p { (progress.to_string()) } } }),
         ("Node", link("/nodes", job.node.as_ref())),
         ("Site", link("/sites", Some(&job.site))),
         ("Queue", link("/queues", job.queue.as_ref())),
@@ -311,6 +320,9 @@ fn details(shown: &Shown<'_>, approvals: &[Approval], has_all_records: bool) -> 
         ("Schedule", link("/schedules", job.schedule.as_ref())),
         ("Reference", text::name(job.reference.as_deref().unwrap_or_default())),
         ("Parent", link("/jobs", job.parent.as_ref())),
+        ("Continued from", link("/jobs", job.continued_from.as_ref())),
+        ("Continued as", link("/jobs", job.continued_as.as_ref())),
+        ("Current job", link("/jobs", job.current_job.as_ref())),
         ("Earlier job", link("/jobs", job.retry_of.as_ref())),
         ("Runs as", visit.person(job.principal.as_deref().unwrap_or_default())),
         ("Scheduled for", time::exact(time_ms(&job.scheduled_at))),

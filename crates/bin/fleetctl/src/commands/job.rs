@@ -7,6 +7,7 @@ mod listing;
 pub(crate) mod reference;
 pub(crate) mod retry;
 mod runs;
+mod send;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
@@ -122,6 +123,8 @@ pub(crate) enum Command {
     Runs(runs::Flags),
     /// Print the workflow as a job runs it, also if it was not deployed
     Definition(Which),
+    /// Send a request to a running job in Python or TypeScript
+    Send(send::Flags),
     /// Cancel a job, or all selected ones
     Cancel {
         /// The jobs
@@ -178,6 +181,7 @@ impl Command {
             | Self::Definition(which)
             | Self::Journal { which, .. }
             | Self::Runs(runs::Flags { which, .. })
+            | Self::Send(send::Flags { which, .. })
             | Self::Watch { job: which, .. } => which,
             Self::Logs(flags) => &mut flags.job,
             Self::Files(flags) => &mut flags.job,
@@ -206,6 +210,7 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
         Command::Files(flags) => files::run(session, flags).await,
         Command::Journal { which, from } => journal(session, which, from).await,
         Command::Runs(flags) => runs::run(session, flags).await,
+        Command::Send(flags) => Box::pin(send::run(session, flags)).await,
         Command::Definition(which) => definition(session, which).await,
         Command::Cancel { targets, force } => cancel(session, targets, force).await,
         Command::Pause(targets) => control(session, targets, jobs::PAUSE, Action::Pause).await,

@@ -1,6 +1,9 @@
 //! All commands. Add new variants at the end, because postcard numbers them in order.
 
+use std::collections::BTreeSet;
+
 use fleet_core::{Digest, Fence, GroupId, JobId, NodeId, SessionId, SiteName, Timestamp};
+use fleet_store::record::chain::SentRequest;
 use fleet_store::record::{
     Absence, Awaited, Content, Founding, JobSpec, JournalMark, JournalRecord, Keyring, NodeCertificate, NodeProfile,
     Payload, PeerSite, SiteRecord, StopCause, TokenId, TrustKind,
@@ -268,6 +271,13 @@ pub enum Action {
     },
     /// A change of the state between jobs.
     State(Box<StateCommand>),
+    /// Stores a request for a job, or for the job that has taken its place. A repeat changes nothing.
+    Send {
+        /// The job.
+        job: JobId,
+        /// The request.
+        request: Box<SentRequest>,
+    },
 }
 
 impl Action {
@@ -285,7 +295,9 @@ impl Action {
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
             Self::Graph(command) if matches!(**command, GraphCommand::ChangeOnce { .. }) => TIME_VERSION,
             Self::Draft(_) | Self::Graph(_) => TEAMS_VERSION,
-            Self::Time(_) | Self::Patience(_) | Self::ForgetJobs { .. } | Self::State(_) => TIME_VERSION,
+            Self::Time(_) | Self::Patience(_) | Self::ForgetJobs { .. } | Self::State(_) | Self::Send { .. } => {
+                TIME_VERSION
+            }
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }
@@ -325,9 +337,19 @@ pub struct Records {
 impl Records {
     /// The version that introduced the newest of their parts.
     fn version(&self) -> u32 {
-        if self.records.iter().any(|record| {
-            matches!(record.mark, JournalMark::Listens(_) | JournalMark::Cancelled | JournalMark::ChildCancelled(_))
-        }) {
+        if matches!(self.next, Next::ContinueAsNew(_))
+            || self.records.iter().any(|record| {
+                matches!(
+                    record.mark,
+                    JournalMark::StateSet
+                        | JournalMark::RequestTaken(_)
+                        | JournalMark::RequestAnswered(_)
+                        | JournalMark::Listens(_)
+                        | JournalMark::Cancelled
+                        | JournalMark::ChildCancelled(_)
+                )
+            })
+        {
             return TIME_VERSION;
         }
         if self.records.iter().any(|record| record.mark == JournalMark::Checkpoint) {
@@ -382,6 +404,36 @@ pub enum Next {
         /// Position of the record with the failed effect, if the job may continue with that effect.
         failed: Option<u32>,
     },
+    /// The workflow has ended, and a new job takes its place.
+    ContinueAsNew(Box<Succession>),
+}
+
+/// What a job passes on to its successor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Succession {
+    /// The successor's input, JSON.
+    pub input: Content,
+    /// The number of the job since whose acceptance the listeners have received events, if that is an earlier job.
+    pub first_number: Option<u64>,
+    /// The distances between the places of the events that the job has read. The places themselves might not fit an entry.
+    distances: Vec<u64>,
+}
+
+impl Succession {
+    /// For a job that has read the events at the places in `consumed`.
+    #[must_use]
+    pub fn new(input: Content, first_number: Option<u64>, consumed: &BTreeSet<u64>) -> Self {
+        let distances =
+            consumed.iter().scan(0, |last: &mut u64, place| Some(*place - std::mem::replace(last, *place))).collect();
+        Self { input, first_number, distances }
+    }
+
+    pub(crate) fn consumed(&self) -> impl Iterator<Item = u64> {
+        self.distances.iter().scan(0, |place: &mut u64, distance| {
+            *place = place.saturating_add(*distance);
+            Some(*place)
+        })
+    }
 }
 
 impl Next {

@@ -333,6 +333,12 @@ pub enum Refusal {
     /// A polling trigger remembers as many items as it can.
     #[error("new items wait, because the trigger already remembers {0} items; shorten `--remember`")]
     TooManyItems(u64),
+    /// A job has as many unread requests as it may have.
+    #[error("the job has {0} unread requests; send this one again when it has read some")]
+    TooManyRequests(u32),
+    /// The idempotency key belongs to a different request.
+    #[error("the job already has a request with this idempotency key, but with another type or other data")]
+    RequestConflict,
 }
 
 /// A kind of object that a site manages by name.
@@ -406,6 +412,7 @@ impl Refusal {
             | Self::SiteTaken(_)
             | Self::GroupTaken(_)
             | Self::TrustConflict(_)
+            | Self::RequestConflict
             | Self::ObjectExists { .. }
             | Self::ReferenceTaken { .. }
             | Self::ApprovalResolved { .. }
@@ -443,7 +450,7 @@ impl Refusal {
             | Self::MoveStale { .. } => ErrorKind::FailedPrecondition,
             Self::QueueFull(_) | Self::TooManySites(_) | Self::OutboxFull(_) => ErrorKind::ResourceExhausted,
             Self::TooManyObjects { .. } | Self::TriggerCooling { .. } => ErrorKind::ResourceExhausted,
-            Self::StateFull { .. } | Self::TooManyItems(_) => ErrorKind::ResourceExhausted,
+            Self::StateFull { .. } | Self::TooManyItems(_) | Self::TooManyRequests(_) => ErrorKind::ResourceExhausted,
             Self::Held | Self::MoveUnsettled(_) => ErrorKind::Unavailable,
             Self::DefinitionMismatch(_) | Self::SiteMismatch(_) | Self::SiteOwn(_) | Self::MoveEmpty(_) => {
                 ErrorKind::InvalidInput

@@ -9,8 +9,8 @@ use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId};
 use fleet_store::record::{ChildJob, Content, JobPrincipal, JobState, JournalMark, JournalRecord, Parent, Reason};
 use fleet_store::state::children::{self, ChildState};
-use fleet_store::state::jobs;
 use fleet_store::state::tables::{CHILDREN, LEFT_ALONE, PARENTS};
+use fleet_store::state::{chains, jobs};
 use fleet_store::{Error, StateRead};
 
 use super::control::cancel;
@@ -75,10 +75,11 @@ fn begin(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
 /// Links an existing job to its parent. If it has ended or was deleted, the parent must learn that, or it would wait
 /// forever.
 fn adopt(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Result<(), Halt> {
-    let known = jobs::job(scope.transaction, child.job)?;
+    let current = chains::current(scope.transaction, child.job)?;
+    let known = jobs::job(scope.transaction, current)?;
     let depth = children::depth(scope.transaction, parent.id)? + 1;
     if known.is_some() {
-        scope.transaction.put(&PARENTS, &child.job, &Parent { job: parent.id, depth, awaits: child.is_awaited })?;
+        scope.transaction.put(&PARENTS, &current, &Parent { job: parent.id, depth, awaits: child.is_awaited })?;
     }
     if child.is_awaited {
         link(scope, parent.id, child.job, known.is_none_or(|job| job.state.is_ended()))?;
@@ -127,18 +128,22 @@ pub(super) fn cancelled(scope: &Scope<'_, '_>, job: JobId) -> Result<Reason, Err
     if jobs::cleanup(scope.transaction, parent.job)?.is_some() {
         return Ok(Reason::Text(format!("its parent {} is being stopped", parent.job)));
     }
-    let is_awaited = scope.transaction.get(&CHILDREN, &(parent.job, ChildState::UnderWay as u8, job))?.is_some();
+    let child = chains::known_as(scope.transaction, job)?;
+    let is_awaited = scope.transaction.get(&CHILDREN, &(parent.job, ChildState::UnderWay as u8, child))?.is_some();
     Ok(if is_awaited { Reason::CancelledByOperator } else { Reason::LeftByParent { job: parent.job } })
 }
 
-/// The job `id` has ended. Its parent continues, and its children must stop.
+/// The job `id` has ended. Its children must stop. Its parent continues, unless the job has a successor.
 pub(super) fn ended(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
     if !scope.transaction.scan(&CHILDREN, &id, None, 1)?.is_empty() {
         scope.transaction.put(&LEFT_ALONE, &id, &())?;
     }
     match children::parent(scope.transaction, id)? {
-        Some(parent) => report_end(scope, parent.job, id),
-        None => Ok(()),
+        Some(parent) if chains::current(scope.transaction, id)? == id => {
+            let child = chains::known_as(scope.transaction, id)?;
+            report_end(scope, parent.job, child)
+        }
+        _ => Ok(()),
     }
 }
 

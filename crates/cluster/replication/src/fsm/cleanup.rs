@@ -11,7 +11,7 @@ use fleet_store::Error;
 use fleet_store::record::cleanup::{OUT_OF_TIME, report_in};
 use fleet_store::record::{Cleanup, Content, EXTERNAL_TAG, Ending, Job, JobState, JournalRecord, Reason, StopCause};
 use fleet_store::state::tables::{CLEANUP_TIMES, CLEANUPS};
-use fleet_store::state::{jobs, schedules};
+use fleet_store::state::{chains, jobs, schedules};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
@@ -108,6 +108,7 @@ pub(super) fn timeout_reason(scope: &Scope<'_, '_>, transition: &Transition, err
 
 /// Cancels `job` without waiting for a cleanup.
 pub(super) fn force(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, Halt> {
+    let job = chains::current(scope.transaction, job)?;
     let row = jobs::job(scope.transaction, job)?;
     if row.map(|row| limit_ms(scope, job, &row)).transpose()?.flatten().is_none() {
         return control::stop(scope, job, StopCause::Cancel);

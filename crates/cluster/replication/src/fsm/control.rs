@@ -2,8 +2,8 @@
 
 use fleet_core::JobId;
 use fleet_store::record::{Content, JobState, Reason, StopCause};
-use fleet_store::state::jobs;
 use fleet_store::state::tables::INBOX;
+use fleet_store::state::{chains, jobs};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
@@ -12,6 +12,7 @@ use crate::command::{Outcome, Refusal, TIME_VERSION};
 
 /// Stops `job`: immediately if no robot holds it, otherwise after its robot has stopped it. A cleanup comes first.
 pub(super) fn stop(scope: &mut Scope<'_, '_>, job: JobId, cause: StopCause) -> Result<Outcome, Halt> {
+    let job = chains::current(scope.transaction, job)?;
     if cause == StopCause::Cancel
         && let Some(outcome) = moves::cancel(scope, job)?
     {
@@ -84,6 +85,7 @@ fn is_stopped(state: JobState, cause: StopCause) -> bool {
 /// Queues a suspended job again, without the rest of a retry delay. If its robot is still stopping it for a pause, the
 /// job is queued after that. A job that waits for a retry only loses its delay.
 pub(super) fn resume(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, Halt> {
+    let job = chains::current(scope.transaction, job)?;
     let mut transition = Transition::load(scope, job)?;
     let state = transition.job.state;
     if transition.has_handled(scope) {

@@ -7,10 +7,12 @@ use fleet_core::limits::{
     EVENT_RETENTION, EVENTS_BYTES_MAX, EVENTS_EVICTED_PER_EVENT_MAX, LISTENED_TYPES_MAX, LISTENERS_PER_ENTRY_MAX,
 };
 use fleet_core::{Digest, JobId, Timestamp};
+use fleet_store::record::chain::is_of_requests;
 use fleet_store::record::{
     Awaited, Content, DeletedEvent, EventLog, EventOrigin, EventPlace, JobState, KeptEvent, Listening, OriginKind,
     Reason, TaskMilestone,
 };
+use fleet_store::state::chains;
 use fleet_store::state::events::{self, EVERY_TYPE};
 use fleet_store::state::tables::{
     DELETED_EVENTS, EVENT_KEYS, EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, LISTENING, WAKING,
@@ -25,6 +27,8 @@ use crate::command::{Outcome, Publication, TEAMS_VERSION, TIME_VERSION};
 
 /// Types in the reason of a listening job.
 const TYPES_NAMED_MAX: usize = 4;
+/// Every member writes this text into its state, so it must never change.
+const REQUEST_AWAITED: &str = "waits for a request";
 
 /// Stores an event from outside, unless it is already stored.
 pub(super) fn publish(scope: &mut Scope<'_, '_>, publication: &Publication) -> Result<Outcome, Halt> {
@@ -185,15 +189,21 @@ pub(super) fn wake_more(scope: &mut Scope<'_, '_>) -> Result<(u32, bool), Halt> 
     Ok((count, !scope.transaction.scan(&WAKING, &(), None, 1)?.is_empty()))
 }
 
-/// Parks a job until there is an unread event, unless the job can continue immediately.
+/// Parks a job until there is an unread event or request, unless the job can continue immediately.
 pub(super) fn listen(
     scope: &mut Scope<'_, '_>,
     transition: &mut Transition,
     wake_at: Option<Timestamp>,
     awaited: &[Awaited],
 ) -> Result<(), Halt> {
-    let mut has_come = false;
-    for awaited in awaited {
+    let (requests, awaited): (Vec<&Awaited>, Vec<&Awaited>) =
+        awaited.iter().partition(|one| is_of_requests(one.read.0));
+    let requests_read = requests.iter().map(|one| one.read.0).min();
+    let mut has_come = match requests_read {
+        Some(read) => !chains::open_requests(scope.transaction, transition.id, read, 1)?.is_empty(),
+        None => false,
+    };
+    for awaited in &awaited {
         has_come = has_come || events::has_come(scope.transaction, awaited)?;
     }
     let mut types: Vec<String> = awaited.iter().map(|awaited| awaited.type_name.clone()).collect();
@@ -203,7 +213,12 @@ pub(super) fn listen(
         types = vec![EVERY_TYPE.to_owned()];
     }
     let named = types.iter().take(TYPES_NAMED_MAX).cloned().collect();
-    if !park(scope, transition, wake_at, has_come, Reason::Listens { types: named, due: wake_at })? {
+    let reason = if types.is_empty() && requests_read.is_some() {
+        Reason::Text(REQUEST_AWAITED.to_owned())
+    } else {
+        Reason::Listens { types: named, due: wake_at }
+    };
+    if !park(scope, transition, wake_at, has_come, reason)? {
         return Ok(());
     }
     let after = EventPlace(events::log(scope.transaction)?.last);

@@ -16,7 +16,7 @@ use fleet_store::state::{jobs, members, moves};
 use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
-use super::{approvals, batches, continuation, definitions, drafts, mirrors, runs, terms};
+use super::{approvals, batches, chains, continuation, definitions, drafts, mirrors, runs, terms};
 use crate::command::{Outcome, Refusal};
 
 /// Deletes data that ended before `before`, within the limits of one entry.
@@ -100,6 +100,7 @@ fn forget_job(scope: &mut Scope<'_, '_>, id: JobId, rows_left: &mut usize) -> Re
     }
     *rows_left -= take;
     *rows_left -= approvals::forget(scope, id, *rows_left)?;
+    *rows_left -= chains::forget(scope, id, *rows_left)?;
     job.journal_length = from;
     if from > 0 || *rows_left == 0 {
         scope.transaction.put(&JOBS, &id, &job)?;

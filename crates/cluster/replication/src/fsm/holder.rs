@@ -9,7 +9,7 @@ use fleet_store::state::jobs;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{approvals, children, cleanup, events, retries};
+use super::{approvals, children, cleanup, events, retries, succession};
 use crate::command::{Next, Outcome, Records, Refusal, TEAMS_VERSION};
 
 /// Appends records of the job's robot, at most once even if they are repeated, and continues the job.
@@ -122,6 +122,7 @@ fn go_on(scope: &mut Scope<'_, '_>, transition: &mut Transition, records: &Recor
             transition.end(scope, JobState::TimedOut, Some(reason));
         }
         Next::HandBack => let_go(scope, transition)?,
+        Next::ContinueAsNew(passed) => succession::continue_as_new(scope, transition, passed)?,
         Next::Listen { wake_at, awaited } => events::listen(scope, transition, *wake_at, awaited)?,
     }
     Ok(())

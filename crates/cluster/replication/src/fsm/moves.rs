@@ -63,7 +63,11 @@ pub(super) fn begin(
         return Err(Refusal::WrongState { job: id, state: job.state, wanted: JobState::Queued }.into());
     }
     // A robot that held the job may have acted. Its journal and fence have no meaning at another site.
-    if job.attempt > 0 || job.journal_length > 0 || job.inbox_length > 0 {
+    if job.attempt > 0
+        || job.journal_length > 0
+        || job.inbox_length > 0
+        || fleet_store::state::chains::of(scope.transaction, id)?.is_some()
+    {
         return Err(Refusal::JobBegun(id).into());
     }
     if !moves::origins(scope.transaction, id)?.is_empty() {

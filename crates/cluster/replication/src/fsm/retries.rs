@@ -13,7 +13,7 @@ use fleet_store::record::{
     Content, Ending, FailedAttempt, JobState, JournalMark, Reason, Retries, RetryStart, StopCause,
 };
 use fleet_store::state::tables::{CHILDREN, FAILED_ATTEMPTS, TERMS_USES};
-use fleet_store::state::{children, jobs, queues};
+use fleet_store::state::{chains, children, jobs, queues};
 use fleet_store::{Error, StateRead};
 
 use super::holder::obey;
@@ -25,6 +25,10 @@ use crate::command::{Outcome, Refusal, TEAMS_VERSION, TIME_VERSION};
 /// Why a job with attempts left gets none. Every member writes this text into its state, so it must never change.
 const NEEDS_BEGINNING: &str = "the error followed other steps, such as a cleanup, so only a start from the beginning can avoid it; \
                                if that is safe, run `fleetctl queue set NAME --retry-from beginning`";
+
+/// The same if the job has read requests.
+const LOSES_REQUESTS: &str =
+    "an attempt from the beginning would lack the requests that the job has read; a retry continues it";
 
 /// The next attempt of a failed job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,6 +99,9 @@ pub(super) fn fault(
     {
         return fail(scope, transition, error, Some(repeats_resolved(child)));
     }
+    if attempt.failed.is_none() && chains::has_taken_requests(scope.transaction, id)? {
+        return fail(scope, transition, error, Some(Reason::Text(LOSES_REQUESTS.to_owned())));
+    }
     if attempt.failed.is_none() && !leave_children(scope, transition)? {
         return fail(scope, transition, error, None);
     }
@@ -140,6 +147,11 @@ fn child_with_work(scope: &Scope<'_, '_>, id: JobId, failed: Option<u32>) -> Res
 
 /// Whether the job `id` did not complete, and has got further than to a first call that certainly failed.
 fn has_unfinished_work(scope: &Scope<'_, '_>, id: JobId) -> Result<bool, Error> {
+    let current = chains::current(scope.transaction, id)?;
+    if current != id {
+        return Ok(jobs::job(scope.transaction, current)?.is_none_or(|job| job.state != JobState::Completed));
+    }
+
     // A job that was not accepted has left its draft, with the work of the job that it should have continued.
     let Some(job) = jobs::job(scope.transaction, id)? else { return Ok(jobs::draft(scope.transaction, id)?.is_some()) };
     if job.state == JobState::Completed || job.attempt == 0 && job.journal_length == 0 {

@@ -10,7 +10,7 @@ use super::assign::assign;
 use super::scope::{Halt, Scope};
 use super::site::check_site;
 use super::transition::Transition;
-use super::{definitions, drafts, terms};
+use super::{chains, definitions, drafts, terms};
 use crate::command::{Outcome, Refusal, Submission};
 
 /// Accepts `submission`. A repeat has the same outcome.
@@ -54,6 +54,9 @@ pub(super) fn create(
     let mut job = Job::queued(scope.site.counters.submitted, submission.priority, scope.now);
     if let Some(terms) = terms {
         terms::begin(scope, id, &mut job, terms)?;
+    }
+    if let Some(ended) = submission.spec.retry_of {
+        chains::note_retry(scope, ended, id)?;
     }
     Transition::create(id, job).save(scope)?;
     Ok(Outcome::Submitted { job: id, created: true })

@@ -12,7 +12,7 @@ use fleet_store::state::tables::{JOBS, JOBS_BY_STATE, JOURNAL, LOSSES, TIMERS};
 use fleet_store::state::{jobs, moves};
 
 use super::scope::{Halt, Scope};
-use super::{Event, children, cleanup, events, lifecycle, reports, terms};
+use super::{Event, chains, children, cleanup, events, lifecycle, reports, requests, terms};
 use crate::command::Refusal;
 
 /// Commands of operators and senders that a job remembers.
@@ -95,6 +95,9 @@ impl Transition {
             | JournalMark::ChildLeft(_)
             | JournalMark::ChildCancelled(_)
             | JournalMark::ApprovalAsked(_) => {}
+            JournalMark::StateSet => chains::set_state(scope, self.id, &record.event)?,
+            JournalMark::RequestTaken(request) => requests::take(scope, self.id, *request)?,
+            JournalMark::RequestAnswered(request) => requests::answer(scope, self.id, *request, &record.event)?,
             JournalMark::Cancelled => cleanup::note_journaled(scope, self.id)?,
             JournalMark::EffectStarted(path) => {
                 if !self.job.in_flight.contains(path) {

@@ -109,7 +109,7 @@ impl Model {
             Next::Fail { .. } | Next::Fault { .. } => self.settle(JobState::Failed),
             Next::TimeOut { .. } => self.settle(JobState::TimedOut),
             Next::HandBack => self.settle(self.target()),
-            Next::Listen { .. } => unreachable!("the model has no events"),
+            Next::Listen { .. } | Next::ContinueAsNew(_) => unreachable!("the model has no events or chains"),
             Next::Park { wake_at, inbox_read } => {
                 let due = wake_at.is_some_and(|wake_at| wake_at.0 <= now_ms);
                 let state = match self.stop {

@@ -1,8 +1,9 @@
 //! Records of a job's journal: events of the workflow language as JSON, and the parts that the state machine needs.
 
-use fleet_core::{JobId, NodeId, Timestamp};
+use fleet_core::{Digest, JobId, NodeId, Timestamp};
 use fleet_journal::error::ErrorObject;
 use fleet_journal::event::{EffectPath, Event};
+use fleet_journal::notice::Notice;
 use serde::{Deserialize, Serialize};
 
 use super::approval::ApprovalRequest;
@@ -40,6 +41,12 @@ pub enum JournalMark {
     Cancelled,
     /// This child job is cancelled, and the job still waits for it.
     ChildCancelled(JobId),
+    /// The record has the workflow's new state.
+    StateSet,
+    /// The workflow has read this request.
+    RequestTaken(Digest),
+    /// The record has the response to this request, or its rejection.
+    RequestAnswered(Digest),
 }
 
 /// A record of a journal.
@@ -93,6 +100,13 @@ impl JournalMark {
                 job.parse().map_or(Self::Plain, Self::ChildLeft)
             }
             Event::Checkpoint { .. } => Self::Checkpoint,
+            Event::Notice { notice, .. } => match notice {
+                Notice::State(_) => Self::StateSet,
+                Notice::Taken(id) => Digest::from_hex(id).map_or(Self::Plain, Self::RequestTaken),
+                Notice::Response { id, .. } | Notice::Rejection { id, .. } => {
+                    Digest::from_hex(id).map_or(Self::Plain, Self::RequestAnswered)
+                }
+            },
             Event::Cancelled { .. } => Self::Cancelled,
             Event::ChildCancelled { job, .. } => job.parse().map_or(Self::Plain, Self::ChildCancelled),
             // The marks of `ChildBegun` need more data than the event has. The code that starts the child job or opens
@@ -108,7 +122,10 @@ pub fn journal_full(bytes_max: u64) -> Result<Content, Error> {
 }
 
 /// The error of a job that the group ends. Each member writes it into its state, so its text must never change.
-pub(super) fn standard_error(title: &str, detail: String) -> Result<Content, Error> {
+///
+/// # Errors
+/// If it cannot be encoded.
+pub fn standard_error(title: &str, detail: String) -> Result<Content, Error> {
     Ok(Content::inline(json(&ErrorObject::standard("runtime", 500, title, detail))?))
 }
 

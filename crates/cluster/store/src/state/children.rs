@@ -3,7 +3,7 @@
 use fleet_core::JobId;
 
 use super::tables::{CHILDREN, PARENTS};
-use super::{jobs, queues};
+use super::{chains, jobs, queues};
 use crate::record::{JobState, JournalMark, Parent, ResolutionKind};
 use crate::{Error, StateRead};
 
@@ -53,6 +53,7 @@ pub fn unfinished_below(state: &impl StateRead, job: JobId, from: u32) -> Result
         }
         for record in records {
             if let JournalMark::ChildLeft(child) = record.mark
+                && let child = chains::current(state, child)?
                 && jobs::job(state, child)?.is_some_and(|row| row.state != JobState::Completed)
             {
                 found.push(child);

@@ -4,7 +4,7 @@ use fleet_core::limits::DEAD_LETTERS_MAX;
 use fleet_core::{JobId, Timestamp};
 
 use super::tables::{JOBS, RESOLUTIONS};
-use super::{moves, queue};
+use super::{chains, moves, queue};
 use crate::record::{JobState, Site, Timeline};
 use crate::{Error, StateRead};
 
@@ -47,6 +47,9 @@ impl Expiry {
         let Some(row) = state.get(&JOBS, &job)? else { return Ok(None) };
         let Some(mut since) = row.ended_at.and_then(if_expired) else { return Ok(None) };
 
+        if chains::names_later_job(state, job)? {
+            return Ok(None);
+        }
         if row.state == JobState::DeadLettered && self.keeps_open_dead_letters {
             let resolution = state.get(&RESOLUTIONS, &job)?;
             let Some(decided_at) = resolution.and_then(|resolution| if_expired(resolution.at)) else { return Ok(None) };

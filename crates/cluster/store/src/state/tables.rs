@@ -4,6 +4,7 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, SessionId, Timestamp};
 
 use crate::codec::Record;
 use crate::record::batch::{Batch, BatchRow, RowPlace};
+use crate::record::chain::{Chain, ChainLink, RequestReceipt, SentRequest};
 use crate::record::graph::{
     Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
 };
@@ -261,6 +262,38 @@ pub const NO_RETRY_STATUSES: StateTable<String, NoRetryStatuses> = StateTable::n
 pub const CLEANUPS: StateTable<JobId, Cleanup> = StateTable::new(166, "cleanups");
 /// Those whose cleanup has no result yet, by the end of its time limit.
 pub const CLEANUP_TIMES: StateTable<(Timestamp, JobId), ()> = StateTable::new(167, "cleanup_times");
+/// Chains of jobs, by their first job.
+pub const CHAINS: StateTable<JobId, Chain> = StateTable::new(168, "chains");
+/// The place of each job that has a chain.
+pub const CHAIN_LINKS: StateTable<JobId, ChainLink> = StateTable::new(169, "chain_links");
+/// The events that jobs have read before they continued as new, by (chain, place).
+pub const CONSUMED_EVENTS: StateTable<(JobId, u64), ()> = StateTable::new(170, "consumed_events");
+/// The position of the latest request. It counts for all jobs, because a retry keeps the positions in its journal.
+pub const LAST_REQUEST: StateTable<(), EventPlace> = StateTable::new(171, "last_request");
+/// Unread requests, by (chain, position).
+pub const OPEN_REQUESTS: StateTable<(JobId, u64), SentRequest> = StateTable::new(172, "open_requests");
+/// The receipts of all requests, by (chain, id).
+pub const REQUEST_RECEIPTS: StateTable<(JobId, Digest), RequestReceipt> = StateTable::new(173, "request_receipts");
+/// The requests that each job has read, by (job, id).
+pub const TAKEN_REQUESTS: StateTable<(JobId, Digest), ()> = StateTable::new(174, "taken_requests");
+/// The journal's event with the latest state that the workflow of a job has set.
+pub const WORKFLOW_STATES: StateTable<JobId, Content> = StateTable::new(175, "workflow_states");
+
+impl Record for Chain {
+    const NAME: &'static str = "chain of jobs";
+}
+
+impl Record for ChainLink {
+    const NAME: &'static str = "place in a chain";
+}
+
+impl Record for SentRequest {
+    const NAME: &'static str = "request to a job";
+}
+
+impl Record for RequestReceipt {
+    const NAME: &'static str = "receipt of a request";
+}
 
 impl Record for StateValue {
     const NAME: &'static str = "value of a key";

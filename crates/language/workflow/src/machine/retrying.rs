@@ -58,6 +58,7 @@ pub fn outline(mut event: Event) -> Event {
         Event::ChildEnded { outcome, .. } => drop_data(outcome),
         Event::Kept { steps, items, .. } => (*steps, *items) = Default::default(),
         Event::Checkpoint { state, .. } => *state = String::new(),
+        Event::Notice { notice, .. } => *notice = super::event::Notice::State(serde_json::Value::Null),
         Event::EventReceived { path, position, at_ms, .. } => {
             return Event::EventsRead { path: path.clone(), position: *position, at_ms: *at_ms, has_gap: false };
         }

@@ -77,6 +77,9 @@ pub(super) struct State {
     /// Set when the workflow function has failed.
     #[serde(skip)]
     pub(super) code_failure: Option<Failure>,
+    /// Set when the workflow function continues as new: the positions of the events that it has read.
+    #[serde(skip)]
+    pub(super) succession: Option<BTreeSet<u64>>,
     /// Set while the job cleans up. It has no snapshots then.
     #[serde(skip)]
     pub(super) cancellation: Option<Box<Cancellation>>,

@@ -83,7 +83,7 @@ impl Machine {
             }
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}
-            Event::Checkpoint { .. } => {}
+            Event::Checkpoint { .. } | Event::Notice { .. } => {}
         }
     }
 

@@ -1,6 +1,7 @@
 //! Workflows as code. A function from the results so far to requests takes the place of the process.
 
 mod cleanup;
+mod long_jobs;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

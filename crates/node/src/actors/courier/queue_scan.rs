@@ -127,9 +127,10 @@ pub fn find_moves(group: &dyn Group, known: &KnownSites, after: Option<QueuePlac
         else {
             continue;
         };
-        // Jobs that returned, that a robot had, child jobs, and jobs with terms stay.
+        // Jobs that returned, that a robot had, child jobs, and jobs with terms or requests stay.
         if row.generation > 0
             || row.attempt > 0
+            || fleet_store::state::chains::of(&reader, job).map_err(failed())?.is_some()
             || children::parent(&reader, job).map_err(failed())?.is_some()
             || queues::terms(&reader, job).map_err(failed())?.is_some()
         {

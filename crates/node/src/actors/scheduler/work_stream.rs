@@ -243,6 +243,7 @@ async fn store_blobs(group: &Arc<dyn Group>, records: &mut Records) -> Result<()
         | Next::Fail { error: content }
         | Next::Fault { error: content, .. }
         | Next::TimeOut { error: content } => store_blob(group, content).await,
+        Next::ContinueAsNew(succession) => store_blob(group, &mut succession.input).await,
         Next::Continue | Next::Park { .. } | Next::Listen { .. } | Next::HandBack => Ok(()),
     }
 }

@@ -42,7 +42,10 @@ impl ExecutionState {
     /// that an event that arrived in time is not lost to its listener's timeout.
     pub fn next_input(&self, now: Timestamp, revision: u64) -> NextInput {
         match self.unread(revision) {
-            Some(_) => NextInput::Events(self.listeners.clone()),
+            Some(behind) => {
+                let alike = self.listeners.iter().filter(|other| other.takes_requests() == behind.takes_requests());
+                NextInput::Events(alike.cloned().collect())
+            }
             None if self.is_behind(revision) => NextInput::Children,
             None => NextInput::Timers(self.due_timers(now)),
         }
@@ -90,11 +93,11 @@ impl ExecutionState {
         for listener in &self.listeners {
             let types = listener.types.clone().unwrap_or_else(|| [EVERY_TYPE.to_owned()].into());
             for type_name in types {
-                let read = awaited.entry(type_name).or_insert(listener.read);
+                let read = awaited.entry((listener.takes_requests(), type_name)).or_insert(listener.read);
                 *read = listener.read.min(*read);
             }
         }
-        let awaited = awaited.into_iter().map(|(type_name, read)| Awaited { type_name, read: EventPlace(read) });
+        let awaited = awaited.into_iter().map(|((_, type_name), read)| Awaited { type_name, read: EventPlace(read) });
         Next::Listen { wake_at, awaited: awaited.collect() }
     }
 }

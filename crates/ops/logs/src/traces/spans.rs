@@ -153,6 +153,7 @@ impl Trace {
             | Event::Cancelled { .. }
             | Event::ChildCancelled { .. }
             | Event::Kept { .. }
+            | Event::Notice { .. }
             | Event::Checkpoint { .. } => {}
         }
     }

@@ -3,12 +3,17 @@
 use std::fmt;
 use std::sync::Arc;
 
+use fleet_code::Progress;
+use fleet_core::text::cut;
 use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::EffectContext;
 use fleet_workflow::machine::command::EffectPath;
 
 use crate::guard::protocol::Stream;
 use crate::secrets::{Mask, MaskedStream};
+
+/// The part of the message of a progress that is shown, bytes.
+const MESSAGE_BYTES_MAX: usize = 500;
 
 /// A run of a process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +30,9 @@ pub struct ProcessRun {
 pub trait OutputReceiver: fmt::Debug + Send + Sync {
     /// Adds `text` that `run` wrote to `stream`, `stdout` or `stderr`. Must not block.
     fn add(&self, run: &ProcessRun, stream: &'static str, text: String);
+
+    /// Replaces the progress of `run`, or removes it. Must not block.
+    fn set_progress(&self, _run: &ProcessRun, _progress: Option<Progress>) {}
 }
 
 /// The output of one process. Passes on the rest when dropped.
@@ -34,6 +42,7 @@ pub(crate) struct LiveOutput {
     /// `None` if it is not output for people.
     stdout: Option<MaskedStream>,
     stderr: MaskedStream,
+    has_progress: bool,
 }
 
 impl LiveOutput {
@@ -46,7 +55,7 @@ impl LiveOutput {
         let receiver = Arc::clone(receiver?);
         let run = ProcessRun { job: context.job, path: context.path.clone(), started_at: SystemClock.now() };
         let (stdout, stderr) = (Some(MaskedStream::new(mask)), MaskedStream::new(mask));
-        Some(Self { receiver, run, stdout, stderr })
+        Some(Self { receiver, run, stdout, stderr, has_progress: false })
     }
 
     /// The same without standard output.
@@ -58,6 +67,15 @@ impl LiveOutput {
     /// Passes on `bytes` that the process wrote to `stream`.
     pub(crate) fn add(&mut self, stream: Stream, bytes: &[u8]) {
         self.pass_on(stream, |masked| masked.push(bytes));
+    }
+
+    /// Passes on `progress`, whose message has no secrets.
+    pub(crate) fn set_progress(&mut self, mut progress: Progress) {
+        if progress.message.len() > MESSAGE_BYTES_MAX {
+            progress.message = format!("{}…", cut(&progress.message, MESSAGE_BYTES_MAX));
+        }
+        self.has_progress = true;
+        self.receiver.set_progress(&self.run, Some(progress));
     }
 
     fn pass_on(&mut self, stream: Stream, read: impl FnOnce(&mut MaskedStream) -> String) {
@@ -76,6 +94,9 @@ impl Drop for LiveOutput {
     fn drop(&mut self) {
         self.pass_on(Stream::Stdout, MaskedStream::finish);
         self.pass_on(Stream::Stderr, MaskedStream::finish);
+        if self.has_progress {
+            self.receiver.set_progress(&self.run, None);
+        }
     }
 }
 

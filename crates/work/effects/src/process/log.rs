@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use fleet_code::Progress;
 use fleet_effect_api::{EffectContext, EffectReport};
 
 use super::captured::Captured;
@@ -30,6 +31,12 @@ impl EffectLog {
         match stream {
             Stream::Stdout => self.stdout.add(bytes),
             Stream::Stderr => self.stderr.add(bytes),
+        }
+    }
+
+    pub(crate) fn set_progress(&mut self, progress: Progress) {
+        if let Some(live) = &mut self.live {
+            live.set_progress(progress);
         }
     }
 

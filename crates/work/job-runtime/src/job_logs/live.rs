@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use fleet_core::limits::{LIVE_OUTPUT_BYTES_MAX, LIVE_OUTPUT_BYTES_PER_SECOND_MAX, OUTPUT_OMITTED};
 use fleet_core::{Clock, JobId, NodeId, SystemClock, Timestamp};
-use fleet_effects::{OutputReceiver, ProcessRun};
+use fleet_effects::{OutputReceiver, ProcessRun, Progress};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{mpsc, oneshot};
 
@@ -52,6 +52,8 @@ pub(super) struct Processes {
     omitted: BTreeSet<(JobId, String, &'static str)>,
     /// The last second with output, and the number of bytes in it.
     rate: (u64, usize),
+    /// The progress of running functions, by job and path.
+    progress: BTreeMap<(JobId, String), Progress>,
 }
 
 impl Processes {
@@ -66,6 +68,15 @@ impl Processes {
 }
 
 impl OutputReceiver for JobLogs {
+    fn set_progress(&self, run: &ProcessRun, progress: Option<Progress>) {
+        let key = (run.job, run.path.0.clone());
+        let mut processes = self.processes();
+        match progress {
+            Some(progress) => processes.progress.insert(key, progress),
+            None => processes.progress.remove(&key),
+        };
+    }
+
     fn add(&self, run: &ProcessRun, stream: &'static str, mut text: String) {
         let path = run.path.0.clone();
         {
@@ -142,6 +153,14 @@ impl JobLogs {
             }
         }
         output
+    }
+
+    /// The progress of the functions that `job` runs here.
+    #[must_use]
+    pub fn progress(&self, job: JobId) -> Vec<Progress> {
+        let processes = self.processes();
+        let own = processes.progress.range((job, String::new())..).take_while(|((of, _), _)| *of == job);
+        own.map(|(_, progress)| progress.clone()).collect()
     }
 
     /// The jobs with output that no journal has.

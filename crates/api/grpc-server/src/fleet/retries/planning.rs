@@ -10,7 +10,7 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::read_failed;
 use fleet_store::record::{EXTERNAL_TAG, Ending, JobState, Resolution};
-use fleet_store::state::{jobs as state, schedules};
+use fleet_store::state::{chains, jobs as state, schedules};
 use fleet_workflow::dsl::run::LATEST;
 use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::EffectPath;
@@ -240,10 +240,20 @@ impl FleetService {
         let until = tokio::time::Instant::now() + CHILD_ENDS_WITHIN;
         loop {
             let reader = self.site.reader()?;
-            let last = retries_of(&reader, id)?.pop().unwrap_or(id);
+            let retry = retries_of(&reader, id)?.pop().unwrap_or(id);
+            let last = chains::current(&reader, retry).map_err(read_failed)?;
             let Some(state) = state::job(&reader, last).map_err(read_failed)?.map(|job| job.state) else {
                 return Ok(None);
             };
+            // The parent's request does not have the input of a successor.
+            if last != retry && state.is_ended() && state != JobState::Completed {
+                let message = format!(
+                    "cannot continue task `{}`: its child job has continued as job {last}, which is {state}",
+                    child.task
+                );
+                return Err(Error::new(ErrorKind::FailedPrecondition, message)
+                    .with_next_step("Retry that job first, and this one after its end."));
+            }
             if state.is_ended() {
                 return self.jobs.rows(&reader, last).map(Some);
             }

@@ -47,6 +47,11 @@ pub(super) fn job() -> v1::Job {
         scheduled_ms: 0,
         row: None,
         first_fields: Vec::new(),
+        workflow_state: Vec::new(),
+        progress: Vec::new(),
+        continued_from: Vec::new(),
+        continued_as: Vec::new(),
+        current_job: Vec::new(),
         retry: None,
     }
 }

@@ -42,6 +42,8 @@ impl<'a> Step<'a> {
             "step" => "function".to_owned(),
             "call" => format!("tool {}", self.0.text("tool")),
             "child" => format!("child job {}", self.0.text("workflow")),
+            "detach" => format!("detached job {}", self.0.text("workflow")),
+            "listen" if self.0["requests"] == true => format!("receive {}", self.0.text("type")),
             "approve" => "approval".to_owned(),
             kind @ ("listen" | "emit") => format!("{kind} {}", self.0.text("type")),
             other => other.to_owned(),

@@ -18,6 +18,9 @@ pub(super) fn details(job: &Job) -> String {
         ("site", Some(job.site.clone())),
         ("state", Some(words::state(&job.state))),
         ("retry of", job.retry_of.clone()),
+        ("continued from", job.continued_from.clone()),
+        ("continued as", job.continued_as.clone()),
+        ("current job", job.current_job.clone()),
         ("parent", job.parent.clone()),
         ("queue", job.queue.clone().filter(|queue| queue != "default")),
         ("reference", job.reference.clone()),
@@ -36,8 +39,10 @@ pub(super) fn details(job: &Job) -> String {
         ("took", took(job, SystemClock.now())),
         ("input", compact(&job.input)),
         ("output", compact(&job.output)),
+        ("workflow state", job.workflow_state.as_ref().map(Value::to_string)),
     ];
-    let rows: Vec<_> = rows.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    let progress = job.progress.iter().map(|progress| ("progress", render::one_line(&progress.to_string())));
+    let rows: Vec<_> = rows.into_iter().filter_map(|(name, value)| Some((name, value?))).chain(progress).collect();
     let mut text = render::list(&rows);
     if let Some(trace) = trace(&job.error) {
         text.push_str("\n\n");

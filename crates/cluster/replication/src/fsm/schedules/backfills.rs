@@ -8,8 +8,8 @@
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::schedule::DroppedTimes;
 use fleet_store::record::{Backfill, OccurrenceResult, Overlap};
-use fleet_store::state::schedules;
 use fleet_store::state::tables::{BACKFILLS, DROPPED_TIMES, SCHEDULED_JOBS};
+use fleet_store::state::{chains, schedules};
 use fleet_store::{Error, StateRead};
 
 use super::starting::{Cause, Start, accept_or_note, note};
@@ -75,6 +75,7 @@ pub(super) fn advance(scope: &mut Scope<'_, '_>, name: &str) -> Result<(), Error
 /// Whether a backfill of the schedule has a job that has not ended.
 pub(super) fn has_job(scope: &Scope<'_, '_>, name: &str) -> Result<bool, Error> {
     let Some(job) = schedules::backfill(scope.transaction, name)?.and_then(|known| known.job) else { return Ok(false) };
+    let job = chains::current(scope.transaction, job)?;
     Ok(scope.transaction.get(&SCHEDULED_JOBS, &(name.to_owned(), job))?.is_some())
 }
 

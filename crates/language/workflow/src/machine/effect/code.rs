@@ -3,7 +3,7 @@
 //! Each of them has everything that the job has done so far, so any robot can start a process for it. That past is shared
 //! among the effects, and is no part of their JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -20,6 +20,9 @@ use crate::machine::event::ErrorObject;
 pub const PROCESS_STATUS: u16 = 503;
 /// The interpreter version from which a turn says which steps the code no longer waits for.
 pub const LEFT_STEPS_SINCE: u32 = 10;
+
+/// The interpreter version from which code can set a state, receive requests, detach child jobs and continue as new.
+pub const LONG_JOBS_SINCE: u32 = 10;
 
 /// A turn or a step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -146,6 +149,13 @@ pub enum Turn {
     Output {
         /// Its value.
         output: Value,
+    },
+    /// The workflow function continues as a new job.
+    Successor {
+        /// The input of that job.
+        input: Value,
+        /// The steps whose results the function has not read.
+        unread: BTreeSet<String>,
     },
 }
 

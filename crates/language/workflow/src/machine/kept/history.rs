@@ -429,7 +429,7 @@ impl History {
         events.pop_if(|event| matches!(event, Event::Retried { .. }));
         let Effective { mut events, earlier_runs, uncertain } = effective(events);
         // They have the state of the ended job, which is not that of the new one.
-        events.retain(|(_, event)| !matches!(event, Event::Checkpoint { .. }));
+        events.retain(|(_, event)| !matches!(event, Event::Checkpoint { .. } | Event::Notice { .. }));
         let mut recorder = Recorder { earlier_runs, uncertain, ..Recorder::default() };
         machine.entered_paths = Some(Vec::new());
         for (position, event) in events {

@@ -13,7 +13,7 @@ use super::super::report::TaskState;
 use super::super::state::{ActivationId, Purpose, Waiting};
 use super::Kind;
 use crate::dsl::run::{LATEST, SubWorkflow};
-use crate::expr::Template;
+use crate::expr::{Template, Val};
 
 /// The workflow to run.
 #[derive(Debug)]
@@ -79,7 +79,8 @@ impl Machine {
                     self.state.versions.entry(plan.key()).or_insert_with(|| version.to_owned());
                 }
                 if !plan.awaits {
-                    return self.finish(id, input);
+                    return self
+                        .finish(id, if workflow.has_code() { Val::from(&serde_json::json!(job)) } else { input });
                 }
             }
             _ => return,

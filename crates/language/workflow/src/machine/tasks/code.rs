@@ -126,6 +126,11 @@ impl Machine {
             && activation.input.get(steps::UNTIL).is_some()
     }
 
+    /// Whether `listener` is a step that waits for a request to the job.
+    pub(super) fn receives_requests(&self, listener: &Activation) -> bool {
+        self.workflow.has_code() && listener.input.get(steps::REQUESTS).is_some()
+    }
+
     fn conversation_mut(&mut self, id: ActivationId) -> Option<&mut Conversation> {
         match &mut self.state.activations.get_mut(&id)?.running {
             Running::Code(conversation) => Some(conversation),
@@ -194,10 +199,10 @@ impl Machine {
         let goes_on = match outcome {
             Outcome::Err(error) => Err(self.code_failed(id, error)),
             Outcome::Ok(turn) => match Option::<Turn>::deserialize(turn) {
-                Ok(Some(Turn::Output { output })) => {
-                    self.note_code_end(id);
-                    self.cancel_children(id);
-                    return self.finish(id, Val::from(&output));
+                Ok(Some(Turn::Output { output })) => return self.end_code(id, &output),
+                Ok(Some(Turn::Successor { input, unread })) => {
+                    self.state.succession = self.conversation(id).map(|found| found.read_events(&unread));
+                    return self.end_code(id, &input);
                 }
                 Ok(Some(Turn::Requests { requests, left })) => {
                     self.ask(id, requests).map(|()| self.leave_steps(id, left))
@@ -213,6 +218,12 @@ impl Machine {
             Ok(()) => {}
             Err(error) => self.fault(id, error),
         }
+    }
+
+    fn end_code(&mut self, id: ActivationId, output: &Value) {
+        self.note_code_end(id);
+        self.cancel_children(id);
+        self.finish(id, Val::from(output));
     }
 
     /// Starts the steps of `requests`: all of them, or none.
@@ -248,7 +259,9 @@ impl Machine {
         if conversation.names.contains(&asked.name) {
             return Err("another step has this name".to_owned());
         } else if place >= STEPS_MAX {
-            return Err(format!("a job has at most {STEPS_MAX} steps; give parts of the work to child jobs"));
+            return Err(format!(
+                "a job has at most {STEPS_MAX} steps; continue as a new job before that, or use child jobs"
+            ));
         } else if place - conversation.past.results.len() >= OPEN_STEPS_MAX {
             return Err(format!("at most {OPEN_STEPS_MAX} steps can run at the same time; use `job.map` with a limit"));
         }

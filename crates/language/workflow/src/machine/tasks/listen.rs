@@ -9,6 +9,8 @@
 
 use std::collections::BTreeSet;
 
+use fleet_journal::notice::{BEFORE_REQUESTS, is_of_requests};
+
 use super::super::TaskMilestone;
 use super::super::command::EffectPath;
 use super::super::event::ErrorObject;
@@ -155,6 +157,9 @@ fn read_as(read: ReadAs, event: &Val) -> Val {
 impl Machine {
     pub(super) fn start_listen(&mut self, id: ActivationId, plan: &Listen) -> Result<(), ErrorObject> {
         self.activation_mut(id)?.running = Running::Listen(Box::default());
+        if self.receives_requests(self.activation(id)?) {
+            self.listening_mut(id)?.read = BEFORE_REQUESTS;
+        }
         if plan.to.wants_all && plan.to.filters.is_empty() {
             self.finish(id, Val::from_items([]));
         } else {
@@ -207,7 +212,11 @@ impl Machine {
     /// The task that is waiting at `path` and has not read up to `position` yet.
     pub(in super::super) fn listener_at(&self, path: &EffectPath, position: u64) -> Option<ActivationId> {
         let waits = |activation: &Activation| match &activation.running {
-            Running::Listen(listening) => !listening.is_at_work && listening.read < position,
+            Running::Listen(listening) => {
+                !listening.is_at_work
+                    && listening.read < position
+                    && is_of_requests(listening.read) == is_of_requests(position)
+            }
             _ => false,
         };
         let mut found = self.state.activations.iter().filter(|(_, activation)| activation.path == path.0);
@@ -227,8 +236,9 @@ impl Machine {
         let (Running::Listen(listening), Some(plan)) = (&activation.running, self.listen_plan(activation)) else {
             return None;
         };
-        // An event that was consumed before this task started is ignored. Activation numbers show the order.
-        if self.state.consumed.get(&position).is_some_and(|next| *next <= id)
+        // An event that was consumed before this task started is ignored. Activation numbers show the order. A request has
+        // only one receiver, even among tasks that wait at the same time.
+        if self.state.consumed.get(&position).is_some_and(|next| *next <= id || is_of_requests(position))
             && !self.is_event_unread(activation, position)
         {
             return None;

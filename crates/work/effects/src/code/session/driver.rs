@@ -8,8 +8,8 @@ use std::time::Duration;
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
 use fleet_core::{Clock, JobId, site_clock};
 use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
-use fleet_workflow::machine::effect::code::{CodeRequest, LEFT_STEPS_SINCE, Left, Past};
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::effect::code::{CodeRequest, LEFT_STEPS_SINCE, LONG_JOBS_SINCE, Left, Past};
+use fleet_workflow::machine::event::{ErrorObject, Notice, Outcome};
 use fleet_workflow::machine::secret::confidential_parts;
 use fleet_workflow::machine::step_of;
 use serde_json::Value;
@@ -42,6 +42,8 @@ struct Open {
     grace: Grace,
     /// The secrets that a step has received.
     secrets: Value,
+    /// The news of a turn for the callers of its job.
+    notices: Vec<Notice>,
     /// The mask of its effect.
     mask: Mask,
 }
@@ -222,6 +224,7 @@ impl Driver {
             due: None,
             grace: context.grace.clone(),
             secrets: request.secrets.expose().clone(),
+            notices: Vec::new(),
             mask,
         });
         self.prepare(&context, &request.past).await?;
@@ -250,9 +253,10 @@ impl Driver {
 
         if let Some(message) = self.ledger.catch_up(past) {
             self.is_replaying = true;
-            let Turn { requests, end, .. } = self.turn(&message).await?;
+            let Turn { requests, end, notices, .. } = self.turn(&message).await?;
             self.is_replaying = false;
             self.ledger.caught_up(past, requests, end)?;
+            self.ledger.note_replayed(notices);
         }
 
         self.ledger.compare(past)
@@ -314,7 +318,14 @@ impl Driver {
 
     async fn run_turn(&mut self, context: &EffectContext, past: &Past) -> Result<(), ErrorObject> {
         let message = self.ledger.advance(past);
-        let Turn { requests, end, mut left, has_children } = self.turn(&message).await?;
+        let turn = self.turn(&message).await?;
+        if context.interpreter < LONG_JOBS_SINCE && turn.is_of_long_job() {
+            let detail = "only a job that has started after the upgrade of all nodes can set a state, receive requests, \
+                          detach a child job or continue as new";
+            return Err(ErrorObject::standard("configuration", 400, "upgrade needed", detail));
+        }
+
+        let Turn { requests, end, mut left, has_children, notices, unread } = turn;
         if context.interpreter < LEFT_STEPS_SINCE {
             if left.values().any(|how| *how == Left::Cancelled) {
                 let detail = "only a job that has started after the upgrade of all nodes can cancel a step";
@@ -325,10 +336,11 @@ impl Driver {
 
         let is_quiet = !has_children && self.steps.is_empty() && self.ping_at.is_none();
         let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
-        let outcome = self.ledger.turn(past, requests, &left, end);
+        let outcome = self.ledger.turn(past, requests, &left, end, unread);
         let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
         self.job.take_if(|_| is_free);
         if let Some(open) = self.current.take() {
+            let open = Open { notices: self.ledger.with_state(notices), ..open };
             self.answer(open, if is_free { Answer::Completed } else { Answer::Report }, Ok(outcome));
         }
         Ok(())
@@ -372,6 +384,12 @@ impl Driver {
             match message {
                 FromProcess::Log { step: None, .. } if self.is_replaying => {}
                 FromProcess::Pong => self.open_pings = 0,
+                FromProcess::Progress(mut progress) => {
+                    self.mask.text(&mut progress.message);
+                    if let Some(open) = self.steps.get_mut(&progress.step) {
+                        open.log.set_progress(progress);
+                    }
+                }
                 FromProcess::Log { step, stream, text } => self.log(step.as_deref(), stream.into(), text.as_bytes()),
                 FromProcess::Ran { name, read, end: End(end) } => {
                     // An overdue function that has returned has had its effect, so its result counts.
@@ -412,7 +430,7 @@ impl Driver {
             let written = written?;
             let is_output = match &written {
                 Written::Output(..) => true,
-                Written::Message(message) => matches!(**message, FromProcess::Log { .. }),
+                Written::Message(message) => matches!(**message, FromProcess::Log { .. } | FromProcess::Progress(_)),
             };
             // Endless output must not extend the limit.
             if !is_output || Instant::now() < due {
@@ -455,6 +473,7 @@ impl Driver {
             *error = std::mem::take(error).bounded();
         }
         let report = outcome.map_or_else(EffectReport::interrupted, EffectReport::of);
+        let report = EffectReport { notices: open.notices, ..report };
         let _ = open.reply.send(kind(open.log.finish(report, &self.mask)));
     }
 }

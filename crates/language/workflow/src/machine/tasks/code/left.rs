@@ -1,7 +1,9 @@
 //! Steps that the workflow function has left without reading their result: the losers of races, and cancelled ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use fleet_journal::notice::is_of_requests;
 
 use super::Conversation;
 use crate::machine::Machine;
@@ -12,6 +14,14 @@ use crate::machine::state::{Activation, ActivationId, Purpose};
 
 /// The longest rest of a listener. It ends well before the site deletes the events that have arrived in the meantime.
 const REST_MS: u64 = 12 * 60 * 60 * 1_000;
+
+impl Conversation {
+    /// The positions of the site's events that the function has read, if it has ended with these `unread` steps.
+    pub(super) fn read_events(&self, unread: &BTreeSet<String>) -> BTreeSet<u64> {
+        let read = self.receivers.iter().filter(|(_, names)| names.iter().any(|name| !unread.contains(name)));
+        read.map(|(position, _)| *position).filter(|position| !is_of_requests(*position)).collect()
+    }
+}
 
 impl Machine {
     /// Applies the `changes` that a turn of the conversation `id` reports.

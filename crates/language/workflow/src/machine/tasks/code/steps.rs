@@ -22,6 +22,8 @@ use crate::source::pointer_join;
 const NAME_BYTES_MAX: usize = 200;
 /// In the input of a sleep: the time at which it ends.
 pub(super) const UNTIL: &str = "untilMs";
+/// In the input of a listener that waits for a request to the job.
+pub(super) const REQUESTS: &str = "requests";
 /// The pause before the first retry. Each further one is twice as long.
 const RETRY_DELAY: &str = "1s";
 
@@ -44,12 +46,19 @@ enum Work {
         version: Option<String>,
         input: Value,
     },
+    Detach {
+        workflow: String,
+        version: Option<String>,
+        input: Value,
+    },
     Sleep {
         duration: Option<Value>,
         until_ms: Option<u64>,
     },
     Listen {
         r#type: Types,
+        #[serde(default)]
+        requests: bool,
         subject: Option<String>,
         source: Option<String>,
     },
@@ -133,6 +142,11 @@ impl Scope<'_> {
             Work::Child { workflow, version, input } => {
                 (self.child(&workflow, version.as_deref().unwrap_or(LATEST))?, input)
             }
+            Work::Detach { workflow, version, input } => {
+                let mut definition = self.child(&workflow, version.as_deref().unwrap_or(LATEST))?;
+                definition["run"]["await"] = json!(false);
+                (definition, input)
+            }
             Work::Sleep { until_ms: Some(until_ms), .. } => {
                 let length = duration(json!(until_ms.saturating_sub(self.now_ms)))?;
                 (json!({ "wait": length, "output": { "as": "null" } }), json!({ UNTIL: until_ms }))
@@ -140,7 +154,8 @@ impl Scope<'_> {
             Work::Sleep { duration: length, .. } => {
                 (json!({ "wait": duration(length.unwrap_or_default())? }), Value::Null)
             }
-            Work::Listen { r#type: types, subject, source } => listen(&types, subject, source)?,
+            Work::Listen { r#type: types, requests: true, .. } => receive(&types)?,
+            Work::Listen { r#type: types, subject, source, .. } => listen(&types, subject, source)?,
             Work::Emit { r#type: name, subject, source, data } => {
                 let document = &self.workflow.document;
                 let source = source.unwrap_or_else(|| format!("/workflows/{}/{}", document.namespace, document.name));
@@ -243,6 +258,14 @@ fn listen(types: &Types, subject: Option<String>, source: Option<String>) -> Res
             json!({ "listen": { "to": { "any": any }, "read": "envelope" }, "output": { "as": event } })
         }
     };
+    Ok((definition, input))
+}
+
+fn receive(types: &Types) -> Result<(Value, Value), String> {
+    let (mut definition, mut input) = listen(types, None, None)?;
+    definition["listen"]["read"] = json!("envelope");
+    definition["output"] = json!({ "as": ".[0] | {id, type, data}" });
+    input[REQUESTS] = json!(true);
     Ok((definition, input))
 }
 

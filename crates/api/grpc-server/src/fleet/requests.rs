@@ -1,0 +1,135 @@
+//! Requests to running jobs. A caller waits for a response by repeating its call, so the wait survives elections.
+
+use std::time::Duration;
+
+use fleet_core::{Digest, Error, ErrorKind, JobId};
+use fleet_node::Interest;
+use fleet_operations::requests::{PENDING, REJECTED, RESPONDED, UNANSWERED};
+use fleet_operations::views::document;
+use fleet_protocol::pb::v1;
+use fleet_replication::command::{Action, TIME_VERSION};
+use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::chain::SentRequest;
+use fleet_store::record::{JobSpec, Payload};
+use fleet_store::state::{chains, jobs};
+use fleet_workflow::cloud_event::CloudEvent;
+use fleet_workflow::explain::Code;
+use fleet_workflow::machine::event::Notice;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::FleetService;
+
+/// The longest wait of one call. It is below the deadlines of calls to the leader and to other sites.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+
+impl FleetService {
+    pub(super) async fn send_here(self, request: v1::SendToJobRequest) -> Result<v1::JobReply, Error> {
+        let until = Instant::now() + Duration::from_millis(u64::from(request.wait_ms)).min(WAIT_MAX);
+        let (reader, job, elsewhere) = self.find(&request.job).await?;
+        if let Some(site) = elsewhere {
+            let there = v1::SendToJobRequest { job: job.to_string(), ..request };
+            return self.others_for_sender().ask(&site, "SendToJob", &there).await;
+        }
+
+        check_gate(&reader, TIME_VERSION, "takes requests to jobs", "send a request")?;
+        let spec = self.jobs.rows(&reader, chains::receiver(&reader, job).map_err(read_failed)?)?.spec;
+        self.check_change(&spec)?;
+        if chains::of(&reader, job).map_err(read_failed)?.is_none() {
+            self.check_code(&reader, &spec).await?;
+        }
+
+        let id = Digest::of(request.idempotency_key.as_bytes());
+        let mut event = event_of(id, &request)?.to_json();
+        let payload = Payload::from(event.to_string().into_bytes());
+        event.sort_all_objects();
+        let digest = Digest::of(event.to_string().as_bytes());
+        let is_repeat =
+            chains::receipt(&reader, job, id).map_err(read_failed)?.is_some_and(|known| known.digest == digest);
+        drop(reader);
+
+        if !is_repeat {
+            self.check_reserve()?;
+            let content = self.site.store_content(payload).await?;
+            self.site.propose(Action::Send { job, request: Box::new(SentRequest { id, digest, content }) }).await?;
+        }
+        self.reply_until(job, id, until).await
+    }
+
+    /// Refuses a job that can never read a request.
+    async fn check_code(&self, reader: &StateReader, spec: &JobSpec) -> Result<(), Error> {
+        let stored = jobs::definition(reader, spec.definition).map_err(read_failed)?;
+        let stored = stored.ok_or_else(|| not_found("workflow", &spec.workflow.to_string()))?;
+        let definition = document(&self.site.read(stored).await?);
+        if Code::of(&definition).is_some() {
+            return Ok(());
+        }
+
+        let message = format!("send a request: {} is not written in Python or TypeScript", spec.workflow);
+        Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step("Use `fleetctl event publish`."))
+    }
+
+    /// The reply to the request `id` as soon as it is final, or at the time `until`.
+    async fn reply_until(&self, job: JobId, id: Digest, until: Instant) -> Result<v1::JobReply, Error> {
+        let mut watched = job;
+        loop {
+            // Subscribed before the read, so that no change is missed.
+            let mut changes = self.node.watch(watched, Interest::All);
+            let (receiver, reply) = self.reply(job, id).await?;
+            if reply.state != PENDING || Instant::now() >= until {
+                return Ok(reply);
+            }
+            if receiver == watched && !tokio::time::timeout_at(until, changes.changed()).await.unwrap_or(false) {
+                return Ok(reply);
+            }
+            watched = receiver;
+        }
+    }
+
+    /// The job that must answer the request `id`, and the reply so far.
+    async fn reply(&self, job: JobId, id: Digest) -> Result<(JobId, v1::JobReply), Error> {
+        let reader = self.site.reader()?;
+        let receipt = chains::receipt(&reader, job, id).map_err(read_failed)?;
+        let receipt = receipt.ok_or_else(|| not_found("request", &id.to_string()))?;
+        let current = chains::receiver(&reader, job).map_err(read_failed)?;
+        let receiver = receipt.taken_by.unwrap_or(current);
+        let job_state = self.jobs.rows(&reader, receiver)?.job.state;
+        drop(reader);
+
+        let (state, response, reason) = match self.jobs.notice(receipt.response).await? {
+            Some(Notice::Response { value, .. }) => (RESPONDED, value.to_string(), String::new()),
+            Some(Notice::Rejection { message, .. }) => (REJECTED, String::new(), message),
+            _ if job_state.is_ended() => {
+                let omitted = if receipt.taken_by.is_some() { "responding to" } else { "reading" };
+                (
+                    UNANSWERED,
+                    String::new(),
+                    format!("job {receiver} has ended as {job_state} without {omitted} the request"),
+                )
+            }
+            _ => (PENDING, String::new(), String::new()),
+        };
+        let job_id = receiver.as_bytes().to_vec();
+        Ok((receiver, v1::JobReply { job_id, state: state.to_owned(), response: response.into_bytes(), reason }))
+    }
+}
+
+/// `request` in the form in which a listener reads it. So it has the limits of an event.
+fn event_of(id: Digest, request: &v1::SendToJobRequest) -> Result<CloudEvent, Error> {
+    let refused = |why: String| Error::new(ErrorKind::InvalidInput, format!("send a request: {why}"));
+    if request.idempotency_key.is_empty() {
+        return Err(refused("it has no idempotency key".to_owned()));
+    }
+
+    let data: Value =
+        serde_json::from_slice(&request.data).map_err(|error| refused(format!("its data is not JSON: {error}")))?;
+    let members = [
+        ("specversion", json!("1.0")),
+        ("id", json!(id.to_string())),
+        ("source", json!("/requests")),
+        ("type", json!(request.r#type)),
+        ("data", data),
+    ];
+    CloudEvent::new(members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()).map_err(refused)
+}
