@@ -33,6 +33,7 @@ mod integration;
 mod kills;
 mod language;
 mod libraries;
+mod long_jobs;
 mod packages;
 mod processes;
 pub(crate) mod programs;

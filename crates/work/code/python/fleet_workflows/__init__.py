@@ -20,6 +20,7 @@ __all__ = [
     "Future",
     "Invocation",
     "Job",
+    "Request",
     "Secret",
     "Step",
     "StepError",
@@ -31,6 +32,7 @@ __all__ = [
 ]
 
 if TYPE_CHECKING:
+    from ._requests import Request
     from ._server import serve
     from .client import Client
 else:
@@ -38,7 +40,7 @@ else:
     def __getattr__(name):
         from importlib import import_module
 
-        module = {"Client": ".client", "serve": "._server"}.get(name)
+        module = {"Client": ".client", "Request": "._requests", "serve": "._server"}.get(name)
         if module is None:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         return getattr(import_module(module, __name__), name)

@@ -5,15 +5,16 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, Unpack, 
 
 from ._definitions import Invocation, Workflow
 from ._errors import UsageError
-from ._run import Future, Message, Run
+from ._run import Future, Message, Run, Successor
 from ._settings import Duration, Options, step_settings, texts
-from ._start import Async, Event, Question, Start, Wait
+from ._start import Async, Child, Event, Question, Start, Wait
 from ._step import Step, undeclared_secret
 from ._values import Secret
 
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from ._requests import Request
     from ._saga import Saga
 
 _P = ParamSpec("_P")
@@ -61,6 +62,10 @@ class Steps:
         """Runs a deployed workflow as a child job, and returns its output."""
         return self.start.child(name, workflow, input, version=version).result()
 
+    def detach(self, name: str, workflow: Child, input: Any = None, *, version: str | None = None) -> str:
+        """Starts a child job that outlives this one, and returns its id."""
+        return self.start.detach(name, workflow, input, version=version).result()
+
     def sleep(self, name: str, length: "Duration | None" = None, /, *, until: "datetime | None" = None) -> None:
         """Waits for a duration such as "3d", or until a time."""
         self.start.sleep(name, length, until=until).result()
@@ -68,6 +73,10 @@ class Steps:
     def listen(self, name: str, type: str | Sequence[str], **wait: Unpack[Wait]) -> Any:
         """Waits for an event, and returns its data. For a list of types: its `type`, `subject`, `source` and `data`."""
         return self.start.listen(name, type, **wait).result()
+
+    def receive(self, name: str, type: str | Sequence[str], *, timeout: "Duration | None" = None) -> "Request":
+        """Waits for the oldest unread request to this job that has one of these types."""
+        return self.start.receive(name, type, timeout=timeout).result()
 
     def emit(self, name: str, type: str, data: Any = None, **event: Unpack[Event]) -> None:
         """Publishes an event."""
@@ -111,6 +120,22 @@ class Job(Steps):
 
         self._run.require_cleanup("job.saga")
         return Saga(self._run, step_settings(options))
+
+    def set_state(self, value: object) -> None:
+        """Shows a copy of `value` to the job's readers, when the workflow next waits or ends."""
+        from ._requests import bounded
+
+        self._run.set_state(bounded(value, "the state"))
+
+    def continue_as_new(self, input: object = None) -> Any:
+        """Return this value to end the job, and to run its workflow again with `input` as a new job."""
+        self._run.require_workflow()
+        if isinstance(input, Invocation):
+            if input.workflow is not self._run.workflow:
+                raise UsageError("a job can continue only with its own workflow; start another one with `job.detach`")
+            input = input.input
+        self._run.successor = Successor(self._run.workflow._input(input, "the input of the new job"))
+        return self._run.successor
 
     def first(self, futures: Iterable[Future[_T]]) -> Future[_T]:
         """Waits for the step that ends first, and returns its future or raises its error. The others go on."""

@@ -111,7 +111,8 @@ class _Process:
 
     def _exchange(self, requests: list[Message]) -> list[Message]:
         left = self._run.left if self._run else {}
-        self._send({"type": "turn", "requests": requests} | ({"left": left} if left else {}))
+        notices = self._run.take_notices() if self._run else {}
+        self._send({"type": "turn", "requests": requests} | ({"left": left} if left else {}) | notices)
         return self._receive_results(is_waiting=True)
 
     def _receive_results(self, is_waiting: bool = False) -> list[Message]:
@@ -140,8 +141,12 @@ class _Process:
     def _start(self, message: Message) -> None:
         # A step of the previous job may have changed it.
         os.chdir(self._working_directory)
-        host = Host(self._root, self._imported, self._exchange, warn, self._mentions_chance)
+        host = Host(self._root, self._imported, self._exchange, warn, self._mentions_chance, self._send_progress)
         self._run = Run(self._workflows[message["workflow"]], message, host)
+
+    def _send_progress(self, progress: Message) -> None:
+        if not self._channel.is_forked:
+            self._channel.send({"type": "progress"} | progress)
 
     def _answer_ping(self) -> None:
         def answer() -> None:

@@ -74,6 +74,13 @@ def _step_error(step: str, kind: str, error: Message) -> StepError:
     return raised
 
 
+class Successor:
+    """The value of `job.continue_as_new`."""
+
+    def __init__(self, input: Any) -> None:
+        self.input = input
+
+
 class Host(NamedTuple):
     """The surroundings of a run: the process of a robot, or `testing.run`."""
 
@@ -86,6 +93,7 @@ class Host(NamedTuple):
     """Reports a broken rule. It fails a test. A job only gets a warning, because it may be older than the rule."""
     watches_chance: bool = True
     """Whether to look for the clock and random values in the workflow function."""
+    send_progress: Callable[[Message], None] | None = None
 
 
 class Run:
@@ -114,6 +122,12 @@ class Run:
         """All requested steps, if the workflow has a cleanup."""
         self.is_cancelled = False
         """Whether the function has received `Cancelled`."""
+        self.notices: list[Message] = []
+        """The news of this turn for the job's callers. A state comes first."""
+        self.taken: set[str] = set()
+        """The ids of the callers' requests that the function has read."""
+        self.successor: Successor | None = None
+        self._listeners: list[Future[Any]] = []
 
     @property
     def request_count(self) -> int:
@@ -124,14 +138,30 @@ class Run:
         self._receive(results)
         with watching(self._root, self._complain) if self._host.watches_chance else nullcontext():
             end = independent_copy(self._host.context).run(self._end, job)
-        return {"requests": self._requests, "end": end}
+        turn: Message = {"requests": self._requests, "end": end}
+        if self.successor and "value" in end:
+            turn["unread"] = [future.name for future in self._listeners if not future._is_read]
+        return turn | self.take_notices()
+
+    def take_notices(self) -> Message:
+        """The member `notices` of the turn that ends, if it has some."""
+        notices, self.notices = self.notices, []
+        return {"notices": notices} if notices else {}
+
+    def set_state(self, state: Any) -> None:
+        self.require_workflow()
+        if self.notices and "state" in self.notices[0]:
+            del self.notices[0]
+        self.notices.insert(0, {"state": state})
 
     def _end(self, job: object) -> Message:
         self._thread = get_ident()
         try:
             value = self._call_workflow(job)
             self._require_all_awaited()
-            end = {"value": self.workflow._output(value)}
+            if self.successor and value is not self.successor:
+                raise UsageError("`job.continue_as_new` does not end the function; return its value")
+            end = {"value": self.successor.input if self.successor else self.workflow._output(value)}
         except BaseException as error:
             end = {"error": self._report(error)}
         self._thread = None
@@ -212,7 +242,9 @@ class Run:
         future: Future[Any] = Future(self, request, shape)
         if self._has_cleanup:
             self.futures.append(future)
-        if request["kind"] not in ("sleep", "listen"):
+        if request["kind"] == "listen":
+            self._listeners.append(future)
+        elif request["kind"] != "sleep":
             self._unawaited[name] = future
         return future
 
@@ -281,6 +313,7 @@ class Run:
     def _attempt(self, message: Message) -> Message:
         name, secrets = message["name"], message.get("secrets") or {}
         step = Step(name, message["key"], message["attempt"], self.start["id"], secrets, self._signals.get(name))
+        step._send_progress = self._host.send_progress
         at = None
         try:
             call, request = self._calls[name]

@@ -19,10 +19,13 @@ from ._values import Place, Secret, encode
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from ._requests import Request
+
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
 Async = Coroutine[Any, Any, _T]
+Child = str | Workflow[Any] | Invocation[Any]
 
 _ANY = Shape()
 _RETRIES = {"timeout", "retries", "retryDelay"}
@@ -151,6 +154,13 @@ class Start:
     def child(self, name: str, workflow: str, input: Any = None, *, version: str | None = None) -> Future[Any]: ...
     def child(self, name: str, workflow: Any, input: Any = None, *, version: str | None = None) -> Future[Any]:
         """Starts `job.child`."""
+        return self._child("child", name, workflow, input, version)
+
+    def detach(self, name: str, workflow: Child, input: Any = None, *, version: str | None = None) -> Future[str]:
+        """Starts `job.detach`."""
+        return self._child("detach", name, workflow, input, version)
+
+    def _child(self, kind: str, name: str, workflow: Any, input: Any, version: str | None) -> Future[Any]:
         shape = _ANY
         if isinstance(workflow, Invocation):
             if input is not None:
@@ -165,7 +175,7 @@ class Start:
         members["input"] = encode({} if input is None else input, (f"the input of `{name}`",))
         if version is not None:
             members["version"] = text(version, "version")
-        return self._request("child", name, members, shape)
+        return self._request(kind, name, members, shape if kind == "child" else _ANY)
 
     def sleep(self, name: str, length: "Duration | None" = None, /, *, until: "datetime | None" = None) -> Future[None]:
         """Starts `job.sleep`."""
@@ -177,10 +187,20 @@ class Start:
 
     def listen(self, name: str, type: str | Sequence[str], **wait: Unpack[Wait]) -> Future[Any]:
         """Starts `job.listen`."""
+        return self._request("listen", name, self._awaited(type, wait))
+
+    def receive(self, name: str, type: str | Sequence[str], *, timeout: "Duration | None" = None) -> "Future[Request]":
+        """Starts `job.receive`."""
+        from ._requests import Received
+
+        members = self._awaited(type, {} if timeout is None else {"timeout": timeout})
+        return self._request("listen", name, members | {"requests": True}, Received(self._run))
+
+    def _awaited(self, type: str | Sequence[str], wait: Wait) -> Message:
         if "timeout" in wait and "timeout" in self._settings:
             raise UsageError("`timeout` is also in `job.options`; remove one of them")
         types = texts(type, "type") if isinstance(type, (list, tuple)) else text(type, "type")
-        return self._request("listen", name, {"type": types} | _members(wait, Wait))
+        return {"type": types} | _members(wait, Wait)
 
     def emit(self, name: str, type: str, data: Any = None, **event: Unpack[Event]) -> Future[None]:
         """Starts `job.emit`."""

@@ -11,6 +11,8 @@ from ._errors import Cancelled, UsageError
 
 _T = TypeVar("_T")
 
+_PROGRESS_SECONDS = 0.1
+
 # The name of the step whose function is running.
 current_step: ContextVar[str | None] = ContextVar("current_step", default=None)
 
@@ -43,6 +45,9 @@ class Step:
     ) -> None:
         self.name = name
         self._signal = signal
+        self._send_progress: Callable[[dict[str, Any]], None] | None = None
+        self._progress_due = 0.0
+        self._progress_message = ""
         self._key, self._attempt, self._job_id, self._secrets = idempotency_key, attempt, job_id, secrets
 
     @property
@@ -71,6 +76,22 @@ class Step:
             time.sleep(seconds)
         elif self._signal.wait(seconds):
             raise Cancelled(self.name)
+
+    def progress(self, done: int, total: int | None = None, message: str = "") -> None:
+        """Shows how far the function has come, while it runs. A count within 0.1 s of the last one may be skipped."""
+        counts = [done] if total is None else [done, total]
+        if not all(type(count) is int and 0 <= count < 2**53 for count in counts) or not isinstance(message, str):
+            raise UsageError('`step.progress` takes integers from 0 and a text, as in `step.progress(3, 10, "rows")`')
+
+        now = time.monotonic()
+        if self._send_progress and (now >= self._progress_due or done == total or message != self._progress_message):
+            self._progress_due = now + _PROGRESS_SECONDS
+            self._progress_message = message
+            self._send_progress({"step": self.name, "done": done, "total": total, "message": message})
+
+    def __getstate__(self) -> dict[str, Any]:
+        """A copy for another process has no connection to the robot."""
+        return self.__dict__ | {"_send_progress": None}
 
     def secret(self, name: str, *keys: str) -> Any:
         """The value of a secret that the workflow declares, or its member at `keys`."""

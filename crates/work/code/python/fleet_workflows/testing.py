@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable, Mapping
 from contextlib import redirect_stderr, redirect_stdout
 from contextvars import copy_context
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from itertools import zip_longest
 from queue import SimpleQueue
@@ -46,6 +46,13 @@ class Outcome:
 
     output: Any
     requests: dict[str, dict[str, Any]]
+    state: Any = None
+    """The last value of `job.set_state`."""
+    responses: dict[str, Any] = field(default_factory=dict)
+    """The responses, by the names of the steps that have received the requests."""
+    rejections: dict[str, str] = field(default_factory=dict)
+    next_input: Any = None
+    """The input of the new job, if the workflow continues as new. It then has no output."""
 
 
 class WorkflowFailed(Exception):
@@ -88,7 +95,12 @@ def run(
         raise WorkflowFailed(robot.cause(end["error"]), robot.requests)
     if robot._run.is_cancelled:
         raise WorkflowFailed(JOB_CANCELLED, robot.requests)
-    return Outcome(end["value"], robot.requests)
+
+    state = next(reversed(robot.noticed("state")), None)
+    responses = {each["id"]: each["value"] for each in robot.noticed("response")}
+    rejections = {each["id"]: each["message"] for each in robot.noticed("rejection")}
+    output, next_input = (None, end["value"]) if robot._run.successor else (end["value"], None)
+    return Outcome(output, robot.requests, state, responses, rejections, next_input)
 
 
 class _Stop(BaseException):
@@ -119,6 +131,7 @@ class _Robot:
         self.requests: dict[str, Message] = {}
         self.results: dict[str, Message] = {}
         self._cancel_at: str | None = None
+        self._notices: list[Message] = []
 
     def execute(self, cancel_at: str | None) -> Message:
         if cancel_at is not None:
@@ -131,8 +144,12 @@ class _Robot:
         self.requests |= {request["name"]: request for request in turn["requests"]}
         if cancel_at is not None and cancel_at not in self.requests:
             raise AssertionError(f"`cancel_at` is `{cancel_at}`, but the workflow has requested no step of this name")
+        self._notices += turn.get("notices", [])
         end: Message = turn["end"]
         return end
+
+    def noticed(self, kind: str) -> list[Any]:
+        return [notice[kind] for notice in self._notices if kind in notice]
 
     def cause(self, error: Message) -> Message:
         """The error of the job. As on a robot, an uncaught failure of a step is that step's own error."""
@@ -146,6 +163,7 @@ class _Robot:
         raise _Stop
 
     def _exchange(self, requests: list[Message]) -> list[Message]:
+        self._notices += self._run.take_notices().get("notices", [])
         try:
             for request in requests:
                 self._accept(request)
@@ -178,7 +196,7 @@ class _Robot:
         for request in filter(self._is_cancelled, pending):
             return request
         for request in pending:
-            if request["kind"] in ("step", "emit") or request["name"] in self._given:
+            if request["kind"] in ("step", "emit", "detach") or request["name"] in self._given:
                 return request
         if sleeps := [request for request in pending if request["kind"] == "sleep"]:
             sleep = min(sleeps, key=lambda request: self._due_ms[request["name"]])
@@ -195,9 +213,13 @@ class _Robot:
         if self._is_cancelled(request):
             return {"error": JOB_CANCELLED}
         if name not in self._given:
+            if request["kind"] == "detach":
+                return {"value": f"test/{name}"}
             return self._attempts(request) if request["kind"] == "step" else {"value": None}
         given = self._given[name]
         if not isinstance(given, Exception):
+            if "requests" in request:
+                given = self._received(request, given)
             if request["kind"] == "approve" and "form" not in request and given not in (True, None):
                 self._stop(f"{given!r} would grant the approval `{name}`; to deny it, use `testing.DENIED`")
             return {"value": encode(given, (f"the given result of `{name}`",), is_typed=request["kind"] in _TYPED)}
@@ -205,6 +227,12 @@ class _Robot:
         members = {key: getattr(error, key) for key in ("type", "status", "title", "detail")}
         is_of_function = request["kind"] == "step" and error is not given
         return {"error": members | {"exception": describe(given)} if is_of_function else members}
+
+    def _received(self, receiver: Message, given: Any) -> Message:
+        types = receiver["type"] if isinstance(receiver["type"], list) else [receiver["type"]]
+        if not isinstance(given, dict) or given.get("type") not in types or given.keys() - {"type", "data"}:
+            self._stop(f"the result of `{receiver['name']}` needs a `type` among {types}, and may have `data`")
+        return {"id": receiver["name"], "data": None} | given
 
     def _attempts(self, request: Message) -> Message:
         message = {"name": request["name"], "key": f"test/{request['name']}", "secrets": self._secrets}

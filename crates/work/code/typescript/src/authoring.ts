@@ -2,6 +2,7 @@
 
 export { Cancelled, CompensationFailed, FinalError, StepError, UsageError } from './errors.ts';
 export { Job, type Steps } from './job.ts';
+export type { JobRequest } from './requests.ts';
 export type { Saga } from './saga.ts';
 export { Step, type StepFunction } from './runtime/attempt.ts';
 export type {

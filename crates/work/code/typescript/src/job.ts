@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { CompensationFailed, UsageError } from './errors.ts';
 import type { Kind } from './protocol.ts';
+import type { JobRequest } from './requests.ts';
 import type { StepFunction } from './runtime/attempt.ts';
 import type { Execution } from './runtime/execution.ts';
 import { runSaga, type Saga } from './saga.ts';
@@ -24,7 +25,10 @@ type ChildArguments<I> = [I] extends [never]
   : [input: NoInfer<I>, settings?: RetrySettings];
 
 /** The methods of a job that request steps. */
-export type Steps = Pick<Job, 'step' | 'call' | 'child' | 'sleep' | 'listen' | 'emit' | 'approve'>;
+export type Steps = Pick<
+  Job,
+  'step' | 'call' | 'child' | 'detach' | 'sleep' | 'listen' | 'receive' | 'emit' | 'approve'
+>;
 
 /** Receives the requests of a job. */
 export type Submit = Execution['request'];
@@ -109,11 +113,24 @@ export class Job {
     input: unknown = {},
     settings: object = {},
   ): Promise<unknown> {
-    const members = { ...readSettings('child', settings), input };
-    if (typeof workflow === 'string') return this.#request('child', name, { ...members, workflow });
-    if (typeof workflow?.version !== 'string') throw new UsageError('job.child() needs a name and a workflow');
+    return this.#child('child', name, workflow, { ...readSettings('child', settings), input });
+  }
+
+  /** Starts a child job that outlives this one, and returns its id. */
+  detach<I = unknown>(
+    name: string,
+    workflow: string | Workflow<I>,
+    input: NoInfer<I> = {} as I,
+    settings: { version?: string } = {},
+  ): Promise<string> {
+    return this.#child('detach', name, workflow, { ...readSettings('detach', settings), input });
+  }
+
+  #child<O>(kind: Kind, name: string, workflow: string | Workflow<never>, members: object): Promise<O> {
+    if (typeof workflow === 'string') return this.#request(kind, name, { ...members, workflow });
+    if (typeof workflow?.version !== 'string') throw new UsageError(`job.${kind}() needs a name and a workflow`);
     if ('version' in members) throw new UsageError('a workflow object has its own version; pass its name instead');
-    return this.#request('child', name, { ...members, workflow: workflow.name, version: workflow.version });
+    return this.#request(kind, name, { ...members, workflow: workflow.name, version: workflow.version });
   }
 
   /** Waits for a duration, or until a time. A long wait uses no process. */
@@ -133,6 +150,24 @@ export class Job {
   ): Promise<{ type: string; subject: string | null; source: string; data: O }>;
   listen(name: string, filter: object): Promise<unknown> {
     return this.#request('listen', name, readSettings('listen', filter));
+  }
+
+  /** Waits for the oldest unread request to this job that has one of these types. Nothing checks `D`. */
+  receive<D = Json>(name: string, type: string | string[], settings?: { timeout?: Duration }): Promise<JobRequest<D>> {
+    checkSettings(settings ?? {}, ['timeout'], 'job.receive()');
+    return this.#request('listen', name, { ...readSettings('listen', { ...settings, type }), requests: true });
+  }
+
+  /** Shows a copy of `value` to the job's readers, when the workflow next waits or ends. */
+  setState(value: unknown): void {
+    this.#execution.callers.setState(value);
+  }
+
+  /** Return this value to end the job, and to run its workflow again with `input` as a new job. */
+  continueAsNew(input: unknown = {}): never {
+    this.#execution.checkCaller();
+    this.#execution.successor = { input: toJson(input, 'the input of the new job') };
+    return this.#execution.successor as never;
   }
 
   /** Ends a wait, an approval or a child job that has no result yet. Its promise rejects with a `StepError`. */

@@ -16,7 +16,7 @@ export interface Failure {
 export type Outcome = { value: Json } | { error: Failure };
 
 /** The kinds of steps. */
-export type Kind = 'step' | 'call' | 'child' | 'sleep' | 'listen' | 'emit' | 'approve';
+export type Kind = 'step' | 'call' | 'child' | 'detach' | 'sleep' | 'listen' | 'emit' | 'approve';
 
 /** A step that the workflow function has asked for. Its further members depend on its kind. */
 export interface Request {
@@ -41,6 +41,24 @@ export interface Turn {
   /** All steps that the function has left without reading their results. */
   left?: Record<string, Left>;
   end?: Outcome;
+  notices?: Notice[];
+  /** Only if the function continues as new: the listeners that it has not read. */
+  unread?: string[];
+}
+
+/** News for the callers of a job. */
+export type Notice =
+  | { state: Json }
+  | { taken: string }
+  | { response: { id: string; value: Json } }
+  | { rejection: { id: string; message: string } };
+
+/** How far the function of a step has come. */
+export interface Progress {
+  step: string;
+  done: number;
+  total: number | undefined;
+  message: string;
 }
 
 /** How a step was left: it has lost a race, it has lost one among listeners, or it was cancelled. */
@@ -60,6 +78,7 @@ export interface Attempt {
   key: string;
   attempt: number;
   secrets: Record<string, unknown>;
+  onProgress?: (progress: Progress) => void;
 }
 
 /** Texts by their relative paths. */

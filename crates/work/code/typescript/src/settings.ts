@@ -62,6 +62,7 @@ export const SETTINGS = {
   call: [...RETRY_SETTINGS, 'once'],
   child: [...RETRY_SETTINGS, 'version'],
   listen: ['type', 'subject', 'source', 'timeout'],
+  detach: ['version'],
   emit: ['type', 'subject', 'source', 'data'],
   approve: ['title', 'description', 'approvers', 'within', 'escalate', 'remind', 'form'],
   level: ['approvers', 'within'],

@@ -5,17 +5,19 @@
 import { AssertionError } from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 import { JOB_CANCELLED, type Problem, StepError } from './errors.ts';
-import type { Failure, Outcome, Request, Result } from './protocol.ts';
+import type { Failure, Notice, Outcome, Request, Result } from './protocol.ts';
 import { watchChance } from './runtime/determinism.ts';
 import { exceptionOf } from './runtime/exceptions.ts';
 import { Execution } from './runtime/execution.ts';
 import { setRoot, titleOf } from './runtime/traces.ts';
 import { lengthMs } from './settings.ts';
-import { type Stored, toJson } from './values.ts';
+import { isRecord, type Json, type Stored, toJson } from './values.ts';
 import type { Workflow } from './workflow.ts';
 
 const ERRORS = 'https://serverlessworkflow.io/spec/1.0.0/errors/';
 const RUNTIME = { type: `${ERRORS}runtime`, status: 500 };
+/** The kinds of steps that need no given result, and take no time. */
+const SELF_ENDING = ['step', 'emit', 'detach'];
 
 watchChance();
 
@@ -37,6 +39,17 @@ export interface RunSettings {
   now?: Date;
   /** Cancels the job when it requests this step. After its cleanup, it fails with the title `Job cancelled`. */
   cancelAt?: string;
+}
+
+/** What the callers of a job would see. Members without a value are absent. */
+export interface Seen {
+  /** The last value of `job.setState`. */
+  state?: Json;
+  /** The responses, by the names of the steps that have received the requests. */
+  responses?: Record<string, Json>;
+  rejections?: Record<string, string>;
+  /** The input of the new job, if the workflow continues as new. Its output is then `null`. */
+  nextInput?: Json;
 }
 
 /** The workflow has failed. */
@@ -62,7 +75,7 @@ export async function run<I, O>(
   workflow: Workflow<I, O>,
   input: NoInfer<I> = {} as I,
   { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z'), cancelAt }: RunSettings = {},
-): Promise<{ output: Stored<O>; requests: Requests }> {
+): Promise<{ output: Stored<O>; requests: Requests } & Seen> {
   setRoot(process.cwd());
   // Node.js opens these streams at their first use, which would count as I/O of the workflow function.
   void [process.stdout, process.stderr];
@@ -87,7 +100,10 @@ export async function run<I, O>(
   await requireSameReplay(newExecution(), robot, end);
   const requests = Object.fromEntries(robot.requests);
   if ('value' in end && execution.isJobCancelled) throw new WorkflowFailed(JOB_CANCELLED, requests);
-  if ('value' in end) return { output: end.value as Stored<O>, requests };
+  if ('value' in end) {
+    const ran = { output: end.value as Stored<O>, requests, ...robot.seen };
+    return execution.successor ? { ...ran, output: null as Stored<O>, nextInput: end.value } : ran;
+  }
   // As on a robot, an uncaught failure of a step is that step's own error.
   throw new WorkflowFailed({ ...end.error, ...robot.results.get(end.error.step ?? '')?.error }, requests);
 }
@@ -95,6 +111,7 @@ export async function run<I, O>(
 class Robot {
   readonly requests = new Map<string, Request>();
   readonly results = new Map<string, Result>();
+  readonly seen: Seen = {};
   readonly #dueMs = new Map<string, number>();
   readonly #execution: Execution;
   readonly #given: Record<string, unknown>;
@@ -110,7 +127,8 @@ class Robot {
 
   async execute(cancelAt: string | undefined): Promise<Outcome> {
     for (let results: Result[] = []; ;) {
-      const { requests, end } = await this.#execution.advance(results);
+      const { requests, end, notices } = await this.#execution.advance(results);
+      notices?.forEach((notice) => this.#note(notice));
       requests.forEach((request) => this.#accept(request));
       if (end) return end;
       // The run has broken a rule, and may never end.
@@ -124,6 +142,12 @@ class Robot {
       this.results.set(request.name, result);
       results = [result];
     }
+  }
+
+  #note(notice: Notice): void {
+    if ('state' in notice) this.seen.state = notice.state;
+    if ('response' in notice) (this.seen.responses ??= {})[notice.response.id] = notice.response.value;
+    if ('rejection' in notice) (this.seen.rejections ??= {})[notice.rejection.id] = notice.rejection.message;
   }
 
   #accept(request: Request): void {
@@ -143,7 +167,7 @@ class Robot {
   /** The step that ends next. */
   #next(): Request {
     const open = this.#open();
-    const ready = open.find(({ name, kind }) => kind === 'step' || kind === 'emit' || Object.hasOwn(this.#given, name));
+    const ready = open.find(({ name, kind }) => SELF_ENDING.includes(kind) || Object.hasOwn(this.#given, name));
     if (ready) return ready;
     const dueMs = ({ name }: Request): number => this.#dueMs.get(name) ?? 0;
     const [sleep] = open.filter(({ kind }) => kind === 'sleep').sort((left, right) => dueMs(left) - dueMs(right));
@@ -155,8 +179,13 @@ class Robot {
     return sleep;
   }
 
-  async #result({ name, kind, retries = 0 }: Request): Promise<{ value?: unknown; error?: Problem }> {
-    if (Object.hasOwn(this.#given, name)) return givenResult(name, this.#given[name]);
+  async #result(request: Request): Promise<{ value?: unknown; error?: Problem }> {
+    const { name, kind, retries = 0 } = request;
+    if (Object.hasOwn(this.#given, name)) {
+      const given = this.#given[name];
+      return givenResult(name, request.requests && !(given instanceof Error) ? received(request, given) : given);
+    }
+    if (kind === 'detach') return { value: `test/${name}` };
     if (kind !== 'step') return { value: null };
     for (let attempt = 1; ; attempt++) {
       const outcome = await this.#execution.run({ name, key: `test/${name}`, attempt, secrets: this.#secrets });
@@ -164,6 +193,15 @@ class Robot {
       if (outcome.error.final || attempt > Number(retries)) return { error: { ...RUNTIME, ...outcome.error } };
     }
   }
+}
+
+function received({ name, type }: Request, given: unknown): object {
+  const types: unknown[] = Array.isArray(type) ? type : [type];
+  const { type: own, data = null, ...rest } = isRecord(given) ? given : {};
+  if (!types.includes(own) || Object.keys(rest).length > 0) {
+    refuse(`the result of \`${name}\` needs a \`type\` among ${JSON.stringify(types)}, and may have \`data\``);
+  }
+  return { id: name, type: own, data };
 }
 
 function givenResult(name: string, given: unknown): { value: unknown } | { error: Problem } {

@@ -44,11 +44,35 @@ class JobHandle:
         members = {"job": self.id, "force": True} if force else {"job": self.id}
         return cast(JobRecord, self._transport.call("POST", "/jobs/{job}/cancel", members, repeatable=True))
 
+    def send(self, type: str, data: object = None, *, key: str | None = None) -> None:
+        """Stores a request for `job.receive`, and does not wait. A later call with the same key adds no second one."""
+        with keyed(key) as chosen:
+            members = {"job": self.id, "type": type, "data": data, "idempotencyKey": chosen}
+            self._transport.call("POST", "/jobs/{job}/requests", members, repeatable=True)
+
+    def request(self, type: str, data: object = None, *, timeout: float | None = None, key: str | None = None) -> Any:
+        """Like `send`, and returns the response. Raises `FleetError`: `rejected`, `unanswered` or `wait_timeout`."""
+        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        with keyed(key) as chosen:
+            members = {"job": self.id, "type": type, "data": data, "idempotencyKey": chosen, "wait": True}
+            while True:
+                seconds = _next_wait(deadline)
+                members["timeoutMs"] = math.ceil(seconds * 1000)
+                request = Request.of("POST", "/jobs/{job}/requests", members, repeatable=True)
+                reply = self._transport.send(request, wait=seconds).json()
+                if reply["state"] == "responded":
+                    return reply["response"]
+                if reply["state"] != "pending":
+                    raise FleetError(reply["state"], reply["reason"])
+                if time.monotonic() >= deadline:
+                    advice = f"The request stays. Repeat the call with the key `{chosen}`."
+                    raise FleetError("wait_timeout", f"job {self.id} has not responded yet", advice)
+
     def wait(self, timeout: float | None = None) -> JobRecord:
         """The job after its end, in any state. Raises `WaitTimeout` after `timeout` seconds."""
         deadline = math.inf if timeout is None else time.monotonic() + timeout
         while True:
-            seconds = max(min(deadline - time.monotonic(), WAIT_SECONDS), 0.001)
+            seconds = _next_wait(deadline)
             request = Request.of("GET", "/jobs/{job}/wait", {"job": self.id, "timeoutMs": math.ceil(seconds * 1000)})
             job: JobRecord = self._transport.send(request, wait=seconds).json()
             if job["endedAt"]:
@@ -107,6 +131,10 @@ def submit(transport: Transport, given_key: str | None, parameters: Mapping[str,
     for warning in handle.warnings:
         log.warning("job %s: %s", handle.id, warning)
     return handle
+
+
+def _next_wait(deadline: float) -> float:
+    return max(min(deadline - time.monotonic(), WAIT_SECONDS), 0.001)
 
 
 def _jobs_in(lines: Iterable[bytes]) -> Iterator[JobRecord]:

@@ -59,6 +59,15 @@ class NextAttempt(TypedDict):
     error: str
 
 
+class StepProgress(TypedDict):
+    """How far a running function has come."""
+
+    step: str
+    done: int
+    total: int | None
+    message: str | None
+
+
 class JobRecord(TypedDict):
     """A job."""
 
@@ -92,6 +101,11 @@ class JobRecord(TypedDict):
     row: NotRequired[JobRow | None]
     firstFields: NotRequired[list[str]]
     retry: NotRequired[NextAttempt | None]
+    workflowState: NotRequired[Any]
+    progress: NotRequired[list[StepProgress]]
+    continuedFrom: NotRequired[str | None]
+    continuedAs: NotRequired[str | None]
+    currentJob: NotRequired[str | None]
 
 
 class Rules(TypedDict):

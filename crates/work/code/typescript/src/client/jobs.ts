@@ -58,12 +58,39 @@ export class JobHandle<O = unknown> {
     return this.#transport.call('POST', '/jobs/{job}/cancel', members, { repeatable: true });
   }
 
+  /** Stores a request for `job.receive`, and does not wait. A later call with the same key adds no second one. */
+  async send(type: string, data?: unknown, options: { key?: string } = {}): Promise<void> {
+    checkSettings(options, ['key'], '`send`');
+    await keyed(options.key, (idempotencyKey) => {
+      const members = { job: this.id, type, data, idempotencyKey };
+      return this.#transport.call('POST', '/jobs/{job}/requests', members, { repeatable: true });
+    });
+  }
+
+  /** Like `send`, and returns the response. Throws `FleetError`: `rejected`, `unanswered` or `wait_timeout`. */
+  async request<R>(type: string, data?: unknown, options: { key?: string; timeoutMs?: number } = {}): Promise<R> {
+    checkSettings(options, ['key', 'timeoutMs'], '`request`');
+    const deadline = performance.now() + (options.timeoutMs ?? Infinity);
+    return keyed(options.key, async (idempotencyKey) => {
+      do {
+        const waitMs = nextWaitMs(deadline);
+        const members = { job: this.id, type, data, idempotencyKey, wait: true, timeoutMs: waitMs };
+        const sent = await this.#transport.send(requestOf('POST', '/jobs/{job}/requests', members, true), { waitMs });
+        const { state, response, reason } = jsonOf<{ state: string; response: R; reason: string }>(sent);
+        if (state === 'responded') return response;
+        if (state !== 'pending') throw new FleetError(state, reason);
+      } while (performance.now() < deadline);
+      const advice = `The request stays. Repeat the call with the key \`${idempotencyKey}\`.`;
+      throw new FleetError('wait_timeout', `job ${this.id} has not responded yet`, advice);
+    });
+  }
+
   /** The job after its end, in any state. Throws `WaitTimeout` after `timeoutMs`. */
   async wait(options: { timeoutMs?: number } = {}): Promise<JobRecord> {
     checkSettings(options, ['timeoutMs'], 'a wait');
     const deadline = performance.now() + (options.timeoutMs ?? Infinity);
     for (;;) {
-      const waitMs = Math.ceil(Math.max(Math.min(deadline - performance.now(), WAIT_MS), 1));
+      const waitMs = nextWaitMs(deadline);
       const request = requestOf('GET', '/jobs/{job}/wait', { job: this.id, timeoutMs: waitMs });
       const job = jsonOf<JobRecord>(await this.#transport.send(request, { waitMs }));
       if (job.endedAt) return job;
@@ -121,6 +148,10 @@ export async function submit(
   });
   for (const warning of submitted.warnings ?? []) warn(`job ${submitted.jobId}: ${warning}`);
   return new JobHandle(transport, submitted);
+}
+
+function nextWaitMs(deadline: number): number {
+  return Math.ceil(Math.max(Math.min(deadline - performance.now(), WAIT_MS), 1));
 }
 
 /** The data of the server-sent events of the type `job`. */

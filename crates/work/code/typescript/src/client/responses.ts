@@ -51,6 +51,14 @@ export interface NextAttempt {
   error: string;
 }
 
+/** How far a running function has come. */
+export interface StepProgress {
+  step: string;
+  done: number;
+  total: number | null;
+  message: string | null;
+}
+
 /** A job. */
 export interface JobRecord {
   jobId: string | null;
@@ -83,6 +91,11 @@ export interface JobRecord {
   row?: JobRow | null;
   firstFields?: string[];
   retry?: NextAttempt | null;
+  workflowState?: unknown;
+  progress?: StepProgress[];
+  continuedFrom?: string | null;
+  continuedAs?: string | null;
+  currentJob?: string | null;
 }
 
 /** The rules of a queue, named as in the queue itself. */

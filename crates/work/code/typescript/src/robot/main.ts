@@ -75,7 +75,7 @@ class Session {
     } else if (message.type === 'run' && this.#execution) {
       const { name } = message;
       this.#execution
-        .run(message)
+        .run({ ...message, onProgress: (progress) => this.#isStale() || this.#send({ type: 'progress', ...progress }) })
         .then((outcome) => this.#respond({ type: 'ran', name, ...outcome }, name))
         .catch(crash);
     } else {

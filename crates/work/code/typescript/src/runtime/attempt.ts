@@ -15,6 +15,7 @@ export type StepFunction<I, O> = (step: Step, input: I) => O | Promise<O>;
 
 /** A function may leave endless work behind on purpose, so its step does not wait for ever. */
 const UNFINISHED_MS_MAX = 10_000;
+const PROGRESS_EVERY_MS = 100;
 
 type Facts = Partial<Attempt & { jobId: string; signal: AbortSignal }>;
 
@@ -26,12 +27,14 @@ export class Step {
   /** The name of the step. */
   readonly name: string;
   readonly #facts: Facts;
+  #lastProgress = { atMs: -Infinity, message: '' };
 
   constructor(name: string, facts: Facts) {
     this.name = name;
     this.#facts = facts;
     // A function may take its parameter apart, as in `({ secret }) => …`.
     this.secret = this.secret.bind(this);
+    this.progress = this.progress.bind(this);
   }
 
   /** The same text for all attempts of this step, also on another robot. */
@@ -52,6 +55,20 @@ export class Step {
   /** Aborts when the function should stop. If its work is incomplete, it must throw an error and not return. */
   get signal(): AbortSignal {
     return (this.#facts.signal ??= new AbortController().signal);
+  }
+
+  /** Shows how far the function has come, while it runs. A count within 0.1 s of the last one may be skipped. */
+  progress(done: number, total?: number, message = ''): void {
+    const areCounts = [done, total ?? 0].every((count) => Number.isSafeInteger(count) && count >= 0);
+    if (!areCounts || typeof message !== 'string') {
+      throw new UsageError("step.progress() takes integers from 0 and a text: step.progress(3, 10, 'rows')");
+    }
+
+    const atMs = performance.now();
+    const last = this.#lastProgress;
+    if (atMs < last.atMs + PROGRESS_EVERY_MS && done !== total && message === last.message) return;
+    this.#lastProgress = { atMs, message };
+    this.#facts.onProgress?.({ step: this.name, done, total, message: message.toWellFormed() });
   }
 
   /** The value of a secret that the workflow declares, or its member at `keys`. */

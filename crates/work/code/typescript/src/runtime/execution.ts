@@ -4,6 +4,7 @@
 import { Job } from '../job.ts';
 import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError } from '../errors.ts';
 import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
+import { Callers } from '../requests.ts';
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
@@ -21,7 +22,7 @@ interface Entry {
   endedMs?: number;
   /** Whether it has ended with the cancellation of the job. */
   isStopped?: boolean;
-  resolve(value: Json): void;
+  resolve(value: unknown): void;
   reject(error: unknown): void;
 }
 
@@ -52,6 +53,9 @@ export class Execution {
   readonly hasCleanup: boolean;
   /** Whether the function has received `Cancelled`. */
   isJobCancelled = false;
+  readonly callers = new Callers(() => this.checkCaller());
+  /** The value of `job.continueAsNew`. */
+  successor: { input: Json } | undefined;
 
   readonly #workflow: AnyWorkflow;
   readonly #onProblem: (problem: string) => void;
@@ -98,7 +102,14 @@ export class Execution {
     const requests = this.#requests;
     this.#requests = [];
     const { left } = this.#races;
-    return { requests, ...(left.size > 0 && { left: Object.fromEntries(left) }), end: this.#end };
+    const notices = this.callers.takeNotices();
+    return {
+      requests,
+      ...(left.size > 0 && { left: Object.fromEntries(left) }),
+      ...(notices.length > 0 && { notices }),
+      ...(this.successor && this.#end && 'value' in this.#end && { unread: this.#unreadListeners() }),
+      end: this.#end,
+    };
   }
 
   /** Runs the function of a requested step once. */
@@ -167,7 +178,7 @@ export class Execution {
   isAnyWorking(names: string[]): boolean {
     return names.some((name) => {
       const entry = this.#entries.get(name);
-      if (!entry || entry.endedMs !== undefined) return false;
+      if (!entry || entry.endedMs !== undefined || this.#isIdleReceiver(entry)) return false;
       const { kind, cleanup } = entry.request;
       return !['sleep', 'listen', 'approve'].includes(kind) || (cleanup ? entry.isAwaited : this.isJobCancelled);
     });
@@ -210,7 +221,11 @@ export class Execution {
       const input = toJson(this.start.input, 'the input of the job');
       const { manifest, fillDefaults } = this.#workflow;
       applyDefaults((manifest as { input?: Json }).input, input, fillDefaults);
-      const value = toJson(await this.#workflow.body(new Job(this), input as never), 'the result of the workflow');
+      const returned = await this.#workflow.body(new Job(this), input as never);
+      if (this.successor && returned !== this.successor) {
+        throw new UsageError('job.continueAsNew() does not end the function; return its value');
+      }
+      const value = this.successor ? this.successor.input : toJson(returned, 'the result of the workflow');
       this.checkCaller();
       this.#checkAllAwaited();
       this.#end ??= { value };
@@ -219,6 +234,17 @@ export class Execution {
       if (this.hasCleanup) await this.until(() => this.#waiters.size === 1 && !this.#isCleaningUp());
       this.fail(error);
     }
+  }
+
+  #unreadListeners(): string[] {
+    const isUnread = ({ request, endedMs }: Entry): boolean =>
+      request.kind === 'listen' && (endedMs === undefined || this.#races.left.has(request.name));
+    return [...this.#entries.values()].filter(isUnread).map(({ request }) => request.name);
+  }
+
+  /** Whether no code waits for this `job.receive`. Its request is withheld, so that another step can read it. */
+  #isIdleReceiver({ request, isAwaited }: Entry): boolean {
+    return request.requests === true && (!isAwaited || this.#races.left.has(request.name));
   }
 
   #isCleaningUp(): boolean {
@@ -246,7 +272,10 @@ export class Execution {
 
   /** Delivers the earliest result whose step was requested. Returns whether there was one. */
   #deliverNext(): boolean {
-    const index = this.#results.findIndex(({ name }) => this.#entries.has(name));
+    const index = this.#results.findIndex(({ name, error }) => {
+      const requested = this.#entries.get(name);
+      return requested !== undefined && (error !== undefined || !this.#isIdleReceiver(requested));
+    });
     if (index < 0) return false;
     const { name, atMs, value, error } = this.#results.splice(index, 1)[0] as Result;
     if (this.isCancelled(name)) return true;
@@ -259,7 +288,8 @@ export class Execution {
       if (error) throw new StepError(name, error, entry.request.kind === 'step');
       // A grant without a form is true, so that `if (await job.approve(…))` means what it says.
       const isGrant = entry.request.kind === 'approve' && entry.request.form === undefined;
-      entry.resolve(isGrant || toJson(value, `the result of step \`${name}\``));
+      const result = isGrant || toJson(value, `the result of step \`${name}\``);
+      entry.resolve(entry.request.requests ? this.callers.take(name, result) : result);
     } catch (failure) {
       this.#mayAbandon ||= this.#openEntries().length > 0;
       entry.reject(raisedAt(failure as Error, entry.frames));

@@ -1,0 +1,76 @@
+"""States, requests, detached child jobs and continuing as new."""
+
+import unittest
+from collections.abc import Callable
+from contextvars import copy_context
+from typing import Any
+from unittest.mock import Mock
+
+from fleet_workflows import Job, Step, UsageError, testing, workflow
+from fleet_workflows._run import Host, Run
+
+ADD = {"id": "r1", "type": "add", "data": 1}
+
+
+def last_turn(function: Callable[[Job], Any], results: dict[str, Any]) -> dict[str, Any]:
+    """Replays `function` with `results`, in their order."""
+    host = Host("/", copy_context(), Mock(side_effect=AssertionError("a result is missing")), print, False)
+    run = Run(workflow("t/w")(function), {"id": "j", "seed": "j", "startedMs": 0}, host)
+    return run.execute(Job(run), [{"name": name, "atMs": 1, "value": value} for name, value in results.items()])
+
+
+class LongJobs(unittest.TestCase):
+    def test_outcome_has_all_that_callers_see(self) -> None:
+        @workflow("t/cart")
+        def cart(job: Job, items: list[str]) -> int:
+            request = job.receive("first", ["add", "close"])
+            items.append(request.data)
+            job.set_state(items)
+            request.respond(job.detach("mail", "t/mail"))
+            job.receive("second", "add").reject("full")
+            items.append("later")
+            return job.continue_as_new(cart.with_input(items))
+
+        results = {"first": {"type": "add", "data": "tea"}, "second": {"type": "add"}}
+        ran = testing.run(cart, {"items": []}, results=results)
+        self.assertEqual((ran.state, ran.output, ran.next_input), (["tea"], None, {"items": ["tea", "later"]}))
+        self.assertEqual((ran.responses, ran.rejections), ({"first": "test/mail"}, {"second": "full"}))
+
+    def test_losers_leave_their_requests_and_events_to_the_successor(self) -> None:
+        def racing(job: Job) -> Any:
+            job.listen("read", "paid")
+            job.start.listen("ignored", "paid")
+            job.first([job.start.receive("lost", "add"), job.start.sleep("pause", "1s")])
+            return job.continue_as_new()
+
+        turn = last_turn(racing, {"read": 1, "ignored": 2, "pause": None, "lost": ADD})
+        self.assertEqual((turn["unread"], turn.get("notices")), (["ignored", "lost"], None))
+
+    def test_failed_turn_has_its_state_before_its_response(self) -> None:
+        def failing(job: Job) -> None:
+            job.set_state("open")
+            job.first([job.start.receive("a", "add")]).result().respond(2)
+            job.set_state("broken")
+            raise ValueError
+
+        expected = [{"state": "broken"}, {"taken": "r1"}, {"response": {"id": "r1", "value": 2}}]
+        self.assertEqual(last_turn(failing, {"a": ADD})["notices"], expected)
+
+    def test_mistakes_fail_the_job(self) -> None:
+        mistakes: dict[str, Callable[[Job], Any]] = {
+            "return its value": lambda job: job.continue_as_new() and None,
+            "the limit is 65536": lambda job: job.set_state("é" * 40_000),
+            "already has a response": lambda job: [each.respond() for each in [job.receive("a", "add")] * 2],
+            "another step has read": lambda job: [job.receive(name, "add") for name in "ab"],
+        }
+        for words, function in mistakes.items():
+            self.assertIn(words, last_turn(function, {"a": ADD, "b": ADD})["end"]["error"]["detail"])
+
+    def test_progress_has_the_first_and_last_count(self) -> None:
+        sent: list[dict[str, Any]] = []
+        step = Step("import")
+        step._send_progress = sent.append
+        for done in range(101):
+            step.progress(done, 100)
+        self.assertEqual((sent[0]["done"], sent[-1]["done"]), (0, 100))
+        self.assertRaises(UsageError, step.progress, -1)
