@@ -479,8 +479,9 @@ fn explain_cleanup(reader: &StateReader, Rows { id, job, .. }: &Rows, view: &mut
     if let Some(cleanup) = state::cleanup(reader, *id).map_err(read_failed)? {
         view.reason = cleanup.reason(job.state, job.reason.as_ref());
         view.continues_ms = 0;
-    } else if was_stopped && !view.reason.contains("cleanup") {
-        // A worker outside the fleet had the job, or the site was not upgraded yet.
+        view.cleanup_until_ms = if cleanup.result.is_none() { cleanup.due.0 } else { 0 };
+    } else if was_stopped && !matches!(job.reason, Some(Reason::Text(_))) {
+        // Each cleanup leaves a text. A worker outside the fleet had this job, or it was between two attempts.
         view.reason.push_str("; no cleanup ran");
     }
     Ok(())

@@ -115,7 +115,7 @@ impl Change {
     pub fn selected(&self) -> Result<Option<Conditions>, Error> {
         let Some(filter) = self.filter.clone() else { return Ok(None) };
         let with_discarded = self.free_reference && !filter.unresolved;
-        Conditions { with_discarded, ..filter }.narrowed_exactly(self.exact_action()?).map(Some)
+        Conditions { with_discarded, ..filter }.narrowed_for_protocol(self.exact_action()?).map(Some)
     }
 
     fn exact_action(&self) -> Result<v1::JobsAction, Error> {
@@ -154,7 +154,7 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
 /// A node of a release does not know the action that frees references, and takes it for a missing one.
 fn of_old_node(action: v1::JobsAction, error: Error) -> Error {
     if action == v1::JobsAction::ForceCancel {
-        return without_force(error);
+        return explain_unknown_force(error);
     }
     if action != v1::JobsAction::DiscardAndFree || !error.message.ends_with("no action given") {
         return error;
@@ -164,7 +164,7 @@ fn of_old_node(action: v1::JobsAction, error: Error) -> Error {
 }
 
 /// The same for a forced cancellation.
-pub(crate) fn without_force(error: Error) -> Error {
+pub(crate) fn explain_unknown_force(error: Error) -> Error {
     if !error.message.ends_with("no action given") {
         return error;
     }

@@ -46,11 +46,11 @@ impl Conditions {
     /// # Errors
     /// `InvalidInput` if they name a state of other jobs.
     pub fn narrowed(self, action: Action) -> Result<Self, Error> {
-        self.narrowed_exactly(action.into())
+        self.narrowed_for_protocol(action.into())
     }
 
     /// The same for any action of the protocol.
-    pub(crate) fn narrowed_exactly(self, action: v1::JobsAction) -> Result<Self, Error> {
+    pub(crate) fn narrowed_for_protocol(self, action: v1::JobsAction) -> Result<Self, Error> {
         let narrowed = Rules::of(action).narrow(self.clone().into())?;
         Ok(Self { state: narrowed.states, unresolved: narrowed.unresolved, ..self })
     }

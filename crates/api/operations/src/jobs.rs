@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use super::changes::without_force;
+use super::changes::explain_unknown_force;
 use super::filter::Conditions;
 use super::workflows::Source;
 use crate::calls::{Calls, PATIENCE};
@@ -50,7 +50,7 @@ operations! {
     /// List the files of a job, such as screenshots and reports
     FILES: Which => JobFiles = "job files", FleetListJobFiles, Get "/jobs/{job}/files", files;
     /// Cancel a job
-    CANCEL: Cancellation => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
+    CANCEL: CancelOrder => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
     /// Pause a job before its next effect
     PAUSE: Which => Job = "job pause", FleetControlJob, Post "/jobs/{job}/pause", pause;
     /// Resume a paused job, or start the retry for which a job waits
@@ -70,7 +70,7 @@ pub struct Which {
 
 /// Selects a job to cancel.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
-pub struct Cancellation {
+pub struct CancelOrder {
     /// Id of the job, or a unique prefix.
     pub job: String,
     /// Stop at once, without the cleanup of its workflow.
@@ -346,9 +346,9 @@ async fn files(calls: Calls, which: Which) -> Result<JobFiles, Error> {
     Ok(JobFiles::from(&files[..]))
 }
 
-pub(crate) async fn cancel(calls: Calls, Cancellation { job, force }: Cancellation) -> Result<Job, Error> {
+pub(crate) async fn cancel(calls: Calls, CancelOrder { job, force }: CancelOrder) -> Result<Job, Error> {
     let action = if force { v1::JobAction::ForceCancel } else { v1::JobAction::Cancel };
-    control(&calls, Which { job }, action).await.map_err(without_force)
+    control(&calls, Which { job }, action).await.map_err(explain_unknown_force)
 }
 
 async fn pause(calls: Calls, which: Which) -> Result<Job, Error> {

@@ -7,8 +7,12 @@ use fleet_core::text::cut;
 use crate::error::{ErrorObject, is_type};
 use crate::trace::without_trace;
 
-/// In the reason of a job while it cleans up, before the end of its time limit.
-pub const RUNS_UNTIL: &str = "the cleanup may run until";
+/// The path of the timer that limits a cleanup.
+pub const LIMIT_PATH: &str = "/cleanup/timeout";
+/// The cause of a cleanup after the workflow's own timeout.
+pub const TIMED_OUT: &str = "the workflow took longer than its timeout";
+/// The title of the error that a parent gets for a cancelled child job. The detail ends with the child's reason.
+pub const CHILD_CANCELLED: &str = "workflow cancelled";
 /// The result of a cleanup that has exceeded its time limit.
 pub const OUT_OF_TIME: &str = "the cleanup ran out of time";
 

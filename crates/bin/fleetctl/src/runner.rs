@@ -51,7 +51,7 @@ pub(crate) struct Runner {
     shown: Option<Vec<TaskReport>>,
     timers: BTreeMap<EffectPath, Timestamp>,
     running: JoinSet<Finished>,
-    cancels: BTreeMap<EffectPath, Stopper>,
+    stoppers: BTreeMap<EffectPath, Stopper>,
     /// The events that the workflow emitted. It receives no others.
     events: Vec<CloudEvent>,
     /// Events that are being emitted.
@@ -81,7 +81,7 @@ impl Runner {
             shown,
             timers: BTreeMap::new(),
             running: JoinSet::new(),
-            cancels: BTreeMap::new(),
+            stoppers: BTreeMap::new(),
             events: Vec::new(),
             emitting: BTreeMap::new(),
             is_cancelled: false,
@@ -94,7 +94,7 @@ impl Runner {
         let unstarted = self.machine.clone();
         let ended = loop {
             let ended = self.drive().await;
-            self.cancels.values().for_each(Stopper::cancel);
+            self.stoppers.values().for_each(Stopper::cancel);
             while self.running.join_next().await.is_some() {}
             self.show_warnings();
 
@@ -116,7 +116,7 @@ impl Runner {
         self.machine = unstarted.for_job(self.job_id.to_string(), input);
         self.shown = self.shown.take().map(|_| Vec::new());
         self.timers.clear();
-        self.cancels.clear();
+        self.stoppers.clear();
         self.emitting.clear();
 
         let events = (1_u64..).zip(std::mem::take(&mut self.events));
@@ -154,7 +154,7 @@ impl Runner {
                 event = next_event(&mut self.running, &mut self.timers) => event?,
             };
             if let Event::EffectEnded { path, stdout_tail, stderr_tail, .. } = &event {
-                self.cancels.remove(path);
+                self.stoppers.remove(path);
                 self.events.extend(self.emitting.remove(path));
                 if self.shown.is_some() {
                     [stdout_tail, stderr_tail].iter().flat_map(|tail| tail.lines()).for_each(show_output);
@@ -180,12 +180,12 @@ impl Runner {
                         self.start(path, effect, deadline_ms);
                     }
                     Command::Cancel { path } => {
-                        if let Some(stopper) = self.cancels.remove(&path) {
+                        if let Some(stopper) = self.stoppers.remove(&path) {
                             stopper.cancel();
                         }
                     }
                     Command::Interrupt { path, due_ms } => {
-                        if let Some(stopper) = self.cancels.get(&path) {
+                        if let Some(stopper) = self.stoppers.get(&path) {
                             stopper.interrupt(Timestamp(due_ms));
                         }
                     }
@@ -245,7 +245,7 @@ impl Runner {
             | Effect::Approval(_) => {}
         }
         let (stopper, cancelled, grace) = Stopper::channels();
-        self.cancels.insert(path.clone(), stopper);
+        self.stoppers.insert(path.clone(), stopper);
         let context = EffectContext {
             job: self.job_id,
             node_name: self.node_name.into(),

@@ -37,7 +37,7 @@ mod waits;
 
 /// The events in a job's journal, and their errors.
 pub mod event {
-    pub use fleet_journal::cleanup::RUNS_UNTIL;
+    pub use fleet_journal::cleanup::{CHILD_CANCELLED, LIMIT_PATH};
     pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception, RESPONSES_SINCE};
     pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
     pub use fleet_journal::notice::{BEFORE_REQUESTS, Notice};

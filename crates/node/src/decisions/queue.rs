@@ -11,10 +11,13 @@ use fleet_core::{JobId, NodeId, Timestamp};
 
 use crate::decisions::placement::Needs;
 
+/// The priority of jobs that clean up. They come first, because their time limit runs while they wait.
+pub const CLEANUP_PRIORITY: u8 = u8::MAX;
+
 /// Common properties of the jobs in a class. Ordered by priority, the highest first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClassKey {
-    /// Priority, 0 to 20.
+    /// Priority: 0 to 20, or `CLEANUP_PRIORITY`.
     pub priority: u8,
     /// Name of their queue.
     pub queue: Arc<str>,
@@ -31,6 +34,12 @@ pub struct ClassKey {
 }
 
 impl ClassKey {
+    /// Whether they clean up after a cancellation or a timeout.
+    #[must_use]
+    pub fn cleans_up(&self) -> bool {
+        self.priority == CLEANUP_PRIORITY
+    }
+
     /// The namespace of their workflow.
     pub fn namespace(&self) -> &str {
         self.workflow.split('/').next().unwrap_or_default()

@@ -105,6 +105,18 @@ struct QueueQuota {
     resting_by_key: HashMap<Arc<str>, u32>,
 }
 
+impl QueueQuota {
+    /// The limit per key, if it keeps `job` from starting.
+    fn key_against(&self, class: &ClassKey, job: &QueuedJob) -> Option<StartRule> {
+        let key = job.key.as_ref()?;
+        let max = self.queue.rules.per_key_max?;
+        let running = self.by_key.get(key).copied().unwrap_or_default();
+        // A job that has started holds its key already, so only running jobs delay it.
+        let resting = if class.is_first { self.resting_by_key.get(key).copied().unwrap_or_default() } else { 0 };
+        (running + resting >= max).then_some(StartRule::PerKey(max))
+    }
+}
+
 /// How a job is counted.
 #[derive(Debug)]
 struct CountedJob {
@@ -217,6 +229,11 @@ impl Quotas {
         }
 
         let quota = self.queues.get(&*class.queue)?;
+        // A cleanup cannot be made up for. It waits only for its key, which may protect data.
+        if class.cleans_up() {
+            return quota.key_against(class, job);
+        }
+
         let rules = &quota.queue.rules;
         if quota.queue.is_paused {
             return Some(StartRule::Paused);
@@ -243,12 +260,7 @@ impl Quotas {
             }
         }
 
-        let key = job.key.as_ref()?;
-        let max = rules.per_key_max?;
-        let running = quota.by_key.get(key).copied().unwrap_or_default();
-        // A job that has started holds its key already, so only running jobs delay it.
-        let resting = if class.is_first { quota.resting_by_key.get(key).copied().unwrap_or_default() } else { 0 };
-        (running + resting >= max).then_some(StartRule::PerKey(max))
+        quota.key_against(class, job)
     }
 
     /// The policy that delays jobs of `class` at `now`.
@@ -270,6 +282,10 @@ impl Quotas {
     /// The priority of `job` at `now`: higher the longer ago it was submitted, if its queue has such a rule. A policy
     /// may limit it.
     pub fn priority(&self, class: &ClassKey, job: &QueuedJob, now: Timestamp) -> u8 {
+        if class.cleans_up() {
+            return class.priority;
+        }
+
         let quota = self.queues.get(&*class.queue);
         let aging_ms = quota.and_then(|quota| quota.queue.rules.aging_ms).filter(|aging_ms| *aging_ms > 0);
         let raised = aging_ms.map_or(0, |aging_ms| now.0.saturating_sub(job.created_at.0) / aging_ms);

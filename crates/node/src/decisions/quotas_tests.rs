@@ -8,6 +8,7 @@ use fleet_store::record::QueueRules;
 
 use super::*;
 use crate::decisions::placement::{Needs, RobotView, UnplacedReason, placement};
+use crate::decisions::queue::CLEANUP_PRIORITY;
 
 const QUEUE: &str = "orders";
 
@@ -47,6 +48,20 @@ fn set_rules(quotas: &mut Quotas, rules: &QueueRules) {
 fn start(quotas: &mut Quotas, number: u64, at: u64) {
     quotas.begin(&class(0), &queued(number, 0));
     quotas.assigned(job(number), Timestamp(at));
+}
+
+#[test]
+fn cleanup_comes_first_and_waits_only_for_its_key() {
+    let one = Some(1);
+    let rules = QueueRules { running_max: one, per_workflow_max: one, per_key_max: one, ..QueueRules::default() };
+    let mut quotas = Quotas::default();
+    quotas.set_rules(vec![(QUEUE.to_owned(), Queue { rules, is_paused: true, ..Queue::default() })]);
+    start(&mut quotas, 1, 0);
+
+    let cleaning = ClassKey { priority: CLEANUP_PRIORITY, is_start: false, is_first: false, ..class(0) };
+    let found = [0, 1].map(|key| quotas.rule_against(&cleaning, &queued(2, key), Timestamp(0)));
+    assert_eq!(found, [Some(StartRule::PerKey(1)), None]);
+    assert!(quotas.priority(&cleaning, &queued(2, 1), Timestamp(0)) > PRIORITY_MAX);
 }
 
 #[test]

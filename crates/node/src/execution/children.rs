@@ -18,7 +18,7 @@ use fleet_store::state::{chains, jobs};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::{CHILD_CANCELLED, ErrorObject, Outcome};
 
 use super::site_events::{SiteEvents, assigned, read_json};
 use crate::decisions::session::HeldJob;
@@ -280,7 +280,7 @@ fn result_of(reader: &StateReader, id: JobId) -> Result<ChildResult, Error> {
     Ok(ChildResult::Nothing(match job.state {
         JobState::TimedOut => ErrorObject::standard("timeout", 408, "workflow timed out", detail),
         JobState::DeadLettered => ErrorObject::standard("lost", 500, "workflow lost", detail),
-        _ => ErrorObject::standard("runtime", 500, "workflow cancelled", detail),
+        _ => ErrorObject::standard("runtime", 500, CHILD_CANCELLED, detail),
     }))
 }
 

@@ -176,7 +176,7 @@ struct Execution<'a> {
     machine: Option<Box<dyn JobMachine>>,
     state: ExecutionState,
     effects: FuturesUnordered<BoxFuture<'static, Effect>>,
-    cancels: BTreeMap<EffectPath, Stopper>,
+    stoppers: BTreeMap<EffectPath, Stopper>,
     /// The write to the own journal in progress; at most one at a time.
     saving: Option<BoxFuture<'static, Result<(), fleet_core::Error>>>,
     /// Changes when there may be new events for listeners.
@@ -212,7 +212,7 @@ pub(crate) async fn run(
         machine: None,
         state: ExecutionState::new(deps.node, job.held_job.job, job.held_job.fence, committed),
         effects: FuturesUnordered::new(),
-        cancels: BTreeMap::new(),
+        stoppers: BTreeMap::new(),
         saving: None,
         revision: deps.site_events.revision(),
         attention: None,
@@ -399,7 +399,7 @@ impl Execution<'_> {
             match command {
                 ExecutionCommand::Start(start) => self.start(*start, now)?,
                 ExecutionCommand::Cancel(path) => {
-                    if let Some(stopper) = self.cancels.get(&path) {
+                    if let Some(stopper) = self.stoppers.get(&path) {
                         stopper.cancel();
                     }
                 }
@@ -434,7 +434,7 @@ impl Execution<'_> {
     fn interrupt_effects(&mut self) -> Vec<Event> {
         let mut ends = Vec::new();
         for (path, due) in self.state.take_interrupted() {
-            if let Some(stopper) = self.cancels.get(&path) {
+            if let Some(stopper) = self.stoppers.get(&path) {
                 stopper.interrupt(due);
             } else {
                 let outcome = EffectOutcome::Err(ErrorObject::interrupted());
@@ -554,7 +554,7 @@ impl Execution<'_> {
 
         let path = start.path.clone();
         let (stopper, cancelled, grace) = Stopper::channels();
-        self.cancels.insert(path.clone(), stopper);
+        self.stoppers.insert(path.clone(), stopper);
         let span = tracing::info_span!("task", task = start.task, path = start.path.0);
 
         // After a known outcome, the next attempt of the job needs a key of its own.
@@ -631,7 +631,7 @@ impl Execution<'_> {
     }
 
     async fn effect_ended(&mut self, ended: Effect) -> Result<(), ExitReason> {
-        self.cancels.remove(&ended.path);
+        self.stoppers.remove(&ended.path);
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
@@ -732,7 +732,7 @@ impl Execution<'_> {
     }
 
     fn cancel_all(&self) {
-        self.cancels.values().for_each(Stopper::cancel);
+        self.stoppers.values().for_each(Stopper::cancel);
     }
 
     /// Cancels all effects and completes the current write: the own journal must be complete before it is delivered or

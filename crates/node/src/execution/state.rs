@@ -26,7 +26,7 @@ use fleet_workflow::machine::event::{ErrorObject, Event, Notice};
 use fleet_workflow::machine::retrying::{RetryFrom, earlier_runs_of, ends_with};
 use fleet_workflow::machine::{Listener, is_turn};
 
-use self::cancellation::Cancellation;
+use self::cancellation::PendingStops;
 use self::effects::WaitingEffect;
 use super::batch_size::{batch_length, content_bytes};
 use super::checkpoint::Pace;
@@ -138,7 +138,7 @@ pub struct ExecutionState {
     end: Option<WorkflowEnd>,
     is_timed_out: bool,
     stop: Option<StopCause>,
-    cancellation: Cancellation,
+    cancellation: PendingStops,
     has_left: bool,
     /// Whether the group must still be notified that the job runs here.
     must_announce: bool,
@@ -184,7 +184,7 @@ impl ExecutionState {
             end: None,
             is_timed_out: false,
             stop: None,
-            cancellation: Cancellation::default(),
+            cancellation: PendingStops::default(),
             has_left: false,
             must_announce: false,
             batch_at: None,
@@ -277,7 +277,12 @@ impl ExecutionState {
 
     /// Adds a new event and the machine's response to it.
     pub fn apply(&mut self, applied: AppliedEvent) -> Result<(), Error> {
-        let AppliedEvent { event, record, commands, is_timed_out, listeners, retry_from, sessions_until } = applied;
+        let AppliedEvent { event, mut record, commands, is_timed_out, listeners, retry_from, sessions_until } = applied;
+        // The site learns of a cleanup after the workflow's own timeout only by this mark.
+        if matches!(event, Event::TimerFired { .. }) && commands.iter().any(cancellation::begins_cleanup) {
+            record.mark = JournalMark::Cancelled;
+        }
+
         let position = self.written;
         self.write(&event, record);
         self.add_commands(commands)?;
@@ -333,7 +338,7 @@ impl ExecutionState {
                 }
                 Command::AwaitChild { path, job } => self.children.wait_for(path, job),
                 Command::Cancel { path } => self.cancel_child_or_effect(path),
-                Command::Interrupt { path, due_ms } => self.interrupt(path, Timestamp(due_ms)),
+                Command::Interrupt { path, due_ms } => self.ask_to_stop(path, Timestamp(due_ms)),
 
                 Command::SetTimer { path, due_ms } => {
                     self.timers.insert(path, Timestamp(due_ms));
@@ -396,7 +401,7 @@ impl ExecutionState {
         for (path, job) in self.children.take_abandoned() {
             self.append_own(Event::ChildLeft { path, at_ms: now.0, job })?;
         }
-        self.cancel_children(now)?;
+        self.journal_child_cancellations(now)?;
         self.start_ready_effects(now, &mut commands)?;
         commands.extend(self.save_locally());
         if self.sent.is_none() && !self.delays_batch(now) {

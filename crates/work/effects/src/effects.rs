@@ -444,7 +444,7 @@ pub(crate) enum Stop {
     /// Its deadline passed.
     Deadline,
     /// It was asked to stop, and has not completed in its grace period.
-    Asked,
+    InGrace,
 }
 
 impl Stop {
@@ -452,7 +452,7 @@ impl Stop {
     pub(crate) fn report(self) -> EffectReport {
         match self {
             Self::Interrupted(interruption) => EffectReport::interrupted(interruption),
-            Self::Asked => EffectReport::of(Outcome::Err(ErrorObject::interrupted())),
+            Self::InGrace => EffectReport::of(Outcome::Err(ErrorObject::interrupted())),
             Self::Deadline => EffectReport::of(Outcome::Err(ErrorObject::standard(
                 "timeout",
                 408,
@@ -505,7 +505,7 @@ pub(crate) async fn stopped(mut context: EffectContext, deadline: Option<Timesta
         () = context.lease.ended() => Stop::Interrupted(Interruption::LeaseEnded),
         () = cancelled => Stop::Interrupted(Interruption::Cancelled),
         () = reached(deadline) => Stop::Deadline,
-        () = grace_ended => Stop::Asked,
+        () = grace_ended => Stop::InGrace,
     }
 }
 

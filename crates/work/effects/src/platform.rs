@@ -23,6 +23,9 @@ pub(crate) use system::{
     read_now, run, start_guard, system_variables, termination_requests, this_executable, usage,
 };
 
+/// Whether a process can be asked to stop. On Windows, every signal kills it.
+pub(crate) const HAS_STOP_SIGNAL: bool = cfg!(unix);
+
 /// The most that a child and its descendants may use together. 0 means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {

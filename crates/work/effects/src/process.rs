@@ -43,6 +43,7 @@ use crate::guard::protocol::{Ending, Launch, Stream};
 use crate::guard::removal;
 use crate::http::HttpClient;
 use crate::mcp::Session;
+use crate::platform::HAS_STOP_SIGNAL;
 use crate::secrets::Mask;
 pub(crate) use code_process::{CodeProcess, Written, broken};
 pub use container::engine_variables;
@@ -306,7 +307,7 @@ async fn supervise(
     let mut lease = context.lease.clone();
     let deadline = context.deadline;
     // A tool server gets no signal, because its call may still complete.
-    let mut grace = if session.is_some() { Grace::NEVER } else { context.grace.clone() };
+    let mut grace = if HAS_STOP_SIGNAL && session.is_none() { context.grace.clone() } else { Grace::NEVER };
     let mut is_signalled = false;
     let stop = stopped(context, deadline);
     tokio::pin!(stop);
@@ -333,7 +334,7 @@ async fn supervise(
                     let lease_ended = Stop::Interrupted(Interruption::LeaseEnded);
                     let stop = stopped_by.or_else(|| (ending == Ending::LeaseEnded).then_some(lease_ended));
                     // After the signal, even the exit code 0 does not show that the work is complete.
-                    return (stop.or(is_signalled.then_some(Stop::Asked)), Ok(ending));
+                    return (stop.or(is_signalled.then_some(Stop::InGrace)), Ok(ending));
                 }
                 Err(error) => return (stopped_by, Err(error)),
             },

@@ -78,8 +78,7 @@ impl FleetService {
         if (is_held || job.state == JobState::Queued.as_str())
             && let Some(reason) = self.node.explain(id).await
         {
-            let cleans_up = jobs::cleanup(reader, id).map_err(read_failed)?.is_some();
-            job.reason = if cleans_up { format!("{}; {reason}", job.reason) } else { reason };
+            job.reason = if job.cleanup_until_ms > 0 { format!("{}; {reason}", job.reason) } else { reason };
         }
         let is_restored = |site: fleet_store::record::Site| site.is_restored();
         if job.state == JobState::Queued.as_str() && jobs::site(reader).is_ok_and(is_restored) {

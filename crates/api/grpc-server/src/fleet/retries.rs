@@ -7,6 +7,7 @@ mod drafts;
 pub(super) mod order;
 mod planning;
 mod resolutions;
+mod sagas;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -110,7 +111,8 @@ impl FleetService {
             false => self.plan_retry(&rows, &new, order).await?,
         };
         plan.job_id = ended.as_bytes().to_vec();
-        if let Some(choice) = resolved {
+        let half_undone = self.about_other_sagas(ended, order).await?;
+        for choice in half_undone.into_iter().chain(resolved) {
             let has_only_choices =
                 plan.refusal.is_empty() || plan.refusal == fleet_protocol::retries::open_choices(&plan.choices);
             plan.choices.insert(0, choice);
@@ -214,7 +216,7 @@ impl FleetService {
             return refused(format!("site {site} declined it"), "Submit it as a new job.".to_owned());
         }
         match rows.other_site() {
-            Some(site) if !order.is_plain() => {
+            Some(site) if !order.is_plain() || restarts && rows.spec.cleanup_ms().is_some() => {
                 refused(format!("its journal is at site {site}"), format!("Add `--site {site}`."))
             }
             None if order.start == Start::Failure && state == JobState::Completed => {

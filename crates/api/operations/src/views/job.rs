@@ -71,6 +71,9 @@ pub struct Job {
     /// The time at which it continues, if `reason` names one. Older nodes send only `reason`.
     #[serde(skip)]
     pub continues_ms: Option<u64>,
+    /// While it cleans up: the end of the time limit for that.
+    #[serde(skip)]
+    pub cleanup_until_ms: Option<u64>,
     /// The title of the approval that `reason` names. Older nodes send only `reason`.
     #[serde(skip)]
     pub approval_title: Option<String>,
@@ -150,6 +153,7 @@ impl From<&v1::Job> for Job {
             continued_as: job_id(&job.continued_as),
             current_job: job_id(&job.current_job),
             continues_ms: (job.continues_ms > 0).then_some(job.continues_ms),
+            cleanup_until_ms: (job.cleanup_until_ms > 0).then_some(job.cleanup_until_ms),
             approval_title: text(&job.approval_title),
         }
     }

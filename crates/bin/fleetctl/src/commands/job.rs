@@ -16,7 +16,6 @@ use fleet_operations::retries::{Options, Preview, Retry};
 use fleet_operations::views::Job;
 use fleet_operations::{Operation, jobs, words};
 use fleet_protocol::FleetConnection;
-use fleet_workflow::machine::event::RUNS_UNTIL;
 
 use self::details::details;
 use self::listing::Conditions;
@@ -84,9 +83,9 @@ impl Targets {
         }
     }
 
-    /// Applies `action` to all selected jobs.
-    async fn change(&self, session: &Session, action: Action, retry: Option<Options>) -> Result<(), Failure> {
-        let change = Change { retry, ..Change::new(action, Some(self.conditions.to_change()?)) };
+    /// Applies `change` to all selected jobs.
+    async fn change(&self, session: &Session, change: Change) -> Result<(), Failure> {
+        let change = Change { filter: Some(self.conditions.to_change()?), ..change };
         Box::pin(selection::change(session, self.site.as_deref(), change, self.yes, None)).await
     }
 }
@@ -240,7 +239,7 @@ async fn control(
     operation: Operation<jobs::Which, Job>,
     to_all: Action,
 ) -> Result<(), Failure> {
-    let Some(job) = targets.one()? else { return targets.change(session, to_all, None).await };
+    let Some(job) = targets.one()? else { return targets.change(session, Change::new(to_all, None)).await };
     let job = session.run(operation, targets.site.as_deref(), jobs::Which { job }).await?;
     show_state(session, &job)
 }
@@ -248,12 +247,11 @@ async fn control(
 async fn cancel(session: &Session, targets: Targets, force: bool) -> Result<(), Failure> {
     let site = targets.site.as_deref();
     let Some(job) = targets.one()? else {
-        let change = Change { force, ..Change::new(Action::Cancel, Some(targets.conditions.to_change()?)) };
-        return Box::pin(selection::change(session, site, change, targets.yes, None)).await;
+        return targets.change(session, Change { force, ..Change::new(Action::Cancel, None) }).await;
     };
 
-    let job = session.run(jobs::CANCEL, site, jobs::Cancellation { job, force }).await?;
-    if let Some(reason) = job.reason.as_deref().filter(|reason| reason.contains(RUNS_UNTIL)) {
+    let job = session.run(jobs::CANCEL, site, jobs::CancelOrder { job, force }).await?;
+    if let Some(reason) = job.reason.as_deref().filter(|_| job.cleanup_until_ms.is_some()) {
         render::say(&render::one_line(&format!("The job cleans up ({reason}). `--force` stops it at once.")));
     }
     show_state(session, &job)
@@ -269,7 +267,9 @@ async fn retry(session: &Session, targets: Targets, options: Options, is_preview
     let site = targets.site.as_deref();
     match (targets.one()?, is_preview) {
         (Some(job), false) => retry::one(session, site, Retry { job, options }).await,
-        (None, false) => targets.change(session, Action::Retry, Some(options)).await,
+        (None, false) => {
+            targets.change(session, Change { retry: Some(options), ..Change::new(Action::Retry, None) }).await
+        }
         (job, true) => {
             let filter = job.is_none().then(|| targets.conditions.to_change()).transpose()?;
             let preview = Preview { jobs: Vec::from_iter(job), filter, options, page: String::new() };

@@ -8,29 +8,43 @@
 use fleet_core::limits::TIME_LIMITS_PER_ENTRY_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_store::Error;
-use fleet_store::record::cleanup::{OUT_OF_TIME, report_in};
-use fleet_store::record::{Cleanup, Content, EXTERNAL_TAG, Ending, Job, JobState, JournalRecord, Reason, StopCause};
+use fleet_store::record::cleanup::{OUT_OF_TIME, TIMED_OUT, report_in};
+use fleet_store::record::{Cleanup, Content, Ending, Job, JobState, JournalRecord, Reason, StopCause};
 use fleet_store::state::tables::{CLEANUP_TIMES, CLEANUPS};
 use fleet_store::state::{chains, jobs, schedules};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{children, control, terms};
-use crate::command::{Outcome, TIME_VERSION};
+use crate::command::{Outcome, Refusal, TIME_VERSION};
 
 /// Every member writes this text into its state, so it must never change.
 const FORCED: &str = "the cancellation was forced, so the cleanup did not finish";
 
 /// The time limit of the job's cleanup. `None` if it has none, or no robot can have done anything for it.
-fn limit_ms(scope: &Scope<'_, '_>, id: JobId, job: &Job) -> Result<Option<u64>, Error> {
+pub(super) fn limit_ms(scope: &Scope<'_, '_>, id: JobId, job: &Job) -> Result<Option<u64>, Error> {
     if scope.site.gate < TIME_VERSION || job.state.is_ended() {
         return Ok(None);
     }
     let Some(spec) = jobs::spec(scope.transaction, id)? else { return Ok(None) };
+    let Some(limit_ms) = spec.cleanup_ms() else { return Ok(None) };
 
-    // A robot starts the first effect before the first record is stored.
-    let had_robot = job.assignment.is_some() || job.attempt > 0 && !spec.tags.iter().any(|tag| tag == EXTERNAL_TAG);
-    Ok(spec.cleanup_ms().filter(|_| had_robot || job.journal_length > 0))
+    let has_begun = job.had_robot(&spec) || job.journal_length > 0;
+    // The failed attempt has run its own handlers, and the next one has done nothing.
+    let awaits_restart = job.assignment.is_none()
+        && job.settled.is_some()
+        && jobs::next_attempt_from(scope.transaction, id, job)? == Some(0);
+    Ok((has_begun && !awaits_restart).then_some(limit_ms))
+}
+
+/// The job's robot leaves it. Without a last batch, it may have done more than the journal shows, so the job is not settled.
+pub(super) fn note_release(scope: &Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
+    let job = &transition.job;
+    let is_outdated = job.settled.zip(job.assignment).is_some_and(|(settled, held)| settled.fence != held.fence);
+    if is_outdated && limit_ms(scope, transition.id, job)?.is_some() {
+        transition.job.settled = None;
+    }
+    Ok(())
 }
 
 /// Lets the job clean up before it reaches the state `end`. Returns false if it must stop at once instead.
@@ -50,23 +64,20 @@ pub(super) fn begin(
     }
 
     let due = Timestamp(scope.now.0.saturating_add(limit_ms));
-    let cleanup = Cleanup { end, cause: cause.clone(), due, is_journaled: false, result: None };
-    scope.transaction.put(&CLEANUPS, &id, &cleanup)?;
-    scope.transaction.put(&CLEANUP_TIMES, &(due, id), &())?;
-    terms::review_limit(scope, id, &transition.job)?;
+    insert(scope, transition, &Cleanup { end, cause: cause.clone(), due, is_journaled: false, result: None })?;
 
     if transition.job.state.has_holder() {
         transition.job.state = JobState::Stopping;
         transition.job.stop = Some(StopCause::CleanUp);
     } else {
-        journal(scope, transition)?;
+        journal_request(scope, transition)?;
         transition.rest(JobState::Queued, None);
     }
     Ok(true)
 }
 
 /// Writes the request into the journal, unless a robot has done so.
-pub(super) fn journal(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
+pub(super) fn journal_request(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
     let id = transition.id;
     if jobs::cleanup(scope.transaction, id)?.is_none_or(|cleanup| cleanup.is_journaled) {
         return Ok(());
@@ -80,17 +91,33 @@ pub(super) fn journal(scope: &mut Scope<'_, '_>, transition: &mut Transition) ->
     transition.append(scope, &cancelled)
 }
 
-/// The journal of the job `id` has received the request.
-pub(super) fn note_journaled(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
-    let Some(cleanup) = jobs::cleanup(scope.transaction, id)? else { return Ok(()) };
-    scope.transaction.put(&CLEANUPS, &id, &Cleanup { is_journaled: true, ..cleanup })
+/// The job's workflow has begun to clean up. Without a request, its own timeout has expired.
+pub(super) fn note_journaled(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
+    let id = transition.id;
+    if let Some(cleanup) = jobs::cleanup(scope.transaction, id)? {
+        return scope.transaction.put(&CLEANUPS, &id, &Cleanup { is_journaled: true, ..cleanup });
+    }
+    let Some(limit_ms) = limit_ms(scope, id, &transition.job)? else { return Ok(()) };
+    if transition.job.stop == Some(StopCause::Pause) {
+        transition.job.stop = Some(StopCause::CleanUp);
+    }
+
+    let cause = Reason::Text(TIMED_OUT.to_owned());
+    let due = Timestamp(scope.now.0.saturating_add(limit_ms));
+    insert(scope, transition, &Cleanup { end: JobState::TimedOut, cause, due, is_journaled: true, result: None })
+}
+
+fn insert(scope: &mut Scope<'_, '_>, transition: &Transition, cleanup: &Cleanup) -> Result<(), Error> {
+    scope.transaction.put(&CLEANUPS, &transition.id, cleanup)?;
+    scope.transaction.put(&CLEANUP_TIMES, &(cleanup.due, transition.id), &())?;
+    terms::review_limit(scope, transition.id, &transition.job)
 }
 
 /// Ends a job whose workflow has ended with `error`, if a cleanup was requested. Returns whether that is so.
 pub(super) fn finish(scope: &mut Scope<'_, '_>, transition: &mut Transition, error: &Content) -> Result<bool, Error> {
     let Some(cleanup) = jobs::cleanup(scope.transaction, transition.id)? else { return Ok(false) };
     let report = report_in(error);
-    if report.is_none() {
+    if report.as_ref().is_none_or(|report| report.starts_with(TIMED_OUT)) {
         transition.leave(scope, &Ending::Error(error.clone()))?;
     }
 
@@ -110,6 +137,12 @@ pub(super) fn timeout_reason(scope: &Scope<'_, '_>, transition: &Transition, err
 pub(super) fn force(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, Halt> {
     let job = chains::current(scope.transaction, job)?;
     let row = jobs::job(scope.transaction, job)?;
+    // The other site may have started the job, and only a plain cancellation can follow it there.
+    if row.as_ref().is_some_and(|row| row.state == JobState::Transferring)
+        && jobs::spec(scope.transaction, job)?.is_some_and(|spec| spec.cleanup_ms().is_some())
+    {
+        return Err(Refusal::WrongState { job, state: JobState::Transferring, wanted: JobState::Queued }.into());
+    }
     if row.map(|row| limit_ms(scope, job, &row)).transpose()?.flatten().is_none() {
         return control::stop(scope, job, StopCause::Cancel);
     }

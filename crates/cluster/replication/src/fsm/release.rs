@@ -70,11 +70,12 @@ pub(super) fn lose(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Re
 
 /// The next state of a released job, depending on the reason for which its robot had to stop it.
 fn leave(scope: &mut Scope<'_, '_>, transition: &mut Transition, reason: Option<Reason>) -> Result<(), Error> {
+    cleanup::note_release(scope, transition)?;
     match transition.job.stop {
         None => transition.leave_holder(scope, JobState::Queued, reason),
         Some(StopCause::CleanUp) => {
             // The request precedes the records of lost effects, so that these do not fail the workflow.
-            cleanup::journal(scope, transition)?;
+            cleanup::journal_request(scope, transition)?;
             transition.leave_holder(scope, JobState::Queued, reason)
         }
         Some(StopCause::Drain) => {

@@ -273,17 +273,17 @@ fn start_tick(
     let earlier = earlier_jobs(scope, name)?;
     let result = begin(scope, name, &mut schedule, &start, earlier.len())?;
     let has_started = result == OccurrenceResult::Started(job);
+    let replaces = has_started || result == OccurrenceResult::Pending && !backfills::has_job(scope, name)?;
     if !has_started && earlier.is_empty() {
         // No end of a job will set the next tick.
         schedule.next = schedule.next.or(next_after_end(&known.plan, scope.now));
     }
     note(&mut schedule, tick.0, scope.now, result);
     save(scope, name, Some(known), schedule)?;
-    if !has_started {
-        return Ok(Outcome::Done);
+    if replaces {
+        cancel_earlier(scope, known.plan.overlap, earlier)?;
     }
-    cancel_earlier(scope, known.plan.overlap, earlier)?;
-    Ok(Outcome::Submitted { job, created: true })
+    Ok(if has_started { Outcome::Submitted { job, created: true } } else { Outcome::Done })
 }
 
 /// Missed ticks that are reported within this time of each other belong to one outage.

@@ -98,7 +98,7 @@ impl Transition {
             JournalMark::StateSet => chains::set_state(scope, self.id, &record.event)?,
             JournalMark::RequestTaken(request) => requests::take(scope, self.id, *request)?,
             JournalMark::RequestAnswered(request) => requests::answer(scope, self.id, *request, &record.event)?,
-            JournalMark::Cancelled => cleanup::note_journaled(scope, self.id)?,
+            JournalMark::Cancelled => cleanup::note_journaled(scope, self)?,
             JournalMark::EffectStarted(path) => {
                 if !self.job.in_flight.contains(path) {
                     self.job.in_flight.push(path.clone());
@@ -219,8 +219,8 @@ fn announce(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, by_holder: bool, be
         scope.emit(Event::JournalAppended { job: id, from: journaled, length: job.journal_length });
     }
     let changed = before.is_none_or(|before| {
-        // A queued job is not placed before its timer has fired.
-        let is_due = job.state == JobState::Queued && before.due != timer_due(job);
+        // A queued job is not placed before its timer has fired. The record of a cleanup gives it another place.
+        let is_due = job.state == JobState::Queued && (before.due != timer_due(job) || job.journal_length > journaled);
         is_due || (before.state, before.assignment, before.stop) != (job.state, job.assignment, job.stop)
     });
     if changed {

@@ -2,10 +2,13 @@
 
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::{Action, Next, QueueCommand, ReleaseCause, TIME_VERSION};
-use fleet_store::record::{Content, JobState, JournalMark, JournalRecord, Retries, StopCause, Terms};
+use fleet_store::record::{
+    Content, JobState, JournalMark, JournalRecord, Overlap, Retries, RetryStart, StopCause, Terms, Timing,
+};
 use fleet_store::state::{jobs, queue};
 
 use crate::fsm_suite::children::{PARKED, begins, child, records};
+use crate::fsm_suite::schedules;
 use crate::fsm_suite::test_site::{TestSite, check_consistency, complete, job_id, put_queue, record, submission};
 
 const LIMIT_MS: u64 = 5_000;
@@ -21,7 +24,7 @@ fn queued() -> (TestSite, JobId) {
 
     let mut submission = submission(1);
     submission.spec.set_cleanup_ms(Some(LIMIT_MS));
-    let retries = Retries { max: 2, ..Retries::default() };
+    let retries = Retries { max: 2, from: RetryStart::Beginning, ..Retries::default() };
     let terms = Terms { queue: "q".to_owned(), retries, end_by: Some(DEADLINE), ..Terms::default() };
     site.must(Action::Queue(Box::new(QueueCommand::Submit { submission, terms, kept_records: None })));
     (site, job_id(1))
@@ -126,4 +129,63 @@ fn parent_waits_for_the_child_that_it_has_cancelled() {
     assert_eq!([site.state(job), site.state(child.job)], [JobState::Waiting, JobState::Stopping]);
     site.must(Action::Release { job: child.job, fence: of_child, cause: ReleaseCause::Stopped });
     assert_eq!([site.state(job), site.state(child.job)], [JobState::Queued, JobState::Cancelled]);
+}
+
+#[test]
+fn own_timeout_is_a_cleanup_for_the_site_and_the_children() {
+    let (mut site, job) = queued();
+    let fence = site.assign(job, 1, 1);
+    let child = child(job, "/do/0/a", true);
+    let marked = |mark| JournalRecord { mark, ..begins(&child) };
+    let written = vec![begins(&child), marked(JournalMark::Cancelled), marked(JournalMark::ChildCancelled(child.job))];
+    site.must(records(job, fence, 0, written, Next::Continue));
+
+    site.refused(Action::Stop { job, cause: StopCause::Pause });
+    assert_eq!(site.job(child.job).reason.unwrap().to_string(), format!("its parent {job} is being stopped"));
+
+    let words = "the workflow took longer than its timeout; the cleanup finished";
+    let error = format!(r#"{{"type":"x","status":408,"instance":"/","detail":"{words}"}}"#);
+    site.must(record(job, fence, 3, &[], Next::TimeOut { error: Content::inline(error.into_bytes()) }));
+    assert_eq!((site.state(job), site.job(job).reason.unwrap().to_string()), (JobState::TimedOut, words.to_owned()));
+    assert!(jobs::ending(&site.reader(), job).unwrap().is_some());
+}
+
+#[test]
+fn attempt_from_the_beginning_cleans_up_only_if_it_has_had_a_robot() {
+    for had_robot in [false, true] {
+        let (mut site, job) = queued();
+        let fence = site.assign(job, 1, 1);
+        let error = Content::inline(r#"{"type":"x","status":503}"#);
+        site.must(record(job, fence, 0, &["a"], Next::Fault { error, failed: None }));
+        site.must(Action::Stop { job, cause: StopCause::Pause });
+        if had_robot {
+            site.must(Action::Resume { job });
+            let fence = site.assign(job, 1, 1);
+            site.must(Action::Release { job, fence, cause: ReleaseCause::Gone });
+        }
+
+        site.must(cancel(job));
+        assert_eq!((site.state(job).is_ended(), requests(&site, job)), (!had_robot, usize::from(had_robot)));
+    }
+}
+
+#[test]
+fn latest_tick_starts_after_the_cleanup_of_the_job_that_it_replaces() {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TIME_VERSION });
+    let mut plan = schedules::plan(Timing::Every(1_000), Overlap::CancelPrevious);
+    plan.spec.set_cleanup_ms(Some(LIMIT_MS));
+    site.must(schedules::put(plan, Some(2_000), true));
+    site.now = Timestamp(4_000);
+
+    let [first, second, third] = [2_000, 3_000, 4_000].map(|tick| JobId::of_tick(schedules::ID, tick));
+    let started = |site: &TestSite| [second, third].map(|job| jobs::job(&site.reader(), job).unwrap().is_some());
+    site.must(schedules::tick(2_000, Some(3_000)));
+    let fence = site.assign(first, 1, 1);
+    site.must(schedules::tick(3_000, Some(4_000)));
+    site.must(schedules::tick(4_000, Some(5_000)));
+    assert_eq!((site.job(first).stop, started(&site)), (Some(StopCause::CleanUp), [false, false]));
+
+    site.must(record(first, fence, 0, &[], Next::Fail { error: Content::inline(REPORT) }));
+    assert_eq!(started(&site), [false, true]);
 }

@@ -1,13 +1,12 @@
 //! The cleanup of a job that was cancelled or has missed a deadline.
 
 use fleet_core::Timestamp;
-use fleet_journal::cleanup::RUNS_UNTIL;
 use serde::{Deserialize, Serialize};
 
 use super::queue::inline_error;
 use super::{Content, JobState, Reason};
 
-pub use fleet_journal::cleanup::OUT_OF_TIME;
+pub use fleet_journal::cleanup::{OUT_OF_TIME, TIMED_OUT};
 
 /// A request to clean up. It exists until its job ends. Each member writes its texts into its state, so they never change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,9 +30,11 @@ impl Cleanup {
         let cause = &self.cause;
         let other = other.map(|reason| format!(": {reason}")).unwrap_or_default();
         match &self.result {
+            // The report on a timeout names its cause itself.
+            Some(result) if result.starts_with(&cause.to_string()) => result.clone(),
             Some(result) => format!("{cause}; {result}"),
             None if state.is_ended() => format!("{cause}; the cleanup did not finish{other}"),
-            None => format!("{cause}; {RUNS_UNTIL} {}{other}", self.due),
+            None => format!("{cause}; the cleanup may run until {}{other}", self.due),
         }
     }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::content::Content;
 use super::principal::{JobPrincipal, StoredSpec};
-use super::reason::{Reason, WorkerLease};
+use super::reason::{EXTERNAL_TAG, Reason, WorkerLease};
 
 /// Identifies a command, so that repeats are recognized.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -350,6 +350,12 @@ impl Job {
     pub fn retry_due(&self) -> Option<Timestamp> {
         self.wake_at
             .filter(|_| self.state == JobState::Queued && matches!(self.reason, Some(Reason::RetryAwaited { .. })))
+    }
+
+    /// Whether a robot may have acted for it. A robot starts the first effect before the first record is stored.
+    #[must_use]
+    pub fn had_robot(&self, spec: &JobSpec) -> bool {
+        self.assignment.is_some() || self.attempt > 0 && !spec.tags.iter().any(|tag| tag == EXTERNAL_TAG)
     }
 
     /// The lease of the worker outside the fleet that has the job.

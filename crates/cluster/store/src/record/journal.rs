@@ -37,7 +37,7 @@ pub enum JournalMark {
     Checkpoint,
     /// A task has begun to listen for these types of events about jobs or tasks, which the site stores only on demand.
     Listens(Vec<String>),
-    /// The workflow has learned of its cancellation.
+    /// The workflow has learned of its cancellation, or its own timeout has begun a cleanup.
     Cancelled,
     /// This child job is cancelled, and the job still waits for it.
     ChildCancelled(JobId),

@@ -1,10 +1,11 @@
 //! Child jobs: their parents, and which of them a parent waits for.
 
 use fleet_core::JobId;
+use fleet_journal::event::Event;
 
 use super::tables::{CHILDREN, PARENTS};
 use super::{chains, jobs, queues};
-use crate::record::{JobState, JournalMark, Parent, ResolutionKind};
+use crate::record::{Content, JobState, JournalMark, Parent, ResolutionKind};
 use crate::{Error, StateRead};
 
 /// Records of a journal that are searched for child jobs at once.
@@ -58,6 +59,22 @@ pub fn unfinished_below(state: &impl StateRead, job: JobId, from: u32) -> Result
             {
                 found.push(child);
                 open.push((child, 0));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// The child jobs and approvals that `job` has begun, also those whose end it has not seen.
+pub fn begun_by(state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Error> {
+    let length = jobs::job(state, job)?.map_or(0, |row| row.journal_length);
+    let mut found = Vec::new();
+    for from in (0..length).step_by(RECORDS_PER_READ) {
+        for record in jobs::journal(state, job, from, RECORDS_PER_READ)? {
+            if let (JournalMark::Plain, Content::Inline(event)) = (&record.mark, &record.event)
+                && let Ok(Event::ChildBegun { job: child, .. }) = serde_json::from_slice::<Event>(event.as_slice())
+            {
+                found.extend(child.parse::<JobId>().ok());
             }
         }
     }

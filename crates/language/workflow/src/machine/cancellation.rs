@@ -10,6 +10,7 @@ mod outcome;
 
 use std::collections::BTreeMap;
 
+use fleet_journal::cleanup::LIMIT_PATH;
 use fleet_journal::error::is_type;
 
 use self::outcome::Findings;
@@ -67,7 +68,7 @@ impl Machine {
         let interruptions = self.interruptions();
         self.commands.extend(interruptions);
         self.cancel_outstanding(&EffectPath("/timeout".to_owned()));
-        self.set_timer(None, Purpose::Timeout, "/cleanup/timeout".to_owned(), now_ms.saturating_add(times.limit_ms));
+        self.set_timer(None, Purpose::Timeout, LIMIT_PATH.to_owned(), now_ms.saturating_add(times.limit_ms));
     }
 
     /// The path of the effect or child job with which the task `id` may be changing something outside the job.
@@ -120,8 +121,19 @@ impl Machine {
     }
 
     /// Whether a task has received the cancellation.
-    pub(super) fn has_raised_cancellation(&self) -> bool {
+    fn has_raised_cancellation(&self) -> bool {
         self.state.cancellation.as_ref().is_some_and(|cancellation| cancellation.first_task.is_some())
+    }
+
+    /// Whether a new request at `path` answers the cancellation. In YAML, the handler of another error may run beside it.
+    pub(super) fn answers_cancellation(&self, path: &EffectPath) -> bool {
+        let has_caught = |id: ActivationId| {
+            self.trial(id).and_then(|trial| trial.error.as_ref()).is_some_and(ErrorObject::is_cancellation)
+        };
+        let is_around = |around: &str| path.0.strip_prefix(around).is_some_and(|rest| rest.starts_with('/'));
+        self.has_raised_cancellation()
+            && (self.workflow.has_code()
+                || self.state.activations.iter().any(|(id, task)| has_caught(*id) && is_around(&task.path)))
     }
 
     /// Whether a task has received the cancellation, or a parallel one may still do so.
@@ -201,26 +213,35 @@ impl Machine {
     }
 
     /// Whether the task `id` was interrupted. It then waits for the cancellation in place of its own error.
-    pub(super) fn absorb_error(&mut self, id: ActivationId) -> bool {
+    pub(super) fn absorb_error(&mut self, id: ActivationId, error: &ErrorObject) -> bool {
         let (Some(cancellation), Some(activation)) = (&mut self.state.cancellation, self.state.activations.get(&id))
         else {
             return false;
         };
         let was_interrupted = cancellation.interrupted.remove(&id).is_some();
         if was_interrupted {
-            cancellation.findings.unfinished.insert(self.workflow.tasks[activation.task].name.clone());
+            let task = &self.workflow.tasks[activation.task];
+            cancellation.findings.note_interrupted(&task.name, matches!(task.kind, Kind::Child(_)), error);
         }
         was_interrupted
     }
 
     /// The error that the failed task `id` passes on. After a failed cleanup, the cancellation continues outwards.
     pub(super) fn error_to_pass(&mut self, id: ActivationId, error: ErrorObject) -> ErrorObject {
-        if !self.is_cancelled(id) || self.workflow.has_code() {
+        if self.state.cancellation.is_none() || self.workflow.has_code() {
             return error;
         }
+        if self.is_protected(id) {
+            let task = self.state.activations.get(&id).map(|activation| &self.workflow.tasks[activation.task]);
+            if task.is_some_and(|task| matches!(task.kind, Kind::Raise(_))) {
+                self.note_finding(|findings| findings.raised = Some(error.brief()));
+            }
+            return error;
+        }
+
         if !is_type(&error, "cancelled") {
-            let what = if self.is_catching(id) { "the cleanup failed" } else { "a task failed before the cleanup" };
-            self.note_cleanup_problem(format!("{what}: {}", error.brief()));
+            let is_of_handler = self.is_catching(id);
+            self.note_finding(|findings| findings.note_uncaught(is_of_handler, &error));
         }
         self.note_first_task(id);
         ErrorObject { instance: error.instance, ..fault::cancelled() }

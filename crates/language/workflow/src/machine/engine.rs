@@ -324,7 +324,7 @@ impl Machine {
     }
 
     fn fault_now(&mut self, id: ActivationId, mut error: ErrorObject) {
-        if self.absorb_error(id) {
+        if self.absorb_error(id, &error) {
             return;
         }
         let Some(activation) = self.state.activations.get(&id) else { return };

@@ -135,3 +135,26 @@ fn retry_asks_what_the_cleanup_has_undone() {
         assert_eq!((preview.questions, preview.runs), (vec![], vec![first.to_owned()]));
     }
 }
+
+#[test]
+fn handler_that_raises_has_not_failed() {
+    let error = json!({ "type": "https://example.com/full", "status": 409, "title": "full" });
+    let handler = [call("undo"), json!({ "tell": { "raise": { "error": error } } })];
+    let mut job = Job::new(&[call("create"), json!({ "book": { "try": [call("work")], "catch": { "do": handler } } })]);
+
+    assert_eq!([job.cancel(), job.finish("create"), job.finish("undo")], ["!create", "undo", ""]);
+    assert_eq!(job.result(), "the workflow ended with: full");
+}
+
+#[test]
+fn retry_keeps_the_handler_of_another_error() {
+    let pay = json!({ "pay": { "try": [call("charge")], "catch": { "do": [call("lookup"), call("refund")] } } });
+    let branches = [json!({ "pause": { "wait": { "minutes": 1 } } }), pay];
+    let mut job = Job::new(&[json!({ "both": { "fork": { "branches": branches } } })]);
+    let steps = [job.fail("charge"), job.cancel(), job.finish("lookup"), job.finish("refund")];
+    assert_eq!(steps, ["lookup", "", "refund", ""]);
+
+    let fresh = Machine::start(job.workflow, context(), &json!({}));
+    let preview = History::read(fresh.clone(), job.journal).plan(&fresh, &Choices::new()).preview;
+    assert!(preview.kept.iter().chain(&preview.kept_later).any(|(task, _)| task == "refund"), "{preview:?}");
+}

@@ -19,12 +19,12 @@ use serde_json::{Value, json};
 use crate::machine_suite::driver::{Driver, START_MS, compile, context, run, web};
 use crate::machine_suite::fixtures::Fixture;
 
-/// The source of a workflow with the setting `cleanup`.
+/// The beginning of the source of a workflow with the setting `cleanup`.
 const CLEANING: &str = "cleaning";
 
 fn code(source: &str) -> Arc<CompiledWorkflow> {
     let mut document = json!({ "dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0" });
-    if source == CLEANING {
+    if source.starts_with(CLEANING) {
         document["metadata"] = json!({ "fleet": { "cleanup": "5m" } });
     }
     let with = json!({

@@ -37,8 +37,8 @@ struct Running {
     is_disconnected: bool,
     /// Whether the execution was notified of that.
     is_notified: bool,
-    /// The highest stop cause sent to the execution.
-    stop_sent: Option<StopCause>,
+    /// The stop causes sent to the execution.
+    stops_sent: Vec<StopCause>,
     /// Committed journal length and whether the job is over, not yet sent to the execution because it was busy.
     unsent_commit: Option<(u32, bool)>,
     /// Whether the job ever continued while disconnected, so that the own journal may contain records of it.
@@ -219,7 +219,7 @@ impl Jobs {
             lease: job_lease,
             is_disconnected: false,
             is_notified: true,
-            stop_sent: None,
+            stops_sent: Vec::new(),
             unsent_commit: None,
             was_disconnected: false,
         };
@@ -379,9 +379,14 @@ fn notify_commit(running: &mut Running) {
 
 /// The leader repeats a stop until the job has left, so a lost one needs no storage. Each cause is sent only once.
 fn notify_stop(running: &mut Running, cause: StopCause) {
-    if running.stop_sent < Some(cause) && notify(running, Control::Stop(cause)) {
-        running.stop_sent = Some(cause);
+    if is_news(cause, &running.stops_sent) && notify(running, Control::Stop(cause)) {
+        running.stops_sent.push(cause);
     }
+}
+
+/// Whether `cause` asks for more than those that were `sent`. A job that cleans up goes on, so a drain must still reach it.
+fn is_news(cause: StopCause, sent: &[StopCause]) -> bool {
+    sent.iter().all(|earlier| *earlier < cause || (*earlier, cause) == (StopCause::CleanUp, StopCause::Drain))
 }
 
 /// Returns whether the message was queued.
@@ -406,6 +411,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn drain_reaches_a_cleanup_once() {
+        let sent = [StopCause::CleanUp, StopCause::Drain];
+        assert_eq!(sent.map(|cause| is_news(cause, &sent[..1])), [false, true]);
+        assert_eq!(sent.map(|cause| is_news(cause, &sent)), [false, false]);
+    }
+
+    #[test]
     fn busy_execution_gets_each_stop_and_commit_once() {
         let held_job = HeldJob { job: JobId::from_bytes([1; 16]), fence: Fence::mint(1, 1, 1) };
         let (sender, mut control) = mpsc::channel(CONTROL_DEPTH);
@@ -416,7 +428,7 @@ mod tests {
             lease: None,
             is_disconnected: false,
             is_notified: true,
-            stop_sent: None,
+            stops_sent: Vec::new(),
             unsent_commit: None,
             was_disconnected: false,
         };

@@ -511,7 +511,7 @@ impl SchedulerState {
                     self.connections.order(session.node, order);
                 }
                 LeaderCommand::SendStop { session, held_job } => {
-                    let cause = leader_state.stop_cause(held_job.job);
+                    let cause = leader_state.stop_cause(held_job.job, session.node, self.arguments.clock.due_until());
                     self.connections.order(session.node, WorkOrder::Stop { term, session, held_job, cause });
                 }
                 LeaderCommand::SendQuery { session, held_job } => {

@@ -8,7 +8,6 @@ mod workers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
 use fleet_replication::command::{PatienceCommand, TIME_VERSION, interpreter_of};
@@ -51,8 +50,8 @@ pub struct LeaderState {
     node_standings: BTreeMap<NodeId, NodeStanding>,
     /// The capability for the interpreter version to which the site pins jobs.
     interpreter: String,
-    /// Whether all nodes can receive the large results and the checkpoints of new jobs.
-    takes_large_data: bool,
+    /// That version.
+    pinned_version: u32,
     /// Stops with a pending proposal.
     stops_proposed: BTreeSet<JobId>,
     /// Whether no jobs may start after a recovery.
@@ -74,6 +73,15 @@ pub struct LeaderState {
     end_longer_leases_after: BootInstant,
 }
 
+/// Whether a node with this `standing` may no longer keep its jobs.
+fn is_overdue(standing: &NodeStanding, now: Timestamp) -> bool {
+    match standing {
+        NodeStanding::Draining { deadline: Some(deadline) } => *deadline <= now,
+        NodeStanding::Removed => true,
+        _ => false,
+    }
+}
+
 impl LeaderState {
     /// Starts a leadership from the applied state.
     pub fn begin(term: LeaderTerm, timing: &Timing, reader: &StateReader) -> Result<Self, Error> {
@@ -93,7 +101,7 @@ impl LeaderState {
             to_check: BTreeSet::new(),
             node_standings: BTreeMap::new(),
             interpreter: String::new(),
-            takes_large_data: false,
+            pinned_version: 0,
             stops_proposed: BTreeSet::new(),
             is_held: false,
             reconciling: BTreeSet::new(),
@@ -173,7 +181,7 @@ impl LeaderState {
         self.is_held = site.hold.is_some();
         self.keyless.can_get_keys = site.gate >= TIME_VERSION;
         self.interpreter = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(site.gate));
-        self.takes_large_data = interpreter_of(site.gate) >= LARGE_DATA_SINCE;
+        self.pinned_version = interpreter_of(site.gate);
         Ok(())
     }
 
@@ -193,9 +201,11 @@ impl LeaderState {
         Some(PatienceCommand::EndLongerLeases { changes: self.patience.changes })
     }
 
-    /// Why `job` is being stopped.
-    pub fn stop_cause(&self, job: JobId) -> StopCause {
-        self.stops.get(&job).copied().unwrap_or(StopCause::Drain)
+    /// Why `node` must stop `job`. After the deadline of a drain, a cleanup continues on another node.
+    pub fn stop_cause(&self, job: JobId, node: NodeId, now: Timestamp) -> StopCause {
+        let must_leave = self.node_standings.get(&node).is_some_and(|standing| is_overdue(standing, now));
+        let cause = self.stops.get(&job).copied().filter(|cause| !must_leave || *cause != StopCause::CleanUp);
+        cause.unwrap_or(StopCause::Drain)
     }
 
     /// Processes an applied change.
@@ -364,11 +374,7 @@ impl LeaderState {
     /// Held jobs of nodes whose drain is past its deadline, without a pending stop. Their stops count as pending from
     /// now on.
     pub fn overdue_drains(&mut self, now: Timestamp) -> Vec<JobId> {
-        let overdue = self.node_standings.iter().filter(|(_, standing)| match standing {
-            NodeStanding::Draining { deadline: Some(deadline) } => *deadline <= now,
-            NodeStanding::Removed => true,
-            _ => false,
-        });
+        let overdue = self.node_standings.iter().filter(|(_, standing)| is_overdue(standing, now));
         let claims = overdue.flat_map(|(node, _)| self.sessions.claims_of(*node));
         let due = claims.filter(|(job, claim)| !claim.is_stopping && !self.stops_proposed.contains(job));
         let due: Vec<JobId> = due.map(|(job, _)| job).collect();

@@ -9,12 +9,12 @@ use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::read_failed;
-use fleet_store::record::{EXTERNAL_TAG, Ending, JobState, Resolution};
+use fleet_store::record::{Ending, JobState, Resolution};
 use fleet_store::state::{chains, jobs as state, schedules};
 use fleet_workflow::dsl::run::LATEST;
 use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::EffectPath;
-use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::kept::{
     Choice, Choices, EffectKey, History, Inherited, Plan, Preview, Question, UnfinishedChild,
 };
@@ -24,8 +24,7 @@ use super::super::FleetService;
 use super::correction::{NewJob, Program};
 use super::drafts::{NewJournal, draft_plan};
 use super::order::{RetryOrder, Start};
-use super::resolutions;
-use super::{LOOK_EVERY, retries_of};
+use super::{LOOK_EVERY, resolutions, retries_of, sagas};
 use crate::jobs::Rows;
 use crate::tasks::with_big_stack;
 
@@ -176,7 +175,12 @@ impl FleetService {
 
         let pair = Pair { ended: rows, job, program, start: order.start.clone(), above: Vec::new(), is_reached: true };
         let view = Planned::from_beginning(new).plan;
-        let unknown_choices = order.choices.keys().map(String::as_str).filter(|id| *id != resolutions::OWN).collect();
+        let unknown_choices = order
+            .choices
+            .keys()
+            .map(String::as_str)
+            .filter(|id| ![resolutions::OWN, sagas::CHOICE].contains(id))
+            .collect();
         let mut planning = Planning { service: self, order, root: job, view, children: Vec::new(), unknown_choices };
         let planned = planning.job(&pair, replay).await?;
         if let Some(unknown) = planning.unknown_choices.first().filter(|_| order.is_for_one_job) {
@@ -210,7 +214,7 @@ impl FleetService {
     async fn machine(&self, job: JobId, program: Program) -> Result<Result<Machine, Unreadable>, Error> {
         let interpreter = self.jobs.interpreter().clone();
         let begin = move || interpreter.machine(job, &program.definition, program.interpreter, &program.input);
-        Ok(with_big_stack(job, begin).await?.map_err(|error| Unreadable(words(&error))))
+        Ok(with_big_stack(job, begin).await?.map_err(|error| Unreadable(error.brief())))
     }
 
     /// Reads the journal and the program of the ended job with `rows`.
@@ -221,14 +225,24 @@ impl FleetService {
         let Some((nodes, mut events)) = journal else {
             return Ok(Err(Unreadable(format!("its journal has more than {CONTINUED_JOURNAL_BYTES_MAX} bytes"))));
         };
-        // A robot starts the first effect before the first record is stored.
-        if events.is_empty() && rows.job.attempt > 0 && !rows.spec.tags.iter().any(|tag| tag == EXTERNAL_TAG) {
+        if events.is_empty() && rows.job.had_robot(&rows.spec) {
             let scheduled = schedules::time_of(&self.site.reader()?, rows.id).map_err(read_failed)?;
             events.push(Event::Started { at_ms: rows.job.created_at.0, scheduled_ms: scheduled.map(|time| time.0) });
         }
 
         let machine = self.machine(rows.id, self.program_of(rows).await?).await?;
         Ok(machine.map(|machine| Replay { machine, events, nodes }))
+    }
+
+    /// Why a saga of the job with `rows` may be half undone, if that is so.
+    pub(super) async fn doubts_about_sagas(&self, rows: &Rows) -> Result<Vec<String>, Error> {
+        let Replay { machine, events, .. } = match self.replay_of(rows).await? {
+            Ok(replay) => replay,
+            Err(Unreadable(reason)) => return Ok(vec![format!("the compensations are unknown ({reason})")]),
+        };
+        let read = move || History::read(machine, events).unfinished_compensations();
+        let questions = with_big_stack(rows.id, read).await?;
+        Ok(questions.iter().map(Question::texts).map(|[reason, ..]| reason).collect())
     }
 
     /// The child job `child`, or its last retry, after it has ended. `None` if it was deleted.
@@ -423,7 +437,7 @@ impl Planning<'_> {
         view.repeated.extend(steps(repeated));
         view.runs.extend(runs.iter().filter(|_| pair.is_reached).map(named));
         if let Some(error) = plan.error().filter(|_| pair.is_reached && !plan.is_empty() && view.refusal.is_empty()) {
-            let (id, error) = (pair.ended.id, words(error));
+            let (id, error) = (pair.ended.id, error.brief());
             let who = if pair.above.is_empty() { "it".to_owned() } else { format!("its child job {id}") };
             view.refusal = format!("{who} would fail before any effect: {error}");
             let from = last_task
@@ -453,9 +467,4 @@ impl Planning<'_> {
         let plan = draft_plan(self.root, ended.id, Digest::of(definition), *interpreter);
         NewJournal { job: pair.job, plan, events: events.into_iter().map(|(at, event)| (node(at), event)).collect() }
     }
-}
-
-/// The beginning of the summary of `error`.
-fn words(error: &ErrorObject) -> String {
-    fleet_core::text::cut(fleet_workflow::explain::without_trace(&error.summary()), 500).to_owned()
 }

@@ -43,6 +43,7 @@ pub(super) fn job() -> v1::Job {
         definition: Vec::new(),
         principal: text("user ann"),
         continues_ms: 8_000,
+        cleanup_until_ms: 0,
         approval_title: text("Pay?"),
         scheduled_ms: 0,
         row: None,

@@ -1,7 +1,6 @@
 //! The top of a job's page: why it failed or waits, and the buttons for the next step.
 
 use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
-use fleet_journal::cleanup::RUNS_UNTIL;
 use fleet_operations::views::job::{Job, SubmittedJob, Task};
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::views::time_ms;
@@ -144,7 +143,7 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
         @match shown.job.state {
             JobState::Completed => (button(RETRY)),
             _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
-            _ if shown.job.reason.as_deref().is_some_and(|reason| reason.contains(RUNS_UNTIL)) => (button(FORCE_CANCEL)),
+            _ if shown.job.cleanup_until_ms.is_some() => (button(FORCE_CANCEL)),
             JobState::Suspended => { (button(RESUME)) (button(CANCEL)) }
             JobState::Transferring => { (button(RECALL)) (button(CANCEL)) }
             _ => { (button(PAUSE)) (button(CANCEL)) }

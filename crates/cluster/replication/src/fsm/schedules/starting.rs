@@ -9,12 +9,12 @@ use fleet_store::record::{
     Content, Occurrence, OccurrenceResult, Overlap, Schedule, SchedulePlan, ScheduledBy, Terms, Timing,
 };
 use fleet_store::state::tables::{SCHEDULED_JOBS, SCHEDULED_TIMES};
-use fleet_store::state::{queues as stored_queues, schedules};
+use fleet_store::state::{jobs, queues as stored_queues, schedules};
 
-use super::{backfills, save};
+use super::{backfills, earlier_jobs, save};
 use crate::command::{Refusal, Submission, TEAMS_VERSION};
-use crate::fsm::queues;
 use crate::fsm::scope::{Halt, Scope};
+use crate::fsm::{cleanup, queues};
 
 /// A job to start.
 pub(super) struct Start<'a> {
@@ -59,9 +59,26 @@ pub(super) fn begin(
         }
         Overlap::Queue | Overlap::Skip => return Ok(OccurrenceResult::Overlapped),
         Overlap::Allow if is_full => return Ok(OccurrenceResult::LimitReached),
+        Overlap::CancelPrevious if start.cause == Cause::Tick && longest_cleanup_ms(scope, name)?.is_some() => {
+            if let Some(replaced) = schedule.pending.replace(start.tick) {
+                note(schedule, replaced, scope.now, OccurrenceResult::Overlapped);
+            }
+            return Ok(OccurrenceResult::Pending);
+        }
         Overlap::Allow | Overlap::CancelPrevious => {}
     }
     accept_or_note(scope, name, &schedule.plan, start)
+}
+
+/// How long the jobs of a schedule may clean up if they are cancelled now. That could undo the work of the next job.
+fn longest_cleanup_ms(scope: &Scope<'_, '_>, name: &str) -> Result<Option<u64>, Error> {
+    let mut longest = None;
+    for job in earlier_jobs(scope, name)? {
+        if let Some(row) = jobs::job(scope.transaction, job)? {
+            longest = cleanup::limit_ms(scope, job, &row)?.max(longest);
+        }
+    }
+    Ok(longest)
 }
 
 /// Accepts a job. A refusal is a result, so that the schedule continues with its next tick.
@@ -87,7 +104,11 @@ pub(super) fn accept(
     start: &Start<'_>,
 ) -> Result<(), Halt> {
     let rules = stored_queues::queue(scope.transaction, &plan.queue)?.map(|queue| queue.rules).unwrap_or_default();
-    let not_before = not_before(plan, start, scope.now);
+    // Only a job can store an event, so it is created now, and waits for the limit of the cleanups.
+    let replaces = start.cause == Cause::Event && plan.overlap == Overlap::CancelPrevious;
+    let cleanup_ms = if replaces { longest_cleanup_ms(scope, name)? } else { None };
+    let cleaned_at = cleanup_ms.map(|limit_ms| scope.now.saturating_add(Duration::from_millis(limit_ms)));
+    let not_before = not_before(plan, start, scope.now).max(cleaned_at);
     let starts_at = not_before.unwrap_or(scope.now);
     let terms = Terms {
         queue: plan.queue.clone(),

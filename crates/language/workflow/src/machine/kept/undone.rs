@@ -13,14 +13,16 @@ use crate::machine::command::EffectPath;
 use crate::machine::path::step_of;
 use crate::machine::tasks::code::Undo;
 
-/// For each request, whether it was first made after a task had received the cancellation.
+/// For each request, whether it was first made in answer to the cancellation.
 #[derive(Default)]
 pub(super) struct CleanupRequests(BTreeMap<EffectPath, bool>);
 
 impl CleanupRequests {
     pub(super) fn note(&mut self, machine: &Machine, path: &EffectPath) {
         if machine.has_cleanup() {
-            self.0.entry(step_of(path).unwrap_or_else(|| path.clone())).or_insert(machine.has_raised_cancellation());
+            self.0
+                .entry(step_of(path).unwrap_or_else(|| path.clone()))
+                .or_insert_with(|| machine.answers_cancellation(path));
         }
     }
 
@@ -51,6 +53,11 @@ impl<'a> Rollback<'a> {
             rollback.causes.extend(undo.causes.iter().map(String::as_str));
         }
         rollback
+    }
+
+    /// The step that a question about it names.
+    fn subject(&self) -> Option<&'a str> {
+        self.causes.first().or_else(|| self.undone.first()).copied()
     }
 
     /// Whether a function without arguments has followed an undone step. Its request does not show if it used that result.
@@ -104,9 +111,16 @@ impl History {
         }
 
         let cancelled = machine.state.cancellation.as_ref().and_then(|found| found.first_task.as_deref());
-        let task = cancelled.or(rollback.causes.first().copied()).or(rollback.undone.first().copied());
+        let task = cancelled.or_else(|| rollback.subject());
         let is_doubtful = has_other_cleanup || rollback.may_outdate_closure(&self.steps);
         self.cleaned_up = task.filter(|_| is_doubtful).map(str::to_owned);
+    }
+
+    /// The questions about the steps whose compensations have failed or have not finished.
+    #[must_use]
+    pub fn unfinished_compensations(&self) -> Vec<Question> {
+        let unfinished = self.machine.state.undos.iter().filter(|(_, undo)| !undo.is_done);
+        unfinished.map(|(name, _)| Question::new(Subject::Compensation, name, 1)).collect()
     }
 
     /// Applies the operator's answers about undone `steps`, and returns the questions that have none.
@@ -121,14 +135,14 @@ impl History {
             .collect();
         let is_open =
             |undo: &Undo| change.is_any() || undo.step.iter().chain(&undo.causes).any(|name| repeated.contains(name));
-        Rollback::of(undos.iter().filter(|(_, undo)| is_open(undo))).forget(steps);
+        let rollback = Rollback::of(undos.iter().filter(|(_, undo)| is_open(undo)));
+        rollback.forget(steps);
+        let doubtful = rollback.subject().filter(|_| rollback.may_outdate_closure(steps));
 
-        let unfinished = undos.iter().filter(|(_, undo)| !undo.is_done);
-        let mut questions: Vec<Question> =
-            unfinished.map(|(name, _)| Question::new(Subject::Compensation, name, 1)).collect();
+        let mut questions = self.unfinished_compensations();
         questions.retain(|question| choices.get(&question.id()) != Some(&Choice::Again));
 
-        if let Some(task) = &self.cleaned_up {
+        if let Some(task) = self.cleaned_up.as_deref().or(doubtful) {
             match choices.get(&Subject::Undone.id(task)) {
                 None => questions.push(Question::new(Subject::Undone, task, 1)),
                 Some(Choice::Again) => steps.iter_mut().for_each(Recorded::start_anew),

@@ -29,6 +29,7 @@ use super::super::secret::{SecretEffect, SecretPlace};
 use super::super::state::{Activation, ActivationId, Purpose, Running};
 use super::super::{Machine, fault, path};
 use crate::dsl::call::code::CodeCall;
+use crate::dsl::task::Task;
 use crate::expr::Val;
 use crate::source::pointer_join;
 
@@ -78,6 +79,10 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &CodeCall)
     }
     let name = format!("{}/{}", workflow.document.namespace, workflow.document.name);
     Some(Arc::new(CodeProgram::new(call.clone(), name)))
+}
+
+fn invalid_step(asked: &Asked, why: &str) -> ErrorObject {
+    fault::configuration(format!("step `{}` at {}: {why}", asked.name, asked.at))
 }
 
 impl Machine {
@@ -235,9 +240,7 @@ impl Machine {
                 .map_err(|error| fault::runtime(format!("a request is damaged: {error}")))?;
             let entry =
                 self.take_role(id, &asked, &mut request, &failed).and_then(|()| self.add_step(id, &asked, request));
-            entries.push(
-                entry.map_err(|why| fault::configuration(format!("step `{}` at {}: {why}", asked.name, asked.at)))?,
-            );
+            entries.push(entry.map_err(|why| invalid_step(&asked, &why))?);
             if let Some(conversation) = self.conversation_mut(id) {
                 conversation.past.asked.push(asked);
                 conversation.answered = conversation.past.seen;
@@ -272,8 +275,17 @@ impl Machine {
             call: &conversation.past.program.call,
             now_ms: self.state.now_ms,
         };
-        let (definition, input) = scope.task(&asked.name, pointer, request)?;
-        let (outer, shown) = Arc::make_mut(&mut self.workflow).add(&definition)?;
+        let protected_pointer = conversation.protected.contains(&place).then(|| pointer.clone());
+        let task = scope.task(&asked.name, pointer, request);
+
+        let workflow = Arc::make_mut(&mut self.workflow);
+        let mut add = |(definition, input): (Task, Value)| workflow.add(&definition).map(|ids| (ids, input));
+        let added = task.and_then(&mut add);
+        let ((outer, shown), input) = match (added, protected_pointer) {
+            // The rest of the cleanup must still run.
+            (Err(why), Some(pointer)) => add(steps::failing(&asked.name, pointer, &invalid_step(asked, &why))?)?,
+            (added, _) => added?,
+        };
         self.state.reports.resize(self.workflow.tasks.len(), Report::default());
         if let Some(conversation) = self.conversation_mut(id) {
             conversation.names.insert(asked.name.clone());

@@ -76,3 +76,25 @@ fn closure_after_an_undone_step_needs_a_choice() {
     job.run(&stages, &["hotel"]);
     assert_eq!(job.plan(CLEANING, &[]).preview.questions[0].id(), "hotel:undone");
 }
+
+#[test]
+fn closure_in_a_caught_saga_needs_a_choice_after_a_change() {
+    let undo = request("undo", json!({ "kind": "step", "cleanup": true, "undoes": "flight" }));
+    let steps = [step("flight"), request("ticket", json!({ "kind": "step" })), undo, step("mail")];
+    let mut job = Job::new(CLEANING);
+    job.run(&steps.map(|step| vec![step]), &["mail"]);
+
+    let asks = |source: &str| job.plan(source, &[]).preview.questions.iter().any(|found| found.id() == "flight:undone");
+    assert_eq!([asks(CLEANING), asks("cleaning, corrected")], [false, true]);
+}
+
+#[test]
+fn invalid_compensation_fails_alone() {
+    let invalid = json!({ "kind": "child", "workflow": "t/other", "input": {}, "cleanup": true, "undoes": "quote" });
+    let mut stages = trip().to_vec();
+    stages.insert(3, vec![request("finally-invalid", invalid)]);
+    let mut job = Job::new(CLEANING);
+
+    assert_eq!(job.run(&stages, &["hotel"]).1, ["quote", "flight", "hotel", "finally"]);
+    assert!(job.plan(CLEANING, &[]).preview.questions.iter().any(|found| found.id() == "quote:compensation"));
+}

@@ -9,6 +9,7 @@ use fleet_replication::command::Submission;
 use fleet_store::StateReader;
 use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, Job, JobSpec, JobState, NodeStanding, Reason};
 use fleet_store::state::{access, jobs, pause, queue, queues};
+use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use super::{LOAD_PAGE, LeaderState};
 use crate::Error;
@@ -17,7 +18,7 @@ use crate::decisions::placement::{
     INTERPRETER_CAPABILITY, Needs, PlannedAssignment, RobotView, UnplacedReason, has_ready_job, placement, unplaced,
 };
 use crate::decisions::policies::Policies;
-use crate::decisions::queue::{ClassKey, Queue, QueuedJob};
+use crate::decisions::queue::{CLEANUP_PRIORITY, ClassKey, Queue, QueuedJob};
 use crate::decisions::queue_key::comparable;
 use crate::decisions::quotas::{Quotas, StartRule};
 
@@ -163,10 +164,10 @@ impl LeaderState {
             let slots_taken = self.sessions.held_by(node) + proposing.get(&node).copied().unwrap_or_default();
             let slots_free = connection.report.slots.saturating_sub(u32::try_from(slots_taken).unwrap_or(u32::MAX));
 
-            let capabilities = if self.takes_large_data {
+            let capabilities = if self.pinned_version >= INTERPRETER_VERSION {
                 Arc::clone(&connection.capabilities)
             } else {
-                connection.capabilities.iter().filter(|word| !allows_large_data(word)).cloned().collect()
+                connection.capabilities.iter().filter(|word| !is_too_new(word, self.pinned_version)).cloned().collect()
             };
             robots.push(RobotView {
                 session,
@@ -294,7 +295,11 @@ fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(Class
     let was_lost = matches!(row.reason, Some(Reason::RobotLost { .. }));
     let last = row.node.filter(|_| !was_lost);
     let queued = QueuedJob { job, attempt: row.attempt, last, created_at: row.created_at, key };
-    Ok(Some((ClassKey { is_start, is_first, is_exempt, ..class_of(row.priority, queue, spec) }, queued)))
+
+    let cleans_up =
+        spec.cleanup_ms().is_some() && jobs::cleanup(reader, job).map_err(Error::store("read a job"))?.is_some();
+    let priority = if cleans_up { CLEANUP_PRIORITY } else { row.priority };
+    Ok(Some((ClassKey { is_start, is_first, is_exempt, ..class_of(priority, queue, spec) }, queued)))
 }
 
 /// The class of a new job.
@@ -311,10 +316,11 @@ fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
     }
 }
 
-/// Whether the capability `word` is an interpreter version whose records the nodes of earlier releases cannot store.
-fn allows_large_data(word: &str) -> bool {
+/// Whether the capability `word` is an interpreter version whose records not all nodes can store, at a site that pins jobs
+/// to the version `pinned`.
+fn is_too_new(word: &str, pinned: u32) -> bool {
     let version = word.strip_prefix(INTERPRETER_CAPABILITY).and_then(|version| version.parse::<u32>().ok());
-    version.is_some_and(|version| version >= LARGE_DATA_SINCE)
+    version.is_some_and(|version| version >= LARGE_DATA_SINCE && version > pinned)
 }
 
 /// The requirements of a job.
@@ -340,6 +346,13 @@ mod tests {
 
     use super::*;
     use crate::test_spec::job_spec;
+
+    #[test]
+    fn versions_with_new_records_wait_for_the_upgrade() {
+        for (version, pinned, expected) in [(8, 1, false), (9, 8, true), (9, 9, false), (10, 9, true)] {
+            assert_eq!(is_too_new(&format!("{INTERPRETER_CAPABILITY}{version}"), pinned), expected, "{version}");
+        }
+    }
 
     #[test]
     fn only_a_new_attempt_is_a_start() {

@@ -86,6 +86,15 @@ struct Secret {
     keys: Vec<String>,
 }
 
+/// A task with this `name` and `pointer` that only raises `error`, and its input.
+pub(super) fn failing(name: &str, pointer: String, error: &ErrorObject) -> Result<(Task, Value), String> {
+    let raised =
+        json!({ "type": error.type_uri, "status": error.status, "title": error.title, "detail": "${ .error }" });
+    let mut task = read_step(name, &json!({ "raise": { "error": raised } }), &[])?;
+    task.pointer = pointer;
+    Ok((task, json!({ "error": error.detail })))
+}
+
 /// What the requests of a job may refer to.
 pub(super) struct Scope<'a> {
     pub(super) workflow: &'a Workflow,
