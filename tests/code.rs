@@ -39,5 +39,6 @@ mod processes;
 pub(crate) mod programs;
 mod projects;
 mod races;
+mod samples;
 mod versions;
 mod wording;
