@@ -114,7 +114,8 @@ impl Watchers {
             Event::JobChanged { to: JobState::Assigned, assignment, .. } => {
                 assignment.is_some_and(|assignment| assignment.session.node == self.node)
             }
-            _ => matches!(event, Event::EventKept { .. } | Event::ChildEnded { .. } | Event::RequestStored),
+            Event::RequestStored(holder) => *holder == self.node,
+            _ => matches!(event, Event::EventKept { .. } | Event::ChildEnded { .. }),
         };
         if events.iter().any(concerns_listeners) {
             self.revision.send_modify(|revision| *revision += 1);

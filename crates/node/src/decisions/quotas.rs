@@ -111,8 +111,9 @@ impl QueueQuota {
         let key = job.key.as_ref()?;
         let max = self.queue.rules.per_key_max?;
         let running = self.by_key.get(key).copied().unwrap_or_default();
-        // A job that has started holds its key already, so only running jobs delay it.
-        let resting = if class.is_first { self.resting_by_key.get(key).copied().unwrap_or_default() } else { 0 };
+        // A job that has started holds its key already, as does its successor, so only running jobs delay them.
+        let is_new = class.is_first && job.attempt == 0;
+        let resting = if is_new { self.resting_by_key.get(key).copied().unwrap_or_default() } else { 0 };
         (running + resting >= max).then_some(StartRule::PerKey(max))
     }
 }

@@ -10,7 +10,7 @@ use fleet_replication::command::Action;
 use fleet_store::record::{JobState, Site, Timeline};
 use fleet_store::state::queue::{self, Place};
 use fleet_store::state::retention::{ENDED_LOOKED_AT_MAX, Expiry, open_dead_letters};
-use fleet_store::state::{batches, jobs, members, moves, time};
+use fleet_store::state::{batches, chains, jobs, members, moves, time};
 use fleet_store::{Error, StateRead};
 
 /// Most tokens checked.
@@ -59,7 +59,11 @@ impl Retention {
         let may_go = expiry(counted.older_than(KEPT_AT_LEAST));
         if let Some(surplus_before) = find_surplus(state, surplus, may_go)? {
             self.surplus_before = surplus_before;
-            return Ok(Some(Action::Forget { before: before.max(surplus_before) }));
+            before = before.max(surplus_before);
+            // Otherwise they stand behind the jobs that chains need.
+            if has_expired_data(state, expiry(before))? {
+                return Ok(Some(Action::Forget { before }));
+            }
         }
 
         let jobs = self.search_further(state, expiry(before))?;
@@ -114,10 +118,30 @@ fn find_surplus(state: &impl StateRead, surplus: u64, may_go: Expiry) -> Result<
         return Ok(None);
     }
     let mut times = Vec::new();
-    for job in may_go.first_jobs(state, JobState::ALL.len() * ENDED_LOOKED_AT_MAX)? {
-        times.extend(may_go.expired_job_ages_since(state, job)?);
+    for ended in JobState::ALL.into_iter().filter(|state| state.is_ended()) {
+        for job in oldest_unneeded(state, ended)? {
+            times.extend(may_go.expired_job_ages_since(state, job)?);
+        }
     }
     Ok(surplus_before(times, surplus, may_go.before))
+}
+
+/// A page of the oldest jobs in the state `ended`, without those that chains need, which may stay for years.
+fn oldest_unneeded(state: &impl StateRead, ended: JobState) -> Result<Vec<JobId>, Error> {
+    let mut found = Vec::new();
+    let mut after: Option<Place> = None;
+    loop {
+        let page = queue::jobs_in(state, ended, after.as_ref(), ENDED_LOOKED_AT_MAX)?;
+        for (place, job) in &page {
+            after = Some(*place);
+            if !chains::serves_later_job(state, *job)? {
+                found.push(*job);
+            }
+        }
+        if page.len() < ENDED_LOOKED_AT_MAX || found.len() >= ENDED_LOOKED_AT_MAX {
+            return Ok(found);
+        }
+    }
 }
 
 /// The time before which at most `surplus` jobs ended, if jobs ended at `times`, all before `latest`. `None` if that is

@@ -165,8 +165,9 @@ async fn admit(
 fn check(reader: &StateReader, job: JobId) -> Result<Result<(), ErrorObject>, Error> {
     let depth = children::depth(reader, job).map_err(failed)?;
     if depth >= CHILD_DEPTH_MAX {
-        let detail =
-            format!("workflows are nested more than {CHILD_DEPTH_MAX} levels deep; one of them may run itself");
+        let detail = format!(
+            "workflows are nested more than {CHILD_DEPTH_MAX} levels deep; one of them may run itself (code can continue as new instead)"
+        );
         return Ok(Err(ErrorObject::standard("configuration", 400, "workflows nested too deep", detail)));
     }
     let queued = jobs::site(reader).map_err(failed)?.counters.jobs_in(JobState::Queued);
@@ -234,7 +235,7 @@ fn ended_of(
     while let Some((path, job)) = found.next_if(|_| rows.len() < RESULTS_AT_ONCE_MAX && bytes < RESULTS_BYTES) {
         let id =
             job.parse().map_err(|source| Error::new(ErrorKind::Internal, "read a job's id").with_source(source))?;
-        let result = result_of(reader, chains::current(reader, id).map_err(failed)?)?;
+        let result = result_of(reader, chains::last_known_as(reader, id).map_err(failed)?)?;
         bytes += result.length();
         rows.push((path.clone(), job.clone(), result));
     }

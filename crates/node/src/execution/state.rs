@@ -8,6 +8,7 @@
 mod cancellation;
 mod effects;
 mod listening;
+mod notices;
 mod own_journal;
 mod timers;
 
@@ -28,6 +29,7 @@ use fleet_workflow::machine::{Listener, is_turn};
 
 use self::cancellation::PendingStops;
 use self::effects::WaitingEffect;
+use self::notices::JournaledNotices;
 use super::batch_size::{batch_length, content_bytes};
 use super::checkpoint::Pace;
 use super::children::Children;
@@ -154,8 +156,7 @@ pub struct ExecutionState {
     /// Events that were journaled here and not applied to the machine yet. A replay applies them, so a checkpoint needs them.
     pub(super) own_events: Vec<Event>,
     pub(super) pace: Pace,
-    /// The latest state of the workflow in the records of this attempt.
-    workflow_state: Option<serde_json::Value>,
+    notices: JournaledNotices,
 }
 
 impl ExecutionState {
@@ -194,7 +195,7 @@ impl ExecutionState {
             earlier_runs: BTreeMap::new(),
             own_events: Vec::new(),
             pace: Pace::default(),
-            workflow_state: None,
+            notices: JournaledNotices::default(),
         }
     }
 
@@ -227,9 +228,9 @@ impl ExecutionState {
             Event::ChildEnded { path, .. } | Event::ChildLeft { path, .. } => self.children.settle(path),
             Event::Cancelled { .. } => self.cancellation.is_requested = false,
             Event::ChildCancelled { job, .. } => self.cancellation.children.retain(|child| child != job),
-            Event::Notice { notice: Notice::State(state), .. } => self.workflow_state = Some(state.clone()),
-            Event::Started { .. } => self.workflow_state = None,
-            Event::Notice { .. } | Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
+            Event::Notice { notice, .. } => self.notices.add(notice),
+            Event::Started { .. } => self.notices.state = None,
+            Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
             Event::Continued { .. } | Event::Retried { .. } | Event::Kept { .. } | Event::Checkpoint { .. } => {}
         }
     }
@@ -258,10 +259,10 @@ impl ExecutionState {
         Ok(())
     }
 
-    /// Journals the `notices` of a turn, except a state that has not changed.
+    /// Journals the `notices` of a turn, except those that the journal has.
     pub(super) fn add_notices(&mut self, notices: Vec<Notice>, at_ms: u64) -> Result<(), Error> {
         for notice in notices {
-            if !matches!(&notice, Notice::State(state) if self.workflow_state.as_ref() == Some(state)) {
+            if !self.notices.contains(&notice) {
                 let event = Event::Notice { at_ms, notice };
                 self.replayed(&event);
                 self.append_own(event)?;

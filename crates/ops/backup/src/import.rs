@@ -7,7 +7,7 @@ use fleet_site_access::{Site, read_failed};
 use fleet_store::codec;
 use fleet_store::record::{Content, Ending, Job, JobState, JournalRecord};
 use fleet_store::state::listing::{Listed, listed};
-use fleet_store::state::{jobs, queues};
+use fleet_store::state::{chains, jobs, queues};
 use futures_util::future::try_join_all;
 
 use crate::archive::damaged;
@@ -51,6 +51,9 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, 
 async fn import_job(site: &Site, backup: &Unpacked, id: JobId) -> Result<bool, Error> {
     let job = required(jobs::job(&backup.state()?, id))?;
     let has_added = import_rows(site, backup, id, &job).await?;
+    if has_added && chains::of(&backup.state()?, id).map_err(damaged)?.is_some_and(|(link, _)| link.chain == id) {
+        tracing::warn!(job = %id, "the imported job has lost its state, its requests and the link to its successors");
+    }
     Ok(import_resolution(site, backup, id, &job).await? || has_added)
 }
 

@@ -43,7 +43,7 @@ pub fn definition(call: &CodeCall, described: Description) -> Result<Value, Stri
         "language": call.language.as_str(),
         "main": call.main,
         "tools": (!tools.is_empty()).then_some(tools),
-        "children": children.or_else(|| has_any(call, &[".child(", ".child<", "job.detach("]).then(|| vec![ANY_CHILD.to_owned()])),
+        "children": children.or_else(|| has_children(call).then(|| vec![ANY_CHILD.to_owned()])),
         "image": call.image,
         "project": call.files.contains_key(PROJECT_FILE).then_some(true),
         "files": call.files,
@@ -89,8 +89,20 @@ fn has_quoted(call: &CodeCall, name: &str) -> bool {
 
 /// Whether the source contains one of `texts`.
 fn has_any(call: &CodeCall, texts: &[impl AsRef<str>]) -> bool {
-    let mut sources = call.files.iter().filter(|(path, _)| crate::language_of(path).is_some());
-    sources.any(|(_, source)| texts.iter().any(|text| source.contains(text.as_ref())))
+    sources(call).any(|source| texts.iter().any(|text| source.contains(text.as_ref())))
+}
+
+fn sources(call: &CodeCall) -> impl Iterator<Item = &str> {
+    call.files.iter().filter(|(path, _)| crate::language_of(path).is_some()).map(|(_, source)| source.as_str())
+}
+
+fn has_children(call: &CodeCall) -> bool {
+    has_any(call, &[".child(", ".child<"]) || sources(call).any(detaches_child)
+}
+
+/// Many libraries have a method `detach`, so only a call that begins with the name of a step counts.
+fn detaches_child(source: &str) -> bool {
+    source.split(".detach(").skip(1).any(|rest| rest.trim_start().trim_start_matches('f').starts_with(['"', '\'', '`']))
 }
 
 #[cfg(test)]
@@ -123,5 +135,11 @@ mod tests {
         assert_eq!(parsed.notes, []);
         let needs = ["program:python", "secret:erp", "shell", "tool:billing", "tool:pdf", "tool:sql"];
         assert_eq!(fleet_workflow::needs(&parsed.workflow), needs);
+    }
+
+    #[test]
+    fn only_a_detach_with_a_name_declares_children() {
+        let calls = ["job.start.detach('a', b)", "job.detach(\n  f'a-{n}', b)", "print_job.detach()", "a.detach(file)"];
+        assert_eq!(calls.map(detaches_child), [true, true, false, false]);
     }
 }

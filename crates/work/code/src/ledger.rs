@@ -32,8 +32,8 @@ pub struct Ledger {
     compared: usize,
     /// The number of results that the process has; `None` before its first turn.
     delivered: Option<usize>,
-    /// The state after the repeated turns, until the next turn reports it.
-    replayed_state: Option<Notice>,
+    /// The notices of the repeated turns, until the next turn reports them.
+    replayed: Vec<Notice>,
 }
 
 impl Ledger {
@@ -76,17 +76,16 @@ impl Ledger {
         }
     }
 
-    /// Keeps the state among the `notices` of repeated turns. After a retry, callers may still see that of the failure.
+    /// Keeps the `notices` of repeated turns. After a retry, the site may lack them, and corrected code may have further ones.
     pub fn note_replayed(&mut self, notices: Vec<Notice>) {
-        if let Some(state @ Notice::State(_)) = notices.into_iter().next() {
-            self.replayed_state = Some(state);
-        }
+        self.replayed = self.with_replayed(notices);
     }
 
-    /// The `notices` of a new turn, with that state unless they have a later one.
-    pub fn with_state(&mut self, notices: Vec<Notice>) -> Vec<Notice> {
-        let replayed = self.replayed_state.take().filter(|_| !matches!(notices.first(), Some(Notice::State(_))));
-        replayed.into_iter().chain(notices).collect()
+    /// Those notices and the `notices` of a new turn. Only the latest state stays, and it comes first.
+    pub fn with_replayed(&mut self, notices: Vec<Notice>) -> Vec<Notice> {
+        let all = std::mem::take(&mut self.replayed).into_iter().chain(notices);
+        let (mut states, others): (Vec<_>, Vec<_>) = all.partition(|notice| matches!(notice, Notice::State(_)));
+        states.pop().into_iter().chain(others).collect()
     }
 
     /// Checks that the process has made all requests of the journal.
@@ -268,5 +267,14 @@ mod tests {
             let detail = replayed(requests).unwrap_err();
             assert!(detail.contains(expected), "{detail}");
         }
+    }
+
+    #[test]
+    fn next_turn_reports_the_replayed_notices_once() {
+        let taken = || Notice::Taken("a".to_owned());
+        let mut ledger = Ledger::default();
+        ledger.note_replayed(vec![Notice::State(json!(1)), taken()]);
+        assert_eq!(ledger.with_replayed(vec![Notice::State(json!(2))]), [Notice::State(json!(2)), taken()]);
+        assert!(ledger.with_replayed(Vec::new()).is_empty());
     }
 }

@@ -8,7 +8,7 @@ use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::JournalRecord;
-use fleet_store::state::{children, jobs};
+use fleet_store::state::{chains, children, jobs};
 use fleet_workflow::machine::event::{Event, JobFile, Outcome};
 use prost::Message;
 
@@ -81,8 +81,8 @@ pub(super) async fn file(contents: &Contents, state: &StateReader, job: JobId, i
     files_in(contents, position, record).await?.into_iter().find(|file| file.facts.id == id).ok_or_else(unknown)
 }
 
-/// The ids of the jobs whose stored content `job` may use: itself, the earlier jobs that it repeats, and their ancestors in the same
-/// namespace. Data cannot add a job to them.
+/// The ids of the jobs whose stored content `job` may use: itself, the earlier jobs that it repeats, the first job of its chain,
+/// and their ancestors in the same namespace. Data cannot add a job to them.
 pub(super) fn lineage(state: &StateReader, job: JobId) -> Result<Vec<Vec<u8>>, Error> {
     let mut lineage = Vec::new();
     let mut pending = VecDeque::from([job]);
@@ -96,6 +96,7 @@ pub(super) fn lineage(state: &StateReader, job: JobId) -> Result<Vec<Vec<u8>>, E
         let parent = children::parent(state, job).map_err(read_failed)?;
         let Some(spec) = jobs::spec(state, job).map_err(read_failed)? else { continue };
         pending.extend(spec.retry_of);
+        pending.push_back(chains::known_as(state, job).map_err(read_failed)?);
         if let Some(parent) = parent
             && let Some(above) = jobs::spec(state, parent.job).map_err(read_failed)?
             && above.workflow.namespace == spec.workflow.namespace

@@ -15,7 +15,7 @@ use fleet_site_access::forward::client_of;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::JobState;
 use fleet_store::state::listing::listed;
-use fleet_store::state::time;
+use fleet_store::state::{chains, time};
 use tonic::Request;
 
 /// The pause between two sweeps.
@@ -76,11 +76,13 @@ async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
     .await
 }
 
-/// The state of each of the `jobs` that can be read; `None` for one that this node does not know. It may be old.
+/// The state of each of the `jobs` that can be read, or that of its latest successor, which may use its uploads. `None` for
+/// one that this node does not know. It may be old.
 async fn states_of(site: &Site, jobs: &[JobId]) -> Result<Vec<(JobId, Option<JobState>)>, Error> {
     let state = site.whole_state()?;
     let states = state.read(|state| {
-        let state_of = |job: &JobId| Some((*job, listed(state, *job).ok()?.map(|row| row.state())));
+        let state_of =
+            |job: &JobId| Some((*job, listed(state, chains::current(state, *job).ok()?).ok()?.map(|row| row.state())));
         Ok(jobs.iter().filter_map(state_of).collect())
     });
     states.await

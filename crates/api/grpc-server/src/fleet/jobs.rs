@@ -43,7 +43,9 @@ impl FleetService {
     /// The progress of the job `id` or its latest successor. Its robot is asked only if `view` may have a running function.
     async fn progress(&self, reader: &StateReader, id: JobId, view: &v1::Job) -> Result<Vec<v1::StepProgress>, Error> {
         let successor = JobId::from_slice(&view.current_job);
-        if successor.is_none() && !view.tasks.iter().any(|task| task.task.contains("/steps/")) {
+        let may_run =
+            |task: &v1::Task| task.task.contains("/steps/") && (task.state == "running" || view.tasks_next.is_some());
+        if successor.is_none() && !view.tasks.iter().any(may_run) {
             return Ok(Vec::new());
         }
 

@@ -99,7 +99,7 @@ impl FleetService {
     }
 
     /// The sender as a principal; `None` until all nodes of the site can read one.
-    fn principal(&self, may_use_secrets: bool) -> Result<Option<JobPrincipal>, Error> {
+    pub(super) fn principal(&self, may_use_secrets: bool) -> Result<Option<JobPrincipal>, Error> {
         let principal = || JobPrincipal { name: self.sender.name.clone(), may_use_secrets };
         Ok(has_principals(&self.site.reader()?)?.then(principal))
     }

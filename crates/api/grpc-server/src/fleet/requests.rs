@@ -11,7 +11,7 @@ use fleet_replication::command::{Action, TIME_VERSION};
 use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::chain::SentRequest;
-use fleet_store::record::{JobSpec, Payload};
+use fleet_store::record::{JobSpec, JobState, Payload};
 use fleet_store::state::{chains, jobs};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::explain::Code;
@@ -20,9 +20,12 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::FleetService;
+use super::retries::retries_of;
 
 /// The longest wait of one call. It is below the deadlines of calls to the leader and to other sites.
 const WAIT_MAX: Duration = Duration::from_secs(2);
+const MAY_BE_RETRIED: &str =
+    "; a retry of the job may still process it, so repeat it only with the same idempotency key";
 
 impl FleetService {
     pub(super) async fn send_here(self, request: v1::SendToJobRequest) -> Result<v1::JobReply, Error> {
@@ -41,12 +44,16 @@ impl FleetService {
         }
 
         let id = Digest::of(request.idempotency_key.as_bytes());
-        let mut event = event_of(id, &request)?.to_json();
-        let payload = Payload::from(event.to_string().into_bytes());
+        let sender = self.principal(false)?.map(|principal| principal.name);
+        let payload = Payload::from(event_of(id, &request, sender)?.to_json().to_string().into_bytes());
+        let mut event = event_of(id, &request, None)?.to_json();
         event.sort_all_objects();
         let digest = Digest::of(event.to_string().as_bytes());
         let is_repeat =
             chains::receipt(&reader, job, id).map_err(read_failed)?.is_some_and(|known| known.digest == digest);
+        if !is_repeat {
+            check_not_retried(&reader, job)?;
+        }
         drop(reader);
 
         if !is_repeat {
@@ -93,7 +100,7 @@ impl FleetService {
         let receipt = chains::receipt(&reader, job, id).map_err(read_failed)?;
         let receipt = receipt.ok_or_else(|| not_found("request", &id.to_string()))?;
         let current = chains::receiver(&reader, job).map_err(read_failed)?;
-        let receiver = receipt.taken_by.unwrap_or(current);
+        let receiver = retries_of(&reader, receipt.taken_by.unwrap_or(current))?.pop().unwrap_or(current);
         let job_state = self.jobs.rows(&reader, receiver)?.job.state;
         drop(reader);
 
@@ -102,10 +109,11 @@ impl FleetService {
             Some(Notice::Rejection { message, .. }) => (REJECTED, String::new(), message),
             _ if job_state.is_ended() => {
                 let omitted = if receipt.taken_by.is_some() { "responding to" } else { "reading" };
+                let warning = if job_state == JobState::Completed { "" } else { MAY_BE_RETRIED };
                 (
                     UNANSWERED,
                     String::new(),
-                    format!("job {receiver} has ended as {job_state} without {omitted} the request"),
+                    format!("job {receiver} has ended as {job_state} without {omitted} the request{warning}"),
                 )
             }
             _ => (PENDING, String::new(), String::new()),
@@ -115,8 +123,20 @@ impl FleetService {
     }
 }
 
-/// `request` in the form in which a listener reads it. So it has the limits of an event.
-fn event_of(id: Digest, request: &v1::SendToJobRequest) -> Result<CloudEvent, Error> {
+/// Refuses a new request that would go to a retry, which no other command reaches by the id `job`.
+fn check_not_retried(reader: &StateReader, job: JobId) -> Result<(), Error> {
+    let receiver = chains::receiver(reader, job).map_err(read_failed)?;
+    if receiver == chains::current(reader, job).map_err(read_failed)? {
+        return Ok(());
+    }
+
+    let retry = chains::known_as(reader, receiver).map_err(read_failed)?;
+    let message = format!("send a request: job {job} has ended, and was retried as job {retry}");
+    Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step("Send it to that job."))
+}
+
+/// `request` in the form in which a listener reads it. So it has the limits of an event. The journal shows its `sender`.
+fn event_of(id: Digest, request: &v1::SendToJobRequest, sender: Option<String>) -> Result<CloudEvent, Error> {
     let refused = |why: String| Error::new(ErrorKind::InvalidInput, format!("send a request: {why}"));
     if request.idempotency_key.is_empty() {
         return Err(refused("it has no idempotency key".to_owned()));
@@ -131,5 +151,6 @@ fn event_of(id: Digest, request: &v1::SendToJobRequest) -> Result<CloudEvent, Er
         ("type", json!(request.r#type)),
         ("data", data),
     ];
-    CloudEvent::new(members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()).map_err(refused)
+    let members = members.into_iter().chain(sender.map(|name| ("authid", Value::String(name))));
+    CloudEvent::new(members.map(|(name, value)| (name.to_owned(), value)).collect()).map_err(refused)
 }

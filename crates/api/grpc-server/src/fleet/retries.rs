@@ -17,7 +17,7 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, DraftCommand, QueueCommand, TEAMS_VERSION};
 use fleet_site_access::{check_gate, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::{JobState, ResolutionKind};
+use fleet_store::record::{JobState, JournalMark, ResolutionKind};
 use fleet_store::state::listing::listed;
 use fleet_store::state::{chains, jobs as state, queues};
 use fleet_workflow::machine::kept::Choice;
@@ -32,6 +32,8 @@ use crate::jobs::Rows;
 
 /// Most retries of retries that are followed.
 const RETRIES_FOLLOWED_MAX: usize = 10_000;
+/// Records of a journal that are searched at once.
+const RECORDS_PER_READ: usize = 500;
 /// The interval at which a call looks whether another call has finished the same retry.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
@@ -191,12 +193,9 @@ impl FleetService {
             let message = format!("cannot continue job {named}: {reason}");
             Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step))
         };
-        let current = chains::current(&self.site.reader()?, id).map_err(read_failed)?;
-        if current != id {
-            return refused(
-                format!("it has continued as new, most recently as job {current}"),
-                "Retry that job instead.".to_owned(),
-            );
+        let latest = latest_of_chain(&self.site.reader()?, id)?;
+        if latest != id {
+            return refused(format!("its work has continued as job {latest}"), "Retry that job instead.".to_owned());
         }
         if id != named && (!state.is_ended() || state == JobState::Completed) {
             let reason = format!("it was already retried as job {id}, which is {state}");
@@ -207,9 +206,9 @@ impl FleetService {
         if !state.is_ended() && !replaces_attempt {
             return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
         }
-        let restarts = order.start == Start::Beginning && state != JobState::Completed;
-        if restarts && chains::has_taken_requests(&self.site.reader()?, id).map_err(read_failed)? {
-            let reason = "from the beginning, it would lack the requests that it has read".to_owned();
+        let restarts = order.may_drop_steps() && state != JobState::Completed;
+        if restarts && has_read_requests(&self.site.reader()?, rows).map_err(read_failed)? {
+            let reason = "from an earlier step, it could lack requests that it has read".to_owned();
             return refused(reason, "Use `--from failed-task`, or submit a new job.".to_owned());
         }
         if let Some(site) = rows.job.declined_by().filter(|_| order.has_correction()) {
@@ -295,7 +294,7 @@ impl FleetService {
 }
 
 /// The job `id`, the job that retried it, the job that retried that one, and so on.
-fn retries_of(reader: &StateReader, id: JobId) -> Result<Vec<JobId>, Error> {
+pub(super) fn retries_of(reader: &StateReader, id: JobId) -> Result<Vec<JobId>, Error> {
     let mut retries = vec![id];
     while let Some(next) = queues::retried_as(reader, retries[retries.len() - 1]).map_err(read_failed)? {
         if retries.len() == RETRIES_FOLLOWED_MAX {
@@ -305,6 +304,27 @@ fn retries_of(reader: &StateReader, id: JobId) -> Result<Vec<JobId>, Error> {
         retries.push(next);
     }
     Ok(retries)
+}
+
+/// The latest job in the chain of `id` or of its last retry. A retry of any other job would fork or rewind that chain.
+fn latest_of_chain(reader: &StateReader, id: JobId) -> Result<JobId, Error> {
+    let last = retries_of(reader, id)?.pop().unwrap_or(id);
+    match chains::of(reader, last).map_err(read_failed)? {
+        Some((_, chain)) => Ok(chain.current),
+        None => chains::receiver(reader, id).map_err(read_failed),
+    }
+}
+
+/// Whether the job with `rows` has read a request. For a job that was imported from a backup, only its journal tells.
+fn has_read_requests(reader: &StateReader, rows: &Rows) -> Result<bool, fleet_store::Error> {
+    let length = if rows.job.generation > 0 { rows.job.journal_length } else { 0 };
+    for from in (0..length).step_by(RECORDS_PER_READ) {
+        let records = state::journal(reader, rows.id, from, RECORDS_PER_READ)?;
+        if records.iter().any(|record| matches!(record.mark, JournalMark::RequestTaken(_))) {
+            return Ok(true);
+        }
+    }
+    chains::has_taken_requests(reader, rows.id)
 }
 
 /// A retry that has not ended.

@@ -27,8 +27,6 @@ pub(super) fn extend(scope: &mut Scope<'_, '_>, job: JobId, link: &ChainLink, ch
 
 /// Lets `retry` take the place of the job `ended`, unless its chain goes on or has completed.
 pub(super) fn note_retry(scope: &mut Scope<'_, '_>, ended: JobId, retry: JobId) -> Result<(), Error> {
-    inherit_state(scope, ended, retry)?;
-
     let Some((link, chain)) = chains::of(scope.transaction, ended)? else { return Ok(()) };
     let current = jobs::job(scope.transaction, chain.current)?;
     if current.is_some_and(|job| job.state.is_ended() && job.state != JobState::Completed) {
@@ -49,7 +47,7 @@ pub(super) fn set_state(scope: &mut Scope<'_, '_>, job: JobId, state: &Content) 
     scope.transaction.put(&WORKFLOW_STATES, &job, state)
 }
 
-fn remove_state(scope: &mut Scope<'_, '_>, job: JobId) -> Result<(), Error> {
+pub(super) fn remove_state(scope: &mut Scope<'_, '_>, job: JobId) -> Result<(), Error> {
     let Some(state) = scope.transaction.take(&WORKFLOW_STATES, &job)? else { return Ok(()) };
     scope.release_blob(&state)
 }

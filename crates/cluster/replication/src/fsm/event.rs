@@ -108,6 +108,6 @@ pub enum Event {
     PatienceChanged,
     /// A snapshot replaced the whole state. Everything may have changed, without further events.
     StateReplaced,
-    /// A job that a robot holds has a new request.
-    RequestStored,
+    /// A job that the robot of this node holds has a new request.
+    RequestStored(NodeId),
 }

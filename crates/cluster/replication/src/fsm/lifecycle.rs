@@ -11,7 +11,7 @@ use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::{About, Audience, Ending, EventPlace, Job, JobState, Milestone, OriginKind, TaskMilestone};
 use fleet_store::state::tables::{AUDIENCE, TASK_AUDIENCE};
-use fleet_store::state::{events as kept, jobs};
+use fleet_store::state::{chains, events as kept, jobs};
 use fleet_store::{Error, StateRead, StateTable};
 
 use super::events::keep_of_job;
@@ -48,7 +48,7 @@ pub(super) fn note(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, from: Option
 pub(super) fn store_events(scope: &mut Scope<'_, '_>) -> Result<(), Halt> {
     runs::store_marks(scope)?;
     for (job, milestone) in std::mem::take(&mut scope.milestones) {
-        if !is_wanted(scope)? {
+        if !is_wanted(scope)? || is_within_chain(scope, job, milestone)? {
             continue;
         }
         let Some(spec) = jobs::spec(scope.transaction, job)? else { continue };
@@ -63,6 +63,15 @@ pub(super) fn store_events(scope: &mut Scope<'_, '_>) -> Result<(), Halt> {
         keep_of_job(scope, (OriginKind::Fleet, job), &milestone.type_name(), &content)?;
     }
     Ok(())
+}
+
+/// Whether `job` has reached `milestone` only because its workflow continues as new.
+fn is_within_chain(scope: &Scope<'_, '_>, job: JobId, milestone: Milestone) -> Result<bool, Error> {
+    Ok(match milestone {
+        Milestone::Started => chains::known_as(scope.transaction, job)? != job,
+        Milestone::Completed => chains::current(scope.transaction, job)? != job,
+        _ => false,
+    })
 }
 
 fn is_wanted(scope: &mut Scope<'_, '_>) -> Result<bool, Error> {

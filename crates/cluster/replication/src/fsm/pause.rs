@@ -3,7 +3,7 @@
 //! Invariant: every command that starts a job checks the pause with its own time. So a pause ends without a command, and
 //! holds across changes of the leader.
 
-use fleet_store::state::{jobs, pause};
+use fleet_store::state::{chains, jobs, pause};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
@@ -12,7 +12,11 @@ use crate::command::{OPERATIONS_VERSION, Refusal};
 /// Refuses the first start of a job, and another attempt after a failure. A job that has started continues.
 pub(super) fn check_assignment(scope: &Scope<'_, '_>, transition: &Transition) -> Result<(), Halt> {
     let (id, job) = (transition.id, &transition.job);
-    if is_held_back(scope, transition)? && (job.attempt == 0 || jobs::is_retried(scope.transaction, id, job)?) {
+    if is_held_back(scope, transition)?
+        && (job.attempt == 0
+            || chains::is_new_successor(scope.transaction, id, job)?
+            || jobs::is_retried(scope.transaction, id, job)?)
+    {
         return Err(Refusal::InMaintenance(id).into());
     }
     Ok(())

@@ -7,7 +7,7 @@ use fleet_store::StateRead;
 use fleet_store::record::policy::applying;
 use fleet_store::record::{Policy, PolicyKey, Rate, Share};
 use fleet_store::state::tables::{POLICIES, POLICY_SHARES};
-use fleet_store::state::{access, jobs};
+use fleet_store::state::{access, chains, jobs};
 
 use super::Event;
 use super::scope::{Halt, Scope};
@@ -47,7 +47,9 @@ pub(super) fn delete(scope: &mut Scope<'_, '_>, key: &PolicyKey) -> Result<Outco
 
 /// Counts the first start of a job, or refuses it. This must be the last check of a command.
 pub(super) fn count_start(scope: &mut Scope<'_, '_>, transition: &Transition) -> Result<(), Halt> {
-    let policies = if transition.job.attempt == 0 { access::policies(scope.transaction)? } else { Vec::new() };
+    let is_first =
+        transition.job.attempt == 0 || chains::is_new_successor(scope.transaction, transition.id, &transition.job)?;
+    let policies = if is_first { access::policies(scope.transaction)? } else { Vec::new() };
     if policies.is_empty() {
         return Ok(());
     }

@@ -49,8 +49,8 @@ pub(super) fn send(scope: &mut Scope<'_, '_>, job: JobId, request: &SentRequest)
     scope.transaction.put(&CHAIN_LINKS, &job, &link)?;
     scope.transaction.put(&CHAINS, &link.chain, &Chain { open_requests: chain.open_requests + 1, ..chain })?;
 
-    if state.has_holder() {
-        scope.emit(Event::RequestStored);
+    if let Some(assignment) = transition.job.assignment {
+        scope.emit(Event::RequestStored(assignment.session.node));
     } else if scope.transaction.get(&LISTENING, &chain.current)?.is_some() {
         transition.rest(JobState::Queued, None);
         transition.save(scope)?;

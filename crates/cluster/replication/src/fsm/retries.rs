@@ -109,6 +109,9 @@ pub(super) fn fault(
         let reason = format!("another attempt would repeat work of child job {child}; a retry continues it");
         return fail(scope, transition, error, Some(Reason::Text(reason)));
     }
+    if attempt.failed.is_none() {
+        super::chains::remove_state(scope, id)?;
+    }
     count_failure(scope, id)?;
     let failure = FailedAttempt { node: transition.job.node, at: scope.now, error: error.clone() };
     scope.count_blob(error)?;

@@ -158,3 +158,26 @@ fn retry_takes_over_the_unread_requests() {
     site.must(send(job, 2, "b"));
     assert_eq!(unread(&site, job_id(2)), [id(1), id(2)]);
 }
+
+#[test]
+fn retried_successor_keeps_its_requests_and_its_end_but_passes_on_no_state() {
+    let (mut site, first, fence) = running(None);
+    site.must(send(first, 1, "a"));
+    site.must(record(first, fence, 0, &[], as_new()));
+    let second = current(&site, first);
+    let is_new = |site: &TestSite| chains::is_new_successor(&site.reader(), second, &site.job(second)).unwrap();
+    assert!(is_new(&site));
+    let fence = site.assign(second, 1, 1);
+    assert!(!is_new(&site));
+
+    let news = vec![marked(JournalMark::StateSet, "state"), marked(JournalMark::RequestTaken(id(1)), "taken")];
+    site.must(records(second, fence, 0, news, Next::Fail { error: Content::inline("{}") }));
+    let mut retry = submission(2);
+    retry.spec.retry_of = Some(second);
+    site.must(Action::Submit(Box::new(retry)));
+    site.must(Action::Forget { before: Timestamp(u64::MAX) });
+
+    assert!(chains::has_taken_requests(&site.reader(), job_id(2)).unwrap());
+    assert_eq!(chains::last_known_as(&site.reader(), first).unwrap(), second);
+    assert_eq!(chains::workflow_state(&site.reader(), job_id(2)).unwrap(), None);
+}

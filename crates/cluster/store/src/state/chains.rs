@@ -6,8 +6,8 @@ use super::tables::{
     CHAIN_LINKS, CHAINS, CONSUMED_EVENTS, JOBS, LAST_REQUEST, OPEN_REQUESTS, REQUEST_RECEIPTS, TAKEN_REQUESTS,
     WORKFLOW_STATES,
 };
-use crate::record::Content;
 use crate::record::chain::{BEFORE_REQUESTS, Chain, ChainLink, RequestReceipt, SentRequest};
+use crate::record::{Content, Job};
 use crate::{Error, StateRead};
 
 /// The place of `job` in its chain, and that chain.
@@ -31,14 +31,31 @@ pub fn known_as(state: &impl StateRead, job: JobId) -> Result<JobId, Error> {
     Ok(state.get(&CHAIN_LINKS, &job)?.map_or(job, |link| link.known_as))
 }
 
-/// Whether callers reach another stored job through the id of `job`.
-pub fn names_later_job(state: &impl StateRead, job: JobId) -> Result<bool, Error> {
+/// The last job that is known as `job`. Unlike [`current`], it stays the same when that job is retried.
+pub fn last_known_as(state: &impl StateRead, job: JobId) -> Result<JobId, Error> {
+    let mut last = current(state, job)?;
+    loop {
+        let name = known_as(state, last)?;
+        match super::jobs::spec(state, name)?.and_then(|spec| spec.retry_of) {
+            Some(retried) if name != job => last = retried,
+            _ => return Ok(last),
+        }
+    }
+}
+
+/// Whether a later stored job needs `job`: callers reach it through that id, or it has retried `job` and answers its requests.
+pub fn serves_later_job(state: &impl StateRead, job: JobId) -> Result<bool, Error> {
     match of(state, job)? {
-        Some((link, chain)) if link.known_as == job && chain.current != job => {
+        Some((link, chain)) if (link.known_as == job || link.next.is_none()) && chain.current != job => {
             Ok(state.get(&JOBS, &chain.current)?.is_some())
         }
         _ => Ok(false),
     }
+}
+
+/// Whether `job` is a successor that has not had a robot, and does not clean up. Its `row` has the attempts of earlier jobs.
+pub fn is_new_successor(state: &impl StateRead, job: JobId, row: &Job) -> Result<bool, Error> {
+    Ok(row.attempt > 0 && row.node.is_none() && row.journal_length == 0 && known_as(state, job)? != job)
 }
 
 /// The places from `first` to `last` whose events an earlier job of `chain` has read.

@@ -47,7 +47,7 @@ impl Expiry {
         let Some(row) = state.get(&JOBS, &job)? else { return Ok(None) };
         let Some(mut since) = row.ended_at.and_then(if_expired) else { return Ok(None) };
 
-        if chains::names_later_job(state, job)? {
+        if chains::serves_later_job(state, job)? {
             return Ok(None);
         }
         if row.state == JobState::DeadLettered && self.keeps_open_dead_letters {

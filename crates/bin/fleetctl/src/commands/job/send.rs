@@ -76,7 +76,7 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     let message = match reply.state.as_str() {
         RESPONDED => return Ok(render::output(session.format, &reply.response)?),
         REJECTED => format!("the job has rejected the request: {reason}"),
-        _ => reason,
+        _ => format!("{reason} (`--idempotency-key {}`)", reply.idempotency_key),
     };
     Err(Error::new(ErrorKind::FailedPrecondition, render::plain(&message)).into())
 }

@@ -8,7 +8,7 @@ use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::command::Submission;
 use fleet_store::StateReader;
 use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, Job, JobSpec, JobState, NodeStanding, Reason};
-use fleet_store::state::{access, jobs, pause, queue, queues};
+use fleet_store::state::{access, chains, jobs, pause, queue, queues};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use super::{LOAD_PAGE, LeaderState};
@@ -134,7 +134,7 @@ impl LeaderState {
         let Some(row) = read_waiting(reader, job)? else { return Ok(()) };
         if let Some((class, queued)) = describe(reader, job, &row)? {
             self.queue.remove(job);
-            let lacks_key = class.is_first && queued.key.is_none() && self.quotas.has_key(&class.queue);
+            let lacks_key = row.attempt == 0 && queued.key.is_none() && self.quotas.has_key(&class.queue);
             if !(lacks_key && is_of_schedule(reader, job)? && self.keyless.keep(row.number, job)) {
                 self.queue.insert(&class, row.number, queued);
             }
@@ -283,7 +283,8 @@ fn read_waiting(reader: &StateReader, job: JobId) -> Result<Option<Job>, Error> 
 fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(ClassKey, QueuedJob)>, Error> {
     let Some(spec) = jobs::spec(reader, job).map_err(Error::store("read a job"))? else { return Ok(None) };
     let terms = queues::terms(reader, job).map_err(Error::store("read a job"))?;
-    let is_first = row.attempt == u32::from(row.assignment.is_some() || row.worker_lease().is_some());
+    let is_first = row.attempt == u32::from(row.assignment.is_some() || row.worker_lease().is_some())
+        || chains::is_new_successor(reader, job, row).map_err(Error::store("read a job"))?;
     let is_start =
         is_first || (terms.is_some() && jobs::is_retried(reader, job, row).map_err(Error::store("read a job"))?);
     let is_exempt = pause::is_exempt(reader, job, &spec).map_err(Error::store("read a job"))?;

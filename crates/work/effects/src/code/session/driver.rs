@@ -340,7 +340,7 @@ impl Driver {
         let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
         self.job.take_if(|_| is_free);
         if let Some(open) = self.current.take() {
-            let open = Open { notices: self.ledger.with_state(notices), ..open };
+            let open = Open { notices: self.ledger.with_replayed(notices), ..open };
             self.answer(open, if is_free { Answer::Completed } else { Answer::Report }, Ok(outcome));
         }
         Ok(())
