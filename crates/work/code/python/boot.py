@@ -8,13 +8,64 @@ import sys
 # The working directory must not shadow modules.
 sys.path[:] = [folder for folder in sys.path if folder]
 
+# ruff: noqa: E402
+import json
+import marshal
+import os
+import time
+from contextlib import suppress
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from types import CodeType
+
+CACHED_SECONDS_MAX = 30 * 24 * 3600
+
+
+def cache_folder() -> "str | None":
+    """The folder for compiled modules, if the user has a home folder of their own."""
+    home = os.path.expanduser("~")
+    with suppress(OSError):
+        status = os.stat(home)
+        is_own = sys.platform == "win32" or (status.st_uid == os.geteuid() and not status.st_mode & 0o002)
+        if is_own and os.path.isabs(home):
+            return os.path.join(home, ".cache", "fleet-workflows", "compiled")
+    return None
+
+
+def compiled(source: str, name: str, folder: "str | None") -> CodeType:
+    """Compiling the package takes longer than starting Python, so the results are cached by digest, with a checksum."""
+    from importlib.util import source_hash
+
+    if folder is None:
+        return compile(source, name, "exec", dont_inherit=True)
+    path = os.path.join(folder, source_hash((sys.version + str(sys.flags.optimize) + name + source).encode()).hex())
+    with suppress(OSError), open(path, "rb") as file:
+        checksum = file.read(8)
+        data = file.read()
+        if checksum == source_hash(data):
+            cached = marshal.loads(data)
+            if isinstance(cached, CodeType):
+                return cached
+
+    code = compiled(source, name, None)
+    data = marshal.dumps(code)
+    # A cache that is read-only or full only costs time.
+    with suppress(OSError):
+        store(path, source_hash(data) + data)
+    return code
+
+
+def store(path: str, data: bytes) -> None:
+    """Adds a file to the cache, and deletes old ones. A reader notices an incomplete file by its checksum."""
+    folder = os.path.dirname(path)
+    os.makedirs(folder, 0o700, exist_ok=True)
+    with open(path, "wb") as file:
+        file.write(data)
+    for entry in list(os.scandir(folder)):
+        if abs(time.time() - entry.stat().st_mtime) > CACHED_SECONDS_MAX:
+            os.remove(entry)
+
 
 def boot() -> None:
-    import json
-    import os
-    from importlib.machinery import ModuleSpec, SourceFileLoader
-    from types import CodeType
-
     # The process moves its descriptors later. This copy stays connected to the robot.
     messages = open(os.dup(0), "rb")
     line = messages.readline()
@@ -28,10 +79,11 @@ def boot() -> None:
         return
     first = json.loads(line)
     sources = {"<fleet>/" + path: text for path, text in first["sdk"].items()}
+    cache = cache_folder()
 
     class Loader(SourceFileLoader):
         def get_code(self, name: str) -> CodeType:
-            return compile(sources[self.path], self.path, "exec", dont_inherit=True)
+            return compiled(sources[self.path], self.path, cache)
 
     class Finder:
         def find_spec(self, name: str, path: object = None, target: object = None) -> "ModuleSpec | None":

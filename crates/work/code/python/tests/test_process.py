@@ -1,6 +1,8 @@
 """The real process, over the protocol: turns, steps, errors and output."""
 
-from robot import ProcessTest
+import os
+
+from robot import SDK, ProcessTest
 
 FAILURE = {"type": "https://serverlessworkflow.io/spec/1.0.0/errors/runtime", "status": 500, "title": "KeyError"}
 
@@ -326,3 +328,33 @@ class Errors(ProcessTest):
         ]:
             with self.subTest(source):
                 self.assertRegex(self.process().load({"main.py": source})["error"]["detail"], f"^{cause}")
+
+
+class CompiledPackage(ProcessTest):
+    def cached(self):
+        """Starts a process. Returns the time of each file in the cache."""
+        self.assertEqual(self.started("\nworkflow('t/w')(lambda job: 1)").advance()["end"], {"value": 1})
+        return {file: file.stat().st_mtime for file in self.folder.glob(".cache/fleet-workflows/compiled/*")}
+
+    def test_cache_is_used_repaired_and_cleaned(self):
+        files = list(self.cached())
+        for file in files:
+            os.utime(file, (0, 0))
+        self.assertEqual(set(self.cached().values()), {0})
+
+        files[0].write_bytes(files[0].read_bytes()[:-9])
+        self.assertNotIn(0, self.cached().values())
+
+    def test_other_package_gets_its_own_code(self):
+        self.cached()
+        sdk = SDK | {"fleet_workflows/__init__.py": SDK["fleet_workflows/__init__.py"] + "NEW = 't/new'"}
+        files = {"main.py": "import fleet_workflows as f; f.workflow(f.NEW)(lambda job: 1)"}
+        loaded = self.process().ask("load", sdk=sdk, files=files, main="main.py", installs=False)
+        self.assertEqual(loaded["workflows"][0]["name"], "t/new")
+
+    def test_process_starts_without_a_usable_home(self):
+        self.folder.chmod(0o777)
+        self.assertEqual(self.cached(), {})
+        self.folder.chmod(0o700)
+        (self.folder / ".cache").touch()
+        self.assertEqual(self.cached(), {})
