@@ -65,9 +65,11 @@ class Node:
         self.name, self.address, self.http = unique(), free_address(), free_address()
         self.data = Path(folder, self.name)
         options = ["--name", self.name, "--data-dir", self.data, "--listen", self.address, "--http", self.http]
+        config = Path(folder, f"{self.name}.yaml")
+        config.write_text("robot: {allow: {shell: true}}")
         self._log = Path(folder, f"{self.name}.log")
         with self._log.open("w") as log:
-            command = [program("fleetd"), *arguments, *options]
+            command = [program("fleetd"), *arguments, *options, "--config", config]
             self.process = subprocess.Popen(command, stdout=log, stderr=log, env=clean_environment())
 
     def is_ready(self):

@@ -4,13 +4,32 @@ import pickle
 import re
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import client_types
 import fleet_workflows
-from client_fleet import ASK, FleetTest, unique, until
+from client_fleet import ASK, PATIENCE, FleetTest, unique, until
 from fleet_workflows.client import FleetError, ItemsRefused, JobError, WaitTimeout
 
 ODD_TEXT = "a&state=failed #ü/+%20?"
+COUNTER = """
+from fleet_workflows import workflow
+
+@workflow("tests/counter", version="1.0.0", cleanup="1h")
+def counter(job):
+    total = 0
+    try:
+        for number in range(9):
+            request = job.receive(f"add-{number}", "add")
+            if request.data < 0:
+                request.reject("too small")
+            else:
+                total += request.data
+                job.set_state(total)
+                request.respond(total)
+    finally:
+        job.cleanup.sleep("linger", "1h")
+"""
 
 
 class Jobs(FleetTest):
@@ -64,6 +83,27 @@ class Jobs(FleetTest):
 
         proxy.rule = end_waits_early
         self.assertEqual(job.result(), {"n": 1})
+
+    def test_job_answers_requests_until_it_is_cancelled_by_force(self):
+        file = Path(self.fleet.folder, "counter.py")
+        file.write_text(COUNTER)
+        self.fleet.ctl("workflow", "deploy", file)
+        job = self.client.submit("tests/counter")
+        for _ in range(2):
+            job.send("add", 1, key="first")
+            self.assertEqual(job.request("add", 2, key="second", timeout=PATIENCE), 3)
+        self.assertEqual(job.get()["workflowState"], 3)
+
+        def failure(message, *arguments, timeout=PATIENCE, **options):
+            with self.assertRaisesRegex(FleetError, message) as raised:
+                job.request(*arguments, timeout=timeout, **options)
+            return raised.exception.kind
+
+        self.assertEqual(failure("too small", "add", -1), "rejected")
+        self.assertEqual(failure("key `third`", "other", key="third", timeout=0.05), "wait_timeout")
+        job.cancel(force=True)
+        self.assertEqual(job.wait(PATIENCE)["state"], "cancelled")
+        self.assertEqual(failure("key `third`", "other", key="third"), "unanswered")
 
     def test_key_names_one_job(self):
         workflow, key = self.fleet.deploy(), unique()

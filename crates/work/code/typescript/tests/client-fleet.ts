@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
@@ -94,7 +94,9 @@ export class Fleet {
   async #start(command: string[]): Promise<Node> {
     const [name, address, http] = [unique(), await freeAddress(), await freeAddress()];
     const options = ['--name', name, '--data-dir', join(this.folder, name), '--listen', address, '--http', http];
-    const child = spawn(program('fleetd'), [...command, ...options], { env: environment });
+    const config = join(this.folder, `${name}.yaml`);
+    writeFileSync(config, 'robot: {allow: {shell: true}}');
+    const child = spawn(program('fleetd'), [...command, ...options, '--config', config], { env: environment });
     const exited = once(child, 'exit');
     cleanups.push(() => child.kill('SIGKILL') && exited);
     let log = '';

@@ -1,10 +1,12 @@
 // The calls of the client, against a real node. The Python tests compare `responses.ts` with the node's document.
 
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, type FleetError, type ItemsRefused } from '../src/client/index.ts';
 import { workflow as define } from '../src/index.ts';
-import { ASK, Fleet, unique, until } from './client-fleet.ts';
+import { ASK, Fleet, PATIENCE, unique, until } from './client-fleet.ts';
 
 const ODD_TEXT = 'a&state=failed #ü/+%20?';
 const fleet = await Fleet.start();
@@ -61,6 +63,37 @@ test('wait times out and the job continues', async () => {
   const job = await admin.submit(await fleet.deploy(), {}, { tags: ['nobody'] });
   await assert.rejects(job.result({ timeoutMs: 50 }), /WaitTimeout: .* is still queued/);
   assert.equal((await job.get()).state, 'queued');
+});
+
+test('job answers requests until it is cancelled by force', async () => {
+  const source = `import { workflow } from 'fleet-workflows';
+    workflow('tests/counter', { version: '1.0.0', cleanup: '1h' }, async (job) => {
+      try {
+        for (let number = 0, total = 0; ; number++) {
+          const request = await job.receive('add-' + number, 'add');
+          if (request.data < 0) request.reject('too small');
+          else request.respond((total += request.data));
+          job.setState(total);
+        }
+      } finally {
+        await job.cleanup.sleep('linger', '1h');
+      }
+    });`;
+  writeFileSync(join(fleet.folder, 'counter.ts'), source);
+  await fleet.ctl('workflow', 'deploy', join(fleet.folder, 'counter.ts'));
+  const job = await admin.submit('tests/counter');
+  for (let round = 0; round < 2; round++) {
+    await job.send('add', 1, { key: 'first' });
+    assert.equal(await job.request('add', 2, { key: 'second', ...PATIENCE }), 3);
+  }
+  assert.equal((await job.get()).workflowState, 3);
+
+  const unread = (wait: object) => job.request('other', null, { key: 'third', ...wait });
+  await assert.rejects(job.request('add', -1, PATIENCE), { kind: 'rejected', message: /too small/ });
+  await assert.rejects(unread({ timeoutMs: 50 }), { kind: 'wait_timeout', message: /key `third`/ });
+  await job.cancel({ force: true });
+  assert.equal((await job.wait(PATIENCE)).state, 'cancelled');
+  await assert.rejects(unread(PATIENCE), { kind: 'unanswered', message: /key `third`/ });
 });
 
 test('result outlasts the waits of the node', async () => {

@@ -62,6 +62,8 @@ class JobHandle:
                 reply = self._transport.send(request, wait=seconds).json()
                 if reply["state"] == "responded":
                     return reply["response"]
+                if reply["state"] == "unanswered":
+                    raise FleetError("unanswered", reply["reason"], f"Repeat the call only with the key `{chosen}`.")
                 if reply["state"] != "pending":
                     raise FleetError(reply["state"], reply["reason"])
                 if time.monotonic() >= deadline:

@@ -9,7 +9,7 @@ import { Queues } from './queues.ts';
 import { type Parameters, requestOf, type WorkflowChoice, workflowName } from './request.ts';
 import type { JobRecord } from './responses.ts';
 import { type Access, credentialOf, endpointsOf, fromVariables } from './settings.ts';
-import type { InputOf, OutputOf, Submittable, WithoutInput } from './submittable.ts';
+import type { InputOf, OutputOf, Submittable, Untyped, WithoutInput } from './submittable.ts';
 import { jsonOf, Transport } from './transport.ts';
 import { type Handler, work, type WorkOptions } from './worker.ts';
 
@@ -64,10 +64,10 @@ export class Client {
   submit<O>(workflow: Submittable<Record<string, never>, O>): Promise<JobHandle<Stored<O>>>;
   /** Starts a job of one of several workflows, without input. */
   submit<W extends WorkflowChoice>(workflow: W & NoInfer<WithoutInput<W>>): Promise<JobHandle<OutputOf<W>>>;
-  /** Starts a job of one of several workflows, or with an input that has the right type only as JSON. */
-  submit<W extends WorkflowChoice>(
+  /** Starts a job of one of several workflows, or with an input that is `unknown` or has the right type as JSON. */
+  submit<W extends WorkflowChoice, Given = never>(
     workflow: W,
-    input: NoInfer<InputOf<W>>,
+    input: NoInfer<InputOf<W>> | Untyped<Given>,
     options?: SubmitOptions,
   ): Promise<JobHandle<OutputOf<W>>>;
   submit(workflow: WorkflowChoice, input?: unknown, options: SubmitOptions = {}): Promise<JobHandle> {

@@ -78,7 +78,8 @@ export class JobHandle<O = unknown> {
         const sent = await this.#transport.send(requestOf('POST', '/jobs/{job}/requests', members, true), { waitMs });
         const { state, response, reason } = jsonOf<{ state: string; response: R; reason: string }>(sent);
         if (state === 'responded') return response;
-        if (state !== 'pending') throw new FleetError(state, reason);
+        const advice = state === 'unanswered' ? `Repeat the call only with the key \`${idempotencyKey}\`.` : undefined;
+        if (state !== 'pending') throw new FleetError(state, reason, advice);
       } while (performance.now() < deadline);
       const advice = `The request stays. Repeat the call with the key \`${idempotencyKey}\`.`;
       throw new FleetError('wait_timeout', `job ${this.id} has not responded yet`, advice);

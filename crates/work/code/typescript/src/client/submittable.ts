@@ -14,6 +14,9 @@ export type InputOf<W> = W extends { readonly body: WorkflowFunction<infer I, un
     : Sendable<I> | (Record<string, never> extends I ? undefined | null : never)
   : unknown;
 
+/** `T`, if it says nothing about a value or its members. Only the fleet can check such an input. */
+export type Untyped<T> = unknown extends (string extends keyof T ? T[keyof T] : T) ? T : never;
+
 /** The output of any workflow in the union `W`. */
 export type OutputOf<W> = W extends { readonly body: WorkflowFunction<never, infer O> } ? Stored<O> : unknown;
 
