@@ -170,3 +170,27 @@ test('JavaScript that is packed in place of its source gives a warning', async (
   assert.deepEqual(Object.keys((await robot.pack(join(folder, 'main.ts'))).files), ['main.ts', 'x.js', 'y.js']);
   assert.match(robot.logs.map(({ text }) => text).join(''), /^warning: the program uses x.js, .*`fleet.project`.*\n$/);
 });
+
+test('settings of npm that only a project keeps give a warning', (t) => {
+  const dependencies = { a: '1' };
+  const logOf = (manifest: object, npmrc = 'fund=false'): string => {
+    const folder = folderWith({
+      'main.ts': '',
+      '.npmrc': npmrc,
+      'package.json': JSON.stringify(manifest),
+      'package-lock.json': JSON.stringify({ packages: { '': { dependencies } } }),
+    });
+    const { mock } = t.mock.method(process.stderr, 'write', () => true);
+    pack(join(folder, 'main.ts'), String);
+    mock.restore();
+    return mock.calls.map((call) => call.arguments[0]).join('');
+  };
+  const allowScripts = { a: true };
+  assert.match(logOf({ dependencies, allowScripts }), /^warning: .*`allowScripts`.*`fleet.project`/);
+  assert.match(logOf({ dependencies, patchedDependencies: { a: 'a.patch' } }), /`patchedDependencies`.*image/);
+  assert.match(logOf({ optionalDependencies: dependencies }), /`optionalDependencies`.*`fleet.project`/);
+  assert.match(logOf({ dependencies }, 'legacy-peer-deps=true'), /\.npmrc.*`fleet.project`/);
+  for (const quiet of [{ dependencies }, { allowScripts }, { dependencies, allowScripts, fleet: { project: true } }]) {
+    assert.equal(logOf(quiet), '');
+  }
+});

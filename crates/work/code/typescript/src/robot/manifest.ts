@@ -1,7 +1,7 @@
 // Reads `package.json`, and reduces it and its lock file to the libraries that a robot needs. So a change to a
 // development tool does not change the workflow.
 
-import { UsageError } from '../errors.ts';
+import { UsageError, warn } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 import { checkSettings, isRecord } from '../values.ts';
 import { PACKAGE_NAME } from './load.ts';
@@ -83,14 +83,27 @@ export function lockedFiles(
     optionalDependencies: optional.length > 0 ? Object.fromEntries(optional) : undefined,
   };
 
-  const settings = isProject ? read('.npmrc') : undefined;
-  const lines = (settings ?? '').split(/[\r\n]/).map((line) => line.replace(/[;#].*/, '').trim());
-  const npmrc = lines.filter((line) => NPM_SETTINGS.includes(line.split(/[\s=[]/)[0])).join('\n') || undefined;
+  const npmrc = isProject ? npmSettings(read('.npmrc')) : undefined;
   const { overrides } = members;
   return {
     'package.json': JSON.stringify({ type: 'module', ...root, overrides, allowScripts, npmrc }),
     'package-lock.json': JSON.stringify({ lockfileVersion: 3, packages: { '': root, ...packages } }),
   };
+}
+
+/** Warns about the settings that `lockedFiles` leaves out of a program that is no project. */
+export function warnAboutLostSettings({ members }: Manifest, npmrc: string | undefined): void {
+  const has = (name: string): boolean => Object.keys(members[name] ?? {}).some((key) => key !== PACKAGE_NAME);
+  const advice = 'set `fleet.project` to true in package.json, and deploy a new version';
+  if (has('allowScripts')) warn(`robots ignore \`allowScripts\`; ${advice}`);
+  if (has('optionalDependencies')) warn(`robots treat \`optionalDependencies\` as required; ${advice}`);
+  if (npmSettings(npmrc)) warn(`robots ignore the settings in .npmrc; ${advice}`);
+  if (has('patchedDependencies')) warn('robots ignore `patchedDependencies`; use an image');
+}
+
+function npmSettings(npmrc = ''): string | undefined {
+  const lines = npmrc.split(/[\r\n]/).map((line) => line.replace(/[;#].*/, '').trim());
+  return lines.filter((line) => NPM_SETTINGS.includes(line.split(/[\s=[]/)[0])).join('\n') || undefined;
 }
 
 /** The entries of the lock file that a robot needs for `libraries`. */

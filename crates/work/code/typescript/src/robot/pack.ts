@@ -9,7 +9,7 @@ import type { Files } from '../protocol.ts';
 import { located, placeInHeader } from './diagnosis.ts';
 import { findImports } from './imports.ts';
 import { compile, MODULE, PACKAGE_NAME, PROJECT_MARK, type Strip } from './load.ts';
-import { asksForProject, lockedFiles, type Manifest, parseManifest } from './manifest.ts';
+import { asksForProject, lockedFiles, type Manifest, parseManifest, warnAboutLostSettings } from './manifest.ts';
 import { candidates, localTarget, sourceOf } from './resolution.ts';
 import { hasExactCase, storedName } from './windows.ts';
 
@@ -48,7 +48,9 @@ export function pack(path: string, strip: Strip): Packed {
 /** Packs by the rules of earlier releases, because a deployed version never changes. */
 function packScript(folder: string, main: string, strip: Strip): Packed {
   const manifest = parseManifest(reader(folder)('package.json'));
-  const files = { ...collect(folder, main, manifest, strip), ...lockedFiles(manifest, reader(folder)) };
+  const locked = lockedFiles(manifest, reader(folder));
+  const files = { ...collect(folder, main, manifest, strip), ...locked };
+  if ('package.json' in locked) warnAboutLostSettings(manifest, npmrcOfScript(folder));
   for (const name of Object.keys(files)) {
     const source = sourceOf(name);
     if (source === name || name === main || !isFile(folder, source)) continue;
@@ -56,6 +58,16 @@ function packScript(folder: string, main: string, strip: Strip): Packed {
     warn(`the program uses ${name}, which may be older than ${source}; ${advice}`);
   }
   return { main, files, image: manifest.image };
+}
+
+/** Earlier releases did not read this file, so it must not fail the packing. */
+function npmrcOfScript(folder: string): string | undefined {
+  try {
+    return reader(folder)('.npmrc');
+  } catch (error) {
+    warn(`robots ignore .npmrc, which cannot be read: ${(error as Error).message}`);
+    return undefined;
+  }
 }
 
 function reader(folder: string): (name: string) => string | undefined {
