@@ -65,25 +65,30 @@ class StepError(Exception):
         self.message = detail.partition("\n")[0]
         self.classes: list[str] = []
         self._data: dict[str, Any] = {}
-        self._warns_about_data = False
+        self._unknown: dict[str, bool] = {}
+
+    def _warn_if_unknown(self, part: str) -> None:
+        if self._unknown.pop(part, False):
+            cause = "an older robot has stored it, or the function did not raise it"
+            warn(f"the error of step `{self.step}` has no {part}, because {cause}; use its `title` and `detail`")
 
     @property
     def data(self) -> dict[str, Any]:
         """The public attributes of the function's exception."""
-        if self._warns_about_data:
-            cause = "an older robot has stored it, or the function did not raise it"
-            warn(f"the error of step `{self.step}` has no `data`, because {cause}; use its `title` and `detail`")
-            self._warns_about_data = False
+        self._warn_if_unknown("`data`")
         return self._data
 
     @data.setter
     def data(self, data: dict[str, Any]) -> None:
         self._data = data
-        self._warns_about_data = False
+        self._unknown.pop("`data`", None)
 
     def is_a(self, cls: _ExceptionClass | str) -> bool:
         """Whether the function raised this class or a subclass. Only their names are compared."""
-        return (cls if isinstance(cls, str) else cls.__name__) in (self.classes or [self.title])
+        if (cls if isinstance(cls, str) else cls.__name__) in (self.classes or [self.title]):
+            return True
+        self._warn_if_unknown("base classes")
+        return False
 
     def __str__(self) -> str:
         cause = ": ".join(filter(None, [self.title, self.detail.partition("\n")[0]]))

@@ -4,7 +4,8 @@ import asyncio
 import os
 import sys
 from collections.abc import Callable, Coroutine
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextvars import ContextVar
 from functools import cache
 from threading import Lock, Thread
 from typing import Any
@@ -17,14 +18,31 @@ _THREADS_MAX = 1000
 
 _starting = Lock()
 
+# The unfinished calls that the running step has given to threads, if it can be stopped.
+_threaded: ContextVar[set[Future[Any]] | None] = ContextVar("threaded", default=None)
+
+
+class _Executor(ThreadPoolExecutor):
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        call = super().submit(function, *args, **kwargs)
+        if (calls := _threaded.get()) is not None:
+            calls.add(call)
+            call.add_done_callback(calls.discard)
+        return call
+
 
 def complete(coroutine: Coroutine[Any, Any, Any], root: str, signal: StopSignal | None = None) -> Any:
     """Runs `coroutine` on the loop, in a copy of the caller's context, and waits for it. Its code is in `root`."""
     with _starting:
         loop = _running_loop()
+    calls: set[Future[Any]] = set()
     if signal is not None:
+        _threaded.set(calls)
         coroutine = _until_stopped(coroutine, signal)
     value, error = asyncio.run_coroutine_threadsafe(_outcome(owning_tasks(coroutine, root)), loop).result()
+    if signal is not None and signal.is_set():
+        # A thread outlives its cancelled task, and a compensation must not overtake it.
+        wait(calls.copy())
     if error is not None:
         raise error
     return value
@@ -66,7 +84,7 @@ async def _outcome(coroutine: Coroutine[Any, Any, Any]) -> tuple[Any, BaseExcept
 @cache
 def _running_loop() -> asyncio.AbstractEventLoop:
     loop = new_loop()
-    loop.set_default_executor(ThreadPoolExecutor(_THREADS_MAX))
+    loop.set_default_executor(_Executor(_THREADS_MAX))
     Thread(target=_keep_running, args=(loop,), daemon=True).start()
     return loop
 

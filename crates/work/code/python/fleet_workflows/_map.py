@@ -5,10 +5,13 @@ The item whose step ended first goes on first. The journal keeps that order, so 
 
 from collections.abc import Callable, Generator, Iterable
 from functools import partial
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._errors import Cancelled, CompensationFailed, UsageError
 from ._run import Future, Run
+
+if TYPE_CHECKING:
+    from ._saga import Saga
 
 _Steps = Generator[Future[Any], Any, Any]
 
@@ -32,15 +35,21 @@ class Map:
         self._limit = limit
         self._running: list[_Running] = []
         self._outcomes: dict[int, Any] = {}
+        self._sagas: dict[int, Saga | None] = {}
         self._failure: BaseException | None = None
 
     def results(self, items: Iterable[Any], start: Callable[[Any], Any]) -> list[Any]:
-        for position, item in enumerate(items):
-            while len(self._running) == self._limit:
-                self._await_one()
-            if self._failure is not None:
-                break
-            self._add(position, self._call(partial(start, item)))
+        try:
+            for position, item in enumerate(items):
+                while len(self._running) == self._limit:
+                    self._await_one()
+                if self._failure is not None:
+                    break
+                self._add(position, self._call(partial(start, item)))
+        except (Exception, Cancelled) as error:
+            # Generators must end their sagas and cleanups. Released programs do not wait for single steps here.
+            self._running = [each for each in self._running if each.steps is not None]
+            self._note(error)
 
         while self._running:
             self._await_one()
@@ -74,14 +83,27 @@ class Map:
             self._fail_with(ended)
 
     def _resume(self, position: int, steps: _Steps, advance: Callable[[], Any]) -> None:
+        callers_saga = self._run.saga
+        self._run.saga = self._sagas.pop(position, callers_saga)
         try:
-            self._running.append(_Running(position, self._run.own(self._call(advance)), steps))
+            self._running.append(_Running(position, self._own(self._call(advance), steps), steps))
+            self._sagas[position] = self._run.saga
         except StopIteration as end:
             if isinstance(end.value, Future):
-                raise UsageError(f"an item returns the future `{end.value.name}`; write `return (yield …)`") from None
+                self._note(UsageError(f"an item returns the future `{end.value.name}`; write `return (yield …)`"))
             self._outcomes[position] = end.value
         except (Exception, Cancelled) as error:
             self._note(error)
+        finally:
+            self._run.saga = callers_saga
+
+    def _own(self, yielded: Future[Any], steps: _Steps) -> Future[Any]:
+        """If the item has yielded no future, the map fails, and the item gets that error so that it can clean up."""
+        try:
+            return self._run.own(yielded)
+        except UsageError as error:
+            self._note(error)
+            return self._run.own(steps.throw(error))
 
     def _fail_with(self, failed: Future[Any]) -> None:
         """Waits for the single steps that do work. Only generators go on after that."""

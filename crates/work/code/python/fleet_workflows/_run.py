@@ -11,7 +11,7 @@ from contextvars import Context
 from copy import deepcopy
 from functools import partial
 from threading import get_ident
-from typing import Any, Generic, NamedTuple, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeVar
 
 from ._call import Call
 from ._definitions import Workflow
@@ -22,6 +22,9 @@ from ._shapes import Shape
 from ._step import Step, StopSignal, current_step, secrets_read
 from ._task_options import running_request
 from ._threads import independent_copy, run_on_thread
+
+if TYPE_CHECKING:
+    from ._saga import Saga
 
 _T = TypeVar("_T", covariant=True)
 
@@ -39,6 +42,7 @@ class Future(Generic[_T]):
         self._has_timeout = "timeout" in request
         self._is_protected = "cleanup" in request
         self._is_read = False
+        self._has_given_value = False
         self._number = run.request_count
 
     def result(self) -> _T:
@@ -50,6 +54,7 @@ class Future(Generic[_T]):
                 raise Cancelled(self.name)
             raise _step_error(self.name, self._kind, result["error"])
         value: _T = self._shape.decode(result.get("value"), (f"the result of `{self.name}`",))
+        self._has_given_value = True
         return value
 
     def cancel(self) -> None:
@@ -69,8 +74,8 @@ def _step_error(step: str, kind: str, error: Message) -> StepError:
         raised.message = exception["message"]
         raised.classes = exception["classes"]
         raised.data = exception["data"]
-    else:
-        raised._warns_about_data = kind == "step" and raised.type.endswith("/runtime")
+    elif kind == "step" and raised.type.endswith("/runtime"):
+        raised._unknown = {"`data`": True, "base classes": True}
     return raised
 
 
@@ -120,6 +125,8 @@ class Run:
         self._signals: dict[str, StopSignal] = {}
         self.futures: list[Future[Any]] = []
         """All requested steps, if the workflow has a cleanup."""
+        self.saga: Saga | None = None
+        """The saga that the running code has entered last. It may have ended. Each item of a map has its own."""
         self.is_cancelled = False
         """Whether the function has received `Cancelled`."""
         self.notices: list[Message] = []
@@ -242,6 +249,8 @@ class Run:
         future: Future[Any] = Future(self, request, shape)
         if self._has_cleanup:
             self.futures.append(future)
+            if self.saga:
+                self.saga._note(future)
         if request["kind"] == "listen":
             self._listeners.append(future)
         elif request["kind"] != "sleep":

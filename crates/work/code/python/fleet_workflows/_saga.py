@@ -1,20 +1,25 @@
 """`job.saga`: collects compensations, and runs them in reverse order after an error or a cancellation."""
 
 from collections.abc import Callable
+from itertools import count
 from typing import Any, Concatenate, NamedTuple, ParamSpec, Self, overload
 
 from ._call import Call
 from ._definitions import Invocation, Workflow
 from ._errors import Cancelled, CompensationFailed, StepError, UsageError
-from ._run import Message, Run
+from ._run import Future, Message, Run
 from ._shapes import Shape
 from ._start import Start
 from ._step import Step
 
 _P = ParamSpec("_P")
 
+_NAMES_MAX = 50
+_positions = count()
+
 
 class _Compensation(NamedTuple):
+    position: int
     request: Message
     call: Callable[[], Call] | None
 
@@ -37,7 +42,8 @@ class _Registry(Start):
 
         prepared = call() if call else None
         members = {"name": f"undo-{name}", "cleanup": True, "undoes": name}
-        self.compensations[name] = _Compensation(request | members, (lambda: prepared) if prepared else None)
+        later_call = (lambda: prepared) if prepared else None
+        self.compensations[name] = _Compensation(next(_positions), request | members, later_call)
 
 
 class Undo:
@@ -80,20 +86,30 @@ class Saga:
         self._run = run
         self._registry = _Registry(run, settings)
         self._earlier_steps = len(run.futures)
+        self._was_entered = False
+        self._outer: Saga | None = None
+        self._steps: list[Future[Any]] = []
         self.undo = Undo(self._registry)
 
     def __enter__(self) -> Self:
+        if self._was_entered:
+            raise UsageError("each `with` needs its own `job.saga()`")
+        self._was_entered = True
+        self._outer = _nearest_open(self._run.saga)
+        self._run.saga = self
         self._registry.is_open = True
         return self
 
     def __exit__(self, kind: object, cause: BaseException | None, trace: object) -> None:
         self._registry.is_open = False
+        compensations = self._registry.compensations
         # Other exceptions leave the function without a further turn.
         if not isinstance(cause, Exception | Cancelled | None):
+            self._warn_about(list(compensations), "its generator was closed, or the program has exited")
             return
 
         due = []
-        for name in reversed(self._registry.compensations):
+        for name in sorted(compensations, key=lambda name: -compensations[name].position):
             if name in self._run._names:
                 due.append(name)
             elif cause is None:
@@ -103,13 +119,57 @@ class Saga:
 
         if cause is not None:
             earlier = [future for future in self._run.futures[: self._earlier_steps] if future.name in due]
-            self._run.finish_work(earlier + self._run.futures[self._earlier_steps :])
-            self._compensate(due, cause)
+            newest_read = self._run.newest_read
+            try:
+                self._run.finish_work(earlier + self._run.futures[self._earlier_steps :])
+                self._report_unread(cause)
+                self._compensate(due, cause)
+            finally:
+                # An item of a map cannot yield these waits, so they deserve no warning.
+                self._run.newest_read = newest_read
+        elif outer := _nearest_open(self._outer):
+            outer._adopt(self, due)
+
+    def _note(self, future: Future[Any]) -> None:
+        if future._kind not in ("sleep", "listen", "approve") and (saga := _nearest_open(self)):
+            saga._steps.append(future)
+
+    def _adopt(self, inner: "Saga", names: list[str]) -> None:
+        """Takes over the steps of a completed saga, and the compensations of `names`."""
+        self._steps += inner._steps
+        for name in names:
+            if name in self._registry.compensations:
+                self._run._complain(f"the step `{name}` has a compensation in two sagas; only the outer one can run")
+            else:
+                self._registry.compensations[name] = inner._registry.compensations[name]
+
+    def _covers(self, name: str) -> bool:
+        outer = _nearest_open(self._outer)
+        return name in self._registry.compensations or (outer is not None and outer._covers(name))
+
+    def _report_unread(self, cause: BaseException) -> None:
+        """Names the parallel steps whose `undo` the code may not have reached."""
+        self._run.finish_work(self._steps)
+        unread = [step for step in self._steps if not step._has_given_value and not step._is_protected]
+        succeeded = [step.name for step in unread if "error" not in self._run.result_of(step)]
+        reason = "they have succeeded, but are unread and have no compensation; call `saga.undo` before a parallel step"
+        if problem := self._warn_about([name for name in succeeded if not self._covers(name)], reason):
+            # A frozen dataclass refuses `add_note`.
+            vars(cause).setdefault("__notes__", []).append(problem)
+
+    def _warn_about(self, names: list[str], reason: str) -> str | None:
+        if not names:
+            return None
+        listed = ", ".join(f"`{name}`" for name in names[:_NAMES_MAX])
+        more = f" and {len(names) - _NAMES_MAX} more" if len(names) > _NAMES_MAX else ""
+        problem = f"the saga does not undo {listed}{more}: {reason}"
+        self._run.warn(problem)
+        return problem
 
     def _compensate(self, due: list[str], cause: BaseException) -> None:
         failures = []
         for name in due:
-            request, call = self._registry.compensations[name]
+            _, request, call = self._registry.compensations[name]
             announced = {"undoesNext": due[1:]} if name == due[0] else {}
             try:
                 self._run.request(request | announced, Shape(), call).result()
@@ -118,3 +178,9 @@ class Saga:
 
         if failures:
             raise CompensationFailed(f"{'; '.join(failures)}; the cause was {type(cause).__name__}: {cause}") from cause
+
+
+def _nearest_open(saga: Saga | None) -> Saga | None:
+    while saga and not saga._registry.is_open:
+        saga = saga._outer
+    return saga

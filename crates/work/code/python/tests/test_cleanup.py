@@ -1,6 +1,7 @@
 """Cancellation with cleanup, and sagas."""
 
 import contextlib
+import io
 import unittest
 
 from fleet_workflows import Cancelled, testing, workflow
@@ -72,6 +73,70 @@ class CleanupTest(unittest.TestCase):
         self.assertRegex(str(failure), "CompensationFailed: step `undo-hotel`.*closed.*step `hotel`.*full")
         self.assertIn("undo-flight", failure.requests)
 
+    def test_items_end_their_sagas_after_any_error_of_the_map(self):
+        def item(job, id):
+            with job.saga() as saga:
+                saga.undo(id, echo)
+                future = job.start.step(id, echo)
+                yield None if id == "wrong" else future
+            return future if id == "future" else None
+
+        def pages(job):
+            yield "a"
+            job.step("page", echo)
+
+        def requests(rows, **settings):
+            failure = self.failure(lambda job: job.map(rows(job), lambda id: item(job, id.lower())), **settings)
+            return " ".join(failure.requests)
+
+        self.assertEqual(requests(pages, cancel_at="page"), "a page undo-a")
+        self.assertEqual(requests(lambda _: ["a", None], results={"a": OSError()}), "a undo-a")
+        self.assertEqual(requests(lambda _: ["future", "a"], results={"a": OSError()}), "future a undo-a")
+        self.assertEqual(requests(lambda _: ["wrong"]), "wrong undo-wrong")
+
+    def test_completed_saga_is_undone_with_the_one_around_it(self):
+        def nested(job):
+            def item(id):
+                with job.saga() as saga:
+                    saga.undo(id, echo)
+                    yield job.start.sleep(id, "1h" if id == "a" else "1s")
+
+            job.map("x", item)
+            with job.saga():
+                job.map("ab", item)
+                job.sleep("end", "1h")
+
+        def siblings(job):
+            def item(id):
+                with job.saga() as saga:
+                    saga.undo(id, echo, (yield job.start.sleep(id, "1h" if id == "a" else "1s")))
+                    assert id == "b"
+
+            job.map("ab", item)
+
+        self.assertEqual(" ".join(self.failure(nested, cancel_at="end").requests), "x a b end undo-b undo-a")
+        with contextlib.redirect_stderr(io.StringIO()) as log:
+            self.assertEqual(" ".join(self.failure(siblings).requests), "a b undo-a")
+        self.assertEqual(log.getvalue(), "")
+
+    def test_steps_that_a_saga_leaves_behind_are_named(self):
+        def parallel(job):
+            with job.saga() as saga:
+                job.step("read", echo)
+                saga.undo("covered", echo)
+                job.all(job.start.step(id, echo) for id in ("before", "covered", "bad", "after"))
+
+        def rows(job):
+            with job.saga() as saga:
+                saga.undo("lock", echo, job.step("lock", echo))
+                yield 1
+
+        with contextlib.redirect_stderr(io.StringIO()) as log:
+            self.failure(parallel, results={"bad": OSError()})
+            run(lambda job: next(rows(job)))
+        self.assertIn("the saga does not undo `before`, `after`:", log.getvalue())
+        self.assertIn("the saga does not undo `lock`:", log.getvalue())
+
 
 class StopTest(ProcessTest):
     def test_functions_stop_before_their_saga_is_undone(self):
@@ -98,3 +163,40 @@ class StopTest(ProcessTest):
         self.assertEqual(process.advance({"name": "plain", "error": {"type": "x", "status": 500}})["requests"], [])
         self.assertIs(process.ask("stop", name="async")["value"], True)
         self.assertEqual(process.advance({"name": "async", "value": True})["requests"][0]["undoes"], "async")
+
+    def test_error_of_the_job_names_the_unread_steps(self):
+        process = self.started("""
+            @workflow("t/w", cleanup="1m")
+            def both(job):
+                with job.saga():
+                    job.all(job.start.call(id, "t.book") for id in "ab")
+        """)
+        turn = process.advance({"name": "a", "value": 1}, {"name": "b", "error": {"type": "x", "status": 500}})
+        self.assertIn("the saga does not undo `a`:", turn["end"]["error"]["detail"])
+
+    def test_stopped_function_ends_after_its_threads(self):
+        process = self.started("""
+            import asyncio, threading
+
+            released = threading.Event()
+
+            def book(step):
+                step.progress(0)
+                released.wait()
+                print("booked")
+
+            async def waits(step):
+                await asyncio.to_thread(book, step)
+
+            @workflow("t/w", cleanup="1m")
+            def both(job):
+                job.all([job.start.step("book", waits), job.start.step("release", lambda: released.set())])
+        """)
+        process.advance()
+        self.assertEqual(process.run("book")["type"], "progress")
+        process.send("stop", name="book")
+        for _ in range(200):
+            self.assertEqual(process.ask("ping"), {"type": "pong"})
+        ended = {each["name"]: each for each in (process.run("release"), process.receive())}
+        self.assertEqual(ended["book"]["error"]["title"], "CancelledError")
+        self.assertEqual(process.logs, [("book", "stdout", "booked\n")])

@@ -341,3 +341,20 @@ class OlderJournal(ParityTest):
         self.assertEqual(process.advance({"name": "s", "error": RUNTIME})["end"], {"value": None})
         [(_, _, text)] = process.logs
         self.assertRegex(text, "^warning: the error of step `s` has no `data`")
+
+    def test_asking_for_a_missing_base_class_gives_a_warning(self):
+        process = self.started("""
+            @workflow("t/w")
+            def w(job, name):
+                try:
+                    job.step("s", lambda: 1)
+                except StepError as error:
+                    return error.is_a(name) or error.is_a(name)
+        """)
+        for name in ("KeyError", "LookupError"):
+            self.assertEqual(process.logs, [])
+            process.start({"name": name})
+            turn = process.advance({"name": "s", "error": RUNTIME | {"title": "KeyError"}})
+            self.assertEqual(turn["end"], {"value": name == "KeyError"})
+        [(_, _, text)] = process.logs
+        self.assertRegex(text, "^warning: the error of step `s` has no base classes")

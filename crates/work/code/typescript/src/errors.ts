@@ -65,7 +65,7 @@ export class StepError extends Error {
   readonly detail: string;
   /** It is private, so that a copy of this error has the same members as in earlier releases. */
   readonly #exception: Exception;
-  #warnsAboutData: boolean;
+  readonly #unknownParts: Set<string>;
 
   constructor(step: string, { type, status, title = '', detail = '', exception }: Problem, isOfFunction = false) {
     super([`step \`${step}\` failed`, title, detail.split('\n', 1)[0]].filter(Boolean).join(': '));
@@ -75,7 +75,8 @@ export class StepError extends Error {
     this.title = title;
     this.detail = detail;
     this.#exception = structuredClone(exception) ?? { message: detail, classes: [], data: {} };
-    this.#warnsAboutData = isOfFunction && !exception && type.endsWith('/runtime');
+    const isIncomplete = isOfFunction && !exception && type.endsWith('/runtime');
+    this.#unknownParts = new Set(isIncomplete ? ['`data`', 'base classes'] : []);
   }
 
   /** The plain message of the error that the function has thrown, or else `detail`. */
@@ -90,11 +91,7 @@ export class StepError extends Error {
 
   /** The members of that error that are JSON. */
   get data(): Record<string, Json> {
-    if (this.#warnsAboutData) {
-      const cause = 'an older robot has stored it, or the function did not throw it';
-      warn(`the error of step \`${this.step}\` has no \`data\`, because ${cause}; use its \`title\` and \`detail\``);
-      this.#warnsAboutData = false;
-    }
+    this.#warnIfUnknown('`data`');
     return this.#exception.data;
   }
 
@@ -102,7 +99,9 @@ export class StepError extends Error {
   isA(kind: string | (abstract new (...values: never[]) => unknown)): boolean {
     const name = typeof kind === 'string' ? kind : kind.name;
     // The journal of an earlier release has only the title.
-    return name === this.title || this.classes.includes(name);
+    if (name === this.title || this.classes.includes(name)) return true;
+    this.#warnIfUnknown('base classes');
+    return false;
   }
 
   /** Whether the step has timed out, or nobody has decided its approval in time. */
@@ -113,6 +112,12 @@ export class StepError extends Error {
   /** Whether a person has denied the approval. */
   get denied(): boolean {
     return this.#isApproval('Approval denied');
+  }
+
+  #warnIfUnknown(part: string): void {
+    if (!this.#unknownParts.delete(part)) return;
+    const cause = 'an older robot has stored it, or the function did not throw it';
+    warn(`the error of step \`${this.step}\` has no ${part}, because ${cause}; use its \`title\` and \`detail\``);
   }
 
   #isApproval(title: string): boolean {

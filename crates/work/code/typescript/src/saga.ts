@@ -2,6 +2,7 @@
 
 import { CompensationFailed, UsageError, warn } from './errors.ts';
 import type { Steps, Submit } from './job.ts';
+import type { Request } from './protocol.ts';
 import type { StepFunction } from './runtime/attempt.ts';
 import type { Execution } from './runtime/execution.ts';
 import { type Scope, scopes } from './runtime/scope.ts';
@@ -27,15 +28,42 @@ export interface Saga {
   readonly undo: Undo;
 }
 
-class Compensations {
-  readonly #execution: Execution;
-  /** Each requests the compensation of a step, with further members. */
-  readonly #byStep = new Map<string, (more: object) => Promise<unknown>>();
-  readonly #requested: string[] = [];
-  #state: 'open' | 'completed' | 'undone' = 'open';
+interface Compensation {
+  position: number;
+  /** Requests it, with further members. */
+  request(more: object): Promise<unknown>;
+}
 
-  constructor(execution: Execution) {
+const NAMES_MAX = 50;
+
+let registrations = 0;
+
+/** The state of one saga. */
+export class Compensations {
+  /** Whether the code around the saga has ended before it. */
+  isAbandoned = false;
+  readonly #execution: Execution;
+  readonly #outer: Compensations | undefined;
+  readonly #byStep = new Map<string, Compensation>();
+  readonly #requested: string[] = [];
+  /** The latest steps that have run beside each other, newest first. */
+  #parallel: string[] = [];
+  #state: 'open' | 'completed' | 'undone' = 'open';
+  #undoing: Promise<string[]> | undefined;
+
+  constructor(execution: Execution, outer: Compensations | undefined) {
     this.#execution = execution;
+    this.#outer = outer;
+    execution.sagas.add(this);
+  }
+
+  /** Stops and undoes those of `sagas` that have not completed, latest first. Returns the failures. */
+  static async abandon(sagas: Compensations[]): Promise<string[]> {
+    const due = sagas.filter((saga) => saga.#state !== 'completed').reverse();
+    for (const saga of due) saga.isAbandoned ||= saga.#undoing === undefined;
+    const failures: string[] = [];
+    for (const saga of due) failures.push(...(await saga.undo()));
+    return failures;
   }
 
   /** Keeps a request for later, with the values that its members have now. */
@@ -45,44 +73,103 @@ class Compensations {
     if (this.#byStep.has(name)) throw new UsageError(`step \`${name}\` already has a compensation`);
 
     const copy = toJson({ ...members, cleanup: true, undoes: name }, `the compensation of \`${name}\``) as object;
-    this.#byStep.set(name, (more) => this.#execution.request(kind, `undo-${name}`, { ...copy, ...more }, body));
+    this.#byStep.set(name, {
+      position: registrations++,
+      request: (more) => this.#execution.request(kind, `undo-${name}`, { ...copy, ...more }, body),
+    });
     return Promise.resolve(null);
   };
 
-  /** Notes a step of the saga. A branch that has slept through the failure must not go on. */
-  note(name: string, isProtected: boolean): void {
-    if (this.#state === 'undone' && !isProtected) throw new UsageError(`the saga of step \`${name}\` has been undone`);
-    this.#requested.push(name);
+  /** Notes a step before it is requested. A branch that has slept through the failure must not go on. */
+  note({ name, kind, cleanup }: Request): void {
+    const sagas = this.#withOuter();
+    if (!cleanup && sagas.some((saga) => saga.#state === 'undone' || saga.isAbandoned)) {
+      throw new UsageError(`the saga of step \`${name}\` has been undone`);
+    }
+    for (const saga of sagas) saga.#requested.push(name);
+
+    if (cleanup || ['sleep', 'listen', 'approve'].includes(kind)) return;
+    if (!this.#execution.isAnyWorking(this.#parallel)) this.#parallel = [];
+    this.#parallel.unshift(name);
   }
 
+  /** Ends the saga, and passes its compensations to the one around it. */
   complete(): void {
     this.#state = 'completed';
-    for (const name of this.#unmatched()) {
-      this.#execution.complain(`saga.undo() names step \`${name}\`, which the workflow has not requested`);
+    this.#execution.sagas.delete(this);
+    const heir = this.#withOuter().find((saga) => saga.#state !== 'completed');
+    for (const [name, compensation] of this.#byStep) {
+      if (!this.#execution.hasRequested(name)) {
+        this.#execution.complain(`saga.undo() names step \`${name}\`, which the workflow has not requested`);
+      } else if (heir && heir.#byStep.has(name)) {
+        this.#execution.complain(`step \`${name}\` has a compensation in two sagas; only the outer one can run`);
+      } else if (heir) {
+        heir.#byStep.set(name, compensation);
+      }
     }
   }
 
-  async run(cause: unknown): Promise<void> {
+  /** Runs the compensations, only once. Returns their failures. */
+  undo(): Promise<string[]> {
+    return (this.#undoing ??= this.#undoAll());
+  }
+
+  /** Warns that the job ends without the remaining compensations. */
+  reportLoss(): void {
+    const lost = [...this.#byStep.keys()].filter((name) => !this.#execution.hasSucceeded(`undo-${name}`));
+    warnAbout(lost, 'the workflow has ended with an error that its code cannot catch');
+  }
+
+  async #undoAll(): Promise<string[]> {
+    const earlier = this.#innerSagas();
     await this.#execution.until(() => !this.#execution.isAnyWorking([...this.#requested, ...this.#byStep.keys()]));
     this.#state = 'undone';
-    for (const name of this.#unmatched()) {
-      warn(`step \`${name}\` is not undone, because the workflow has not requested it`);
-      this.#byStep.delete(name);
-    }
+    const failures = await Compensations.abandon([...new Set([...earlier, ...this.#innerSagas()])]);
+    this.#reportGaps();
 
-    const due = [...this.#byStep].reverse();
-    const failures: string[] = [];
-    for (const [index, [, request]] of due.entries()) {
+    const due = [...this.#byStep].filter(([name]) => this.#execution.hasRequested(name));
+    due.sort(([, left], [, right]) => right.position - left.position);
+    for (const [index, [, { request }]] of due.entries()) {
       const announced = index === 0 ? { undoesNext: due.slice(1).map(([name]) => name) } : {};
       await request(announced).catch((error: unknown) => failures.push(asError(error).message));
     }
-    if (failures.length === 0) return;
-    throw new CompensationFailed(`${failures.join('; ')}; the cause was ${String(asError(cause))}`, { cause });
+    this.#execution.sagas.delete(this);
+    return failures;
   }
 
-  #unmatched(): string[] {
-    return [...this.#byStep.keys()].filter((name) => !this.#execution.hasRequested(name));
+  /** Names the compensations without a step, and the parallel steps whose `undo` the code may not have reached. */
+  #reportGaps(): void {
+    for (const name of this.#byStep.keys()) {
+      if (this.#execution.hasRequested(name)) continue;
+      warn(`step \`${name}\` is not undone, because the workflow has not requested it`);
+    }
+
+    const succeeded = this.#parallel.filter((name) => this.#execution.hasSucceeded(name)).reverse();
+    if (succeeded.length === this.#parallel.length) return;
+    const left = succeeded.filter((name) => !this.#withOuter().some((saga) => saga.#byStep.has(name)));
+    warnAbout(left, 'they have succeeded, but have no compensation; call saga.undo() before a parallel step');
   }
+
+  #withOuter(): Compensations[] {
+    return this.#outer ? [this, ...this.#outer.#withOuter()] : [this];
+  }
+
+  #innerSagas(): Compensations[] {
+    return [...this.#execution.sagas].filter((saga) => saga !== this && saga.#withOuter().includes(this));
+  }
+}
+
+function warnAbout(names: string[], reason: string): void {
+  const listed = names.slice(0, NAMES_MAX).map((name) => `\`${name}\``);
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
+  if (names.length > 0) warn(`the saga does not undo ${listed.join(', ')}${more}: ${reason}`);
+}
+
+/** Throws `CompensationFailed` if there are `failures`. */
+export function requireUndone(failures: string[], cause: unknown): void {
+  if (failures.length === 0) return;
+  const message = `${[...new Set(failures)].join('; ')}; the cause was ${String(asError(cause))}`;
+  throw new CompensationFailed(message, { cause });
 }
 
 /** Runs `body` as a saga. `stepsFor` gives the methods that build requests for a receiver. */
@@ -92,21 +179,23 @@ export async function runSaga<O>(
   body: (saga: Saga) => Promise<O>,
 ): Promise<O> {
   execution.checkCaller();
-  const compensations = new Compensations(execution);
+  const outer = scopes.getStore() as Scope;
+  const compensations = new Compensations(execution, outer.saga);
   const steps = stepsFor(compensations.register);
   const undo = Object.assign(steps.step.bind(steps), { call: steps.call.bind(steps), child: steps.child.bind(steps) });
 
-  const outer = scopes.getStore() as Scope;
-  const onRequest = (name: string, isProtected: boolean): void => {
-    outer.onRequest?.(name, isProtected);
-    compensations.note(name, isProtected);
-  };
   try {
-    const result = await scopes.run({ ...outer, onRequest }, body, { undo });
-    compensations.complete();
-    return result;
+    const result = await scopes.run({ ...outer, saga: compensations }, body, { undo });
+    if (!compensations.isAbandoned) {
+      compensations.complete();
+      return result;
+    }
   } catch (cause) {
-    await compensations.run(cause);
-    throw cause;
+    if (!compensations.isAbandoned) {
+      requireUndone(await compensations.undo(), cause);
+      throw cause;
+    }
   }
+  // The branch of an abandoned saga must not go on.
+  return new Promise(() => {});
 }

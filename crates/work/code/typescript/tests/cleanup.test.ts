@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { type Job, workflow } from '../src/index.ts';
 import { Execution } from '../src/runtime/execution.ts';
 import { run, type RunSettings, WorkflowFailed } from '../src/testing.ts';
@@ -79,4 +79,72 @@ test('a running function gets the signal', async () => {
   const outcome = execution.run({ name: 'work', key: 'k', attempt: 1, secrets: {} });
   execution.stoppers.get('work')?.();
   assert.match(JSON.stringify(await outcome), /AbortError/);
+});
+
+test('a stopped function ends after its other work', async () => {
+  let isBooked = false;
+  const book = async (): Promise<void> => {
+    await setImmediate();
+    isBooked = true;
+  };
+  const both = cleaning((job) => job.step('s', ({ signal }) => Promise.all([book(), setTimeout(1e6, 0, { signal })])));
+  const execution = new Execution(both, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+  await execution.advance([]);
+  const outcome = execution.run({ name: 's', key: 'k', attempt: 1, secrets: {} });
+  execution.stoppers.get('s')?.();
+  assert.deepEqual(['error' in (await outcome), isBooked], [true, true]);
+});
+
+/** A saga with the step `id`, which then calls `rest`. */
+function booking(job: Job, id: string, rest: () => unknown = nothing): Promise<unknown> {
+  return job.saga(async (saga) => {
+    await job.step(id, nothing);
+    saga.undo(id, nothing);
+    await rest();
+  });
+}
+
+const namesOf = ({ requests }: { requests: object }): string => Object.keys(requests).join(' ');
+
+test('an open saga is undone when the workflow or the saga around it fails', async () => {
+  const both: Body = (job) =>
+    Promise.all([booking(job, 'a', () => job.step('bad', nothing)), booking(job, 'b', () => job.sleep('wait', '1h'))]);
+  const results = { bad: new Error('full') };
+  const error = await failure(both, { results });
+  assert.deepEqual([error.step, namesOf(error)], ['bad', 'a b bad wait undo-a undo-b']);
+  const partly = await failure(both, { results: { ...results, 'undo-b': new Error('closed') } });
+  assert.match(partly.message, /CompensationFailed: step `undo-b`.*step `bad`/);
+
+  const nested = cleaning((job) => booking(job, 'x', () => both(job)).catch(() => job.step('next', nothing)));
+  assert.equal(namesOf(await run(nested, {}, { results })), 'x a b bad wait undo-a undo-b undo-x next');
+});
+
+test('a saga that is open when the workflow returns is undone', async () => {
+  const race: Body = (job) =>
+    Promise.race([booking(job, 'a'), booking(job, 'b'), booking(job, 'c', () => job.step('more', nothing))]);
+  assert.equal(namesOf(await run(cleaning(race))), 'a b c undo-c undo-b');
+  assert.equal((await failure(race, { results: { 'undo-c': new Error('closed') } })).title, 'CompensationFailed');
+});
+
+test('a completed saga is undone with the one around it', async () => {
+  const nested: Body = (job) =>
+    booking(job, 'x', async () => {
+      await Promise.all([booking(job, 'a', () => job.sleep('wait', '1h')), booking(job, 'b')]);
+      await job.step('end', nothing);
+    });
+  assert.equal(namesOf(await failure(nested, { cancelAt: 'end' })), 'x a b wait end undo-b undo-a undo-x');
+});
+
+test('steps that a saga leaves behind are named', async (t) => {
+  let log = '';
+  t.mock.method(process.stderr, 'write', (text: string) => (log += text));
+  const parallel: Body = (job) =>
+    job.saga(async (saga) => {
+      await job.step('read', nothing);
+      saga.undo('covered', nothing);
+      await Promise.all(['before', 'covered', 'bad', 'after'].map((id) => job.step(id, nothing)));
+    });
+  await failure(parallel, { results: { bad: new Error('full') } });
+  await failure((job) => booking(job, 'lock', () => new Promise(nothing)), {});
+  assert.match(log, /the saga does not undo `before`, `after`:.*the saga does not undo `lock`:/s);
 });

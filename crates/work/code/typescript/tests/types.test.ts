@@ -122,6 +122,14 @@ test('reading the data of an error that an older robot has stored gives a warnin
   assert.match(robot.logs.map(({ text }) => text).join(''), /^warning: the error of step `s` has no `data`.*\n$/);
 });
 
+test('asking such an error for a base class gives a warning', (t) => {
+  let log = '';
+  t.mock.method(process.stderr, 'write', (text: string) => (log += text));
+  const error = new StepError('s', { type: 'errors/runtime', status: 500, title: 'TypeError' }, true);
+  assert.deepEqual([error.isA(TypeError), log, error.isA(Error), error.isA(Error)], [true, '', false, false]);
+  assert.match(log, /^warning: the error of step `s` has no base classes.*\n$/);
+});
+
 /** The compiler must report an error after each `§`, and no other. */
 const PROGRAM = `import { z } from 'zod';
   import { type Client, type Job, type Step, type Task, task, type Workflow, workflow } from './sdk/index.js';
@@ -154,6 +162,10 @@ const PROGRAM = `import { z } from 'zod';
     const §count: number = await (await client.submit(order, { id: '1' })).result();
     client.submit({ name: 't/a', version: '1' }, count);
     client.submit(order, { §id: 1 });
+    client.submit(order, { id: '1', §cuont: 1 });
+    client.submit(order, §{});
+    client.submit(order, §count);
+    (await (await client.submit(order, count as unknown)).result()).trim();
     client.submit(§order);
     run(order, { §id: 1 });
   }
@@ -179,6 +191,8 @@ const RELEASED = `import { task, workflow } from './sdk/index.js';
     client.submit(isFirst ? 't/a' : optional);
     client.submit(isFirst ? optional : listed, isFirst ? { day: 'a' } : { ids: ['a'] });
     for (const flow of [optional, idle]) client.submit(flow);
+    client.submit(listed, body, { key: 'a' });
+    client.submit(listed, body as Record<string, unknown>);
     client.submit(some, body);
     client.submit(some);
     const handle: JobHandle = await client.submit(listed, { ids: [] });

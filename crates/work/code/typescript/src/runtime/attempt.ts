@@ -138,6 +138,8 @@ export async function runAttempt(
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
+    // A compensation must not overtake work that ignores the signal.
+    if (stopper?.signal.aborted && !isStray) await finishWork(work, request, performance.now() - startedMs);
     noteSecrets(attempt.secrets);
     const exception = scopes.run(scope, exceptionOf, error);
     return { error: { ...describe(error, at), exception, ...(isStray ? { final: true } : {}) } };

@@ -5,6 +5,7 @@ import { Job } from '../job.ts';
 import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError } from '../errors.ts';
 import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
 import { Callers } from '../requests.ts';
+import { Compensations, requireUndone } from '../saga.ts';
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
@@ -22,6 +23,7 @@ interface Entry {
   endedMs?: number;
   /** Whether it has ended with the cancellation of the job. */
   isStopped?: boolean;
+  hasSucceeded?: boolean;
   resolve(value: unknown): void;
   reject(error: unknown): void;
 }
@@ -53,6 +55,8 @@ export class Execution {
   readonly hasCleanup: boolean;
   /** Whether the function has received `Cancelled`. */
   isJobCancelled = false;
+  /** The sagas that have not ended, in the order of their starts. */
+  readonly sagas = new Set<Compensations>();
   readonly callers = new Callers(() => this.checkCaller());
   /** The value of `job.continueAsNew`. */
   successor: { input: Json } | undefined;
@@ -99,6 +103,7 @@ export class Execution {
     this.#isInTurn = false;
     await rejectionsReported();
     this.#checkProgress();
+    if (this.#end) this.sagas.forEach((saga) => saga.reportLoss());
     const requests = this.#requests;
     this.#requests = [];
     const { left } = this.#races;
@@ -174,6 +179,11 @@ export class Execution {
     return this.#entries.has(name);
   }
 
+  /** Whether the step `name` has ended without an error. */
+  hasSucceeded(name: string): boolean {
+    return this.#entries.get(name)?.hasSucceeded === true;
+  }
+
   /** Whether one of these steps is open, and may have an effect or is about to be cancelled. */
   isAnyWorking(names: string[]): boolean {
     return names.some((name) => {
@@ -228,12 +238,23 @@ export class Execution {
       const value = this.successor ? this.successor.input : toJson(returned, 'the result of the workflow');
       this.checkCaller();
       this.#checkAllAwaited();
+      if (this.sagas.size > 0) await this.#endSagas(new Error('the workflow has returned before its saga'));
       this.#end ??= { value };
     } catch (error) {
-      // `Promise.all` rejects while its other branches still clean up.
-      if (this.hasCleanup) await this.until(() => this.#waiters.size === 1 && !this.#isCleaningUp());
+      if (this.hasCleanup) await this.#endSagas(error).catch((failure: unknown) => this.fail(failure));
       this.fail(error);
     }
+  }
+
+  /** Lets the other branches of the function finish their cleanups, and undoes the sagas that they leave open. */
+  async #endSagas(cause: unknown): Promise<void> {
+    const failures: string[] = [];
+    do {
+      const earlier = [...this.sagas];
+      await this.until(() => this.#waiters.size === 1 && !this.#isCleaningUp());
+      failures.push(...(await Compensations.abandon([...new Set([...earlier, ...this.sagas])])));
+    } while (this.sagas.size > 0 || this.#isCleaningUp());
+    requireUndone(failures, cause);
   }
 
   #unreadListeners(): string[] {
@@ -254,7 +275,7 @@ export class Execution {
 
   /** Tells the sagas around `request` of it, and marks it if its author seems to have forgotten `job.cleanup`. */
   #admit(request: Request): void {
-    scopes.getStore()?.onRequest?.(request.name, request.cleanup === true);
+    scopes.getStore()?.saga?.note(request);
     if (!this.isJobCancelled || request.cleanup) return;
     request.afterCancel = true;
     this.complain(`a step cannot run after the cancellation; request it with \`job.cleanup\` (${request.at})`);
@@ -281,6 +302,7 @@ export class Execution {
     if (this.isCancelled(name)) return true;
     const entry = this.#entries.get(name) as Entry;
     entry.endedMs = atMs;
+    entry.hasSucceeded = !error;
     entry.isStopped = error?.type === JOB_CANCELLED.type && error.title === JOB_CANCELLED.title;
     this.#noteUse(entry);
     try {

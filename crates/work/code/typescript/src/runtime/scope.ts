@@ -5,6 +5,7 @@ import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
 import { UsageError } from '../errors.ts';
 import type { Request } from '../protocol.ts';
+import type { Compensations } from '../saga.ts';
 import type { Races } from './races.ts';
 import type { Work } from './unfinished.ts';
 
@@ -26,8 +27,8 @@ export interface Scope {
   race(): void;
   /** In a workflow function: its listeners. */
   readonly races?: Races;
-  /** In a saga: learns of each step before it is requested. */
-  onRequest?(name: string, isProtected: boolean): void;
+  /** The innermost saga around the code. It may have ended. */
+  readonly saga?: Compensations;
 }
 
 /** The scope of the running code. */
