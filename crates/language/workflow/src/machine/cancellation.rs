@@ -121,7 +121,7 @@ impl Machine {
     }
 
     /// Whether a task has received the cancellation.
-    fn has_raised_cancellation(&self) -> bool {
+    pub(super) fn has_raised_cancellation(&self) -> bool {
         self.state.cancellation.as_ref().is_some_and(|cancellation| cancellation.first_task.is_some())
     }
 
