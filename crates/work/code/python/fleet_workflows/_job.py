@@ -1,7 +1,7 @@
 """The `job` that a workflow function receives: steps that wait, parallel steps, time and random values."""
 
 from collections.abc import Callable, Generator, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, Unpack, cast, overload
 
 from ._definitions import Invocation, Workflow
 from ._errors import UsageError
@@ -14,8 +14,13 @@ from ._values import Secret
 if TYPE_CHECKING:
     from datetime import datetime
 
+    import typing_extensions
+
     from ._requests import Request
     from ._saga import Saga
+
+    # Takes the return type of the caller, because strict mypy refuses `Any`. Type checkers bring this module.
+    _Output = typing_extensions.TypeVar("_Output", default=Any)
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -127,7 +132,7 @@ class Job(Steps):
 
         self._run.set_state(bounded(value, "the state"))
 
-    def continue_as_new(self, input: object = None) -> Any:
+    def continue_as_new(self, input: object = None) -> "_Output":  # type: ignore[type-var]
         """Return this value to end the job, and to run its workflow again with `input` as a new job."""
         self._run.require_workflow()
         if isinstance(input, Invocation):
@@ -135,7 +140,7 @@ class Job(Steps):
                 raise UsageError("a job can continue only with its own workflow; start another one with `job.detach`")
             input = input.input
         self._run.successor = Successor(self._run.workflow._input(input, "the input of the new job"))
-        return self._run.successor
+        return cast("_Output", self._run.successor)
 
     def first(self, futures: Iterable[Future[_T]]) -> Future[_T]:
         """Waits for the step that ends first, and returns its future or raises its error. The others go on."""

@@ -42,7 +42,6 @@ class Future(Generic[_T]):
         self._has_timeout = "timeout" in request
         self._is_protected = "cleanup" in request
         self._is_read = False
-        self._has_given_value = False
         self._number = run.request_count
 
     def result(self) -> _T:
@@ -54,7 +53,6 @@ class Future(Generic[_T]):
                 raise Cancelled(self.name)
             raise _step_error(self.name, self._kind, result["error"])
         value: _T = self._shape.decode(result.get("value"), (f"the result of `{self.name}`",))
-        self._has_given_value = True
         return value
 
     def cancel(self) -> None:
@@ -249,7 +247,7 @@ class Run:
         future: Future[Any] = Future(self, request, shape)
         if self._has_cleanup:
             self.futures.append(future)
-            if self.saga:
+            if self.saga and "undoes" not in request:
                 self.saga._note(future)
         if request["kind"] == "listen":
             self._listeners.append(future)

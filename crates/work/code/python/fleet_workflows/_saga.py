@@ -122,7 +122,7 @@ class Saga:
             newest_read = self._run.newest_read
             try:
                 self._run.finish_work(earlier + self._run.futures[self._earlier_steps :])
-                self._report_unread(cause)
+                self._report_uncovered()
                 self._compensate(due, cause)
             finally:
                 # An item of a map cannot yield these waits, so they deserve no warning.
@@ -147,24 +147,19 @@ class Saga:
         outer = _nearest_open(self._outer)
         return name in self._registry.compensations or (outer is not None and outer._covers(name))
 
-    def _report_unread(self, cause: BaseException) -> None:
-        """Names the parallel steps whose `undo` the code may not have reached."""
+    def _report_uncovered(self) -> None:
+        """Names the steps whose effects stay."""
         self._run.finish_work(self._steps)
-        unread = [step for step in self._steps if not step._has_given_value and not step._is_protected]
-        succeeded = [step.name for step in unread if "error" not in self._run.result_of(step)]
-        reason = "they have succeeded, but are unread and have no compensation; call `saga.undo` before a parallel step"
-        if problem := self._warn_about([name for name in succeeded if not self._covers(name)], reason):
-            # A frozen dataclass refuses `add_note`.
-            vars(cause).setdefault("__notes__", []).append(problem)
+        succeeded = [step.name for step in self._steps if "error" not in self._run.result_of(step)]
+        uncovered = [name for name in succeeded if not self._covers(name)]
+        self._warn_about(uncovered, "they have succeeded, but have no compensation")
 
-    def _warn_about(self, names: list[str], reason: str) -> str | None:
+    def _warn_about(self, names: list[str], reason: str) -> None:
         if not names:
-            return None
+            return
         listed = ", ".join(f"`{name}`" for name in names[:_NAMES_MAX])
         more = f" and {len(names) - _NAMES_MAX} more" if len(names) > _NAMES_MAX else ""
-        problem = f"the saga does not undo {listed}{more}: {reason}"
-        self._run.warn(problem)
-        return problem
+        self._run.warn(f"the saga does not undo {listed}{more}: {reason}")
 
     def _compensate(self, due: list[str], cause: BaseException) -> None:
         failures = []

@@ -122,7 +122,11 @@ class CleanupTest(unittest.TestCase):
     def test_steps_that_a_saga_leaves_behind_are_named(self):
         def parallel(job):
             with job.saga() as saga:
-                job.step("read", echo)
+                with job.saga():
+                    job.step("read", echo)
+                with contextlib.suppress(OSError), job.saga() as inner:
+                    inner.undo("undone", echo, job.step("undone", echo))
+                    raise OSError
                 saga.undo("covered", echo)
                 job.all(job.start.step(id, echo) for id in ("before", "covered", "bad", "after"))
 
@@ -134,7 +138,7 @@ class CleanupTest(unittest.TestCase):
         with contextlib.redirect_stderr(io.StringIO()) as log:
             self.failure(parallel, results={"bad": OSError()})
             run(lambda job: next(rows(job)))
-        self.assertIn("the saga does not undo `before`, `after`:", log.getvalue())
+        self.assertIn("the saga does not undo `read`, `before`, `after`:", log.getvalue())
         self.assertIn("the saga does not undo `lock`:", log.getvalue())
 
 
@@ -164,15 +168,15 @@ class StopTest(ProcessTest):
         self.assertIs(process.ask("stop", name="async")["value"], True)
         self.assertEqual(process.advance({"name": "async", "value": True})["requests"][0]["undoes"], "async")
 
-    def test_error_of_the_job_names_the_unread_steps(self):
+    def test_log_of_the_job_names_the_unread_steps(self):
         process = self.started("""
             @workflow("t/w", cleanup="1m")
             def both(job):
                 with job.saga():
                     job.all(job.start.call(id, "t.book") for id in "ab")
         """)
-        turn = process.advance({"name": "a", "value": 1}, {"name": "b", "error": {"type": "x", "status": 500}})
-        self.assertIn("the saga does not undo `a`:", turn["end"]["error"]["detail"])
+        process.advance({"name": "a", "value": 1}, {"name": "b", "error": {"type": "x", "status": 500}})
+        self.assertIn("the saga does not undo `a`:", str(process.logs))
 
     def test_stopped_function_ends_after_its_threads(self):
         process = self.started("""

@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 import zipfile
+from importlib.metadata import distributions
 from pathlib import Path
 
 from robot import PROJECT, SDK, ProcessTest
@@ -70,6 +71,9 @@ class Projects(ProcessTest):
             wheel.writestr(f"{info}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
             wheel.writestr(f"{info}/entry_points.txt", f"[console_scripts]\n{name} = {name}:main\n")
             wheel.writestr(f"{info}/RECORD", "")
+        self.add_to_index(name, path)
+
+    def add_to_index(self, name, path):
         link = f"{path.as_uri()}#sha256={hashlib.sha256(path.read_bytes()).hexdigest()}"
         self.write(f"index/{name}/index.html", f'<a href="{link}">{path.name}</a>', "a")
 
@@ -104,6 +108,23 @@ class Projects(ProcessTest):
         self.publish("tax", 20)
         self.assertEqual(self.end(packed), {"value": [19, "0.1.0", 19, 19]})
         self.assertEqual(sorted(file.stem for file in self.folder.glob(".cache/fleet-*/*/*.py")), ["rates", "tax"])
+
+    def test_project_with_pydantic_runs_as_it_is(self):
+        for library in distributions(path=[os.environ["FLEET_PROJECTS_PYTHON_DIR"]]):
+            if library.name in ("uv", "numpy"):
+                continue
+            path = self.folder / f"{library.name.replace('-', '_')}-{library.version}-py3-none-any.whl"
+            with zipfile.ZipFile(path, "w", strict_timestamps=False) as wheel:
+                for file in library.files:
+                    if file.suffix != ".pyc":
+                        wheel.write(file.locate(), file)
+            self.add_to_index(library.name.replace("_", "-"), path)
+
+        self.uv("add", "--no-sync", "pydantic")
+        self.write("shop/src/shop/models.py", "import pydantic\nclass Item(pydantic.BaseModel):\n    count: int = 2")
+        imports = "from fleet_workflows import workflow\nfrom shop.models import Item\n"
+        self.write(f"shop/{MAIN}", imports + "@workflow('t/w')\ndef order(job, item: Item) -> Item:\n    return item")
+        self.assertEqual(self.end(self.pack(), {"item": {}}), {"value": {"count": 2}})
 
     def test_lock_and_its_exports_have_the_same_libraries(self):
         self.uv("add", "--no-sync", "--no-workspace", str(PROJECT))

@@ -46,8 +46,8 @@ export class Compensations {
   readonly #outer: Compensations | undefined;
   readonly #byStep = new Map<string, Compensation>();
   readonly #requested: string[] = [];
-  /** The latest steps that have run beside each other, newest first. */
-  #parallel: string[] = [];
+  /** The steps that may have effects, also those of completed inner sagas. */
+  readonly #effects: string[] = [];
   #state: 'open' | 'completed' | 'undone' = 'open';
   #undoing: Promise<string[]> | undefined;
 
@@ -81,16 +81,16 @@ export class Compensations {
   };
 
   /** Notes a step before it is requested. A branch that has slept through the failure must not go on. */
-  note({ name, kind, cleanup }: Request): void {
+  note({ name, kind, cleanup, undoes }: Request): void {
     const sagas = this.#withOuter();
     if (!cleanup && sagas.some((saga) => saga.#state === 'undone' || saga.isAbandoned)) {
       throw new UsageError(`the saga of step \`${name}\` has been undone`);
     }
     for (const saga of sagas) saga.#requested.push(name);
 
-    if (cleanup || ['sleep', 'listen', 'approve'].includes(kind)) return;
-    if (!this.#execution.isAnyWorking(this.#parallel)) this.#parallel = [];
-    this.#parallel.unshift(name);
+    if (undoes !== undefined || ['sleep', 'listen', 'approve'].includes(kind)) return;
+    const owner = sagas.find((saga) => saga.#state !== 'completed');
+    if (owner) owner.#effects.push(name);
   }
 
   /** Ends the saga, and passes its compensations to the one around it. */
@@ -98,6 +98,7 @@ export class Compensations {
     this.#state = 'completed';
     this.#execution.sagas.delete(this);
     const heir = this.#withOuter().find((saga) => saga.#state !== 'completed');
+    if (heir) heir.#effects.push(...this.#effects);
     for (const [name, compensation] of this.#byStep) {
       if (!this.#execution.hasRequested(name)) {
         this.#execution.complain(`saga.undo() names step \`${name}\`, which the workflow has not requested`);
@@ -137,17 +138,16 @@ export class Compensations {
     return failures;
   }
 
-  /** Names the compensations without a step, and the parallel steps whose `undo` the code may not have reached. */
+  /** Names the compensations without a step, and the steps whose effects stay. */
   #reportGaps(): void {
     for (const name of this.#byStep.keys()) {
       if (this.#execution.hasRequested(name)) continue;
       warn(`step \`${name}\` is not undone, because the workflow has not requested it`);
     }
 
-    const succeeded = this.#parallel.filter((name) => this.#execution.hasSucceeded(name)).reverse();
-    if (succeeded.length === this.#parallel.length) return;
+    const succeeded = this.#effects.filter((name) => this.#execution.hasSucceeded(name));
     const left = succeeded.filter((name) => !this.#withOuter().some((saga) => saga.#byStep.has(name)));
-    warnAbout(left, 'they have succeeded, but have no compensation; call saga.undo() before a parallel step');
+    warnAbout(left, 'they have succeeded, but have no compensation');
   }
 
   #withOuter(): Compensations[] {

@@ -140,11 +140,12 @@ test('steps that a saga leaves behind are named', async (t) => {
   t.mock.method(process.stderr, 'write', (text: string) => (log += text));
   const parallel: Body = (job) =>
     job.saga(async (saga) => {
-      await job.step('read', nothing);
+      await job.saga(() => job.step('read', nothing));
+      await booking(job, 'undone', assert.fail).catch(nothing);
       saga.undo('covered', nothing);
       await Promise.all(['before', 'covered', 'bad', 'after'].map((id) => job.step(id, nothing)));
     });
   await failure(parallel, { results: { bad: new Error('full') } });
   await failure((job) => booking(job, 'lock', () => new Promise(nothing)), {});
-  assert.match(log, /the saga does not undo `before`, `after`:.*the saga does not undo `lock`:/s);
+  assert.match(log, /the saga does not undo `read`, `before`, `after`:.*the saga does not undo `lock`:/s);
 });

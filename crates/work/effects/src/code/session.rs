@@ -102,7 +102,7 @@ impl Session {
         *self.reason.borrow()
     }
 
-    /// Whether a step has timed out in the process. It takes no further call, and ends with its other steps.
+    /// Whether a step has timed out or was stopped in the process. It takes no further call, and ends with its other steps.
     pub(super) fn is_retiring(&self) -> bool {
         self.is_retiring.load(Ordering::Acquire)
     }

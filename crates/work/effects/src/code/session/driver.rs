@@ -40,6 +40,10 @@ struct Open {
     due: Option<Instant>,
     /// The request to stop, until the function has received it.
     grace: Grace,
+    /// Whether the function has received that request.
+    is_stopped: bool,
+    /// The error with which it has ended since.
+    failure: Option<Outcome>,
     /// The secrets that a step has received.
     secrets: Value,
     /// The news of a turn for the callers of its job.
@@ -61,7 +65,8 @@ struct Driver {
     current: Option<Open>,
     /// The steps whose functions run.
     steps: BTreeMap<String, Open>,
-    /// The steps that have exceeded their time limits. Their timeouts are reported only when their functions are dead.
+    /// The steps that have exceeded their time limits, or have failed after a request to stop. They are answered only when
+    /// the process is dead.
     overdue: BTreeMap<String, Open>,
     /// When to ask the process next whether it is blocked, once a step was overdue.
     ping_at: Option<Instant>,
@@ -103,7 +108,7 @@ pub(super) async fn run(
         served = Ok(());
         driver.warn_blocked_steps();
     }
-    driver.report_timeouts();
+    driver.answer_overdue_steps();
 
     match served {
         Ok(()) => driver.cancel_open_calls(),
@@ -158,25 +163,27 @@ impl Driver {
         Ok(())
     }
 
-    /// Whether a step has timed out, and the process need not wait for others any more.
+    /// Whether a step is overdue, and the process need not wait for others any more.
     fn has_retired(&self) -> bool {
         self.ping_at.is_some() && (self.steps.is_empty() || self.open_pings > 1)
     }
 
     /// Explains in the logs of the running steps why their process was killed.
     fn warn_blocked_steps(&mut self) {
-        let warning = b"warning: a step that has timed out blocks this one, so their process is killed\n";
+        let warning =
+            b"warning: a step that was stopped or has timed out blocks this one, so their process is killed\n";
         for open in self.steps.values_mut() {
             open.log.add(Stream::Stderr, warning);
         }
     }
 
-    /// Answers the steps that have exceeded their time limits.
-    fn report_timeouts(&mut self) {
-        for (name, open) in std::mem::take(&mut self.overdue) {
+    /// Answers the steps that have waited for the death of the process.
+    fn answer_overdue_steps(&mut self) {
+        for (name, mut open) in std::mem::take(&mut self.overdue) {
             let detail = format!("step `{name}` took longer than its timeout");
             let timeout = ErrorObject::standard("timeout", 408, "timed out", detail);
-            self.answer(open, Answer::Report, Ok(Outcome::Err(timeout)));
+            let outcome = open.failure.take().unwrap_or(Outcome::Err(timeout));
+            self.answer(open, Answer::Report, Ok(outcome));
         }
     }
 
@@ -223,6 +230,8 @@ impl Driver {
             is_once: request.once,
             due: None,
             grace: context.grace.clone(),
+            is_stopped: false,
+            failure: None,
             secrets: request.secrets.expose().clone(),
             notices: Vec::new(),
             mask,
@@ -400,11 +409,31 @@ impl Driver {
                     Mask::of(confidential_parts(&open.secrets, &read).iter())
                         .reporting_to(&open.mask)
                         .outcome(&mut outcome);
-                    self.answer(open, Answer::Report, Ok(outcome));
+                    self.end_step(name, open, outcome);
                 }
                 other => return Ok(other),
             }
         }
+    }
+
+    /// Handles the end of a step's function.
+    fn end_step(&mut self, name: String, mut open: Open, outcome: Outcome) {
+        if open.is_stopped && matches!(outcome, Outcome::Err(_)) {
+            // Its threads or callbacks may still run, and a compensation must not overtake them.
+            self.overdue.insert(name, Open { failure: Some(outcome), ..open });
+            self.is_retiring.store(true, Ordering::Release);
+            self.ping_at.get_or_insert_with(Instant::now);
+            return;
+        }
+
+        if open.is_stopped {
+            let warning = format!(
+                "warning: step `{name}` has returned after the request to stop, so it counts as complete; \
+                 raise an error if its work is unfinished\n"
+            );
+            open.log.add(Stream::Stderr, warning.as_bytes());
+        }
+        self.answer(open, Answer::Report, Ok(outcome));
     }
 
     /// Asks one function whose grace period has begun to stop. The end of that period becomes its time limit.
@@ -414,6 +443,7 @@ impl Driver {
         let due = Instant::now() + end.saturating_since(site_clock().now());
         open.due = Some(open.due.map_or(due, |own| own.min(due)));
         open.grace = Grace::NEVER;
+        open.is_stopped = true;
 
         // One notification may stand for several steps.
         self.interrupted.notify_one();
