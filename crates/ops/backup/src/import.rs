@@ -1,7 +1,7 @@
 //! Adds the ended jobs of a backup to the running site. A repeated import adds only what is missing.
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
-use fleet_core::{Error, JobId};
+use fleet_core::{Error, ErrorKind, JobId};
 use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome, QueueCommand, TIME_VERSION};
 use fleet_site_access::{Site, read_failed};
 use fleet_store::codec;
@@ -23,6 +23,8 @@ const RECORDS_MAX: usize = 256;
 const COMMAND_BYTES_MAX: u64 = ENTRY_BYTES_MAX as u64 / 2;
 
 /// Imports the jobs, oldest first. Returns the number of those that were missing or incomplete.
+///
+/// It omits jobs that have continued as new: without their chains, their outputs would pass for final results.
 pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, Error> {
     let state = backup.state()?;
     if fleet_site_access::has_principals(&state)? {
@@ -31,28 +33,56 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, 
     }
     let ended = blocking(move || {
         let mut ended = Vec::new();
+        let mut continued = Vec::new();
         each_job(&state, |id, job| {
-            ended.extend(job.state.is_ended().then_some((job.number, id)));
+            let latest = chains::current(&state, id).map_err(damaged)?;
+            if latest == id {
+                ended.extend(job.state.is_ended().then_some((job.number, id)));
+            } else {
+                continued.push((id, latest));
+            }
             Ok(())
         })?;
         ended.sort_unstable();
-        Ok(ended)
+        Ok((ended, continued))
     });
-    let (ended, mut count) = (ended.await?, 0);
+    let (ended, continued) = ended.await?;
+
+    let mut count = 0;
     for batch in ended.chunks(JOBS_AT_ONCE_MAX) {
         check_reserve(context.site.store(), context.reserve_bytes)?;
         let imports: Vec<_> = batch.iter().map(|(_, id)| import_job(&context.site, backup, *id)).collect();
         count += try_join_all(imports).await?.into_iter().map(u64::from).sum::<u64>();
     }
+    report_omitted(&context.site, &continued, count)?;
     Ok(count)
+}
+
+/// Fails if the site lacks one of the `continued` jobs. Each comes with the latest job of its chain.
+fn report_omitted(site: &Site, continued: &[(JobId, JobId)], imported: u64) -> Result<(), Error> {
+    let reader = site.reader()?;
+    let mut omitted = Vec::new();
+    for (id, latest) in continued {
+        if listed(&reader, *id).map_err(read_failed)?.is_none() {
+            omitted.push((id, latest));
+        }
+    }
+
+    let Some((id, latest)) = omitted.first() else { return Ok(()) };
+    let message = format!(
+        "the import has finished without the jobs that have continued as new (imported: {imported}, omitted: {}), \
+         such as job {id}, whose latest successor is {latest}; only the restore of a whole site keeps them",
+        omitted.len()
+    );
+    Err(Error::new(ErrorKind::FailedPrecondition, message))
 }
 
 /// Returns whether the site has changed.
 async fn import_job(site: &Site, backup: &Unpacked, id: JobId) -> Result<bool, Error> {
     let job = required(jobs::job(&backup.state()?, id))?;
     let has_added = import_rows(site, backup, id, &job).await?;
-    if has_added && chains::of(&backup.state()?, id).map_err(damaged)?.is_some_and(|(link, _)| link.chain == id) {
-        tracing::warn!(job = %id, "the imported job has lost its state, its requests and the link to its successors");
+    if has_added && chains::of(&backup.state()?, id).map_err(damaged)?.is_some() {
+        tracing::warn!(job = %id, "the imported job has lost its state and its requests");
     }
     Ok(import_resolution(site, backup, id, &job).await? || has_added)
 }

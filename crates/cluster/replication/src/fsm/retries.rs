@@ -99,8 +99,10 @@ pub(super) fn fault(
     {
         return fail(scope, transition, error, Some(repeats_resolved(child)));
     }
-    if attempt.failed.is_none() && chains::has_taken_requests(scope.transaction, id)? {
-        return fail(scope, transition, error, Some(Reason::Text(LOSES_REQUESTS.to_owned())));
+    if attempt.failed.is_none()
+        && let Some(reason) = reason_against_restart(scope, id)?
+    {
+        return fail(scope, transition, error, Some(Reason::Text(reason)));
     }
     if attempt.failed.is_none() && !leave_children(scope, transition)? {
         return fail(scope, transition, error, None);
@@ -144,6 +146,37 @@ fn child_with_work(scope: &Scope<'_, '_>, id: JobId, failed: Option<u32>) -> Res
         {
             return Ok(Some(child));
         }
+    }
+    Ok(None)
+}
+
+/// Why the job `id` must not start from the beginning by itself, if that is so.
+fn reason_against_restart(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<String>, Error> {
+    if chains::has_taken_requests(scope.transaction, id)? {
+        return Ok(Some(LOSES_REQUESTS.to_owned()));
+    }
+    let child = unfinished_child_with_cleanup(scope, id)?;
+    Ok(child.map(|child| format!("child job {child} may not have undone all its work; a retry checks that")))
+}
+
+/// An awaited job below `id` that has a cleanup and unfinished work. Only a replay could show whether its sagas are undone.
+fn unfinished_child_with_cleanup(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<JobId>, Error> {
+    if scope.site.gate < TIME_VERSION {
+        return Ok(None);
+    }
+
+    let mut open = children::begun_by(scope.transaction, id)?;
+    while let Some(child) = open.pop() {
+        let is_detached = children::parent(scope.transaction, child)?.is_some_and(|parent| !parent.awaits);
+        if is_detached || !has_unfinished_work(scope, child)? {
+            continue;
+        }
+
+        let current = chains::current(scope.transaction, child)?;
+        if jobs::spec(scope.transaction, current)?.is_some_and(|spec| spec.cleanup_ms().is_some()) {
+            return Ok(Some(current));
+        }
+        open.extend(children::begun_by(scope.transaction, current)?);
     }
     Ok(None)
 }

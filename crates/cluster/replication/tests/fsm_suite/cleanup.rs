@@ -170,6 +170,26 @@ fn attempt_from_the_beginning_cleans_up_only_if_it_has_had_a_robot() {
 }
 
 #[test]
+fn attempt_from_the_beginning_does_not_repeat_an_unfinished_child_with_a_cleanup() {
+    for (limit_ms, expected) in [(None, JobState::Queued), (Some(LIMIT_MS), JobState::DeadLettered)] {
+        let (mut site, job) = queued();
+        let fence = site.assign(job, 1, 1);
+        let mut child = child(job, "/do/0/a", true);
+        child.spec.set_cleanup_ms(limit_ms);
+        let event =
+            format!(r#"{{"event":"childBegun","path":"/do/0/a","atMs":1,"job":"{}","version":"1"}}"#, child.job);
+        let begun = JournalRecord { event: Content::inline(event.into_bytes()), ..begins(&child) };
+        site.must(records(job, fence, 0, vec![begun], Next::Continue));
+
+        let error = Content::inline(r#"{"type":"x","status":503}"#);
+        let of_child = site.assign(child.job, 2, 1);
+        site.must(record(child.job, of_child, 0, &["start", "book", "undo"], Next::Fail { error: error.clone() }));
+        site.must(record(job, fence, 1, &["a"], Next::Fault { error, failed: None }));
+        assert_eq!(site.state(job), expected);
+    }
+}
+
+#[test]
 fn latest_tick_starts_after_the_cleanup_of_the_job_that_it_replaces() {
     let mut site = TestSite::new();
     site.must(Action::Gate { version: TIME_VERSION });

@@ -168,7 +168,11 @@ impl FleetService {
             Ok(replay) => replay,
             Err(unreadable) if order.start == Start::Beginning => {
                 self.machine(job, program).await?.map_err(|unreadable| unreadable.refusal(rows.id))?;
-                return Ok(Planned::without_tasks(new, rows.id, &unreadable));
+                let mut planned = Planned::without_tasks(new, rows.id, &unreadable);
+                if rows.spec.cleanup_ms().is_some() {
+                    sagas::ask_about_unreadable(&mut planned.plan, &unreadable.0, &order.choices);
+                }
+                return Ok(planned);
             }
             Err(unreadable) => return Err(unreadable.refusal(rows.id)),
         };

@@ -1,4 +1,5 @@
-//! The choice that keeps a retry from repeating a half-undone saga of another job: a child job, or a later retry.
+//! The choices that keep a retry from repeating a half-undone saga that its plan does not show: that of a child job, of a
+//! later retry, or in an unreadable journal.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +9,16 @@ use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::JobState;
 use fleet_store::state::{chains, children, jobs};
-use fleet_workflow::machine::kept::Choice;
+use fleet_workflow::machine::kept::{Choice, Choices};
 
 use super::super::FleetService;
 use super::order::RetryOrder;
 use super::{resolutions, retries_of};
 
-/// The id of the choice.
+/// The id of the choice about other jobs.
 pub(super) const CHOICE: &str = "other-jobs:compensation";
+/// The id of the choice about a job that cannot be replayed.
+const UNREADABLE_CHOICE: &str = "all-steps:compensation";
 
 impl FleetService {
     /// The choice for a retry of `ended`, if it needs one. The plan asks about that job itself, and about those that it continues.
@@ -46,6 +49,22 @@ impl FleetService {
     }
 }
 
+/// Refuses the `plan` for a job that cannot be replayed for this `reason`, unless the operator has checked its sagas.
+pub(super) fn ask_about_unreadable(plan: &mut v1::RetryPlan, reason: &str, choices: &Choices) {
+    if choices.get(UNREADABLE_CHOICE) == Some(&Choice::Again) {
+        return;
+    }
+
+    plan.choices.push(v1::RetryChoice {
+        id: UNREADABLE_CHOICE.to_owned(),
+        reason: format!("the job's compensations are unknown ({reason})"),
+        keep: String::new(),
+        again: "with `--from-beginning`: you have checked that no step remains to be undone".to_owned(),
+    });
+    plan.refusal = fleet_protocol::retries::open_choices(&plan.choices);
+    plan.next_step.clear();
+}
+
 /// The jobs with a cleanup that have not completed, among the last retries of `ended` and of the jobs below it.
 fn related_with_cleanup(reader: &StateReader, ended: JobId) -> Result<Vec<JobId>, Error> {
     let mut open = children::begun_by(reader, ended).map_err(read_failed)?;
@@ -67,4 +86,18 @@ fn related_with_cleanup(reader: &StateReader, ended: JobId) -> Result<Vec<JobId>
         }
     }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreadable_journal_needs_a_choice() {
+        for (id, is_accepted) in [("*", false), (UNREADABLE_CHOICE, true)] {
+            let mut plan = v1::RetryPlan::default();
+            ask_about_unreadable(&mut plan, "too long", &Choices::from([(id.to_owned(), Choice::Again)]));
+            assert_eq!([plan.refusal.is_empty(), plan.choices.is_empty()], [is_accepted; 2], "{id}");
+        }
+    }
 }
