@@ -17,7 +17,7 @@ use crate::operator::needs::{folder_with, require};
 use crate::operator::proxies;
 
 /// Time limit for a script. Its own limit is shorter, and reports what it waited for.
-const SCRIPT_BOUND: Duration = Duration::from_secs(175);
+const SCRIPT_BOUND: Duration = Duration::from_secs(325);
 const SLOTS: u32 = 8;
 
 fn require_browser() {

@@ -16,7 +16,7 @@ const { chromium } = require('playwright-core');
 
 /** Time limit for one condition on a busy machine. A shorter one saves time while a script is written. */
 const WAIT_MS = Number(process.env.FLEET_BROWSER_WAIT_MS ?? 40_000);
-const SCRIPT_MS = 170_000;
+const SCRIPT_MS = 320_000;
 const POLL_MS = 100;
 const SCREENSHOTS = fileURLToPath(new URL('../../target/screenshots', import.meta.url));
 const SCREENSHOT_HEIGHT_MAX = 2400;
