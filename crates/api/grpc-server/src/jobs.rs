@@ -453,14 +453,17 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
     };
 
     terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;
+    if spec.cleanup_ms().is_some() {
+        explain_cleanup(reader, rows, &mut view)?;
+    }
     if let Some((link, chain)) = chains::of(reader, *id).map_err(read_failed)? {
         let bytes = |job: Option<JobId>| job.map(|job| job.as_bytes().to_vec()).unwrap_or_default();
         view.continued_from = bytes(link.previous);
         view.continued_as = bytes(link.next);
         view.current_job = bytes(link.next.and(Some(chain.current)));
-    }
-    if spec.cleanup_ms().is_some() {
-        explain_cleanup(reader, rows, &mut view)?;
+        if chain.current == *id && job.state == JobState::Completed {
+            warn_of_unread(&mut view, chain.open_requests);
+        }
     }
     if let Some(due) = job.retry_due() {
         let error = match queues::failed_attempts(reader, *id).map_err(read_failed)?.pop().map(|attempt| attempt.error)
@@ -471,6 +474,15 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         view.retry = Some(v1::NextAttempt { at_ms: due.0, error });
     }
     Ok(view)
+}
+
+/// Adds the `count` of requests that no job will read to the reason of a completed job.
+fn warn_of_unread(view: &mut v1::Job, count: u32) {
+    if count > 0 {
+        let separator = if view.reason.is_empty() { "" } else { "; " };
+        let noun = if count == 1 { "request" } else { "requests" };
+        view.reason = format!("{}{separator}completed with {count} unread {noun}", view.reason);
+    }
 }
 
 /// Completes the reason of a job whose workflow has a cleanup.
@@ -525,6 +537,15 @@ fn summary(error: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn completed_job_shows_its_unread_requests() {
+        for (count, expected) in [(0, ""), (1, "completed with 1 unread request")] {
+            let mut view = v1::Job::default();
+            warn_of_unread(&mut view, count);
+            assert_eq!(view.reason, expected);
+        }
+    }
 
     #[test]
     fn list_shows_errors_instead_of_numbers_of_attempts() {

@@ -100,9 +100,15 @@ fn has_children(call: &CodeCall) -> bool {
     has_any(call, &[".child(", ".child<"]) || sources(call).any(detaches_child)
 }
 
-/// Many libraries have a method `detach`, so only a call that begins with the name of a step counts.
+/// Many libraries have a method `detach`, so a call counts only on `job`, or if it begins with the name of a step.
 fn detaches_child(source: &str) -> bool {
-    source.split(".detach(").skip(1).any(|rest| rest.trim_start().trim_start_matches('f').starts_with(['"', '\'', '`']))
+    source.split(".detach(").zip(source.split(".detach(").skip(1)).any(|(before, after)| {
+        let before = before.strip_suffix(".start").unwrap_or(before);
+        let receiver = before.rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_').next();
+        let arguments = after.trim_start();
+        let has_name = arguments.trim_start_matches('f').starts_with(['"', '\'', '`']);
+        has_name || (receiver == Some("job") && !arguments.starts_with(')'))
+    })
 }
 
 #[cfg(test)]
@@ -140,6 +146,9 @@ mod tests {
     #[test]
     fn only_a_detach_with_a_name_declares_children() {
         let calls = ["job.start.detach('a', b)", "job.detach(\n  f'a-{n}', b)", "print_job.detach()", "a.detach(file)"];
+        assert_eq!(calls.map(detaches_child), [true, true, false, false]);
+
+        let calls = ["x = job.detach(name, b)", "job.start.detach(name=a)", "print_job.detach(a)", "job.detach()"];
         assert_eq!(calls.map(detaches_child), [true, true, false, false]);
     }
 }

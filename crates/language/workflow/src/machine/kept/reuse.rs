@@ -105,8 +105,10 @@ impl Machine {
             true => ("step", "may repeat a step of"),
             false => ("task", "has another request or loop item than in"),
         };
+        let held = if self.has_cleanup() { "; this stop runs no cleanup, so completed work is not undone" } else { "" };
         let detail = format!(
-            "{what} `{}` {how} the job that this one continues, so it was not run; continue this job to decide about it",
+            "{what} `{}` {how} the job that this one continues, so it was not run{held}; continue this job to decide about it: \
+             `fleetctl job retry ID --from failed-task --dry-run` lists the choices",
             claim.request.task
         );
         let instance = self.asker(path).map(|asker| self.workflow.tasks[asker.task].pointer.clone());
