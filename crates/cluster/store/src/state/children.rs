@@ -66,12 +66,15 @@ pub fn unfinished_below(state: &impl StateRead, job: JobId, from: u32) -> Result
 }
 
 /// The child jobs and approvals that `job` has begun, also those whose end it has not seen.
+///
+/// The state machine calls this, so it parses only the records that may be about a child.
 pub fn begun_by(state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Error> {
     let length = jobs::job(state, job)?.map_or(0, |row| row.journal_length);
     let mut found = Vec::new();
     for from in (0..length).step_by(RECORDS_PER_READ) {
         for record in jobs::journal(state, job, from, RECORDS_PER_READ)? {
             if let (JournalMark::Plain, Content::Inline(event)) = (&record.mark, &record.event)
+                && std::str::from_utf8(event.as_slice()).is_ok_and(|text| text.contains("childBegun"))
                 && let Ok(Event::ChildBegun { job: child, .. }) = serde_json::from_slice::<Event>(event.as_slice())
             {
                 found.extend(child.parse::<JobId>().ok());
