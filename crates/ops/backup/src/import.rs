@@ -1,7 +1,7 @@
 //! Adds the ended jobs of a backup to the running site. A repeated import adds only what is missing.
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::{Error, JobId};
 use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome, QueueCommand, TIME_VERSION};
 use fleet_site_access::{Site, read_failed};
 use fleet_store::codec;
@@ -22,10 +22,10 @@ const RECORDS_MAX: usize = 256;
 /// Most bytes of contents and records in one command. The rest of a log entry is for the job's row and specification.
 const COMMAND_BYTES_MAX: u64 = ENTRY_BYTES_MAX as u64 / 2;
 
-/// Imports the jobs, oldest first. Returns the number of those that were missing or incomplete.
+/// Imports the jobs, oldest first. Returns the number of those that were missing or incomplete, and warnings.
 ///
 /// It omits jobs that have continued as new: without their chains, their outputs would pass for final results.
-pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, Error> {
+pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<(u64, Vec<String>), Error> {
     let state = backup.state()?;
     if fleet_site_access::has_principals(&state)? {
         let version = fleet_replication::command::TEAMS_VERSION;
@@ -34,19 +34,26 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, 
     let ended = blocking(move || {
         let mut ended = Vec::new();
         let mut continued = Vec::new();
+        let mut chained = Vec::new();
         each_job(&state, |id, job| {
             let latest = chains::current(&state, id).map_err(damaged)?;
             if latest == id {
                 ended.extend(job.state.is_ended().then_some((job.number, id)));
+                let has_chain = chains::of(&state, id).map_err(damaged)?.is_some();
+                chained.extend((has_chain && job.state.is_ended()).then_some(id));
             } else {
-                continued.push((id, latest));
+                continued.push(id);
             }
             Ok(())
         })?;
         ended.sort_unstable();
-        Ok((ended, continued))
+        Ok((ended, continued, chained))
     });
-    let (ended, continued) = ended.await?;
+    let (ended, continued, chained) = ended.await?;
+
+    let omitted = warn_of_missing(&context.site, &continued, "the import omits jobs that have continued as new")?;
+    let reduced = warn_of_missing(&context.site, &chained, "the import omits the states and requests of jobs")?;
+    let warnings: Vec<String> = omitted.into_iter().chain(reduced).collect();
 
     let mut count = 0;
     for batch in ended.chunks(JOBS_AT_ONCE_MAX) {
@@ -54,27 +61,23 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, 
         let imports: Vec<_> = batch.iter().map(|(_, id)| import_job(&context.site, backup, *id)).collect();
         count += try_join_all(imports).await?.into_iter().map(u64::from).sum::<u64>();
     }
-    report_omitted(&context.site, &continued, count)?;
-    Ok(count)
+    Ok((count, warnings))
 }
 
-/// Fails if the site lacks one of the `continued` jobs. Each comes with the latest job of its chain.
-fn report_omitted(site: &Site, continued: &[(JobId, JobId)], imported: u64) -> Result<(), Error> {
+/// A warning that begins with `loss`, if the site lacks some of the `affected` jobs.
+fn warn_of_missing(site: &Site, affected: &[JobId], loss: &str) -> Result<Option<String>, Error> {
     let reader = site.reader()?;
-    let mut omitted = Vec::new();
-    for (id, latest) in continued {
+    let mut missing = Vec::new();
+    for id in affected {
         if listed(&reader, *id).map_err(read_failed)?.is_none() {
-            omitted.push((id, latest));
+            missing.push(*id);
         }
     }
 
-    let Some((id, latest)) = omitted.first() else { return Ok(()) };
-    let message = format!(
-        "the import has finished without the jobs that have continued as new (imported: {imported}, omitted: {}), \
-         such as job {id}, whose latest successor is {latest}; only the restore of a whole site keeps them",
-        omitted.len()
-    );
-    Err(Error::new(ErrorKind::FailedPrecondition, message))
+    let count = missing.len();
+    Ok(missing
+        .first()
+        .map(|id| format!("{loss} (jobs: {count}, such as {id}); only the restore of a whole site keeps them")))
 }
 
 /// Returns whether the site has changed.

@@ -201,6 +201,8 @@ pub struct BackupReport {
     pub jobs_since: Option<u64>,
     pub recovery_ms: Option<u64>,
     pub imported_jobs: Option<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl From<&v1::BackupReport> for BackupReport {
@@ -221,6 +223,7 @@ impl From<&v1::BackupReport> for BackupReport {
             jobs_since: report.jobs_since,
             recovery_ms: report.recovery_ms,
             imported_jobs: report.imported_jobs,
+            warnings: report.warnings.clone(),
         }
     }
 }

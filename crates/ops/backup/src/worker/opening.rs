@@ -38,7 +38,8 @@ impl Worker {
             backup.require_encryption(&place)?;
         }
         let report = self.report(&backup, place)?;
-        Ok(v1::BackupReport { imported_jobs: Some(import::import(&self.context, &backup).await?), ..report })
+        let (count, warnings) = import::import(&self.context, &backup).await?;
+        Ok(v1::BackupReport { imported_jobs: Some(count), warnings, ..report })
     }
 
     /// Restores an archive in isolation. `place` receives its address, also if that fails.
@@ -95,6 +96,7 @@ impl Worker {
             jobs_since: is_own.then(|| submitted.saturating_sub(contents.counters.submitted)),
             recovery_ms: None,
             imported_jobs: None,
+            warnings: Vec::new(),
         })
     }
 }

@@ -96,6 +96,7 @@ pub(super) fn report(report: &BackupReport) -> String {
         lines.push(("missing", format!("{} large inputs or results that the site had lost", report.lost_blobs)));
     }
     lines.extend(report.imported_jobs.map(|count| ("imported jobs", count.to_string())));
+    lines.extend(report.warnings.iter().map(|warning| ("warning", warning.clone())));
     if let Some(recovery_ms) = report.recovery_ms {
         let jobs = report.jobs_since.map(|count| format!(", jobs accepted since: {count}")).unwrap_or_default();
         lines.push(("recovery time", render::duration(recovery_ms)));
