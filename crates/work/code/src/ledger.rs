@@ -34,6 +34,10 @@ pub struct Ledger {
     delivered: Option<usize>,
     /// The notices of the repeated turns, until the next turn reports them.
     replayed: Vec<Notice>,
+    /// The latest step that listens for an event.
+    listener: Option<String>,
+    /// The latest step that waits for a request of a caller.
+    receiver: Option<String>,
 }
 
 impl Ledger {
@@ -151,6 +155,17 @@ impl Ledger {
         }
     }
 
+    /// The listener that a function which returns now leaves unread, if a caller's request may have overtaken its events.
+    #[must_use]
+    pub fn overtaken_listener(&self, past: &Past) -> Option<&str> {
+        let receiver = self.receiver.as_deref()?;
+        let listener = self.listener.as_deref()?;
+        let has_ended = |name: &str, from: usize| past.results.since(from).iter().any(|ended| ended.name == name);
+
+        let is_tied = has_ended(listener, past.seen) && has_ended(receiver, past.seen);
+        (is_tied || past.left.contains_key(listener) || !has_ended(listener, 0)).then_some(listener)
+    }
+
     fn note(&mut self, requests: Vec<Map<String, Value>>) -> Result<(), ErrorObject> {
         for request in requests {
             let request = for_journal(request);
@@ -164,6 +179,13 @@ impl Ledger {
                 );
                 return Err(ErrorObject::standard("configuration", 400, "Step name repeated", detail));
             }
+
+            if request.contains_key("requests") {
+                self.receiver = Some(asked.name.clone());
+            } else if request.get("kind").is_some_and(|kind| kind == "listen") {
+                self.listener = Some(asked.name.clone());
+            }
+
             let number = self.made.len();
             self.made.insert(asked.name.clone(), (asked, number));
             self.fresh.insert(number, request);
@@ -266,6 +288,20 @@ mod tests {
         ] {
             let detail = replayed(requests).unwrap_err();
             assert!(detail.contains(expected), "{detail}");
+        }
+    }
+
+    #[test]
+    fn only_an_unread_listener_beside_a_receiver_is_overtaken() {
+        for (receiver, listener, expected) in [("a", "b", Some("b")), ("b", "a", None)] {
+            let mut ledger = Ledger::default();
+            let listens = json!([{ "name": listener, "at": "a.py:1", "kind": "listen" }]);
+            ledger.note(serde_json::from_value(listens).unwrap()).unwrap();
+            assert_eq!(ledger.overtaken_listener(&past()), None);
+
+            let waits = json!([{ "name": receiver, "at": "a.py:2", "kind": "listen", "requests": true }]);
+            ledger.note(serde_json::from_value(waits).unwrap()).unwrap();
+            assert_eq!(ledger.overtaken_listener(&past()), expected);
         }
     }
 

@@ -345,7 +345,16 @@ impl Driver {
 
         let is_quiet = !has_children && self.steps.is_empty() && self.ping_at.is_none();
         let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
+        let completes = unread.is_none() && matches!(end, Some(End(Ok(_))));
         let outcome = self.ledger.turn(past, requests, &left, end, unread);
+        if completes && let Some(name) = self.ledger.overtaken_listener(past) {
+            let warning = format!(
+                "warning: the job completes while step `{name}` listens; a request can overtake earlier events, \
+                 so some may be unread\n"
+            );
+            self.log(None, Stream::Stderr, warning.as_bytes());
+        }
+
         let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
         self.job.take_if(|_| is_free);
         if let Some(open) = self.current.take() {
