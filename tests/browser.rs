@@ -94,7 +94,7 @@ async fn newcomer_builds_a_workflow_with_forms_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: needs chromium, node and playwright-core"]
 async fn jobs_are_found_counted_and_shown_truthfully() {
     run_on_fleet("finding", 1, json!({})).await;
 }
@@ -152,13 +152,13 @@ async fn user_text_never_becomes_markup() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: needs chromium, node and playwright-core"]
 async fn pages_work_by_keyboard_and_without_scripts() {
     run_on_fleet("basics", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: needs chromium, node and playwright-core"]
 async fn job_page_keeps_attempts_and_stays_small() {
     run_on_fleet("history", 1, json!({})).await;
 }

@@ -121,7 +121,7 @@ fn line_delays_packets_and_networks_are_separate() {
 }
 
 #[test]
-#[ignore = "needs root and podman"]
+#[ignore = "slow: needs root and podman"]
 fn three_containers_find_each_other_by_name() {
     let _machine = lock_machine();
     block_on(containers::check_that_a_stack_runs());

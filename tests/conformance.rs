@@ -30,6 +30,7 @@ fn judge_all(what: &str, runs: &[Run<'_>]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: runs every scenario, and kills nodes"]
 async fn scenarios_pass_on_a_fleet_with_killed_robots() {
     let scenarios = own_features().into_iter().filter(|scenario| !scenario.needs_a_program());
     run_on_a_fleet(scenarios, sized(ONE_OF, 1, 1)).await;

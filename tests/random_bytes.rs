@@ -25,6 +25,7 @@ async fn assert_healthy(cluster: &mut Cluster, after: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: damages the messages of every method"]
 async fn random_bytes_at_every_port_leave_the_node_healthy() {
     let mut cluster = Cluster::start("random-bytes", 1, 2).await;
     let (seed, throws) = (seed(), sized(60, 500, 10_000));

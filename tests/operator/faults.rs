@@ -254,6 +254,7 @@ async fn leader_with_little_space_hands_over() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: refused commands repeat until their deadline"]
 async fn low_disk_space_stops_submits_and_retries() {
     let mut cluster = Cluster::start("op-reserve", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

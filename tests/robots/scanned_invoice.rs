@@ -92,7 +92,7 @@ async fn kill_at(cluster: &mut Cluster, job: &str, sign: PathBuf) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs dovecot, tesseract, sshd, and fleet-tools with the feature sftp"]
+#[ignore = "slow: needs dovecot, tesseract, sshd, and fleet-tools with the feature sftp"]
 async fn scanned_invoice_arrives_once_while_robots_die() {
     ["ocr", "sftp"].into_iter().for_each(require_server);
     let (dovecot, mut cluster) = (Dovecot::start().await, Cluster::new("scanned-invoice", 2));

@@ -45,7 +45,7 @@ fn browser_of(cluster: &Cluster, robot: usize) -> BTreeSet<u32> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium"]
+#[ignore = "slow: needs chromium"]
 async fn killed_robot_leaves_no_browser_and_job_completes() {
     require("chromium");
     require_server("browser");

@@ -56,7 +56,7 @@ async fn version_keeps_its_image_until_a_deployment_finds_another() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs root and podman"]
+#[ignore = "slow: needs root and podman"]
 async fn check_that_times_out_is_ended() {
     let machine = Machine::start("hanging-check", binary("fleetd")).await;
     machine.build("localhost/full:1", "RUN [\"/bin/busybox\", \"--install\", \"-s\", \"/bin\"]");

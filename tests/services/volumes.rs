@@ -71,7 +71,7 @@ fn quickly() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs root and podman"]
+#[ignore = "slow: needs root and podman"]
 async fn data_survives_a_crash_an_update_and_a_late_engine() {
     let mut machine = start("volumes", binary("fleetd")).await;
     machine.deploy(1, &quickly()).await;

@@ -92,7 +92,7 @@ fn grid_that_follows_only_the_wheel_or_keys_has_more() {
 }
 
 #[test]
-#[ignore = "needs chromium"]
+#[ignore = "slow: needs chromium"]
 fn pagination_reads_every_row_once() {
     let mut browser = Browser::start();
     let page = |rows: &str, next: &str| format!("<table><tr><th>N<th>M{rows}</table>{next}");

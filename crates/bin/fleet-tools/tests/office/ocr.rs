@@ -30,7 +30,7 @@ fn assert_total(result: &Value, unit: f64) {
 }
 
 #[test]
-#[ignore = "needs tesseract and Pillow"]
+#[ignore = "slow: needs tesseract and Pillow"]
 fn turned_scans_keep_labels_with_amounts() {
     let (_folder, mut ocr) = scans();
     for (path, rotation) in [("skewed.png", 0), ("photo.jpg", 90), ("upside-down.bmp", 180), ("sideways.webp", 270)] {

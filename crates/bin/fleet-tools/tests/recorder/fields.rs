@@ -94,7 +94,7 @@ const RECORDS: &str = r#"<form method=post action=/save><input type=hidden name=
 <script>function note(text) { document.forms[0].log.value += text + ';' }</script>"#;
 
 #[test]
-#[ignore = "needs Xvfb, openbox, xdotool, chromium and PyYAML"]
+#[ignore = "slow: needs Xvfb, openbox, xdotool, chromium and PyYAML"]
 fn lists_rows_and_reused_fields_replay_or_warn() {
     // The address contains `/save`, as that of the next page does.
     let mut user = start(&[("save-9f8e7d6c5b4a39281706", RECORDS)]);

@@ -295,6 +295,7 @@ fn any_text_can_be_the_id_of_a_node() {
 }
 
 #[test]
+#[ignore = "slow: a large workflow"]
 fn thousand_nodes_convert_and_run() {
     let node = |index: usize| (format!("n{index}"), set("x", format!("@{{n{}.value + 1}}", index - 1)));
     let mut nodes: Value = (1..1_000).map(node).collect();
@@ -304,6 +305,7 @@ fn thousand_nodes_convert_and_run() {
 }
 
 #[test]
+#[ignore = "slow: a long loop"]
 fn loop_over_ten_thousand_items_completes() {
     let up = json!(["IncrementVariable", {"variable_name": "sum", "increment": "{{item}}"}]);
     let file = graph(json!({"loop": ["ForLoopStart", {"items": "{{_list}}"}], "up": up}), "loop.body up");
