@@ -21,14 +21,19 @@ CACHED_SECONDS_MAX = 30 * 24 * 3600
 
 
 def cache_folder() -> "str | None":
-    """The folder for compiled modules, if the user has a home folder of their own."""
+    """The folder for compiled modules, if the user has a home folder of their own and others cannot write to it."""
     home = os.path.expanduser("~")
     with suppress(OSError):
-        status = os.stat(home)
-        is_own = sys.platform == "win32" or (status.st_uid == os.geteuid() and not status.st_mode & 0o002)
-        if is_own and os.path.isabs(home):
-            return os.path.join(home, ".cache", "fleet-workflows", "compiled")
+        if os.path.isabs(home) and is_own(home, 0o002):
+            folder = os.path.join(home, ".cache", "fleet-workflows", "compiled")
+            os.makedirs(folder, 0o700, exist_ok=True)
+            return folder if is_own(folder, 0o022) else None
     return None
+
+
+def is_own(folder: str, forbidden_mode: int) -> bool:
+    status = os.stat(folder)
+    return sys.platform == "win32" or (status.st_uid == os.geteuid() and not status.st_mode & forbidden_mode)
 
 
 def compiled(source: str, name: str, folder: "str | None") -> CodeType:
@@ -57,7 +62,6 @@ def compiled(source: str, name: str, folder: "str | None") -> CodeType:
 def store(path: str, data: bytes) -> None:
     """Adds a file to the cache, and deletes old ones. A reader notices an incomplete file by its checksum."""
     folder = os.path.dirname(path)
-    os.makedirs(folder, 0o700, exist_ok=True)
     with open(path, "wb") as file:
         file.write(data)
     for entry in list(os.scandir(folder)):

@@ -55,6 +55,12 @@ class Workflow(Generic[_R]):
         """The JSON for `input`, which errors call `subject`."""
         return self._function.parameters.encode({} if input is None else input, (subject,))
 
+    def _change_of(self, input: Any) -> str | None:
+        """Describes how an instance in `input` would change before the function gets it."""
+        from ._inputs import change_of
+
+        return change_of(input, self._function.parameters, f"the input of `{self.name}`") if self._takes_input else None
+
     def _output(self, value: Any) -> Any:
         """The JSON for the function's return value, which must have the declared type."""
         output = self._function.result.encode(value, ("the output",))
@@ -65,9 +71,10 @@ class Workflow(Generic[_R]):
 class Invocation(Generic[_R]):
     """A workflow with its input as JSON. Pass it to `job.child` or `Client.submit`."""
 
-    def __init__(self, workflow: Workflow[_R], input: dict[str, Any]) -> None:
+    def __init__(self, workflow: Workflow[_R], input: dict[str, Any], change: str | None = None) -> None:
         self.workflow = workflow
         self.input = input
+        self._change = change
 
 
 # With a `ParamSpec` in this class, mypy would take a list of different workflows for a list of objects.
@@ -82,7 +89,7 @@ class TypedWorkflow(Workflow[_R], Generic[_WithInput, _R]):
     def _invocation(self, /, *args: Any, **kwargs: Any) -> Invocation[_R]:
         self._function.named(args, kwargs)
         members = dict(zip(self._function.signature.parameters, args, strict=False)) | kwargs
-        return Invocation(self, self._input(members, f"the input of `{self.name}`"))
+        return Invocation(self, self._input(members, f"the input of `{self.name}`"), self._change_of(members))
 
 
 def workflow(

@@ -135,11 +135,20 @@ class Job(Steps):
     def continue_as_new(self, input: object = None) -> "_Output":  # type: ignore[type-var]
         """Return this value to end the job, and to run its workflow again with `input` as a new job."""
         self._run.require_workflow()
+        workflow = self._run.workflow
+        change = None
         if isinstance(input, Invocation):
-            if input.workflow is not self._run.workflow:
+            if input.workflow is not workflow:
                 raise UsageError("a job can continue only with its own workflow; start another one with `job.detach`")
-            input = input.input
-        self._run.successor = Successor(self._run.workflow._input(input, "the input of the new job"))
+            change, input = input._change, input.input
+
+        subject = "the input of the new job"
+        encoded = workflow._input(input, subject)
+        if change := change or workflow._change_of(input):
+            raise UsageError(change)
+        if workflow._takes_input:
+            workflow._function.parameters.decode(encoded, (subject,))
+        self._run.successor = Successor(encoded)
         return cast("_Output", self._run.successor)
 
     def first(self, futures: Iterable[Future[_T]]) -> Future[_T]:

@@ -125,6 +125,8 @@ class Run:
         """All requested steps, if the workflow has a cleanup."""
         self.saga: Saga | None = None
         """The saga that the running code has entered last. It may have ended. Each item of a map has its own."""
+        self.skipped_compensation: str | None = None
+        """Describes the latest compensation without a step, for the job's error."""
         self.is_cancelled = False
         """Whether the function has received `Cancelled`."""
         self.notices: list[Message] = []
@@ -169,6 +171,8 @@ class Run:
             end = {"value": self.successor.input if self.successor else self.workflow._output(value)}
         except BaseException as error:
             end = {"error": self._report(error)}
+            if self.skipped_compensation:
+                end["error"]["detail"] += f"; {self.skipped_compensation}"
         self._thread = None
         return end
 

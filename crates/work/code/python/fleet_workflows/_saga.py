@@ -115,7 +115,9 @@ class Saga:
             elif cause is None:
                 self._run._complain(f"`saga.undo` names the step `{name}`, which the workflow has not requested")
             else:
-                self._run.warn(f"the step `{name}` is not undone, because the workflow has not requested it")
+                problem = f"`saga.undo` for `{name}` has not run, because no step of that name was requested"
+                self._run.warn(problem)
+                self._run.skipped_compensation = problem
 
         if cause is not None:
             earlier = [future for future in self._run.futures[: self._earlier_steps] if future.name in due]
@@ -152,7 +154,7 @@ class Saga:
         self._run.finish_work(self._steps)
         succeeded = [step.name for step in self._steps if "error" not in self._run.result_of(step)]
         uncovered = [name for name in succeeded if not self._covers(name)]
-        self._warn_about(uncovered, "they have succeeded, but have no compensation")
+        self._warn_about(uncovered, "no compensation is registered")
 
     def _warn_about(self, names: list[str], reason: str) -> None:
         if not names:

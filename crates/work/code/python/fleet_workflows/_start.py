@@ -162,14 +162,20 @@ class Start:
 
     def _child(self, kind: str, name: str, workflow: Any, input: Any, version: str | None) -> Future[Any]:
         shape = _ANY
+        change = None
         if isinstance(workflow, Invocation):
             if input is not None:
                 raise UsageError("`with_input` has already given the input; remove the other one")
-            workflow, input = workflow.workflow, workflow.input
+            workflow, input, change = workflow.workflow, workflow.input, workflow._change
         if isinstance(workflow, Workflow):
             if version is not None:
                 raise UsageError("a workflow object has its own version; pass its name to choose another")
-            input = workflow._input(input, f"the input of `{name}`")
+            encoded = workflow._input(input, f"the input of `{name}`")
+            if change := change or workflow._change_of(input):
+                if kind == "detach":
+                    raise UsageError(change)
+                self._run._complain(change)
+            input = encoded
             workflow, version, shape = workflow.name, workflow.version, workflow._function.result
         members = {"workflow": text(workflow, "workflow")}
         members["input"] = encode({} if input is None else input, (f"the input of `{name}`",))

@@ -16,6 +16,10 @@ from ._errors import UsageError
 Place = tuple[str | int, ...]
 
 _DEPTH_MAX = 100
+_RESULT_ADVICE = (
+    "declare the function's exact return type, without excluded fields or validators that change it, "
+    "or return plain JSON values"
+)
 # Classes whose values are texts in JSON. They are named, not imported, because most jobs use none of them.
 _TEXT_CLASSES = [
     ("datetime", "datetime"),
@@ -177,7 +181,7 @@ def _model_members(model: Any) -> dict[str, Any]:
     return {name: getattr(model, name) for name in type(model).model_fields} | (model.model_extra or {})
 
 
-def require_same(value: Any, restored: Any, place: Place) -> None:
+def require_same(value: Any, restored: Any, place: Place, advice: str = _RESULT_ADVICE) -> None:
     """Refuses `value` if it differs from its copy that went through JSON. A plain tuple may become a list."""
     if type(value) is type(restored) and hasattr(value, "__dataclass_fields__"):
         value, restored = _members(value), _members(restored)
@@ -185,14 +189,14 @@ def require_same(value: Any, restored: Any, place: Place) -> None:
         value, restored = _model_members(value), _model_members(restored)
     if isinstance(value, dict) and isinstance(restored, dict) and value.keys() == restored.keys():
         for key, item in value.items():
-            require_same(item, restored[key], (*place, key))
+            require_same(item, restored[key], (*place, key), advice)
     elif type(value) in (list, tuple, type(restored)) and isinstance(restored, list | tuple):
         for index, (item, copy) in enumerate(zip(value, restored, strict=True)):
-            require_same(item, copy, (*place, index))
+            require_same(item, copy, (*place, index), advice)
     elif not _is_same(value, restored):
         before, after = type(value).__name__, type(restored).__name__
         change = "would change in JSON" if before == after else f"is a `{before}`, but would come back as a `{after}`"
-        refuse(place, f"{change}; declare the function's exact return type, or return plain JSON values")
+        refuse(place, f"{change}; {advice}")
 
 
 def _is_same(value: Any, restored: Any) -> bool:

@@ -3,6 +3,7 @@
 import unittest
 from collections.abc import Callable
 from contextvars import copy_context
+from dataclasses import dataclass
 from typing import Any
 from unittest.mock import Mock
 
@@ -10,6 +11,14 @@ from fleet_workflows import Job, Step, UsageError, testing, workflow
 from fleet_workflows._run import Host, Run
 
 ADD = {"id": "r1", "type": "add", "data": 1}
+
+
+@dataclass
+class Price:
+    cents: int
+
+    def __post_init__(self) -> None:
+        self.cents *= 100
 
 
 def last_turn(function: Callable[[Job], Any], results: dict[str, Any]) -> dict[str, Any]:
@@ -74,3 +83,31 @@ class LongJobs(unittest.TestCase):
             step.progress(done, 100)
         self.assertEqual((sent[0]["done"], sent[-1]["done"]), (0, 100))
         self.assertRaises(UsageError, step.progress, -1)
+
+    def test_inputs_that_would_change_are_refused(self) -> None:
+        @workflow("t/pay")
+        def pay(job: Job, price: Price, way: int) -> Any:
+            return ways[way](job, {"price": price, "way": -1})
+
+        ways: list[Callable[[Job, Any], Any]] = [
+            lambda job, input: job.continue_as_new(input),
+            lambda job, input: job.continue_as_new(pay.with_input(**input)),
+            lambda job, input: job.detach("a", pay, input),
+            lambda job, input: job.child("a", pay.with_input(**input)),
+            lambda job, input: job.continue_as_new(input | {"price": {"cents": "many"}}),
+            lambda job, input: job.continue_as_new(job.input),
+        ]
+        for way in range(5):
+            with self.subTest(way), self.assertRaisesRegex(Exception, "`price.cents` (would change|must be)"):
+                testing.run(pay, {"price": {"cents": 5}, "way": way}, results={"a": "id"} if way == 3 else {})
+        plain = {"price": {"cents": 5}, "way": 5}
+        self.assertEqual(testing.run(pay, plain).next_input, plain)
+
+    def test_error_names_a_compensation_without_a_step(self) -> None:
+        @workflow("t/trip", cleanup="1m")
+        def trip(job: Job) -> None:
+            with job.saga() as saga:
+                saga.undo("refund", lambda: None)
+                raise ValueError("full")
+
+        self.assertRaisesRegex(testing.WorkflowFailed, "`refund` has not run", testing.run, trip)

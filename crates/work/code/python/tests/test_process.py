@@ -345,6 +345,10 @@ class CompiledPackage(ProcessTest):
         files[0].write_bytes(files[0].read_bytes()[:-9])
         self.assertNotIn(0, self.cached().values())
 
+        files[0].unlink()
+        files[0].parent.chmod(0o770)
+        self.assertNotIn(files[0], self.cached())
+
     def test_other_package_gets_its_own_code(self):
         self.cached()
         sdk = SDK | {"fleet_workflows/__init__.py": SDK["fleet_workflows/__init__.py"] + "NEW = 't/new'"}

@@ -6,6 +6,7 @@ import type { Kind } from './protocol.ts';
 import type { JobRequest } from './requests.ts';
 import type { StepFunction } from './runtime/attempt.ts';
 import type { Execution } from './runtime/execution.ts';
+import { Successor } from './runtime/successor.ts';
 import { runSaga, type Saga } from './saga.ts';
 import {
   type ApprovalSettings,
@@ -166,7 +167,7 @@ export class Job {
   /** Return this value to end the job, and to run its workflow again with `input` as a new job. */
   continueAsNew(input: unknown = {}): never {
     this.#execution.checkCaller();
-    this.#execution.successor = { input: toJson(input, 'the input of the new job') };
+    this.#execution.successor = new Successor(toJson(input, 'the input of the new job'));
     return this.#execution.successor as never;
   }
 

@@ -142,12 +142,14 @@ export class Compensations {
   #reportGaps(): void {
     for (const name of this.#byStep.keys()) {
       if (this.#execution.hasRequested(name)) continue;
-      warn(`step \`${name}\` is not undone, because the workflow has not requested it`);
+      const problem = `saga.undo() for \`${name}\` has not run, because no step of that name was requested`;
+      warn(problem);
+      this.#execution.skippedCompensation = problem;
     }
 
     const succeeded = this.#effects.filter((name) => this.#execution.hasSucceeded(name));
     const left = succeeded.filter((name) => !this.#withOuter().some((saga) => saga.#byStep.has(name)));
-    warnAbout(left, 'they have succeeded, but have no compensation');
+    warnAbout(left, 'no compensation is registered');
   }
 
   #withOuter(): Compensations[] {

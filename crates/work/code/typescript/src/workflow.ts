@@ -4,6 +4,7 @@ import { UsageError } from './errors.ts';
 import type { Job } from './job.ts';
 import { checkDefaults } from './runtime/defaults.ts';
 import { withoutChance } from './runtime/determinism.ts';
+import { checkParsedOnce, Successor } from './runtime/successor.ts';
 import { callers, place } from './runtime/traces.ts';
 import type { Duration } from './settings.ts';
 import type { Schema } from './tasks/schema.ts';
@@ -98,7 +99,7 @@ export function workflow(
 ): AnyWorkflow {
   const all = typeof given === 'string' ? { version: given } : given;
   if (typeof name !== 'string' || !isRecord(all) || typeof all.version !== 'string' || typeof body !== 'function') {
-    throw new UsageError("a workflow needs a name, a version and a function: workflow('shop/order', '1.0.0', …)");
+    throw new UsageError("a workflow needs a name, a version and a function: workflow('a/b', { version: '1.0.0' }, …)");
   }
   if (!/^[^/]+\/[^/]+$/.test(name)) throw new UsageError(`the name \`${name}\` must have the form namespace/name`);
   checkSettings(all, SETTINGS, `workflow \`${name}\``);
@@ -136,9 +137,17 @@ function parsingWorkflow(
 
   const subject = `the schema of ${owner}`;
   const input = withoutChance(subject, () => jsonSchemaOf(schema, owner)) as Schema;
-  return workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) =>
-    body(job, (await withoutChance(subject, () => parse(schema, given, `wrong input for ${owner}`))) as never),
-  );
+  const read = (given: unknown, receiver: string): Promise<unknown> =>
+    withoutChance(subject, () => parse(schema, structuredClone(given), `wrong input for ${receiver}`));
+
+  return workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) => {
+    const parsed = await read(given, owner);
+    const returned = await body(job, parsed as never);
+    if (returned instanceof Successor) {
+      checkParsedOnce({ given, parsed }, { given: returned.input, parsed: await read(returned.input, 'the new job') });
+    }
+    return returned;
+  });
 }
 
 /** Refuses a generator, because a call would not run its code. */

@@ -74,3 +74,34 @@ test('progress has the first and last count', () => {
   assert.deepEqual([sent[0], sent.at(-1)], [0, 100]);
   assert.throws(() => step.progress(0.5), /integers from 0/);
 });
+
+test('a schema does not transform the input of a successor twice', async () => {
+  const validate = (given: unknown): { value: unknown } => ({ value: { p: Object(given).p * 100 } });
+  const input = { '~standard': { vendor: 't', validate } };
+  const settings = { version: '1.0.0', input };
+  const twice = workflow('t/twice', settings, (job, parsed) => job.continueAsNew(parsed));
+  await assert.rejects(run(twice, { p: 5 }), /changes `input.p`/);
+  const once = workflow('t/once', settings, (job) => job.continueAsNew({ p: 5 }));
+  assert.deepEqual((await run(once, { p: 5 })).nextInput, { p: 5 });
+});
+
+test('continuing warns of a handler that it cuts off', async (t) => {
+  const write = t.mock.method(process.stderr, 'write', () => true);
+  const body: Body = async (job) => {
+    void job.receive('a', 'add').then(() => job.step('begin', () => 1));
+    await Promise.race([job.sleep('pause', '1s')]);
+    return job.continueAsNew();
+  };
+  await lastTurn(body, { a: ADD, pause: null });
+  assert.match(write.mock.calls.map((call) => call.arguments[0]).join(), /cancels step `begin`/);
+});
+
+test('an error names a compensation without a step', async () => {
+  const trip = workflow('t/trip', { version: '1.0.0', cleanup: '1m' }, (job) =>
+    job.saga((saga) => {
+      saga.undo('refund', () => null);
+      throw new Error('full');
+    }),
+  );
+  await assert.rejects(run(trip, {}), /`refund` has not run/);
+});

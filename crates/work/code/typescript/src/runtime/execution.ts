@@ -2,7 +2,7 @@
 // result, the function runs until it waits again. So a replay takes the same path as the first run, also through races.
 
 import { Job } from '../job.ts';
-import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError } from '../errors.ts';
+import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError, warn } from '../errors.ts';
 import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
 import { Callers } from '../requests.ts';
 import { Compensations, requireUndone } from '../saga.ts';
@@ -12,6 +12,7 @@ import { runAttempt, type StepFunction } from './attempt.ts';
 import { applyDefaults } from './defaults.ts';
 import { Races } from './races.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
+import type { Successor } from './successor.ts';
 import { callers, describeEnd, place, raisedAt } from './traces.ts';
 
 /** A requested step. */
@@ -58,8 +59,9 @@ export class Execution {
   /** The sagas that have not ended, in the order of their starts. */
   readonly sagas = new Set<Compensations>();
   readonly callers = new Callers(() => this.checkCaller());
-  /** The value of `job.continueAsNew`. */
-  successor: { input: Json } | undefined;
+  successor: Successor | undefined;
+  /** Describes the latest compensation without a step, for the job's error. */
+  skippedCompensation: string | undefined;
 
   readonly #workflow: AnyWorkflow;
   readonly #onProblem: (problem: string) => void;
@@ -103,7 +105,7 @@ export class Execution {
     this.#isInTurn = false;
     await rejectionsReported();
     this.#checkProgress();
-    if (this.#end) this.sagas.forEach((saga) => saga.reportLoss());
+    if (this.#end) this.#reportLosses(this.#end);
     const requests = this.#requests;
     this.#requests = [];
     const { left } = this.#races;
@@ -255,6 +257,18 @@ export class Execution {
       failures.push(...(await Compensations.abandon([...new Set([...earlier, ...this.sagas])])));
     } while (this.sagas.size > 0 || this.#isCleaningUp());
     requireUndone(failures, cause);
+  }
+
+  /** Names the work that `end` leaves undone. */
+  #reportLosses(end: Outcome): void {
+    this.sagas.forEach((saga) => saga.reportLoss());
+    if ('error' in end && this.skippedCompensation) end.error.detail += `; ${this.skippedCompensation}`;
+    if ('error' in end || !this.successor) return;
+
+    for (const { request } of this.#openEntries()) {
+      if (request.kind === 'listen' || request.kind === 'sleep') continue;
+      warn(`job.continueAsNew() cancels step \`${request.name}\`; await its caller first (${request.at})`);
+    }
   }
 
   #unreadListeners(): string[] {
