@@ -269,7 +269,7 @@ impl Scheduler {
                         .order(session.node, WorkOrder::Assign { term, session, held_job, with_text: false });
                 }
                 LeaderCommand::SendStop { session, held_job } => {
-                    let cause = leader_state.stop_cause(held_job.job);
+                    let cause = leader_state.stop_cause(held_job.job, session.node, step.wall);
                     self.connections.order(session.node, WorkOrder::Stop { term, session, held_job, cause });
                 }
                 LeaderCommand::SendQuery { session, held_job } => {
