@@ -168,15 +168,15 @@ async fn only_test_runs_of_readers_get_the_upload(site: &Site, upload: &Value) {
     };
     assert_eq!(read(&site.admin, own, &path).await, None);
     for workflow in [["backoffice", "intake", "2.0.0"], ["backoffice", "other", test], ["sales", "intake", test]] {
-        let foreign = read(&site.admin, workflow, &path).await.unwrap();
+        let foreign = read(&site.admin, workflow, &path).await.expect("it is refused");
         assert!(foreign.contains("belongs to another job"), "{foreign}");
     }
-    let only_in_the_file = read(&site.admin, own, &json!({})).await.unwrap();
+    let only_in_the_file = read(&site.admin, own, &json!({})).await.expect("it is refused");
     assert!(only_in_the_file.contains("belongs to another job"), "{only_in_the_file}");
 
     site.admin.must(&words("role create author --allow job.submit --allow job.get --allow job.watch")).await;
     let author = site.admin.with_key(&site.admin.create_key("author", &words("--role author")).await);
-    let refusal = read(&author, own, &path).await.unwrap();
+    let refusal = read(&author, own, &path).await.expect("it is refused");
     assert!(refusal.contains("does not include job.files"), "{refusal}");
 }
 
