@@ -33,7 +33,7 @@ fn listener(name: &str, requests: bool) -> Value {
 }
 
 fn added() -> CloudEvent {
-    serde_json::from_value(json!({ "id": "r1", "source": "/s", "type": "add", "data": 1 })).unwrap()
+    serde_json::from_value(json!({ "id": "r1", "source": "/s", "type": "add", "data": 1 })).expect("it is valid")
 }
 
 fn deliver(machine: &mut Machine, step: &str, position: u64) {
@@ -41,7 +41,7 @@ fn deliver(machine: &mut Machine, step: &str, position: u64) {
 }
 
 fn output(machine: &Machine, step: &str) -> Value {
-    json!(machine.tasks().into_iter().find(|task| task.name == step).unwrap().output)
+    json!(machine.tasks().into_iter().find(|task| task.name == step).expect("it exists").output)
 }
 
 #[test]
