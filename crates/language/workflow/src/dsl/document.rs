@@ -195,9 +195,9 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     let connections = fields.optional("connections", reader, |place, reader| list(place, reader, read_name));
     let files = fields.optional("files", reader, tools::read_file_rules).unwrap_or_default();
     let limit = fields.take("cleanup");
-    let grace = fields.take("grace");
-    let cleanup = limit.as_ref().and_then(|limit| read_cleanup(limit, grace.as_ref(), reader));
-    if let (None, Some(place)) = (&limit, &grace) {
+    let grace_ms = fields.take("grace").and_then(|grace| constant_milliseconds(&grace, reader));
+    let cleanup = limit.as_ref().and_then(|limit| read_cleanup(limit, grace_ms, reader));
+    if limit.is_none() && grace_ms.is_some() {
         reader.problem(place, "`grace` requires `cleanup`");
     }
     fields.finish(what, reader);
@@ -218,13 +218,10 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     })
 }
 
-fn read_cleanup(limit: &Place<'_>, grace: Option<&Place<'_>>, reader: &mut Reader) -> Option<CleanupTimes> {
+fn read_cleanup(limit: &Place<'_>, grace_ms: Option<u64>, reader: &mut Reader) -> Option<CleanupTimes> {
     reader.requires_interpreter(CLEANUP_SINCE);
     let limit_ms = constant_milliseconds(limit, reader)?;
-    let grace_ms = match grace {
-        Some(place) => constant_milliseconds(place, reader)?,
-        None => GRACE_DEFAULT_MS.min(limit_ms / 2),
-    };
+    let grace_ms = grace_ms.unwrap_or_else(|| GRACE_DEFAULT_MS.min(limit_ms / 2));
 
     if limit_ms <= grace_ms {
         reader.problem(limit, "must be longer than `grace`, because it includes that time");
