@@ -16,15 +16,7 @@ use crate::declaration::operations;
 use crate::input::Text;
 use crate::jobs::wait_ms;
 use crate::views::job::JobReply;
-
-/// The state of a request that may still get a response.
-pub const PENDING: &str = "pending";
-/// The workflow has responded.
-pub const RESPONDED: &str = "responded";
-/// The workflow has rejected the request.
-pub const REJECTED: &str = "rejected";
-/// The job has ended without a response.
-pub const UNANSWERED: &str = "unanswered";
+use crate::views::states::RequestState;
 
 operations! {
     /// Send a request to a running job in Python or TypeScript; `state` tells whether it has responded
@@ -70,7 +62,7 @@ async fn send(calls: Calls, sending: Sending) -> Result<JobReply, Error> {
         let reply = calls.fleet(FleetClient::send_to_job, request.clone()).await?;
         request.wait_ms =
             u32::try_from(until.saturating_duration_since(Instant::now()).as_millis()).unwrap_or(u32::MAX);
-        if reply.state != PENDING || request.wait_ms == 0 {
+        if reply.state != RequestState::Pending.as_str() || request.wait_ms == 0 {
             return Ok(JobReply::new(&reply, request.idempotency_key));
         }
         calls.check(Method::FleetSendToJob)?;

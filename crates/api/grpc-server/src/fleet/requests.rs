@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use fleet_core::{Digest, Error, ErrorKind, JobId};
 use fleet_node::Interest;
-use fleet_operations::requests::{PENDING, REJECTED, RESPONDED, UNANSWERED};
 use fleet_operations::views::document;
+use fleet_operations::views::states::RequestState;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, TIME_VERSION};
 use fleet_site_access::{check_gate, not_found, read_failed};
@@ -84,7 +84,7 @@ impl FleetService {
             // Subscribed before the read, so that no change is missed.
             let mut changes = self.node.watch(watched, Interest::All);
             let (receiver, reply) = self.reply(job, id).await?;
-            if reply.state != PENDING || Instant::now() >= until {
+            if reply.state != RequestState::Pending.as_str() || Instant::now() >= until {
                 return Ok(reply);
             }
             if receiver == watched && !tokio::time::timeout_at(until, changes.changed()).await.unwrap_or(false) {
@@ -105,21 +105,21 @@ impl FleetService {
         drop(reader);
 
         let (state, response, reason) = match self.jobs.notice(receipt.response).await? {
-            Some(Notice::Response { value, .. }) => (RESPONDED, value.to_string(), String::new()),
-            Some(Notice::Rejection { message, .. }) => (REJECTED, String::new(), message),
+            Some(Notice::Response { value, .. }) => (RequestState::Responded, value.to_string(), String::new()),
+            Some(Notice::Rejection { message, .. }) => (RequestState::Rejected, String::new(), message),
             _ if job_state.is_ended() => {
                 let omitted = if receipt.taken_by.is_some() { "responding to" } else { "reading" };
                 let warning = if job_state == JobState::Completed { "" } else { MAY_BE_RETRIED };
                 (
-                    UNANSWERED,
+                    RequestState::Unanswered,
                     String::new(),
                     format!("job {receiver} has ended as {job_state} without {omitted} the request{warning}"),
                 )
             }
-            _ => (PENDING, String::new(), String::new()),
+            _ => (RequestState::Pending, String::new(), String::new()),
         };
         let job_id = receiver.as_bytes().to_vec();
-        Ok((receiver, v1::JobReply { job_id, state: state.to_owned(), response: response.into_bytes(), reason }))
+        Ok((receiver, v1::JobReply { job_id, state: state.to_string(), response: response.into_bytes(), reason }))
     }
 }
 

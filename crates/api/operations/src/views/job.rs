@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::batch::JobRow;
 use super::descriptions::described_by;
-use super::states::{JobState, TaskState};
+use super::states::{JobState, RequestState, TaskState};
 use super::{RetryPlan, all, document, job_id, text, time, time_ms};
 use fleet_protocol::pb::v1;
 
@@ -194,7 +194,7 @@ impl fmt::Display for StepProgress {
 #[schemars(transform = described_by::<v1::JobReply>)]
 pub struct JobReply {
     pub job_id: Option<String>,
-    pub state: String,
+    pub state: RequestState,
     /// The response; `null` if there is none.
     pub response: Value,
     pub reason: Option<String>,
@@ -206,7 +206,7 @@ impl JobReply {
     pub(crate) fn new(reply: &v1::JobReply, idempotency_key: String) -> Self {
         Self {
             job_id: job_id(&reply.job_id),
-            state: reply.state.clone(),
+            state: reply.state.as_str().into(),
             response: document(&reply.response),
             reason: text(&reply.reason),
             idempotency_key,

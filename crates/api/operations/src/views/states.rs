@@ -157,6 +157,14 @@ states! {
         Kept = "kept",
     }
 
+    /// What has become of a request to a job. It is `unanswered` if the job has ended without a response.
+    RequestState {
+        Pending = "pending",
+        Responded = "responded",
+        Rejected = "rejected",
+        Unanswered = "unanswered",
+    }
+
     /// The state of an approval.
     ApprovalState {
         Open = "open",

@@ -5,7 +5,8 @@ use std::time::Duration;
 use clap::Args;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_operations::input::Text;
-use fleet_operations::requests::{self, PENDING, REJECTED, RESPONDED, Sending};
+use fleet_operations::requests::{self, Sending};
+use fleet_operations::views::states::RequestState;
 use tokio::time::Instant;
 
 use super::Which;
@@ -60,9 +61,9 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
             }
         })?;
         if !flags.wait {
-            return Ok(render::data(session.format, &reply, || reply.state.clone())?);
+            return Ok(render::data(session.format, &reply, || reply.state.to_string())?);
         }
-        if reply.state != PENDING {
+        if reply.state != RequestState::Pending {
             break reply;
         }
         if flags.timeout.is_some_and(|timeout| began.elapsed() >= timeout) {
@@ -73,9 +74,9 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     };
 
     let reason = reply.reason.unwrap_or_default();
-    let message = match reply.state.as_str() {
-        RESPONDED => return Ok(render::output(session.format, &reply.response)?),
-        REJECTED => format!("the job has rejected the request: {reason}"),
+    let message = match reply.state {
+        RequestState::Responded => return Ok(render::output(session.format, &reply.response)?),
+        RequestState::Rejected => format!("the job has rejected the request: {reason}"),
         _ => format!("{reason} (`--idempotency-key {}`)", reply.idempotency_key),
     };
     Err(Error::new(ErrorKind::FailedPrecondition, render::plain(&message)).into())
