@@ -54,7 +54,7 @@ pub(super) fn drag(page: &Page, Joined(target, Drag { to, by_x, by_y }): OnEleme
     let carried = gesture.carry(page, has_target, shift);
     let cleanup = &page.within(END_LIMIT);
     let ended = if carried.is_ok() { gesture.release(cleanup) } else { gesture.cancel(cleanup, start) };
-    let reset = dispatch(cleanup, &place, "Input.setInterceptDrags", json!({"enabled": false}));
+    let reset = dispatch(&cleanup.renewed(), &place, "Input.setInterceptDrags", json!({"enabled": false}));
     carried.and(ended).and(reset)?;
     follow(page, &place, since, Readiness::Load)?;
     Ok(result)
@@ -102,6 +102,9 @@ impl Gesture<'_> {
             return self.mouse(page, "mouseReleased");
         }
         self.drag_event(page, "drop")?;
+
+        // The browser responds before the page has the event. On a slow machine, that alone can use up the limit.
+        let page = &page.renewed();
         let refused = || Problem::pending(FailureKind::Failed, "the target has not accepted the drop");
         Ok(page.poll(|| match page.run(&self.place.scope, "dragState", Value::Null) {
             Ok(state) if state == "dragging" => Err(refused()),
