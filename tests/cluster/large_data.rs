@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of, submit, until_assigned};
 use crate::harness::tool::{Operator, text, words};
+use crate::harness::wait::until;
 use crate::harness::workflows::document;
 
 /// Calls of the loop. With [`PAGE_BYTES`], their journal has a checkpoint after about 130 of them.
@@ -30,6 +31,19 @@ struct Pages {
     seen: Seen,
     troubled: watch::Sender<bool>,
     hangs: bool,
+}
+
+impl Pages {
+    /// Waits until the loop has reached its last page. Each page has its own bound, because the whole loop can be slow.
+    async fn until_all_called(&self) {
+        for number in 0..CALLS {
+            until("the next page", JOB_BOUND, || async {
+                let is_called = self.seen.lock().expect("no thread has panicked").contains_key(&number);
+                if is_called { Ok(()) } else { Err(format!("no call of page {number}")) }
+            })
+            .await;
+        }
+    }
 }
 
 async fn page(
@@ -115,6 +129,7 @@ async fn next_attempt_ignores_the_checkpoints_of_the_failed_one() {
     let (pages, workflow) = long_loop(false).await;
     let submitted = operator.run_with(&words("submit - --queue pages -o json"), &workflow).await.json(0);
     let job = text(&submitted["jobId"]);
+    pages.until_all_called().await;
     output_of(&cluster.client(), &job).await;
     let keys = repeated_keys(&operator, &job, &pages).await;
     assert!(keys.len() == 2 && keys[0] != keys[1], "{keys:?}");
