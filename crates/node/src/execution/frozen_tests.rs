@@ -7,9 +7,11 @@ use std::time::Duration;
 use fleet_core::{BootInstant, Fence, JobId};
 use fleet_workflow::machine::command::{Command, OnLost};
 use fleet_workflow::machine::effect::Effect as WorkflowEffect;
+use fleet_workflow::machine::event::Outcome as EffectOutcome;
 
 use super::super::state::tests::start;
 use super::*;
+use crate::ports::{EffectContext, EffectReport, Interruption};
 
 const LEASE_END: BootInstant = BootInstant(Duration::from_secs(100));
 /// Sequential calls of the job.

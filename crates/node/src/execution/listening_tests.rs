@@ -8,12 +8,14 @@ use fleet_replication::command::{Action, Outcome};
 use fleet_store::record::{Assignment, CommandId, EventLog, Job, KeptEvent, Milestone};
 use fleet_store::state::tables::{EVENT_LOG, EVENTS, JOBS};
 use fleet_store::{StateReader, Store};
+use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect as WorkflowEffect;
 use tokio::sync::broadcast;
 
 use super::*;
-use crate::ports::{Group, LeaderStatus};
+use crate::execution::delivery::{self, Reading};
+use crate::ports::{EffectContext, EffectReport, Group, LeaderStatus};
 use crate::watch::Watchers;
 
 const GROUP: GroupId = GroupId::from_bytes([1; 16]);

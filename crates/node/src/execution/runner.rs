@@ -3,6 +3,9 @@
 //! It returns only after all activity of the job on this robot has ended. The caller runs it in a `job` span; each
 //! effect runs in a nested `task` span.
 
+mod effects;
+mod waiting;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,40 +13,30 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{mpsc, watch};
-use tracing::Instrument;
 
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
 use fleet_effect_api::Stopper;
 use fleet_replication::Attention;
 use fleet_replication::command::{Next, Records, Succession};
-use fleet_store::record::{ApprovalRequest, ChildJob, Content, JournalMark, Payload, StopCause};
-use fleet_workflow::cloud_event::CloudEvent;
-use fleet_workflow::machine::Listener;
+use fleet_store::record::{Content, Payload, StopCause};
 use fleet_workflow::machine::command::EffectPath;
-use fleet_workflow::machine::effect::Effect as EffectRequest;
-use fleet_workflow::machine::event::{ErrorObject, Event, Outcome as EffectOutcome};
+use fleet_workflow::machine::event::{ErrorObject, Event};
 
-use super::beside::beside;
+use self::effects::Effect;
 use super::checkpoint::Checkpoint;
-use super::children;
-use super::delivery::{self, Reading};
 use super::input::{self, AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
 use super::site_events::SiteEvents;
-use super::state::{EffectStart, ExecutionCommand, ExecutionState, NextInput};
+use super::state::{ExecutionCommand, ExecutionState};
 use super::stored_replay::StoredReplay;
 use super::task_events::{TaskEventPublisher, UnpublishedEvents};
 use crate::Error;
 use crate::decisions::session::{EndKind, HeldJob};
-use crate::ports::{EffectContext, EffectReport, Effects, Interpreter, Interruption, JobMachine, Lease, OwnJournal};
+use crate::ports::{Effects, Interpreter, JobMachine, Lease, OwnJournal};
 
-/// Retry interval for reading events.
-const READ_RETRY: Duration = Duration::from_millis(200);
 /// How often a job looks whether the probation of the site's time has ended.
 const PROBATION_CHECK_EVERY: Duration = Duration::from_secs(1);
-/// How long due timers are delayed while events cannot be read.
-const TIMERS_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Most inputs processed before control messages are checked again.
 const INPUTS_AT_ONCE_MAX: usize = 8;
 
@@ -121,47 +114,6 @@ enum ExitReason {
     Ended(EndKind),
     /// The interpreter panicked, or a record could not be encoded.
     Failed(String),
-}
-
-struct Effect {
-    path: EffectPath,
-    follow_up: EffectFollowUp,
-    started: Timestamp,
-    report: EffectReport,
-}
-
-/// Additional content of an effect's record.
-enum EffectFollowUp {
-    Nothing,
-    /// An event to publish.
-    Event(CloudEvent),
-    /// A child job or an approval to start.
-    Child {
-        /// Its id.
-        job: String,
-        /// The version of the child's workflow; empty for an approval.
-        version: String,
-        /// The mark that starts it.
-        mark: JournalMark,
-    },
-}
-
-impl EffectFollowUp {
-    fn of_child(child: ChildJob) -> Self {
-        Self::Child {
-            job: child.job.to_string(),
-            version: child.spec.workflow.version.clone(),
-            mark: JournalMark::ChildBegun(Box::new(child)),
-        }
-    }
-
-    fn of_approval(request: ApprovalRequest) -> Self {
-        Self::Child {
-            job: request.approval.to_string(),
-            version: String::new(),
-            mark: JournalMark::ApprovalAsked(Box::new(request)),
-        }
-    }
 }
 
 /// A running execution.
@@ -324,17 +276,6 @@ impl Execution<'_> {
         }
     }
 
-    /// Timeout until the next check; `None` waits for an event.
-    fn wait(&self) -> Option<Duration> {
-        let wait = self.state.next_check().map(|due| due.saturating_since(self.deps.clock.now()));
-        if self.unreadable_since.is_some() {
-            // Due timers already wait for the events.
-            let later = wait.filter(|wait| !wait.is_zero());
-            return Some(later.map_or(READ_RETRY, |wait| wait.min(READ_RETRY)));
-        }
-        if self.state.is_behind(*self.revision.borrow()) { Some(Duration::ZERO) } else { wait }
-    }
-
     /// Deletes the own journal after the group has all its records.
     async fn delete_delivered(&mut self) {
         if self.state.has_delivered() {
@@ -430,20 +371,6 @@ impl Execution<'_> {
         }
     }
 
-    /// Asks the interrupted effects to stop. Returns the ends of those that do not run here.
-    fn interrupt_effects(&mut self) -> Vec<Event> {
-        let mut ends = Vec::new();
-        for (path, due) in self.state.take_interrupted() {
-            if let Some(stopper) = self.stoppers.get(&path) {
-                stopper.interrupt(due);
-            } else {
-                let outcome = EffectOutcome::Err(ErrorObject::interrupted());
-                ends.push(Event::effect_ended(path, self.deps.clock.now().0, outcome));
-            }
-        }
-        ends
-    }
-
     /// Journals the state of the machine, unless it is too large or cannot be saved now.
     async fn write_checkpoint(&mut self) -> Result<(), ExitReason> {
         let (earlier_runs, now) = (self.state.earlier_runs.clone(), self.deps.clock.now());
@@ -455,233 +382,6 @@ impl Execution<'_> {
         event.map_or(Ok(()), |event| self.state.append_own(event)).map_err(failed)?;
         self.state.pace.restart(bytes);
         Ok(())
-    }
-
-    /// Processes the next events, results or timers. `false` if there are none.
-    async fn process_input(&mut self, revision: u64) -> Result<bool, ExitReason> {
-        self.attention = self.state.is_waiting_for_site().then(|| self.deps.site_events.attend()).flatten();
-
-        let now = self.deps.clock.now();
-        let is_read = match self.state.next_input(now, revision) {
-            NextInput::Events(listeners) => Some(self.read_events(&listeners, revision, now).await?),
-            NextInput::Children => Some(self.read_children(revision, now).await?),
-            NextInput::Timers(_) => None,
-        };
-        let due = match is_read {
-            Some(true) => {
-                self.unreadable_since = None;
-                return Ok(true);
-            }
-            Some(false) => {
-                let tried = self.deps.clock.boot_now();
-                let since = *self.unreadable_since.get_or_insert(tried);
-                let waits = tried.saturating_since(since) < TIMERS_WAIT_MAX;
-                if waits { Vec::new() } else { self.state.due_timers(now) }
-            }
-            None => {
-                self.unreadable_since = None;
-                self.state.due_timers(now)
-            }
-        };
-        if due.is_empty() {
-            return Ok(false);
-        }
-        let events = due.into_iter().map(|path| Event::TimerFired { path, at_ms: now.0 }).collect();
-        self.apply_events(events).await?;
-        Ok(true)
-    }
-
-    /// Processes a page of unread site events for all `listeners`. `false` if they cannot be read yet.
-    async fn read_events(&mut self, listeners: &[Listener], revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
-        let first_number = self.machine.as_ref().and_then(|machine| machine.first_number());
-        let mut readings = Vec::new();
-        for listeners in delivery::sharing_pages(listeners) {
-            let reading = self.deps.site_events.read(self.held_job, &listeners[0], first_number);
-            match beside(&mut self.effects, Box::pin(reading)).await {
-                Ok(Some(page)) => readings.push(Reading { listeners, page }),
-                Ok(None) => return Ok(false),
-                Err(error) => {
-                    tracing::warn!(error = %fleet_core::error::chain(&error), "cannot read site events; retrying");
-                    return Ok(false);
-                }
-            }
-        }
-
-        let node = self.deps.node;
-        let delivered =
-            self.run_machine(move |machine, progress| delivery::deliver(machine, node, &readings, now, progress));
-        let current = delivered.await?.unwrap_or_default();
-        for listener in listeners {
-            self.state.set_partly_read(&listener.path);
-        }
-        for path in current {
-            self.state.has_read(&path, revision);
-        }
-        Ok(true)
-    }
-
-    /// Processes the results of ended child jobs. `false` if they cannot be read yet.
-    async fn read_children(&mut self, revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
-        let reading = self.deps.site_events.results(self.held_job, self.state.children());
-        let ended = match beside(&mut self.effects, Box::pin(reading)).await {
-            Ok(Some(ended)) => ended,
-            Ok(None) => return Ok(false),
-            Err(error) => {
-                let error = fleet_core::error::chain(&error);
-                tracing::warn!(error, "cannot read the result of a child job; retrying");
-                return Ok(false);
-            }
-        };
-        if !ended.has_more {
-            self.state.set_children_read(revision);
-        }
-        let at_ms = now.0;
-        let events =
-            ended.results.into_iter().map(|(path, job, outcome)| Event::ChildEnded { path, at_ms, job, outcome });
-        let events: Vec<Event> = events.collect();
-        if !events.is_empty() {
-            self.apply_events(events).await?;
-        }
-        Ok(true)
-    }
-
-    /// Starts an effect if the lease is valid now. Otherwise the job leaves this robot. Waiting for an abort is not
-    /// enough: the robot does not send one if a response renews the lease in the same moment.
-    fn start(&mut self, mut start: EffectStart, now: Timestamp) -> Result<(), ExitReason> {
-        if !self.lease.is_live() {
-            return Err(ExitReason::Ended(EndKind::HandedBack));
-        }
-
-        let path = start.path.clone();
-        let (stopper, cancelled, grace) = Stopper::channels();
-        self.stoppers.insert(path.clone(), stopper);
-        let span = tracing::info_span!("task", task = start.task, path = start.path.0);
-
-        // After a known outcome, the next attempt of the job needs a key of its own.
-        let inherited = self.machine.as_ref().and_then(|machine| machine.inherited(&path));
-        let inherited = inherited.filter(|_| start.earlier_runs == 0);
-        if let Some(inherited) = &inherited
-            && let EffectRequest::Workflow(request) = &mut start.effect
-        {
-            request.version.clone_from(&inherited.version);
-        }
-
-        let context = EffectContext {
-            inherited: inherited.map(|inherited| Box::new(inherited.key)),
-            job: self.held_job.job,
-            node_name: Arc::clone(&self.deps.node_name),
-            interpreter: self.interpreter,
-            path: start.path,
-            earlier_runs: start.earlier_runs,
-            deadline: start.deadline,
-            cancelled,
-            grace,
-            lease: self.lease.clone(),
-        };
-        let run = self.run(start.task, start.effect, context);
-
-        let logged_run = async move {
-            tracing::debug!("effect started");
-            let (report, follow_up) = run.await;
-            tracing::debug!(outcome = outcome_word(&report), "effect ended");
-            Effect { path, follow_up, started: now, report }
-        };
-        self.effects.push(Box::pin(logged_run.instrument(span)));
-        Ok(())
-    }
-
-    /// Runs `effect` of the task at the pointer `task`. Returns its report with the additional content of its record.
-    fn run(
-        &self,
-        task: String,
-        effect: EffectRequest,
-        context: EffectContext,
-    ) -> BoxFuture<'static, (EffectReport, EffectFollowUp)> {
-        let follow_up = match effect {
-            EffectRequest::Workflow(request) => {
-                let site = self.deps.site_events.clone();
-                let effects = Arc::clone(&self.deps.effects);
-                let child = children::prepare(site, effects, self.held_job, context.child_job(), request);
-                return Box::pin(prepared(context.cancelled, async move { child.await.map(EffectFollowUp::of_child) }));
-            }
-            EffectRequest::Approval(question) => {
-                let site = self.deps.site_events.clone();
-                let approval = children::prepare_approval(site, self.held_job, context.child_job(), task, *question);
-                return Box::pin(prepared(context.cancelled, async move {
-                    approval.await.map(EffectFollowUp::of_approval)
-                }));
-            }
-
-            EffectRequest::Emit(ref event) => EffectFollowUp::Event(event.clone()),
-            EffectRequest::Http(_)
-            | EffectRequest::Grpc(_)
-            | EffectRequest::Mcp(_)
-            | EffectRequest::A2a(_)
-            | EffectRequest::Process(_)
-            | EffectRequest::Resource(_)
-            | EffectRequest::Message(_)
-            | EffectRequest::Tool(_)
-            | EffectRequest::Code(_)
-            | EffectRequest::Log(_)
-            | EffectRequest::Secret(_) => EffectFollowUp::Nothing,
-        };
-
-        let run = self.deps.effects.run(effect, context);
-        Box::pin(async move { (run.await, follow_up) })
-    }
-
-    async fn effect_ended(&mut self, ended: Effect) -> Result<(), ExitReason> {
-        self.stoppers.remove(&ended.path);
-        if self.state.has_left() || !self.state.is_required(&ended.path) {
-            return Ok(());
-        }
-        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, notices, .. } = ended.report;
-        let Ok(outcome) = outcome else {
-            self.state.interrupted(&ended.path);
-            // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
-            // robot as in `start`.
-            let lease_expired = self.state.is_required(&ended.path);
-            return if lease_expired { Err(ExitReason::Ended(EndKind::HandedBack)) } else { Ok(()) };
-        };
-        let (path, at_ms) = (ended.path, self.deps.clock.now().0);
-        self.state.add_notices(notices, at_ms).map_err(failed)?;
-        let event = match (ended.follow_up, outcome) {
-            (EffectFollowUp::Event(cloud_event), EffectOutcome::Ok(_)) => {
-                Event::EventEmitted { path, at_ms, cloud_event }
-            }
-            (EffectFollowUp::Child { job, version, mark }, EffectOutcome::Ok(_)) => {
-                return self.begin_child(Event::ChildBegun { path, at_ms, job, version }, mark).await;
-            }
-            (_, outcome) => {
-                let started_ms = ended.started.0;
-                let files = files.into_iter().map(|(file, _)| file).collect();
-                Event::EffectEnded {
-                    path,
-                    started_ms,
-                    at_ms,
-                    outcome,
-                    stdout_tail,
-                    stderr_tail,
-                    warnings,
-                    session,
-                    files,
-                }
-            }
-        };
-        self.apply_events(vec![event]).await
-    }
-
-    /// Journals the start of a child job or an approval; the committed record starts it.
-    async fn begin_child(&mut self, event: Event, mark: JournalMark) -> Result<(), ExitReason> {
-        let node = self.deps.node;
-        let begun = self.run_machine(move |machine, progress| {
-            let mut applied = input::apply_events(machine, node, vec![event], progress)?;
-            if let Some(first) = applied.first_mut() {
-                first.record.mark = mark;
-            }
-            Ok((applied, ()))
-        });
-        begun.await.map(drop)
     }
 
     /// Applies new events.
@@ -751,23 +451,6 @@ impl Execution<'_> {
     }
 }
 
-/// Prepares `child` unless the effect is cancelled. Returns the effect's report and the child.
-async fn prepared(
-    mut cancelled: watch::Receiver<bool>,
-    child: impl Future<Output = Result<EffectFollowUp, ErrorObject>>,
-) -> (EffectReport, EffectFollowUp) {
-    let child = tokio::select! {
-        biased;
-        _ = cancelled.wait_for(|is_cancelled| *is_cancelled) => None,
-        child = child => Some(child),
-    };
-    match child {
-        None => (EffectReport::interrupted(Interruption::Cancelled), EffectFollowUp::Nothing),
-        Some(Err(error)) => (EffectReport::of(EffectOutcome::Err(error)), EffectFollowUp::Nothing),
-        Some(Ok(child)) => (EffectReport::of(EffectOutcome::Ok(serde_json::Value::Null)), child),
-    }
-}
-
 fn failed(error: Error) -> ExitReason {
     ExitReason::Failed(error.to_string())
 }
@@ -806,12 +489,3 @@ mod frozen_tests;
 #[cfg(test)]
 #[path = "listening_tests.rs"]
 mod listening_tests;
-
-/// How an effect has ended, for the log.
-fn outcome_word(report: &EffectReport) -> &'static str {
-    match &report.outcome {
-        Ok(EffectOutcome::Ok(_)) => "result",
-        Ok(EffectOutcome::Err(_)) => "error",
-        Err(_) => "broken off",
-    }
-}

@@ -9,12 +9,13 @@ use fleet_core::{BootInstant, Fence, JobId, SystemClock};
 use fleet_store::Evidence;
 use fleet_workflow::machine::command::{Command, OnLost};
 use fleet_workflow::machine::effect::Effect as WorkflowEffect;
-use fleet_workflow::machine::event::ErrorResponse;
+use fleet_workflow::machine::event::{ErrorResponse, Outcome as EffectOutcome};
 use fleet_workflow::machine::retrying::RetryFrom;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine};
 
 use super::super::state::tests::start;
 use super::*;
+use crate::ports::{EffectContext, EffectReport};
 
 /// Effects with immediate results.
 struct ImmediateEffects;

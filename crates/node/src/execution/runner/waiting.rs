@@ -1,0 +1,118 @@
+//! Passes to the machine what a job waits for: events, requests, the results of child jobs, and timers.
+
+use std::time::Duration;
+
+use fleet_core::Timestamp;
+use fleet_workflow::machine::Listener;
+use fleet_workflow::machine::event::Event;
+
+use super::{Execution, ExitReason};
+use crate::execution::beside::beside;
+use crate::execution::delivery::{self, Reading};
+use crate::execution::state::NextInput;
+
+/// Retry interval for reading events.
+const READ_RETRY: Duration = Duration::from_millis(200);
+/// How long due timers are delayed while events cannot be read.
+const TIMERS_WAIT_MAX: Duration = Duration::from_secs(5);
+
+impl Execution<'_> {
+    /// Timeout until the next check; `None` waits for an event.
+    pub(super) fn wait(&self) -> Option<Duration> {
+        let wait = self.state.next_check().map(|due| due.saturating_since(self.deps.clock.now()));
+        if self.unreadable_since.is_some() {
+            // Due timers already wait for the events.
+            let later = wait.filter(|wait| !wait.is_zero());
+            return Some(later.map_or(READ_RETRY, |wait| wait.min(READ_RETRY)));
+        }
+        if self.state.is_behind(*self.revision.borrow()) { Some(Duration::ZERO) } else { wait }
+    }
+
+    /// Processes the next events, results or timers. `false` if there are none.
+    pub(super) async fn process_input(&mut self, revision: u64) -> Result<bool, ExitReason> {
+        self.attention = self.state.is_waiting_for_site().then(|| self.deps.site_events.attend()).flatten();
+
+        let now = self.deps.clock.now();
+        let is_read = match self.state.next_input(now, revision) {
+            NextInput::Events(listeners) => Some(self.read_events(&listeners, revision, now).await?),
+            NextInput::Children => Some(self.read_children(revision, now).await?),
+            NextInput::Timers(_) => None,
+        };
+        let due = match is_read {
+            Some(true) => {
+                self.unreadable_since = None;
+                return Ok(true);
+            }
+            Some(false) => {
+                let tried = self.deps.clock.boot_now();
+                let since = *self.unreadable_since.get_or_insert(tried);
+                let waits = tried.saturating_since(since) < TIMERS_WAIT_MAX;
+                if waits { Vec::new() } else { self.state.due_timers(now) }
+            }
+            None => {
+                self.unreadable_since = None;
+                self.state.due_timers(now)
+            }
+        };
+        if due.is_empty() {
+            return Ok(false);
+        }
+        let events = due.into_iter().map(|path| Event::TimerFired { path, at_ms: now.0 }).collect();
+        self.apply_events(events).await?;
+        Ok(true)
+    }
+
+    /// Processes a page of unread site events for all `listeners`. `false` if they cannot be read yet.
+    async fn read_events(&mut self, listeners: &[Listener], revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
+        let first_number = self.machine.as_ref().and_then(|machine| machine.first_number());
+        let mut readings = Vec::new();
+        for listeners in delivery::sharing_pages(listeners) {
+            let reading = self.deps.site_events.read(self.held_job, &listeners[0], first_number);
+            match beside(&mut self.effects, Box::pin(reading)).await {
+                Ok(Some(page)) => readings.push(Reading { listeners, page }),
+                Ok(None) => return Ok(false),
+                Err(error) => {
+                    tracing::warn!(error = %fleet_core::error::chain(&error), "cannot read site events; retrying");
+                    return Ok(false);
+                }
+            }
+        }
+
+        let node = self.deps.node;
+        let delivered =
+            self.run_machine(move |machine, progress| delivery::deliver(machine, node, &readings, now, progress));
+        let current = delivered.await?.unwrap_or_default();
+        for listener in listeners {
+            self.state.set_partly_read(&listener.path);
+        }
+        for path in current {
+            self.state.has_read(&path, revision);
+        }
+        Ok(true)
+    }
+
+    /// Processes the results of ended child jobs. `false` if they cannot be read yet.
+    async fn read_children(&mut self, revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
+        let reading = self.deps.site_events.results(self.held_job, self.state.children());
+        let ended = match beside(&mut self.effects, Box::pin(reading)).await {
+            Ok(Some(ended)) => ended,
+            Ok(None) => return Ok(false),
+            Err(error) => {
+                let error = fleet_core::error::chain(&error);
+                tracing::warn!(error, "cannot read the result of a child job; retrying");
+                return Ok(false);
+            }
+        };
+        if !ended.has_more {
+            self.state.set_children_read(revision);
+        }
+        let at_ms = now.0;
+        let events =
+            ended.results.into_iter().map(|(path, job, outcome)| Event::ChildEnded { path, at_ms, job, outcome });
+        let events: Vec<Event> = events.collect();
+        if !events.is_empty() {
+            self.apply_events(events).await?;
+        }
+        Ok(true)
+    }
+}
