@@ -8,6 +8,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, Unpack, cast, 
 from ._errors import UsageError
 from ._functions import Function
 from ._settings import Duration, Options, duration, step_settings, text, texts
+from ._shapes import Shape
 from ._task_options import guarded
 from ._values import encode
 
@@ -59,7 +60,8 @@ class Workflow(Generic[_R]):
         """Describes how an instance in `input` would change before the function gets it."""
         from ._inputs import change_of
 
-        return change_of(input, self._function.parameters, f"the input of `{self.name}`") if self._takes_input else None
+        shape = self._function.parameters if self._takes_input else Shape()
+        return change_of(input, shape, (f"the input of `{self.name}`",))
 
     def _output(self, value: Any) -> Any:
         """The JSON for the function's return value, which must have the declared type."""

@@ -1,29 +1,50 @@
 """Finds instances of classes in the input of another job that would arrive changed.
 
-Plain values are not compared: they are input that the receiver has yet to convert.
+Plain values are not compared: they are input that the receiver has yet to convert. See also `_continuation`.
 """
 
+from functools import lru_cache
 from typing import Any
 
 from ._errors import UsageError
+from ._hints import shape_of
 from ._shapes import Shape
-from ._values import Place, _members, _model_members, refuse, require_same
+from ._values import Place, _members, _model_members, place_text, refuse, require_same
 
 _ADVICE = "declare its exact class, without excluded fields or validators that change it, or pass plain JSON values"
+_FIELD_ADVICE = "make it an ordinary field, or pass plain JSON values"
 
 
-def change_of(value: Any, shape: Shape, subject: str) -> str | None:
+def change_of(value: Any, shape: Shape, place: Place) -> str | None:
     """Describes how an instance in `value` would change on its way through `shape`."""
     if not _has_instance(value):
         return None
-    place = (subject,)
     try:
         _require_kept(value, shape.decode(shape.encode(value, place), place), place)
     except UsageError as error:
         return str(error)
     except Exception as error:
-        return f"{subject} cannot be restored: {type(error).__name__}: {error}"
+        return f"{place_text(place)} cannot be restored: {type(error).__name__}: {error}"
     return None
+
+
+def change_by_own_class(value: Any, place: Place) -> str | None:
+    """Like `change_of` for an unknown receiver, which is taken to declare the classes of the instances."""
+    if _is_instance(value):
+        return change_of(value, _shape_of_class(value.__class__), place)
+    for key, part in _parts(value).items():
+        if change := change_by_own_class(part, (*place, key)):
+            return change
+    return None
+
+
+@lru_cache(maxsize=1024)
+def _shape_of_class(cls: Any) -> Shape:
+    try:
+        return shape_of(cls)
+    except Exception:
+        # No receiver can declare this class, so it reads plain JSON.
+        return Shape()
 
 
 def _is_instance(value: Any) -> bool:
@@ -47,8 +68,31 @@ def _require_kept(value: Any, restored: Any, place: Place) -> None:
         require_same(value, restored, place, _ADVICE)
         if getattr(value, "__pydantic_private__", None) != getattr(restored, "__pydantic_private__", None):
             refuse(place, "would lose its private attributes; make them fields, or pass plain JSON values")
+        _require_attributes(value, restored, place)
+    elif hasattr(value, "__pydantic_extra__"):
+        _require_written(value, place)
 
     copies = _parts(restored)
     for key, part in _parts(value).items():
         if key in copies:
             _require_kept(part, copies[key], (*place, key))
+
+
+def _require_attributes(instance: Any, restored: Any, place: Place) -> None:
+    """Refuses data beside the fields that the class does not make again. Other objects, such as locks, may differ."""
+    fields = _parts(instance)
+    for name, attribute in getattr(instance, "__dict__", {}).items():
+        is_data = isinstance(attribute, str | bytes | int | float | list | tuple | set | dict)
+        if is_data and name not in fields and attribute != getattr(restored, name, None):
+            refuse((*place, name), f"is no field, so its value would be lost; {_FIELD_ADVICE}")
+
+
+def _require_written(model: Any, place: Place) -> None:
+    """Refuses a model that arrives as plain JSON without a value that it was given."""
+    for name, field in type(model).model_fields.items():
+        if field.exclude and name in model.model_fields_set:
+            refuse((*place, name), f"is not written to JSON; {_FIELD_ADVICE}")
+    for name, private in model.__private_attributes__.items():
+        default = private.default_factory() if private.default_factory else private.default
+        if getattr(model, name, default) != default:
+            refuse((*place, name), f"is not written to JSON; {_FIELD_ADVICE}")

@@ -147,7 +147,11 @@ class Job(Steps):
         if change := change or workflow._change_of(input):
             raise UsageError(change)
         if workflow._takes_input:
-            workflow._function.parameters.decode(encoded, (subject,))
+            from ._continuation import check_conversions
+
+            own_input = self._run.original_input or {}
+            if doubt := check_conversions(encoded, own_input, workflow._function.parameters, (subject,)):
+                self._run.warn(doubt)
         self._run.successor = Successor(encoded)
         return cast("_Output", self._run.successor)
 

@@ -11,6 +11,7 @@ from threading import Lock, Thread
 from typing import Any
 
 from ._async_tasks import new_loop, owning_tasks
+from ._errors import warn
 from ._step import StopSignal
 
 # A job has at most this many open steps, and each may wait in `asyncio.to_thread`.
@@ -43,6 +44,12 @@ def complete(coroutine: Coroutine[Any, Any, Any], root: str, signal: StopSignal 
     if signal is not None and signal.is_set():
         # A thread outlives its cancelled task, and a compensation must not overtake it.
         wait(calls.copy())
+    elif calls and error is not None:
+        warn("the function has failed, and its step waits for a thread so that no compensation overtakes it")
+        wait(calls.copy())
+    elif calls:
+        # The thread may serve a library's connection, and never end.
+        warn("the function has returned before a thread, which a compensation may overtake; await it")
     if error is not None:
         raise error
     return value

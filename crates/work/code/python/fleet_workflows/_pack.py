@@ -82,10 +82,13 @@ def _warn_about_ignored_project(main: Path, libraries: list[str]) -> None:
         return
 
     names = ", ".join(f"`{name}`" for name in libraries)
-    problem = f"{main.name} is packed without its project, so a robot may lack {names}"
+    problem = f"{main.name} is packed without its project, so a robot may lack {names} or have other versions"
     try:
         if project := find_project(main):
-            warn(f"{problem}; add `[tool.fleet]` to {project.folder / PYPROJECT}, and deploy a new version")
+            warn(
+                f"{problem}; to use the project's libraries and lock file, add `[tool.fleet]` to "
+                f"{project.folder / PYPROJECT}, raise the workflow's version, and run `fleetctl workflow deploy`"
+            )
     except UsageError as error:
         warn(f"{problem}; {error}")
 

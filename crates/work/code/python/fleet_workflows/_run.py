@@ -21,7 +21,7 @@ from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, StopSignal, current_step, secrets_read
 from ._task_options import running_request
-from ._threads import independent_copy, run_on_thread
+from ._threads import independent_copy, run_on_thread, work_of_other_threads
 
 if TYPE_CHECKING:
     from ._saga import Saga
@@ -134,6 +134,8 @@ class Run:
         self.taken: set[str] = set()
         """The ids of the callers' requests that the function has read."""
         self.successor: Successor | None = None
+        self.original_input: Any = deepcopy(start.get("input"))
+        """The function may change `job.input`, but not this copy."""
         self._listeners: list[Future[Any]] = []
 
     @property
@@ -178,7 +180,7 @@ class Run:
 
     def _call_workflow(self, job: object) -> Any:
         try:
-            return self.workflow._call(job, deepcopy(self.start.get("input")))
+            return self.workflow._call(job, self.original_input)
         except (Exception, Cancelled):
             # The end of the job would stop the protected steps.
             self.finish_work([future for future in self.futures if future._is_protected])
@@ -246,6 +248,9 @@ class Run:
         while name in self._names:
             self._next_turn()
         self._names.add(name)
+        if "cleanup" in request and name not in self._results:
+            for work in work_of_other_threads(self._root):
+                self.warn(f"the cleanup may overtake a thread that still runs {work}; join it in its step")
         if call and name not in self._results:
             self._calls[name] = call(), request
         future: Future[Any] = Future(self, request, shape)
@@ -294,6 +299,8 @@ class Run:
         # A replay receives later results earlier, so they must not count. The event of a listener stays available.
         has_ended = future._kind != "listen" and self._results.get(future.name, (sys.maxsize,))[0] <= self._read_until
         if not has_ended and not future._is_read and self.left.get(future.name) != "cancelled":
+            if future._kind == "child" and future.name in self._results and "error" not in self.result_of(future):
+                self.warn(f"the child job `{future.name}` has completed before its cancellation, so its work stays")
             self.left[future.name] = "cancelled"
             self._results[future.name] = -1, {"name": future.name, "atMs": self.now_ms, "error": CANCELLED}
 

@@ -163,6 +163,7 @@ class Start:
     def _child(self, kind: str, name: str, workflow: Any, input: Any, version: str | None) -> Future[Any]:
         shape = _ANY
         change = None
+        is_by_name = isinstance(workflow, str)
         if isinstance(workflow, Invocation):
             if input is not None:
                 raise UsageError("`with_input` has already given the input; remove the other one")
@@ -179,6 +180,12 @@ class Start:
             workflow, version, shape = workflow.name, workflow.version, workflow._function.result
         members = {"workflow": text(workflow, "workflow")}
         members["input"] = encode({} if input is None else input, (f"the input of `{name}`",))
+        if is_by_name and input is not None:
+            from ._inputs import change_by_own_class
+
+            # The receiver may read plain JSON, so this is no error.
+            if change := change_by_own_class(input, (f"the input of `{name}`",)):
+                self._run.warn(f"if `{workflow}` declares the same class, {change}")
         if version is not None:
             members["version"] = text(version, "version")
         return self._request(kind, name, members, shape if kind == "child" else _ANY)

@@ -10,8 +10,11 @@ from collections import deque
 from collections.abc import Callable
 from contextvars import Context
 from queue import SimpleQueue
-from threading import Thread
+from threading import Thread, get_ident
+from types import FrameType
 from typing import Any, TypeVar
+
+from ._places import PACKAGE, file_name, is_own
 
 _T = TypeVar("_T")
 _Work = tuple[Callable[[], Any], Callable[[Any], None]]
@@ -38,6 +41,24 @@ def _work(inbox: SimpleQueue[_Work]) -> None:
         result = function()
         _idle.append(inbox)
         deliver(result)
+
+
+def work_of_other_threads(root: str) -> list[str]:
+    """Names the functions of the program in `root` that threads run outside of the workflow and its steps."""
+    frames = [frame for thread, frame in sys._current_frames().items() if thread != get_ident()]
+    return [work for frame in frames if (work := _outermost_own_function(frame, root))]
+
+
+def _outermost_own_function(frame: FrameType | None, root: str) -> str | None:
+    """A function that this package has called does not count."""
+    work = None
+    while frame:
+        if frame.f_code.co_filename.startswith(PACKAGE):
+            work = None
+        elif is_own(frame, root):
+            work = f"`{frame.f_code.co_name}` in {file_name(frame.f_code.co_filename, root)}"
+        frame = frame.f_back
+    return work
 
 
 def independent_copy(context: Context) -> Context:

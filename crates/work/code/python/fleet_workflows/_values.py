@@ -49,8 +49,12 @@ class Secret:
 
 def refuse(place: Place, problem: str) -> NoReturn:
     """Raises an error such as "the input at `lines[0].price` must be a number"."""
+    raise UsageError(f"{place_text(place)} {problem}")
+
+
+def place_text(place: Place) -> str:
     path = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in place[1:]).removeprefix(".")
-    raise UsageError(f"{place[0]} at `{path}` {problem}" if path else f"{place[0]} {problem}")
+    return f"{place[0]} at `{path}`" if path else str(place[0])
 
 
 def text_class(cls: type) -> str | None:

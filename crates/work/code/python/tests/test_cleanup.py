@@ -204,3 +204,60 @@ class StopTest(ProcessTest):
         ended = {each["name"]: each for each in (process.run("release"), process.receive())}
         self.assertEqual(ended["book"]["error"]["title"], "CancelledError")
         self.assertEqual(process.logs, [("book", "stdout", "booked\n")])
+
+
+class ThreadTest(ProcessTest):
+    def leaving(self, function):
+        process = self.started(f"""
+            import asyncio, threading
+
+            started = threading.Event()
+            released = threading.Event()
+
+            def book():
+                started.set()
+                released.wait()
+
+            def plain():
+                threading.Thread(target=book).start()
+                started.wait()
+
+            async def returns():
+                asyncio.get_running_loop().run_in_executor(None, book)
+                started.wait()
+
+            async def fails():
+                await returns()
+                raise OSError
+
+            @workflow("t/w", cleanup="1m")
+            def trip(job):
+                job.start.step("release", lambda: released.set())
+                with job.saga() as saga:
+                    saga.undo("book", lambda: None)
+                    job.step("book", {function})
+                    raise OSError
+        """)
+        process.advance()
+        return process
+
+    def test_failed_function_ends_after_its_threads(self):
+        process = self.leaving("fails")
+        process.send("run", name="book", key="book", attempt=1)
+        self.assertIn(b"waits for a thread", process.child.stdout.readline())
+        for _ in range(200):
+            self.assertEqual(process.ask("ping"), {"type": "pong"})
+        ended = {each["name"]: each for each in (process.run("release"), process.receive())}
+        process.advance({"name": "book", "error": ended["book"]["error"] | {"type": "x", "status": 500}})
+        self.assertEqual(process.logs, [])
+
+    def test_return_before_a_thread_is_named(self):
+        process = self.leaving("returns")
+        process.run("book")
+        self.assertIn("has returned before a thread", str(process.logs))
+
+    def test_compensation_names_a_thread_that_it_may_overtake(self):
+        process = self.leaving("plain")
+        process.run("book")
+        process.advance({"name": "book", "value": None})
+        self.assertIn("may overtake a thread that still runs `book` in main.py", str(process.logs))

@@ -1,14 +1,18 @@
 """States, requests, detached child jobs and continuing as new."""
 
+import io
 import unittest
 from collections.abc import Callable
+from contextlib import redirect_stderr
 from contextvars import copy_context
 from dataclasses import dataclass
+from decimal import Decimal
 from typing import Any
 from unittest.mock import Mock
 
 from fleet_workflows import Job, Step, UsageError, testing, workflow
 from fleet_workflows._run import Host, Run
+from fleet_workflows.client import Client
 
 ADD = {"id": "r1", "type": "add", "data": 1}
 
@@ -19,6 +23,15 @@ class Price:
 
     def __post_init__(self) -> None:
         self.cents *= 100
+
+
+@dataclass
+class Cursor:
+    page: int
+
+    def __post_init__(self) -> None:
+        self.seen: list[int] = []
+        self.lock = object()
 
 
 def last_turn(function: Callable[[Job], Any], results: dict[str, Any]) -> dict[str, Any]:
@@ -102,6 +115,50 @@ class LongJobs(unittest.TestCase):
                 testing.run(pay, {"price": {"cents": 5}, "way": way}, results={"a": "id"} if way == 3 else {})
         plain = {"price": {"cents": 5}, "way": 5}
         self.assertEqual(testing.run(pay, plain).next_input, plain)
+
+    def test_plain_value_is_not_converted_at_each_continuation(self) -> None:
+        def log_of(cents: int) -> str:
+            @workflow("t/pay")
+            def pay(job: Job, prices: list[Price], rate: Decimal) -> Any:
+                return job.continue_as_new({"prices": [{"cents": cents}], "rate": 2})
+
+            with redirect_stderr(io.StringIO()) as log:
+                testing.run(pay, {"prices": [{"cents": 5}], "rate": 1})
+            return log.getvalue()
+
+        self.assertRaisesRegex(testing.WorkflowFailed, "cents` would be converted a second time", log_of, 500)
+        self.assertIn("`prices[0].cents` changes each time", log_of(501))
+        self.assertEqual(log_of(5), "")
+
+    def test_instance_for_a_child_by_name_is_checked_with_its_own_class(self) -> None:
+        def log_of(value: object) -> str:
+            with redirect_stderr(io.StringIO()) as log:
+                turn = last_turn(lambda job: job.child("a", "t/pay", {"it": value}), {"a": 1})
+            self.assertEqual(turn["end"], {"value": 1})
+            return log.getvalue()
+
+        used = Cursor(1)
+        used.seen.append(1)
+        self.assertIn("`it.cents` would change", log_of(Price(5)))
+        self.assertIn("`it.seen` is no field", log_of(used))
+        self.assertEqual(log_of([Cursor(1), {"cents": 5}]), "")
+
+    def test_client_refuses_an_instance_that_would_change(self) -> None:
+        @workflow("t/pay")
+        def pay(job: Job, price: Price) -> None: ...
+
+        self.assertRaisesRegex(Exception, "`price.cents` would change", Client.submit, Mock(), pay.with_input(Price(5)))
+
+    def test_cancelled_child_that_has_completed_is_named(self) -> None:
+        def racing(job: Job) -> None:
+            trip = job.start.child("trip", "t/trip")
+            job.first([trip, job.start.sleep("due", "1s")])
+            trip.cancel()
+
+        for results, count in [({"due": None, "trip": 1}, 1), ({"due": None}, 0), ({"trip": 1}, 0)]:
+            with redirect_stderr(io.StringIO()) as log:
+                last_turn(racing, results)
+            self.assertEqual(log.getvalue().count("`trip` has completed"), count)
 
     def test_error_names_a_compensation_without_a_step(self) -> None:
         @workflow("t/trip", cleanup="1m")

@@ -81,6 +81,12 @@ class Models(unittest.TestCase):
         with self.assertRaisesRegex(testing.WorkflowFailed, "is a `Gold`, but would come back as a `Card`"):
             run(lambda job: job.step("pay", pay))
 
+    def test_input_without_a_class_must_not_lose_an_excluded_field(self):
+        offer = create_model("Offer", discount=(int, Field(0, exclude=True)))
+        with self.assertRaisesRegex(testing.WorkflowFailed, "`offer.discount` is not written"):
+            run(lambda job: job.continue_as_new({"offer": offer(discount=5)}))
+        self.assertEqual(run(lambda job: job.continue_as_new({"offer": offer()})).next_input, {"offer": {}})
+
     def test_random_default_outside_a_step_is_noticed(self):
         ticket = create_model("Ticket", id=(UUID, Field(default_factory=uuid4)))
         self.assertRaisesRegex(AssertionError, "draws a random value", run, lambda job: bool(ticket()))

@@ -109,6 +109,14 @@ class Projects(ProcessTest):
         self.assertEqual(self.end(packed), {"value": [19, "0.1.0", 19, 19]})
         self.assertEqual(sorted(file.stem for file in self.folder.glob(".cache/fleet-*/*/*.py")), ["rates", "tax"])
 
+    def test_warning_tells_how_to_use_an_ignored_lock(self):
+        self.write("shop/alone.py", "def later():\n    import tax")
+        process = self.process()
+        process.ask("pack", sdk=SDK, path="shop/alone.py")
+        self.assertRegex(str(process.logs), r"lock file, add `\[tool.fleet\]` .* `fleetctl workflow deploy`")
+        self.write("shop/pyproject.toml", "\n[tool.fleet]\n", "a")
+        self.assertIn("tax==19", self.pins("alone.py"))
+
     def test_project_with_pydantic_runs_as_it_is(self):
         for library in distributions(path=[os.environ["FLEET_PROJECTS_PYTHON_DIR"]]):
             if library.name in ("uv", "numpy"):

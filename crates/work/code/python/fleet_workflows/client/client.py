@@ -86,6 +86,8 @@ class Client:
         if isinstance(workflow, Invocation):
             if input is not None:
                 raise invalid("`with_input` has already given the input", "Remove the other one.")
+            if workflow._change:
+                raise invalid(workflow._change, "Correct the input or its class.")
             input = workflow.input
             workflow = typed = workflow.workflow
 
