@@ -1,4 +1,4 @@
-//! Passes site events to the listeners of one job, in the order of the log.
+//! Passes site events and requests to the listeners of one job, in the order of the log.
 //!
 //! Each listener has read its own page. The pages are merged up to the position that all of them cover. An event can make the
 //! job open a further listener, for which earlier events may wait. So the delivery ends there, and the next one includes it.
@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::{NodeId, Timestamp};
 use fleet_store::record::JournalMark;
+use fleet_store::record::chain::is_of_requests;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::Event;
@@ -14,7 +15,7 @@ use fleet_workflow::machine::{Listener, is_turn};
 
 use super::input::{AppliedEvent, apply_events};
 use super::interpreter_pool::StepProgress;
-use super::site_events::Page;
+use super::site_events::{Arrival, Page};
 use crate::Error;
 use crate::ports::JobMachine;
 
@@ -26,6 +27,26 @@ const INTERRUPTED_LISTENERS_MAX: usize = 64;
 pub(super) struct Reading {
     pub(super) listeners: Vec<Listener>,
     pub(super) page: Page,
+}
+
+/// How far a delivery has passed on either the events or the requests.
+struct Horizon {
+    position: u64,
+    /// Whether their listeners must read again.
+    has_more: bool,
+}
+
+impl Horizon {
+    /// For the `readings` of one kind, after a delivery up to `end`.
+    fn of<'a>(readings: impl Iterator<Item = &'a Reading>, end: Arrival) -> Self {
+        let mut horizon = Self { position: u64::MAX, has_more: false };
+        for Reading { page, .. } in readings {
+            let withheld = page.events.iter().find(|(position, _)| page.arrival(*position) > end);
+            horizon.position = horizon.position.min(withheld.map_or(page.upto, |(position, _)| position - 1));
+            horizon.has_more |= page.has_more || withheld.is_some();
+        }
+        horizon
+    }
 }
 
 /// The `listeners` in groups that can share a page.
@@ -45,14 +66,14 @@ pub(super) fn deliver(
     now: Timestamp,
     progress: &StepProgress,
 ) -> Result<(Vec<AppliedEvent>, Vec<EffectPath>), Error> {
-    let horizon = readings.iter().map(|reading| reading.page.upto).min().unwrap_or_default();
+    let end = readings.iter().map(|reading| reading.page.end).min().unwrap_or_default();
     let listeners = || readings.iter().flat_map(|reading| &reading.listeners);
     let known: BTreeSet<&EffectPath> = listeners().map(|listener| &listener.path).collect();
     // A listener that has paused for an event must not get later ones from this page.
     let mut read: BTreeMap<&EffectPath, u64> = listeners().map(|listener| (&listener.path, listener.read)).collect();
 
     let mut applied = apply_events(machine, node, gap_records(readings, now), progress)?;
-    for (position, (event, paths)) in merged(readings, horizon) {
+    for (position, event, paths) in merged(readings, end).into_values() {
         let before = applied.len();
         for path in paths {
             progress.next_step();
@@ -76,7 +97,10 @@ pub(super) fn deliver(
         }
     }
 
+    let of_events = Horizon::of(readings.iter().filter(|reading| !is_of_requests(reading.page.upto)), end);
+    let of_requests = Horizon::of(readings.iter().filter(|reading| is_of_requests(reading.page.upto)), end);
     for reading in readings {
+        let horizon = if is_of_requests(reading.page.upto) { of_requests.position } else { of_events.position };
         let before = applied.len();
         applied.extend(apply_events(machine, node, horizon_records(reading, &read, horizon, now), progress)?);
 
@@ -88,7 +112,7 @@ pub(super) fn deliver(
         }
     }
 
-    let has_more = readings.iter().any(|reading| reading.page.has_more);
+    let has_more = of_events.has_more || of_requests.has_more;
     let caught_up = if has_more { Vec::new() } else { read.into_keys().cloned().collect() };
     Ok((applied, caught_up))
 }
@@ -133,12 +157,12 @@ fn read_to(listener: &Listener, position: u64, now: Timestamp, has_gap: bool) ->
     Event::EventsRead { path: listener.path.clone(), position, at_ms: now.0, has_gap }
 }
 
-/// The events up to `horizon` by their positions, each with the listeners whose page has it.
-fn merged(readings: &[Reading], horizon: u64) -> BTreeMap<u64, (&CloudEvent, Vec<&EffectPath>)> {
-    let mut events: BTreeMap<u64, (&CloudEvent, Vec<&EffectPath>)> = BTreeMap::new();
+/// The events and requests up to `end`, each with its position and the listeners whose page has it.
+fn merged(readings: &[Reading], end: Arrival) -> BTreeMap<Arrival, (u64, &CloudEvent, Vec<&EffectPath>)> {
+    let mut events = BTreeMap::new();
     for Reading { listeners, page } in readings {
-        for (position, event) in page.events.iter().filter(|(position, _)| *position <= horizon) {
-            let (_, paths) = events.entry(*position).or_insert_with(|| (event, Vec::new()));
+        for (position, event) in page.events.iter().filter(|(position, _)| page.arrival(*position) <= end) {
+            let (_, _, paths) = events.entry(page.arrival(*position)).or_insert_with(|| (*position, event, Vec::new()));
             paths.extend(listeners.iter().map(|listener| &listener.path));
         }
     }

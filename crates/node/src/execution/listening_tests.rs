@@ -2,12 +2,14 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use fleet_core::{BootInstant, Error, Fence, GroupId, JobId, SessionId, SystemClock};
+use fleet_core::{BootInstant, Digest, Error, Fence, GroupId, JobId, SessionId, SystemClock};
 use fleet_replication::AppliedEntry;
 use fleet_replication::command::{Action, Outcome};
-use fleet_store::record::{Assignment, CommandId, EventLog, Job, KeptEvent, Milestone};
-use fleet_store::state::tables::{EVENT_LOG, EVENTS, JOBS};
+use fleet_store::record::chain::{BEFORE_REQUESTS, ChainLink, RequestReceipt, SentRequest};
+use fleet_store::record::{Assignment, CommandId, EventLog, EventPlace, Job, KeptEvent, Milestone};
+use fleet_store::state::tables::{CHAIN_LINKS, EVENT_LOG, EVENTS, JOBS, LAST_REQUEST, OPEN_REQUESTS, REQUEST_RECEIPTS};
 use fleet_store::{StateReader, Store};
+use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect as WorkflowEffect;
@@ -95,6 +97,42 @@ impl JobMachine for CountingListener {
 
     fn listeners(&self) -> Vec<Listener> {
         vec![Listener { path: EffectPath("/do/0".to_owned()), read: self.read, types: None }]
+    }
+}
+
+/// Accepts all requests and events, and notes their positions.
+struct RecordingListeners {
+    listeners: Vec<Listener>,
+    received: Vec<u64>,
+}
+
+impl JobMachine for RecordingListeners {
+    fn apply(&mut self, event: &Event) -> Vec<Command> {
+        if let Event::EventReceived { position, .. } = event {
+            self.received.push(*position);
+        }
+        if let Event::EventReceived { path, position, .. } | Event::EventsRead { path, position, .. } = event
+            && let Some(listener) = self.listeners.iter_mut().find(|listener| listener.path == *path)
+        {
+            listener.read = *position;
+        }
+        Vec::new()
+    }
+
+    fn is_timed_out(&self) -> bool {
+        false
+    }
+
+    fn workflow(&self) -> String {
+        "test/records:1.0.0".to_owned()
+    }
+
+    fn listeners(&self) -> Vec<Listener> {
+        self.listeners.clone()
+    }
+
+    fn wants(&self, _: &EffectPath, _: u64, _: &CloudEvent) -> bool {
+        true
     }
 }
 
@@ -191,4 +229,41 @@ async fn control_is_processed_during_a_long_backlog() {
     let how = run(job, &deps, Lease::new(end, Arc::clone(&deps.clock)), control, &|_| {}).await;
     assert_eq!(how, EndKind::Stopped);
     assert_eq!(machine.pages.load(Ordering::Relaxed), INPUTS_AT_ONCE_MAX);
+}
+
+#[tokio::test]
+async fn requests_and_events_keep_their_common_order_across_pages() {
+    let job = JobId::generate();
+    let held_job = HeldJob { job, fence: Fence::mint(1, 5, 0) };
+    let requests = || BEFORE_REQUESTS + 1..=BEFORE_REQUESTS + 70;
+    let store = store(held_job).await;
+    let filled = store.apply(GROUP, move |state| {
+        for position in requests() {
+            let id = Digest::of(&position.to_be_bytes());
+            let request = SentRequest { id, digest: id, content: Content::inline(r#"{"type":"add"}"#) };
+            let receipt = RequestReceipt { digest: id, position, after_event: 100, taken_by: None, response: None };
+            state.put(&OPEN_REQUESTS, &(job, position), &request)?;
+            state.put(&REQUEST_RECEIPTS, &(job, id), &receipt)?;
+            state.put(&LAST_REQUEST, &(), &EventPlace(position))?;
+        }
+        state.put(&CHAIN_LINKS, &job, &ChainLink { chain: job, known_as: job, previous: None, next: None })
+    });
+    filled.await.unwrap();
+
+    let watchers = Watchers::default();
+    let site = SiteEvents { group: Some(Arc::new(BusyGroup { store, watchers: watchers.clone() })), watchers };
+    let listeners =
+        [BEFORE_REQUESTS, 0].map(|read| Listener { path: EffectPath(format!("/{read}")), read, types: None });
+    let mut machine = RecordingListeners { listeners: listeners.to_vec(), received: Vec::new() };
+    for _ in 0..3 {
+        let mut readings = Vec::new();
+        for listener in machine.listeners() {
+            let page = site.read(held_job, &listener, None).await.unwrap().unwrap();
+            readings.push(Reading { listeners: vec![listener], page });
+        }
+        delivery::deliver(&mut machine, NodeId::default(), &readings, Timestamp(1), &StepProgress::default()).unwrap();
+    }
+
+    let expected: Vec<u64> = (1..=100).chain(requests()).chain(101..=164).collect();
+    assert_eq!(machine.received, expected);
 }

@@ -4,7 +4,7 @@
 //! A job reads no events before its own assignment is applied here. From then on the state contains every event
 //! committed before the assignment, so a job that was queued by an event finds it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,7 +38,16 @@ pub(crate) struct SiteEvents {
     pub(crate) watchers: Watchers,
 }
 
-/// Events in their order.
+/// A point in the common order of events and requests, whose positions are counted separately.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Arrival {
+    /// The position of the latest event.
+    event: u64,
+    /// The position of a request after that event, or 0 for the event itself.
+    request: u64,
+}
+
+/// Events or requests in their order.
 #[derive(Debug)]
 pub(crate) struct Page {
     /// Each with its position.
@@ -53,6 +62,20 @@ pub(crate) struct Page {
     pub(crate) gap_until: Option<u64>,
     /// The listener's types that the site stores only on demand, if it has not asked for them yet.
     pub(crate) demanded: Vec<String>,
+    /// For the position of each request, that of the latest event before it.
+    after_events: BTreeMap<u64, u64>,
+    /// The page lacks nothing that has arrived up to this point.
+    pub(crate) end: Arrival,
+}
+
+impl Page {
+    /// When its event or request at `position` has arrived.
+    pub(crate) fn arrival(&self, position: u64) -> Arrival {
+        match self.after_events.get(&position) {
+            Some(&event) => Arrival { event, request: position },
+            None => Arrival { event: position, request: 0 },
+        }
+    }
 }
 
 /// Events as stored, in their order.
@@ -152,24 +175,56 @@ impl SiteEvents {
                 events.push((position, event));
             }
         }
-        Ok(Some(Page { events, upto: stored.upto, has_more: stored.has_more, has_skipped, gap_until, demanded }))
+
+        Ok(Some(Page {
+            events,
+            upto: stored.upto,
+            has_more: stored.has_more,
+            has_skipped,
+            gap_until,
+            demanded,
+            after_events: BTreeMap::new(),
+            end: Arrival { event: stored.upto, request: u64::MAX },
+        }))
     }
 
     /// The unread requests to `held_job` after the position `after`.
     async fn read_requests(&self, held_job: HeldJob, after: u64) -> Result<Option<Page>, Error> {
         let reading = self.read_assigned(held_job, |state, _| {
-            let last = chains::last_request(state).map_err(failed)?;
-            Ok((last, chains::open_requests(state, held_job.job, after, PAGE).map_err(failed)?))
+            let open = chains::open_requests(state, held_job.job, after, PAGE).map_err(failed)?;
+            let mut after_events = BTreeMap::new();
+            for (position, request) in &open {
+                // A receipt is missing only while a node without a copy fetches it. Then this query runs again.
+                let receipt = chains::receipt(state, held_job.job, request.id).map_err(failed)?;
+                after_events.insert(*position, receipt.map_or(0, |receipt| receipt.after_event));
+            }
+
+            let event = events::log(state).map_err(failed)?.last;
+            let request = chains::last_request(state).map_err(failed)?;
+            Ok((open, after_events, Arrival { event, request }))
         });
-        let Some(((last, open), group)) = reading.await?.zip(self.group.as_ref()) else { return Ok(None) };
+        let Some(((open, after_events, latest), group)) = reading.await?.zip(self.group.as_ref()) else {
+            return Ok(None);
+        };
 
         let has_more = open.len() == PAGE;
-        let upto = open.last().filter(|_| has_more).map_or(last, |(position, _)| *position);
+        let last = after_events.last_key_value().filter(|_| has_more);
+        let end = last.map_or(latest, |(&request, &event)| Arrival { event, request });
+
         let mut events = Vec::with_capacity(open.len());
         for (position, request) in open {
             events.push((position, read_json::<CloudEvent>(&**group, request.content, "read a request").await?));
         }
-        Ok(Some(Page { events, upto, has_more, has_skipped: false, gap_until: None, demanded: Vec::new() }))
+        Ok(Some(Page {
+            events,
+            upto: end.request,
+            has_more,
+            has_skipped: false,
+            gap_until: None,
+            demanded: Vec::new(),
+            after_events,
+            end,
+        }))
     }
 }
 

@@ -34,10 +34,10 @@ pub struct Ledger {
     delivered: Option<usize>,
     /// The notices of the repeated turns, until the next turn reports them.
     replayed: Vec<Notice>,
-    /// The latest step that listens for an event.
-    listener: Option<String>,
-    /// The latest step that waits for a request of a caller.
-    receiver: Option<String>,
+    /// For each filter of events, the latest step that listens with it.
+    listeners: BTreeMap<String, String>,
+    /// The steps that wait for a request of a caller.
+    receivers: BTreeSet<String>,
 }
 
 impl Ledger {
@@ -155,15 +155,29 @@ impl Ledger {
         }
     }
 
-    /// The listener that a function which returns now leaves unread, if a caller's request may have overtaken its events.
+    /// The listeners that a function which returns now leaves unread, if a request may have overtaken their events.
+    ///
+    /// A listener that was waiting when the request was delivered had no earlier event.
     #[must_use]
-    pub fn overtaken_listener(&self, past: &Past) -> Option<&str> {
-        let receiver = self.receiver.as_deref()?;
-        let listener = self.listener.as_deref()?;
-        let has_ended = |name: &str, from: usize| past.results.since(from).iter().any(|ended| ended.name == name);
+    pub fn overtaken_listeners(&self, past: &Past) -> Vec<&str> {
+        if self.receivers.is_empty() || self.listeners.is_empty() {
+            return Vec::new();
+        }
 
-        let is_tied = has_ended(listener, past.seen) && has_ended(receiver, past.seen);
-        (is_tied || past.left.contains_key(listener) || !has_ended(listener, 0)).then_some(listener)
+        let results = past.results.since(0);
+        let last_request =
+            results.iter().rposition(|ended| ended.outcome.is_ok() && self.receivers.contains(&ended.name));
+        let Some(last_request) = last_request else { return Vec::new() };
+        let is_request_new = last_request >= past.seen;
+
+        let ends: BTreeMap<&str, usize> = results.iter().map(|ended| ended.name.as_str()).zip(0..).collect();
+        let begun: BTreeSet<&str> = past.asked.since(0).into_iter().map(|asked| asked.name.as_str()).collect();
+        let is_overtaken = |name: &str| match ends.get(name) {
+            _ if past.left.contains_key(name) => true,
+            Some(end) => is_request_new && *end >= past.seen,
+            None => !(is_request_new && begun.contains(name)),
+        };
+        self.listeners.values().map(String::as_str).filter(|name| is_overtaken(name)).collect()
     }
 
     fn note(&mut self, requests: Vec<Map<String, Value>>) -> Result<(), ErrorObject> {
@@ -181,9 +195,9 @@ impl Ledger {
             }
 
             if request.contains_key("requests") {
-                self.receiver = Some(asked.name.clone());
+                self.receivers.insert(asked.name.clone());
             } else if request.get("kind").is_some_and(|kind| kind == "listen") {
-                self.listener = Some(asked.name.clone());
+                self.listeners.insert(filter_of(&request), asked.name.clone());
             }
 
             let number = self.made.len();
@@ -192,6 +206,12 @@ impl Ledger {
         }
         Ok(())
     }
+}
+
+/// A text that is equal for the requests of listeners that accept the same events.
+fn filter_of(request: &Map<String, Value>) -> String {
+    let members = request.iter().filter(|(name, _)| !["name", "at", "digest", "timeout"].contains(&name.as_str()));
+    json!(members.collect::<BTreeMap<_, _>>()).to_string()
 }
 
 /// `request` with its digest, and without a large input of a function. The process keeps that input itself.
@@ -292,17 +312,20 @@ mod tests {
     }
 
     #[test]
-    fn only_an_unread_listener_beside_a_receiver_is_overtaken() {
-        for (receiver, listener, expected) in [("a", "b", Some("b")), ("b", "a", None)] {
-            let mut ledger = Ledger::default();
-            let listens = json!([{ "name": listener, "at": "a.py:1", "kind": "listen" }]);
+    fn request_overtakes_only_the_listeners_that_did_not_wait_for_their_events() {
+        let mut ledger = Ledger::default();
+        for (name, type_name) in [("replaced", "paid"), ("late", "paid"), ("last", "sent"), ("b", "viewed")] {
+            let listens = json!([{ "name": name, "at": "a.py:1", "kind": "listen", "type": type_name }]);
             ledger.note(serde_json::from_value(listens).unwrap()).unwrap();
-            assert_eq!(ledger.overtaken_listener(&past()), None);
-
-            let waits = json!([{ "name": receiver, "at": "a.py:2", "kind": "listen", "requests": true }]);
-            ledger.note(serde_json::from_value(waits).unwrap()).unwrap();
-            assert_eq!(ledger.overtaken_listener(&past()), expected);
         }
+        assert!(ledger.overtaken_listeners(&past()).is_empty());
+
+        let waits = json!([{ "name": "a", "at": "a.py:2", "kind": "listen", "requests": true }]);
+        ledger.note(serde_json::from_value(waits).unwrap()).unwrap();
+        assert_eq!(ledger.overtaken_listeners(&past()), ["late", "last"]);
+
+        let resting = Past { left: BTreeMap::from([("b".to_owned(), Left::Resting)]).into(), ..past() };
+        assert_eq!(ledger.overtaken_listeners(&resting), ["late", "last", "b"]);
     }
 
     #[test]

@@ -5,10 +5,10 @@
 use fleet_core::{Digest, JobId};
 use fleet_store::record::chain::{Chain, OPEN_REQUESTS_MAX, RequestReceipt, SentRequest};
 use fleet_store::record::{Content, EventPlace, JobState};
-use fleet_store::state::chains;
 use fleet_store::state::tables::{
     CHAIN_LINKS, CHAINS, LAST_REQUEST, LISTENING, OPEN_REQUESTS, REQUEST_RECEIPTS, TAKEN_REQUESTS,
 };
+use fleet_store::state::{chains, events};
 use fleet_store::{Error, StateRead};
 
 use super::Event;
@@ -41,7 +41,8 @@ pub(super) fn send(scope: &mut Scope<'_, '_>, job: JobId, request: &SentRequest)
     }
 
     let position = chains::last_request(scope.transaction)? + 1;
-    let receipt = RequestReceipt { digest: request.digest, position, taken_by: None, response: None };
+    let after_event = events::log(scope.transaction)?.last;
+    let receipt = RequestReceipt { digest: request.digest, position, after_event, taken_by: None, response: None };
     scope.count_blob(&request.content)?;
     scope.transaction.put(&LAST_REQUEST, &(), &EventPlace(position))?;
     scope.transaction.put(&OPEN_REQUESTS, &(link.chain, position), request)?;

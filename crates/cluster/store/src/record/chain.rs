@@ -56,6 +56,8 @@ pub struct RequestReceipt {
     pub digest: Digest,
     /// Its position.
     pub position: u64,
+    /// The place of the latest event of the site when the request arrived.
+    pub after_event: u64,
     /// The job that has read it. The receipt is deleted with that job.
     pub taken_by: Option<JobId>,
     /// The journal's event with the response or rejection.

@@ -42,10 +42,7 @@ impl ExecutionState {
     /// that an event that arrived in time is not lost to its listener's timeout.
     pub fn next_input(&self, now: Timestamp, revision: u64) -> NextInput {
         match self.unread(revision) {
-            Some(behind) => {
-                let alike = self.listeners.iter().filter(|other| other.takes_requests() == behind.takes_requests());
-                NextInput::Events(alike.cloned().collect())
-            }
+            Some(_) => NextInput::Events(self.listeners.clone()),
             None if self.is_behind(revision) => NextInput::Children,
             None => NextInput::Timers(self.due_timers(now)),
         }

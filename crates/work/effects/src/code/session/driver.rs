@@ -347,10 +347,11 @@ impl Driver {
         let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
         let completes = unread.is_none() && matches!(end, Some(End(Ok(_))));
         let outcome = self.ledger.turn(past, requests, &left, end, unread);
-        if completes && let Some(name) = self.ledger.overtaken_listener(past) {
+        let overtaken = if completes { self.ledger.overtaken_listeners(past) } else { Vec::new() };
+        if !overtaken.is_empty() {
             let warning = format!(
-                "warning: the job completes while step `{name}` listens; a request can overtake earlier events, \
-                 so some may be unread\n"
+                "warning: the job completes after a request, and may leave events unread for `{}`\n",
+                overtaken.join("`, `")
             );
             self.log(None, Stream::Stderr, warning.as_bytes());
         }
