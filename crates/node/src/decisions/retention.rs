@@ -10,7 +10,7 @@ use fleet_replication::command::Action;
 use fleet_store::record::{JobState, Site, Timeline};
 use fleet_store::state::queue::{self, Place};
 use fleet_store::state::retention::{ENDED_LOOKED_AT_MAX, Expiry, open_dead_letters};
-use fleet_store::state::{batches, chains, jobs, members, moves, time};
+use fleet_store::state::{batches, jobs, members, moves, time};
 use fleet_store::{Error, StateRead};
 
 /// Most tokens checked.
@@ -119,7 +119,7 @@ fn find_surplus(state: &impl StateRead, surplus: u64, may_go: Expiry) -> Result<
     }
     let mut times = Vec::new();
     for ended in JobState::ALL.into_iter().filter(|state| state.is_ended()) {
-        for job in oldest_unneeded(state, ended)? {
+        for job in oldest_unneeded(state, ended, may_go)? {
             times.extend(may_go.expired_job_ages_since(state, job)?);
         }
     }
@@ -127,14 +127,14 @@ fn find_surplus(state: &impl StateRead, surplus: u64, may_go: Expiry) -> Result<
 }
 
 /// A page of the oldest jobs in the state `ended`, without those that chains need, which may stay for years.
-fn oldest_unneeded(state: &impl StateRead, ended: JobState) -> Result<Vec<JobId>, Error> {
+fn oldest_unneeded(state: &impl StateRead, ended: JobState, expiry: Expiry) -> Result<Vec<JobId>, Error> {
     let mut found = Vec::new();
     let mut after: Option<Place> = None;
     loop {
         let page = queue::jobs_in(state, ended, after.as_ref(), ENDED_LOOKED_AT_MAX)?;
         for (place, job) in &page {
             after = Some(*place);
-            if !chains::serves_later_job(state, *job)? {
+            if !expiry.is_needed_by_chain(state, *job)? {
                 found.push(*job);
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{Digest, Fence, JobId, Timestamp};
-use fleet_replication::command::{Action, Next, Outcome, Refusal, Succession, TIME_VERSION};
+use fleet_replication::command::{Action, Next, Outcome, Refusal, Succession, TIME_VERSION, TimeCommand};
 use fleet_store::StateRead;
 use fleet_store::record::chain::{BEFORE_REQUESTS, OPEN_REQUESTS_MAX, SentRequest};
 use fleet_store::record::{Awaited, Content, EventPlace, JobState, JournalMark, JournalRecord, StopCause};
@@ -113,6 +113,25 @@ fn first_id_reaches_the_chain_until_its_last_job_is_deleted() {
         reader.scan(&WORKFLOW_STATES, &(), None, 1).unwrap().len(),
     ];
     assert_eq!(left, [0; 7]);
+}
+
+#[test]
+fn key_of_a_request_outlasts_any_retention_for_a_day() {
+    const DAY_MS: u64 = 86_400_000;
+
+    let (mut site, first, fence) = running(None);
+    site.must(record(first, fence, 0, &[], as_new()));
+    site.must(send(first, 1, "a"));
+    let second = current(&site, first);
+    let fence = site.assign(second, 1, 1);
+    site.must(records(second, fence, 0, vec![marked(JournalMark::RequestTaken(id(1)), "taken")], as_new()));
+
+    site.must(Action::Time(TimeCommand::Count { from_ms: 0, added_ms: 0 }));
+    for (from_ms, added_ms, expected) in [(0, DAY_MS - 1, Outcome::Unchanged), (DAY_MS - 1, 1, Outcome::Done)] {
+        site.must(Action::Time(TimeCommand::Count { from_ms, added_ms }));
+        site.must(Action::Forget { before: Timestamp(u64::MAX) });
+        assert_eq!(site.must(send(first, 1, "a")), expected);
+    }
 }
 
 #[test]

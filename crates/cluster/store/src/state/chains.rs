@@ -53,6 +53,12 @@ pub fn serves_later_job(state: &impl StateRead, job: JobId) -> Result<bool, Erro
     }
 }
 
+/// Whether `job` has read requests that a later job would receive again without their receipts.
+pub fn guards_request_keys(state: &impl StateRead, job: JobId) -> Result<bool, Error> {
+    let later = receiver(state, job)?;
+    Ok(later != job && state.get(&JOBS, &later)?.is_some() && !state.scan(&TAKEN_REQUESTS, &job, None, 1)?.is_empty())
+}
+
 /// Whether `job` is a successor that has not had a robot, and does not clean up. Its `row` has the attempts of earlier jobs.
 pub fn is_new_successor(state: &impl StateRead, job: JobId, row: &Job) -> Result<bool, Error> {
     Ok(row.attempt > 0 && row.node.is_none() && row.journal_length == 0 && known_as(state, job)? != job)

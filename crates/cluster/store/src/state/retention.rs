@@ -1,15 +1,19 @@
 //! Which ended jobs may be deleted. The leader searches for them, and the state machine checks them with the same rule.
 
+use std::time::Duration;
+
 use fleet_core::limits::DEAD_LETTERS_MAX;
 use fleet_core::{JobId, Timestamp};
 
 use super::tables::{JOBS, RESOLUTIONS};
-use super::{chains, moves, queue};
+use super::{chains, moves, queue, time};
 use crate::record::{JobState, Site, Timeline};
 use crate::{Error, StateRead};
 
 /// Most ended jobs per state that are checked for their age.
 pub const ENDED_LOOKED_AT_MAX: usize = 1_000;
+/// The idempotency key of a request lasts at least this long after the end of the job that read it, with any settings.
+const REQUEST_KEYS_KEPT_MIN: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The rule for one deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +51,7 @@ impl Expiry {
         let Some(row) = state.get(&JOBS, &job)? else { return Ok(None) };
         let Some(mut since) = row.ended_at.and_then(if_expired) else { return Ok(None) };
 
-        if chains::serves_later_job(state, job)? {
+        if self.is_needed_by_chain(state, job)? {
             return Ok(None);
         }
         if row.state == JobState::DeadLettered && self.keeps_open_dead_letters {
@@ -56,6 +60,20 @@ impl Expiry {
             since = since.max(decided_at);
         }
         Ok((row.generation == 0 || moves::origins(state, job)?.is_empty()).then_some(since))
+    }
+
+    /// Whether the ended `job` must stay for a later job of its chain.
+    pub fn is_needed_by_chain(self, state: &impl StateRead, job: JobId) -> Result<bool, Error> {
+        if chains::serves_later_job(state, job)? {
+            return Ok(true);
+        }
+        if !chains::guards_request_keys(state, job)? {
+            return Ok(false);
+        }
+
+        let expired_before = time::counted(state)?.older_than(REQUEST_KEYS_KEPT_MIN);
+        let ended_at = state.get(&JOBS, &job)?.and_then(|row| row.ended_at);
+        Ok(ended_at.is_some_and(|at| self.timeline.ages_since(at, self.latest) >= expired_before))
     }
 
     /// At most `limit` jobs that may be deleted, among the [`ENDED_LOOKED_AT_MAX`] first submitted jobs of each final state.
