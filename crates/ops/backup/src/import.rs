@@ -4,10 +4,10 @@ use fleet_core::limits::ENTRY_BYTES_MAX;
 use fleet_core::{Error, JobId};
 use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome, QueueCommand, TIME_VERSION};
 use fleet_site_access::{Site, read_failed};
-use fleet_store::codec;
 use fleet_store::record::{Content, Ending, Job, JobState, JournalRecord};
 use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{chains, jobs, queues};
+use fleet_store::{StateReader, codec};
 use futures_util::future::try_join_all;
 
 use crate::archive::damaged;
@@ -31,32 +31,15 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<(u64,
         let version = fleet_replication::command::TEAMS_VERSION;
         fleet_site_access::check_gate(&context.site.reader()?, version, "can read these jobs", "import a backup")?;
     }
-    let ended = blocking(move || {
-        let mut ended = Vec::new();
-        let mut continued = Vec::new();
-        let mut chained = Vec::new();
-        each_job(&state, |id, job| {
-            let latest = chains::current(&state, id).map_err(damaged)?;
-            if latest == id {
-                ended.extend(job.state.is_ended().then_some((job.number, id)));
-                let has_chain = chains::of(&state, id).map_err(damaged)?.is_some();
-                chained.extend((has_chain && job.state.is_ended()).then_some(id));
-            } else {
-                continued.push(id);
-            }
-            Ok(())
-        })?;
-        ended.sort_unstable();
-        Ok((ended, continued, chained))
-    });
-    let (ended, continued, chained) = ended.await?;
-
-    let omitted = warn_of_missing(&context.site, &continued, "the import omits jobs that have continued as new")?;
-    let reduced = warn_of_missing(&context.site, &chained, "the import omits the states and requests of jobs")?;
-    let warnings: Vec<String> = omitted.into_iter().chain(reduced).collect();
+    let survey = blocking(move || Survey::of(&state)).await?;
+    let warnings = survey.warnings(&context.site.reader()?)?;
+    for warning in &warnings {
+        // Clients of earlier releases do not print the warnings of the report.
+        tracing::warn!(%warning, "an import is incomplete");
+    }
 
     let mut count = 0;
-    for batch in ended.chunks(JOBS_AT_ONCE_MAX) {
+    for batch in survey.ended.chunks(JOBS_AT_ONCE_MAX) {
         check_reserve(context.site.store(), context.reserve_bytes)?;
         let imports: Vec<_> = batch.iter().map(|(_, id)| import_job(&context.site, backup, *id)).collect();
         count += try_join_all(imports).await?.into_iter().map(u64::from).sum::<u64>();
@@ -64,12 +47,49 @@ pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<(u64,
     Ok((count, warnings))
 }
 
+/// The jobs of a backup, by what an import does with them.
+#[derive(Default)]
+struct Survey {
+    /// Those to import, in the order of their numbers.
+    ended: Vec<(u64, JobId)>,
+    /// Those of them that lose a state or requests.
+    reduced: Vec<JobId>,
+    /// Those that are omitted, because they have continued as new.
+    continued: Vec<JobId>,
+}
+
+impl Survey {
+    fn of(backup: &StateReader) -> Result<Self, Error> {
+        let mut survey = Self::default();
+        each_job(backup, |id, job| {
+            if chains::current(backup, id).map_err(damaged)? != id {
+                survey.continued.push(id);
+            } else if job.state.is_ended() {
+                let has_chain = chains::of(backup, id).map_err(damaged)?.is_some();
+                let has_state = chains::workflow_state(backup, id).map_err(damaged)?.is_some();
+                survey.ended.push((job.number, id));
+                survey.reduced.extend((has_chain || has_state).then_some(id));
+            }
+            Ok(())
+        })?;
+
+        survey.ended.sort_unstable();
+        Ok(survey)
+    }
+
+    /// What an import into `site` loses.
+    fn warnings(&self, site: &StateReader) -> Result<Vec<String>, Error> {
+        let omitted = warn_of_missing(site, &self.continued, "the import omits jobs that have continued as new")?;
+        let reduced = warn_of_missing(site, &self.reduced, "the import omits the states and requests of jobs")?;
+        Ok(omitted.into_iter().chain(reduced).collect())
+    }
+}
+
 /// A warning that begins with `loss`, if the site lacks some of the `affected` jobs.
-fn warn_of_missing(site: &Site, affected: &[JobId], loss: &str) -> Result<Option<String>, Error> {
-    let reader = site.reader()?;
+fn warn_of_missing(site: &StateReader, affected: &[JobId], loss: &str) -> Result<Option<String>, Error> {
     let mut missing = Vec::new();
     for id in affected {
-        if listed(&reader, *id).map_err(read_failed)?.is_none() {
+        if listed(site, *id).map_err(read_failed)?.is_none() {
             missing.push(*id);
         }
     }
@@ -84,9 +104,6 @@ fn warn_of_missing(site: &Site, affected: &[JobId], loss: &str) -> Result<Option
 async fn import_job(site: &Site, backup: &Unpacked, id: JobId) -> Result<bool, Error> {
     let job = required(jobs::job(&backup.state()?, id))?;
     let has_added = import_rows(site, backup, id, &job).await?;
-    if has_added && chains::of(&backup.state()?, id).map_err(damaged)?.is_some() {
-        tracing::warn!(job = %id, "the imported job has lost its state and its requests");
-    }
     Ok(import_resolution(site, backup, id, &job).await? || has_added)
 }
 
@@ -174,4 +191,42 @@ fn next_records(backup: &Unpacked, id: JobId, from: u32, parts: &[Content]) -> R
 
 fn required<T>(row: Result<Option<T>, fleet_store::Error>) -> Result<T, Error> {
     row.map_err(damaged)?.ok_or_else(|| damaged("a job is incomplete"))
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::{GroupId, Timestamp};
+    use fleet_store::Store;
+    use fleet_store::record::chain::{Chain, ChainLink};
+    use fleet_store::state::tables::{CHAIN_LINKS, CHAINS, JOBS, WORKFLOW_STATES};
+
+    use super::*;
+
+    #[test]
+    fn import_omits_continued_jobs_and_names_its_losses() {
+        let group = GroupId::from_bytes([9; 16]);
+        let [first, last, with_state, plain] = [1, 2, 3, 4].map(|byte| JobId::from_bytes([byte; 16]));
+        let store = Store::in_memory().unwrap();
+        let filled = store.apply(group, move |state| {
+            for (number, id) in (1..).zip([first, last, with_state, plain]) {
+                state.put(&JOBS, &id, &Job { state: JobState::Completed, ..Job::queued(number, 0, Timestamp(1)) })?;
+            }
+            let link = ChainLink { chain: first, known_as: first, previous: None, next: None };
+            state.put(&CHAIN_LINKS, &first, &ChainLink { next: Some(last), ..link })?;
+            state.put(&CHAIN_LINKS, &last, &ChainLink { previous: Some(first), ..link })?;
+            state.put(&CHAINS, &first, &Chain { current: last, jobs: 2, open_requests: 0, first_number: Some(1) })?;
+            state.put(&WORKFLOW_STATES, &with_state, &Content::inline("{}"))
+        });
+        filled.wait().unwrap();
+
+        let backup = store.reader(group).unwrap();
+        let survey = Survey::of(&backup).unwrap();
+        assert_eq!(survey.ended, [(2, last), (3, with_state), (4, plain)]);
+        assert!(survey.warnings(&backup).unwrap().is_empty(), "a site that has the jobs loses nothing");
+
+        let empty = Store::in_memory().unwrap();
+        let warnings = survey.warnings(&empty.reader(group).unwrap()).unwrap().join("\n");
+        assert!(warnings.contains(&format!("continued as new (jobs: 1, such as {first})")), "{warnings}");
+        assert!(warnings.contains(&format!("requests of jobs (jobs: 2, such as {last})")), "{warnings}");
+    }
 }
