@@ -27,6 +27,19 @@ async fn until_progress(fleet: &CodeFleet, job: &str) {
     until("the progress of the step", JOB_BOUND, look).await;
 }
 
+async fn assert_cancelled_job_shows_unread_requests(fleet: &CodeFleet) {
+    let job = &fleet.submit_named("cart").await;
+    fleet.fleetctl(&["job", "send", job, "misspelt"]).await;
+    fleet.fleetctl(&["job", "cancel", job]).await;
+
+    let look = || async move {
+        let shown = fleet.fleetctl(&["job", "get", job]).await;
+        let has_note = shown["reason"].as_str().is_some_and(|reason| reason.ends_with("unread requests: 1"));
+        if has_note { Ok(()) } else { Err(shown.to_string()) }
+    };
+    until("the note about the unread request", JOB_BOUND, look).await;
+}
+
 async fn cart_outlives_its_jobs(language: Language) {
     let mut fleet = CodeFleet::start("cart", language, 1).await;
     fleet.deploy("cart").await;
@@ -53,6 +66,8 @@ async fn cart_outlives_its_jobs(language: Language) {
     assert_eq!(output[0], "done");
     assert_eq!(fleet.run(&["job", "watch", &text(&output[1])]).await.code, Some(0));
     assert_eq!(fleet.fleetctl(&["submit", "test/countdown", "--input", r#"{"left": 2}"#, "--wait"]).await, "done");
+
+    assert_cancelled_job_shows_unread_requests(&fleet).await;
 }
 
 in_each_language! {

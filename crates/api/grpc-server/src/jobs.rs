@@ -7,6 +7,7 @@ mod terms;
 
 use fleet_core::{Error, ErrorKind, JobId, SiteName, Timestamp};
 use fleet_job_runtime::{InterpreterPort, job_logs};
+use fleet_operations::unread_requests;
 use fleet_operations::views::batch::first_fields;
 use fleet_operations::views::document;
 use fleet_protocol::pb::v1;
@@ -135,6 +136,7 @@ impl Jobs {
             view.error = self.contents.read(error).await?;
             explain(&mut view);
         }
+        warn_of_unread(reader, rows, &mut view)?;
         Ok(view)
     }
 
@@ -461,9 +463,6 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         view.continued_from = bytes(link.previous);
         view.continued_as = bytes(link.next);
         view.current_job = bytes(link.next.and(Some(chain.current)));
-        if chain.current == *id && job.state == JobState::Completed {
-            warn_of_unread(&mut view, chain.open_requests);
-        }
     }
     if let Some(due) = job.retry_due() {
         let error = match queues::failed_attempts(reader, *id).map_err(read_failed)?.pop().map(|attempt| attempt.error)
@@ -476,13 +475,15 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
     Ok(view)
 }
 
-/// Adds the `count` of requests that no job will read to the reason of a completed job.
-fn warn_of_unread(view: &mut v1::Job, count: u32) {
-    if count > 0 {
-        let separator = if view.reason.is_empty() { "" } else { "; " };
-        let noun = if count == 1 { "request" } else { "requests" };
-        view.reason = format!("{}{separator}completed with {count} unread {noun}", view.reason);
+/// Adds the unread requests of an ended job to its reason, which must already have its error.
+fn warn_of_unread(reader: &StateReader, rows: &Rows, view: &mut v1::Job) -> Result<(), Error> {
+    if rows.job.state.is_ended()
+        && let Some((_, chain)) = chains::of(reader, rows.id).map_err(read_failed)?
+        && chain.current == rows.id
+    {
+        view.reason = unread_requests::added_to(&view.reason, chain.open_requests);
     }
+    Ok(())
 }
 
 /// Completes the reason of a job whose workflow has a cleanup.
@@ -513,6 +514,7 @@ fn list_item(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job
             view.reason = counted;
         }
     }
+    warn_of_unread(reader, rows, &mut view)?;
     Ok(view)
 }
 
@@ -537,15 +539,6 @@ fn summary(error: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn completed_job_shows_its_unread_requests() {
-        for (count, expected) in [(0, ""), (1, "completed with 1 unread request")] {
-            let mut view = v1::Job::default();
-            warn_of_unread(&mut view, count);
-            assert_eq!(view.reason, expected);
-        }
-    }
 
     #[test]
     fn list_shows_errors_instead_of_numbers_of_attempts() {

@@ -62,6 +62,7 @@ mod functions;
 pub mod input;
 pub mod support;
 mod table;
+pub mod unread_requests;
 mod untyped;
 pub mod views;
 pub mod words;

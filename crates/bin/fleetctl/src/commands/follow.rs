@@ -6,7 +6,7 @@ use std::time::Duration;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::views::{Job, Task};
-use fleet_operations::words;
+use fleet_operations::{unread_requests, words};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_workflow::explain::{split_trace, without_trace};
@@ -125,7 +125,8 @@ pub(crate) fn completed(client: &FleetConnection, job: &Job) -> Result<(), Failu
 
 /// The error of a job, else the reason for its state.
 pub(crate) fn why(job: &Job) -> Option<String> {
-    summary(&job.error).or_else(|| job.reason.clone())
+    let unread = unread_requests::count_in(job.reason.as_deref());
+    summary(&job.error).map(|error| unread_requests::added_to(&error, unread)).or_else(|| job.reason.clone())
 }
 
 /// The stack trace in an error of code.
@@ -214,6 +215,13 @@ mod tests {
         assert_eq!(queue_reason(&job("running", "x"), Some(&full)), None);
         let asked = queue_reason(&job("awaiting_approval", "waits for approval 7: Pay?"), None);
         assert_eq!(asked.as_deref(), Some("awaiting approval: waits for approval 7: Pay?"));
+    }
+
+    #[test]
+    fn error_does_not_hide_unread_requests() {
+        let error = br#"{"type":"t","status":500,"title":"boom","detail":"it broke"}"#.to_vec();
+        let job = Job::from(&v1::Job { error, reason: "failed; unread requests: 2".to_owned(), ..v1::Job::default() });
+        assert_eq!(why(&job).as_deref(), Some("boom: it broke; unread requests: 2"));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
 use fleet_operations::views::job::{Job, SubmittedJob, Task};
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::views::time_ms;
-use fleet_operations::{jobs, retries, workflows};
+use fleet_operations::{jobs, retries, unread_requests, workflows};
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::ErrorObject;
 use maud::{Markup, html};
@@ -162,6 +162,7 @@ pub(super) fn awaited(shown: &Shown<'_>) -> Markup {
 pub(super) fn notice(shown: &Shown<'_>) -> Markup {
     let job = shown.job;
     let is_stuck = !shown.has_ended() && !matches!(job.state, JobState::Waiting | JobState::AwaitingApproval);
+    let unread = unread_requests::count_in(job.reason.as_deref());
     html! {
         @if job.state.is_failure() { (failure(shown)) }
         @else if let Some(retry) = &job.retry { (awaited_retry(shown, time_ms(&retry.at))) }
@@ -169,6 +170,7 @@ pub(super) fn notice(shown: &Shown<'_>) -> Markup {
             @let title = html! { (text::capital(&state::word(&job.state))) ": " (text::message(reason)) };
             (notice::warning(title, html! {}, html! {}))
         }
+        @if unread > 0 { (notice::warning(html! { "Unread requests: " (unread) }, html! {}, html! {})) }
         (earlier_attempts(shown))
     }
 }
