@@ -15,6 +15,7 @@ mod answers;
 mod doubts;
 mod history;
 mod numbered;
+mod passed_on;
 mod plan;
 mod preview;
 mod request;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fleet_journal::error::{is_type, is_uncertain, is_unsent};
 use serde_json::Value;
 
+use super::passed_on::{PassedOn, trace_results};
 use super::request::{Request, RequestKind, item_digest};
 use super::undone::CleanupRequests;
 use super::{Choice, EARLIER_VERSION, EffectKey, Fate, KeptStep, SessionUse, are_concurrent};
@@ -35,6 +36,8 @@ pub struct History {
     pub(super) compensations: Vec<usize>,
     /// The task after whose cancellation or error a cleanup has run that may have undone any step.
     pub(super) cleaned_up: Option<String>,
+    /// The results that steps have passed on, if a saga has undone any step.
+    pub(super) passed_on: Vec<PassedOn>,
     /// Whether all robots of the site know the [`Rule`](super::Rule)s.
     pub(super) has_rules: bool,
 }
@@ -461,6 +464,7 @@ impl History {
         let mut history = Self {
             compensations: Vec::new(),
             cleaned_up: None,
+            passed_on: if machine.state.undos.is_empty() { Vec::new() } else { trace_results(&recorder.steps) },
             steps: recorder.steps,
             machine,
             items: items.into_iter().collect(),

@@ -215,6 +215,7 @@ impl History {
         };
 
         doubts.extend(self.ask_about_undone(&trial, change, choices));
+        doubts.extend(self.ask_about_passed_results(&steps));
         let (mut preview, mut unused) = Preview::of(&trial, &steps);
         preview.questions.retain(|question| doubts.iter().all(|doubt| doubt.id() != question.id()));
         preview.questions.extend(doubts);

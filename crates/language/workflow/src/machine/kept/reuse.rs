@@ -5,11 +5,14 @@ use std::collections::BTreeSet;
 
 use super::request::Request;
 use super::reserve::{Claim, Likeness, Reserve};
-use super::{Choice, Fate, Inherited, KeptStep, Rule};
+use super::{Choice, Fate, Inherited, KeptStep, Rule, Subject};
 use crate::machine::command::{Command, EffectPath};
 use crate::machine::event::{ErrorObject, Event};
 use crate::machine::state::Purpose;
-use crate::machine::{Machine, fault};
+use crate::machine::{Machine, TaskState, fault};
+
+/// Most completed steps that the error of a stop names.
+const HELD_NAMES_MAX: usize = 10;
 
 /// Passes an event of the kept step with this number to the interpreter.
 pub(in crate::machine) type Take<'a> = &'a mut dyn FnMut(&mut Machine, usize, &Event);
@@ -105,14 +108,33 @@ impl Machine {
             true => ("step", "may repeat a step of"),
             false => ("task", "has another request or loop item than in"),
         };
-        let held = if self.has_cleanup() { "; this stop runs no cleanup, so completed work is not undone" } else { "" };
+
+        let task = &claim.request.task;
+        let undecided = reserve.unused().find(|(_, step)| step.request.task == *task && step.is_undecided());
+        let subject = undecided.and_then(|(_, step)| Subject::of(step));
+        let flag = subject.map(|subject| format!(", such as `--again {}`", subject.id(task))).unwrap_or_default();
+        let held = self.held_work().unwrap_or_default();
         let detail = format!(
-            "{what} `{}` {how} the job that this one continues, so it was not run{held}; continue this job to decide about it: \
-             `fleetctl job retry ID --from failed-task --dry-run` lists the choices",
-            claim.request.task
+            "{what} `{task}` {how} the job that this one continues, so it was not run; continue this job to decide about it: \
+             `fleetctl job retry {} --from failed-task --dry-run` lists the choices{flag}{held}",
+            self.context.job_id
         );
         let instance = self.asker(path).map(|asker| self.workflow.tasks[asker.task].pointer.clone());
         self.fail(ErrorObject { instance, title: Some("Choice needed".to_owned()), ..fault::configuration(detail) });
+    }
+
+    /// The words about the completed work that a stop leaves in place, if the workflow has a cleanup.
+    fn held_work(&self) -> Option<String> {
+        let tasks = self.has_cleanup().then(|| self.tasks())?;
+        let undone = self.state.undos.iter().filter(|(_, undo)| undo.is_done);
+        let settled: BTreeSet<&String> = undone.flat_map(|(name, undo)| undo.step.iter().chain([name])).collect();
+        let held = tasks.iter().filter(|task| task.state == TaskState::Completed && !settled.contains(&task.name));
+        let names: Vec<&str> = held.map(|task| task.name.as_str()).collect();
+
+        let earlier = names.len().saturating_sub(HELD_NAMES_MAX);
+        let more = if earlier == 0 { String::new() } else { format!(" and {earlier} more") };
+        let listed = names[earlier..].join("`, `");
+        (!names.is_empty()).then(|| format!("; this stop runs no cleanup, so it does not undo `{listed}`{more}"))
     }
 
     /// Releases the claims of requests that are over, and finds steps for new requests.

@@ -32,7 +32,7 @@ impl CleanupRequests {
 }
 
 /// The name of the step of code to which `recorded` belongs. A turn has none.
-fn step_name(recorded: &Recorded) -> Option<&str> {
+pub(super) fn step_name(recorded: &Recorded) -> Option<&str> {
     step_of(&recorded.step.request.path).map(|_| recorded.step.request.task.as_str())
 }
 

@@ -16,6 +16,52 @@ fn trip() -> [Vec<Value>; 4] {
     [vec![step("quote")], vec![flight], vec![step("hotel")], vec![undo]]
 }
 
+/// A saga in which `ticket` gets `booking`, and `bank` gets `receipt`. Each step returns its name.
+fn paid_trip(booking: &str, receipt: &str) -> [Vec<Value>; 5] {
+    let [_, flight, hotel, undo] = trip();
+    let taking = |name: &str, id: &str| vec![request(name, json!({ "kind": "step", "input": [{ "id": id }] }))];
+    [flight, hotel, taking("ticket", booking), taking("bank", receipt), undo]
+}
+
+#[test]
+fn steps_with_the_result_of_an_undone_step_need_choices_before_the_first_effect() {
+    let mut job = Job::new(CLEANING);
+    job.run(&paid_trip("/bookings/flight", "ticket"), &["bank"]);
+    let questions = job.plan(CLEANING, &[]).preview.questions;
+    assert_eq!(questions.iter().map(Question::id).collect::<Vec<_>>(), ["ticket", "bank:unknown"]);
+
+    let mut next = job.continued(CLEANING, &[("ticket", Choice::Again), ("bank:unknown", Choice::Again)]);
+    let (machine, ran) = next.run(&paid_trip("/bookings/new", "new")[..4], &[]);
+    assert_eq!(machine.error(), None);
+    assert_eq!(ran, ["flight", "ticket", "bank"]);
+}
+
+#[test]
+fn unforeseen_stop_of_a_saga_names_its_flag_and_the_held_steps() {
+    let mut job = Job::new(CLEANING);
+    job.run(&paid_trip("fixed", "computed"), &["bank"]);
+    let (machine, _) = job.continued(CLEANING, &[]).run(&paid_trip("fixed", "other"), &[]);
+
+    let detail = machine.error().unwrap().detail.as_deref().unwrap();
+    assert!(detail.contains("`--again bank:unknown`"), "{detail}");
+    assert!(detail.ends_with("does not undo `flight`, `hotel`, `ticket`"), "{detail}");
+}
+
+#[test]
+fn records_of_cancellations_and_notices_keep_their_json() {
+    for stored in [
+        r#"{"event":"cancelled","atMs":1}"#,
+        r#"{"event":"childCancelled","atMs":1,"job":"a"}"#,
+        r#"{"event":"notice","atMs":1,"notice":{"state":[2]}}"#,
+        r#"{"event":"notice","atMs":1,"notice":{"taken":"a"}}"#,
+        r#"{"event":"notice","atMs":1,"notice":{"response":{"id":"a","value":2}}}"#,
+        r#"{"event":"notice","atMs":1,"notice":{"rejection":{"id":"a","message":"no"}}}"#,
+    ] {
+        let event: Event = serde_json::from_str(stored).unwrap();
+        assert_eq!(serde_json::to_string(&event).unwrap(), stored);
+    }
+}
+
 #[test]
 fn only_protected_steps_run_after_a_cancellation() {
     for (member, expected, result) in
