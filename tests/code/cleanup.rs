@@ -54,6 +54,43 @@ async fn saga_is_retried(fleet: &CodeFleet) {
     assert_eq!(steps.map(|step| BTreeSet::from_iter(fleet.keys(&format!("trip-{step}"))).len()), [3, 2, 1]);
 }
 
+async fn assert_retry_is_refused(fleet: &CodeFleet, job: &str, start: &str, words: &str) {
+    let refused = fleet.run(&["job", "retry", job, start]).await;
+    assert!(refused.code != Some(0) && refused.stderr.contains(words), "{refused:?}");
+}
+
+/// A cart continues as new, and its successor is cancelled after it has read a request.
+async fn cancelled_chain_is_not_rewound(fleet: &CodeFleet) {
+    fleet.deploy("cart").await;
+    fleet.hold("cart-pack");
+    let first = fleet.submit_named("cart").await;
+    for request in ["add", "close"] {
+        fleet.fleetctl(&["job", "send", &first, request]).await;
+    }
+    fleet.recorder.until_requested("cart-pack").await;
+
+    let current = text(&fleet.fleetctl(&["job", "get", &first]).await["currentJob"]);
+    fleet.fleetctl(&["job", "cancel", &current]).await;
+    assert_cancelled(fleet, &current, "by an operator").await;
+    assert_retry_is_refused(fleet, &first, "--from-beginning", "its work has continued as job").await;
+    for start in ["--from-beginning", "--from=next"] {
+        assert_retry_is_refused(fleet, &current, start, "could lack requests").await;
+    }
+}
+
+/// A child job catches the error of its compensation and completes. Then its parent fails.
+async fn half_undone_child_needs_a_choice(fleet: &CodeFleet) {
+    let job = fleet.submit_named("tour").await;
+    fleet.error(&job).await;
+    for start in ["--from-beginning", "--from=failed-task"] {
+        assert_retry_is_refused(fleet, &job, start, "the compensation of step `flight` did not finish").await;
+    }
+
+    let retry = fleet.fleetctl(&["job", "retry", &job, "--again", "other-jobs:compensation"]).await;
+    fleet.error(&text(&retry["jobId"])).await;
+    assert_eq!(fleet.runs("tour", ["flight"]), [1]);
+}
+
 /// A parent in YAML is cancelled, and the node is killed while its child cleans up.
 async fn cleanup_survives_a_kill(fleet: &mut CodeFleet) {
     fleet.hold("parent-destroy");
@@ -84,6 +121,8 @@ async fn cancelled_jobs_clean_up(language: Language) {
     let mut fleet = CodeFleet::start("cleanup", language, 1).await;
     fleet.deploy("cleanup").await;
     tokio::join!(Box::pin(cleanup_is_cut_short(&fleet)), Box::pin(saga_is_retried(&fleet)));
+    Box::pin(half_undone_child_needs_a_choice(&fleet)).await;
+    Box::pin(cancelled_chain_is_not_rewound(&fleet)).await;
     Box::pin(cleanup_survives_a_kill(&mut fleet)).await;
 }
 

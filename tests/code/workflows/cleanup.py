@@ -1,8 +1,9 @@
 """Workflows that clean up. `visit` ignores the request to stop, and `work` follows it."""
 
 import os
+from contextlib import suppress
 
-from fleet_workflows import Job, Step, workflow
+from fleet_workflows import CompensationFailed, Job, Step, workflow
 from outside import Outside, record, visit
 
 
@@ -39,3 +40,21 @@ def trip(job: Job, outside: Outside) -> None:
         saga.undo("flight", visit, outside)
         job.step("flight", visit, outside)
         job.step("hotel", book, outside)
+
+
+def refuse() -> None:
+    raise ValueError("closed")
+
+
+@workflow("test/careless", cleanup="10m")
+def careless(job: Job, outside: Outside) -> None:
+    with suppress(CompensationFailed), job.saga() as saga:
+        job.step("flight", visit, outside)
+        saga.undo("flight", refuse)
+        job.step("hotel", refuse)
+
+
+@workflow("test/tour")
+def tour(job: Job, outside: Outside) -> None:
+    job.child("trip", careless, {"outside": outside})
+    job.step("pay", refuse)

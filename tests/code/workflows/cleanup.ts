@@ -1,7 +1,7 @@
 // Workflows that clean up. `visit` ignores the request to stop, and `work` follows it.
 import { existsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { type Step, workflow } from 'fleet-workflows';
+import { CompensationFailed, type Step, workflow } from 'fleet-workflows';
 import { type Input, type Outside, record, visit } from './outside.ts';
 
 async function work(step: Step, outside: Outside): Promise<void> {
@@ -36,4 +36,25 @@ workflow('test/trip', { version: '1.0.0', cleanup: '10m', grace: '1s' }, async (
     await job.step('flight', visit, { input: outside });
     await job.step('hotel', book, { input: outside });
   });
+});
+
+function refuse(): void {
+  throw new Error('closed');
+}
+
+const careless = workflow('test/careless', { version: '1.0.0', cleanup: '10m' }, async (job, { outside }: Input) => {
+  try {
+    await job.saga(async (saga) => {
+      await job.step('flight', visit, { input: outside });
+      saga.undo('flight', refuse);
+      await job.step('hotel', refuse);
+    });
+  } catch (error) {
+    if (!(error instanceof CompensationFailed)) throw error;
+  }
+});
+
+workflow('test/tour', '1.0.0', async (job, { outside }: Input) => {
+  await job.child('trip', careless, { outside });
+  await job.step('pay', refuse);
 });

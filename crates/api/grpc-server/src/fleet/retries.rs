@@ -113,7 +113,7 @@ impl FleetService {
             false => self.plan_retry(&rows, &new, order).await?,
         };
         plan.job_id = ended.as_bytes().to_vec();
-        let half_undone = self.about_other_sagas(ended, order).await?;
+        let half_undone = self.about_other_sagas(ended, continuation.continued_children(), order).await?;
         for choice in half_undone.into_iter().chain(resolved) {
             let has_only_choices =
                 plan.refusal.is_empty() || plan.refusal == fleet_protocol::retries::open_choices(&plan.choices);

@@ -84,6 +84,39 @@ pub fn begun_by(state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Error>
     Ok(found)
 }
 
+/// The jobs that have done further work of `job`: those that it has begun, its successor, and the latest job of its chain.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn working_for(state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Error> {
+    let mut found = begun_by(state, job)?;
+    if let Some((link, chain)) = chains::of(state, job)?
+        && let Some(next) = link.next
+    {
+        found.extend([next, chain.current]);
+    }
+    Ok(found)
+}
+
+/// Whether a saga of `job` may have requested a compensation. A record that is stored as a blob may have such a request.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn may_have_compensated(state: &impl StateRead, job: JobId) -> Result<bool, Error> {
+    let may_undo = |event: &Content| {
+        let Content::Inline(json) = event else { return true };
+        std::str::from_utf8(json.as_slice()).is_ok_and(|text| text.contains(r#""undoes":"#))
+    };
+
+    let length = jobs::job(state, job)?.map_or(0, |row| row.journal_length);
+    for from in (0..length).step_by(RECORDS_PER_READ) {
+        if jobs::journal(state, job, from, RECORDS_PER_READ)?.iter().any(|record| may_undo(&record.event)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// One of the jobs of [`unfinished_below`] that an operator has resolved.
 pub fn resolved_below(state: &impl StateRead, job: JobId, from: u32) -> Result<Option<JobId>, Error> {
     for child in unfinished_below(state, job, from)? {

@@ -41,6 +41,16 @@ pub(super) enum Continuation {
     Drafts { own: Box<NewJournal>, children: Vec<NewJournal> },
 }
 
+impl Continuation {
+    /// The ended child jobs that the new job continues.
+    pub(super) fn continued_children(&self) -> BTreeSet<JobId> {
+        match self {
+            Self::Drafts { children, .. } => children.iter().map(|child| child.plan.ended).collect(),
+            Self::None | Self::Records(_) => BTreeSet::new(),
+        }
+    }
+}
+
 /// A planned retry.
 pub(super) struct Planned {
     pub(super) plan: v1::RetryPlan,

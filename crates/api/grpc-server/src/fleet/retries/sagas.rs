@@ -1,5 +1,5 @@
-//! The choices that keep a retry from repeating a half-undone saga that its plan does not show: that of a child job, of a
-//! later retry, or in an unreadable journal.
+//! The choices about a half-undone saga that the plan of a retry does not show: that of a child job, of a later retry, or in
+//! an unreadable journal.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,7 @@ use fleet_core::{Error, JobId};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
-use fleet_store::record::JobState;
-use fleet_store::state::{chains, children, jobs};
+use fleet_store::state::{children, jobs};
 use fleet_workflow::machine::kept::{Choice, Choices};
 
 use super::super::FleetService;
@@ -21,17 +20,19 @@ pub(super) const CHOICE: &str = "other-jobs:compensation";
 const UNREADABLE_CHOICE: &str = "all-steps:compensation";
 
 impl FleetService {
-    /// The choice for a retry of `ended`, if it needs one. The plan asks about that job itself, and about those that it continues.
+    /// The choice for a retry of `ended`, if it needs one. The plan asks about that job itself, and about the `continued` ones.
     pub(super) async fn about_other_sagas(
         &self,
         ended: JobId,
+        continued: BTreeSet<JobId>,
         order: &RetryOrder,
     ) -> Result<Option<v1::RetryChoice>, Error> {
-        if !order.may_drop_steps() || order.choices.get(CHOICE) == Some(&Choice::Again) {
+        if order.choices.get(CHOICE) == Some(&Choice::Again) {
             return Ok(None);
         }
 
-        let related = related_with_cleanup(&self.site.reader()?, ended)?;
+        let mut related = related_with_compensations(&self.site.reader()?, ended)?;
+        related.retain(|job| !continued.contains(job));
         let mut choices = Vec::new();
         for job in related {
             let rows = self.jobs.rows(&self.site.reader()?, job)?;
@@ -65,23 +66,24 @@ pub(super) fn ask_about_unreadable(plan: &mut v1::RetryPlan, reason: &str, choic
     plan.next_step.clear();
 }
 
-/// The jobs with a cleanup that have not completed, among the last retries of `ended` and of the jobs below it.
-fn related_with_cleanup(reader: &StateReader, ended: JobId) -> Result<Vec<JobId>, Error> {
+/// The jobs that may have compensations, among the last retries of `ended` and of the jobs below it. Completed ones count
+/// too, because a workflow can catch the error of a compensation.
+fn related_with_compensations(reader: &StateReader, ended: JobId) -> Result<Vec<JobId>, Error> {
     let mut open = children::begun_by(reader, ended).map_err(read_failed)?;
     open.push(ended);
     let mut seen = BTreeSet::from([ended]);
 
     let mut found = Vec::new();
     while let Some(job) = open.pop() {
-        let retry = retries_of(reader, job)?.pop().unwrap_or(job);
-        let last = chains::current(reader, retry).map_err(read_failed)?;
-        let row = jobs::job(reader, last).map_err(read_failed)?;
-        if row.is_none_or(|row| row.state == JobState::Completed) || !seen.insert(last) {
+        let last = retries_of(reader, job)?.pop().unwrap_or(job);
+        if !seen.insert(last) {
             continue;
         }
 
-        open.extend(children::begun_by(reader, last).map_err(read_failed)?);
-        if jobs::spec(reader, last).map_err(read_failed)?.is_some_and(|spec| spec.cleanup_ms().is_some()) {
+        open.extend(children::working_for(reader, last).map_err(read_failed)?);
+        let has_cleanup =
+            jobs::spec(reader, last).map_err(read_failed)?.is_some_and(|spec| spec.cleanup_ms().is_some());
+        if has_cleanup && children::may_have_compensated(reader, last).map_err(read_failed)? {
             found.push(last);
         }
     }
