@@ -17,6 +17,7 @@ mod drafts;
 mod encoding;
 mod encoding_access;
 mod encoding_approvals;
+mod encoding_chains;
 mod encoding_graphs;
 mod encoding_moves;
 mod encoding_queues;
