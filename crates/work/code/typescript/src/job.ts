@@ -18,7 +18,7 @@ import {
 } from './settings.ts';
 import type { Task } from './tasks/task.ts';
 import { checkSettings, isRecord, type Json, Secret, type SecretPlace, type Stored, toJson } from './values.ts';
-import { checkNotGenerator, type Workflow } from './workflow.ts';
+import { checkChildInput, checkNotGenerator, type Workflow } from './workflow.ts';
 
 /** With a workflow object, both signatures of `child` refuse the same argument. Only then does `tsc` point to it. */
 type ChildArguments<I> = [I] extends [never]
@@ -58,7 +58,8 @@ export class Job {
   /** Runs `body`. After an error or a cancellation, the compensations that it has registered run in reverse order. */
   saga<O>(body: (saga: Saga) => Promise<O>): Promise<O> {
     this.#execution.requireCleanup('job.saga');
-    return runSaga(this.#execution, (submit) => new Job(this.#execution, submit), body);
+    const stepsFor = (submit: Submit): Steps => new Job(this.#execution, submit);
+    return this.#execution.branches.watchSaga((onComplete) => runSaga(this.#execution, stepsFor, body, onComplete));
   }
 
   /** Runs a function with `settings.input`, and stores its result. */
@@ -127,11 +128,16 @@ export class Job {
     return this.#child('detach', name, workflow, { ...readSettings('detach', settings), input });
   }
 
-  #child<O>(kind: Kind, name: string, workflow: string | Workflow<never>, members: object): Promise<O> {
-    if (typeof workflow === 'string') return this.#request(kind, name, { ...members, workflow });
-    if (typeof workflow?.version !== 'string') throw new UsageError(`job.${kind}() needs a name and a workflow`);
-    if ('version' in members) throw new UsageError('a workflow object has its own version; pass its name instead');
-    return this.#request(kind, name, { ...members, workflow: workflow.name, version: workflow.version });
+  #child<O>(kind: Kind, name: string, workflow: string | Workflow<never>, members: { input: unknown }): Promise<O> {
+    if (typeof workflow !== 'string') {
+      if (typeof workflow?.version !== 'string') throw new UsageError(`job.${kind}() needs a name and a workflow`);
+      if ('version' in members) throw new UsageError('a workflow object has its own version; pass its name instead');
+    }
+
+    const target = typeof workflow === 'string' ? { workflow } : { workflow: workflow.name, version: workflow.version };
+    const child = { ...members, ...target };
+    checkChildInput(name, child);
+    return this.#request(kind, name, child);
   }
 
   /** Waits for a duration, or until a time. A long wait uses no process. */

@@ -19,8 +19,11 @@ export interface JobRequest<D = Json> {
 /** Collects the news for the callers of one job. */
 export class Callers {
   readonly #checkCaller: () => void;
-  /** For each request that the function has read, whether it has a response. */
-  readonly #answered = new Map<string, boolean>();
+  /** The ids of the requests that the function has read. */
+  readonly #taken = new Set<string>();
+  /** The types of those without a response, by the steps that have received them. */
+  readonly #unanswered = new Map<string, string>();
+  readonly #respondedTypes = new Set<string>();
   readonly #notices: Notice[] = [];
 
   constructor(checkCaller: () => void) {
@@ -30,6 +33,16 @@ export class Callers {
   /** The news since the last call. A state comes first. */
   takeNotices(): Notice[] {
     return this.#notices.splice(0);
+  }
+
+  /** Whether the request that `step` has received has a response or a rejection. */
+  isAnswered(step: string): boolean {
+    return !this.#unanswered.has(step);
+  }
+
+  /** The types of which only some requests have a response. A type without any may need none. */
+  partlyAnsweredTypes(): string[] {
+    return [...new Set(this.#unanswered.values())].filter((type) => this.#respondedTypes.has(type));
   }
 
   setState(value: unknown): void {
@@ -42,17 +55,18 @@ export class Callers {
   /** The request in the `result` of `step`. It now counts as delivered. */
   take(step: string, result: Json): JobRequest {
     const { id, type, data } = result as { id: string; type: string; data: Json };
-    if (this.#answered.has(id)) {
+    if (this.#taken.has(id)) {
       const advice = 'after a race, either wait for the loser again or start a new receiver, but not both';
       throw new UsageError(`the result of \`${step}\` is a request that another step has read; ${advice}`);
     }
-    this.#answered.set(id, false);
+    this.#taken.add(id);
+    this.#unanswered.set(step, type);
     this.#notices.push({ taken: id });
 
     const answer = (notice: Notice): void => {
       this.#checkCaller();
-      if (this.#answered.get(id)) throw new UsageError(`the request \`${type}\` already has a response`);
-      this.#answered.set(id, true);
+      if (!this.#unanswered.delete(step)) throw new UsageError(`the request \`${type}\` already has a response`);
+      if ('response' in notice) this.#respondedTypes.add(type);
       this.#notices.push(notice);
     };
     const respond = (value?: unknown): void => answer({ response: { id, value: bounded(value, 'the response') } });

@@ -4,6 +4,7 @@ import { CompensationFailed, UsageError, warn } from './errors.ts';
 import type { Steps, Submit } from './job.ts';
 import type { Request } from './protocol.ts';
 import type { StepFunction } from './runtime/attempt.ts';
+import { WAITS } from './runtime/branches.ts';
 import type { Execution } from './runtime/execution.ts';
 import { type Scope, scopes } from './runtime/scope.ts';
 import { asError } from './runtime/traces.ts';
@@ -88,13 +89,13 @@ export class Compensations {
     }
     for (const saga of sagas) saga.#requested.push(name);
 
-    if (undoes !== undefined || ['sleep', 'listen', 'approve'].includes(kind)) return;
+    if (undoes !== undefined || WAITS.includes(kind)) return;
     const owner = sagas.find((saga) => saga.#state !== 'completed');
     if (owner) owner.#effects.push(name);
   }
 
-  /** Ends the saga, and passes its compensations to the one around it. */
-  complete(): void {
+  /** Ends the saga, and passes its compensations to the one around it. Returns the names of their steps. */
+  complete(): string[] {
     this.#state = 'completed';
     this.#execution.sagas.delete(this);
     const heir = this.#withOuter().find((saga) => saga.#state !== 'completed');
@@ -108,6 +109,7 @@ export class Compensations {
         heir.#byStep.set(name, compensation);
       }
     }
+    return [...this.#byStep.keys()];
   }
 
   /** Runs the compensations, only once. Returns their failures. */
@@ -118,7 +120,7 @@ export class Compensations {
   /** Warns that the job ends without the remaining compensations. */
   reportLoss(): void {
     const lost = [...this.#byStep.keys()].filter((name) => !this.#execution.hasSucceeded(`undo-${name}`));
-    warnAbout(lost, 'the workflow has ended with an error that its code cannot catch');
+    warnNotUndone(lost, 'the workflow has ended with an error that its code cannot catch');
   }
 
   async #undoAll(): Promise<string[]> {
@@ -149,7 +151,7 @@ export class Compensations {
 
     const succeeded = this.#effects.filter((name) => this.#execution.hasSucceeded(name));
     const left = succeeded.filter((name) => !this.#withOuter().some((saga) => saga.#byStep.has(name)));
-    warnAbout(left, 'no compensation is registered');
+    warnNotUndone(left, 'no compensation is registered');
   }
 
   #withOuter(): Compensations[] {
@@ -161,7 +163,8 @@ export class Compensations {
   }
 }
 
-function warnAbout(names: string[], reason: string): void {
+/** Warns that the effects of these steps stay. */
+export function warnNotUndone(names: string[], reason: string): void {
   const listed = names.slice(0, NAMES_MAX).map((name) => `\`${name}\``);
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
   if (names.length > 0) warn(`the saga does not undo ${listed.join(', ')}${more}: ${reason}`);
@@ -179,6 +182,7 @@ export async function runSaga<O>(
   execution: Execution,
   stepsFor: (submit: Submit) => Steps,
   body: (saga: Saga) => Promise<O>,
+  onComplete: (names: string[]) => void,
 ): Promise<O> {
   execution.checkCaller();
   const outer = scopes.getStore() as Scope;
@@ -189,7 +193,7 @@ export async function runSaga<O>(
   try {
     const result = await scopes.run({ ...outer, saga: compensations }, body, { undo });
     if (!compensations.isAbandoned) {
-      compensations.complete();
+      onComplete(compensations.complete());
       return result;
     }
   } catch (cause) {

@@ -4,7 +4,9 @@ import { UsageError } from './errors.ts';
 import type { Job } from './job.ts';
 import { checkDefaults } from './runtime/defaults.ts';
 import { withoutChance } from './runtime/determinism.ts';
-import { checkParsedOnce, Successor } from './runtime/successor.ts';
+import { checkParsedOnce, noteParsing, transformedValues, warnIfParsedTwice } from './runtime/reparsing.ts';
+import { scopes } from './runtime/scope.ts';
+import { Successor } from './runtime/successor.ts';
 import { callers, place } from './runtime/traces.ts';
 import type { Duration } from './settings.ts';
 import type { Schema } from './tasks/schema.ts';
@@ -80,6 +82,9 @@ const SETTINGS = [
 /** All workflows of this process. */
 export const defined: AnyWorkflow[] = [];
 
+/** The schemas of those whose input a library parses. */
+const standardSchemas = new WeakMap<AnyWorkflow, StandardSchema>();
+
 /** Defines the workflow `namespace/name`. The type of its input follows from the schema `input`. */
 export function workflow<const S extends Schema | StandardSchema, O>(
   name: string,
@@ -140,14 +145,34 @@ function parsingWorkflow(
   const read = (given: unknown, receiver: string): Promise<unknown> =>
     withoutChance(subject, () => parse(schema, structuredClone(given), `wrong input for ${receiver}`));
 
-  return workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) => {
+  const definition = workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) => {
     const parsed = await read(given, owner);
+    noteParsing({ given, parsed });
     const returned = await body(job, parsed as never);
     if (returned instanceof Successor) {
       checkParsedOnce({ given, parsed }, { given: returned.input, parsed: await read(returned.input, 'the new job') });
     }
     return returned;
   });
+  standardSchemas.set(definition, schema);
+  return definition;
+}
+
+/** Warns if the child job of `step` would transform a parsed value again. Only this program's schemas are known. */
+export function checkChildInput(step: string, child: { workflow: string; version?: string; input: unknown }): void {
+  if (!transformedValues()) return;
+  const versions = defined.filter(({ name }) => name === child.workflow);
+  const known = versions.findLast(({ version }) => version === (child.version ?? version));
+  const schema = known && standardSchemas.get(known);
+  if (!schema) return;
+
+  const receiver = `the child job of step \`${step}\``;
+  const given = toJson(child.input, `the input of ${receiver}`);
+  // The child job itself fails for a wrong input, or for a schema that breaks the rules of a workflow.
+  scopes.exit(parse, schema, structuredClone(given), receiver).then(
+    (parsed) => warnIfParsedTwice(receiver, { given, parsed }),
+    () => {},
+  );
 }
 
 /** Refuses a generator, because a call would not run its code. */

@@ -81,19 +81,26 @@ test('a running function gets the signal', async () => {
   assert.match(JSON.stringify(await outcome), /AbortError/);
 });
 
-test('a stopped function ends after its other work', async () => {
-  let isBooked = false;
-  const book = async (): Promise<void> => {
-    await setImmediate();
-    isBooked = true;
-  };
-  const both = cleaning((job) => job.step('s', ({ signal }) => Promise.all([book(), setTimeout(1e6, 0, { signal })])));
-  const execution = new Execution(both, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
-  await execution.advance([]);
-  const outcome = execution.run({ name: 's', key: 'k', attempt: 1, secrets: {} });
-  execution.stoppers.get('s')?.();
-  assert.deepEqual(['error' in (await outcome), isBooked], [true, true]);
-});
+for (const ending of ['stopped', 'stopped in a race', 'failed']) {
+  test(`a function that has ${ending} ends after its other work`, async () => {
+    let isBooked = false;
+    const book = async (): Promise<void> => {
+      await setImmediate().then(setImmediate).then(setImmediate);
+      isBooked = true;
+    };
+    const both = cleaning((job) =>
+      job.step('s', ({ signal }): Promise<unknown> => {
+        const work = [book(), setTimeout(1e6, 0, { signal: ending === 'failed' ? AbortSignal.abort() : signal })];
+        return ending === 'stopped in a race' ? Promise.race(work) : Promise.all(work);
+      }),
+    );
+    const execution = new Execution(both, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+    await execution.advance([]);
+    const outcome = execution.run({ name: 's', key: 'k', attempt: 1, secrets: {} });
+    if (ending !== 'failed') execution.stoppers.get('s')?.();
+    assert.deepEqual(['error' in (await outcome), isBooked], [true, true]);
+  });
+}
 
 /** A saga with the step `id`, which then calls `rest`. */
 function booking(job: Job, id: string, rest: () => unknown = nothing): Promise<unknown> {

@@ -121,8 +121,9 @@ export async function runAttempt(
   };
   const fail = (error: unknown): void => (owner.running.has(abort) ? abort(error) : owner.fail(error));
   owner.running.add(abort);
-  const [work, startedMs] = [new Work(), performance.now()];
   const stopper = owner.hasCleanup ? new AbortController() : undefined;
+  const work = new Work(stopper?.signal);
+  const startedMs = performance.now();
   const call = async (): Promise<Outcome> => {
     const step = new Step(name, { ...attempt, jobId: owner.start.id, signal: stopper?.signal });
     const returned = await body(step, structuredClone(input) as never);
@@ -138,8 +139,8 @@ export async function runAttempt(
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
-    // A compensation must not overtake work that ignores the signal.
-    if (stopper?.signal.aborted && !isStray) await finishWork(work, request, performance.now() - startedMs);
+    // A compensation must not overtake work that the function has left running.
+    if (stopper && !isStray) await finishWork(work, request, performance.now() - startedMs);
     noteSecrets(attempt.secrets);
     const exception = scopes.run(scope, exceptionOf, error);
     return { error: { ...describe(error, at), exception, ...(isStray ? { final: true } : {}) } };

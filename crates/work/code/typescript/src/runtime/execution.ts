@@ -5,10 +5,11 @@ import { Job } from '../job.ts';
 import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError, warn } from '../errors.ts';
 import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
 import { Callers } from '../requests.ts';
-import { Compensations, requireUndone } from '../saga.ts';
+import { Compensations, requireUndone, warnNotUndone } from '../saga.ts';
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
+import { Branches, WAITS } from './branches.ts';
 import { applyDefaults } from './defaults.ts';
 import { Races } from './races.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
@@ -32,14 +33,15 @@ interface Entry {
 /** A promise that tells when code waits for it. `await` calls `then` only for subclasses. */
 class StepPromise extends Promise<Json> {
   static override readonly [Symbol.species] = Promise;
-  onAwait?: () => void;
+  onAwait?: (derived: object) => void;
 
   override then<A, B>(
     onValue?: ((value: Json) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    this.onAwait?.();
-    return super.then(onValue, onError);
+    const derived = super.then(onValue, onError);
+    this.onAwait?.(derived);
+    return derived;
   }
 }
 
@@ -59,6 +61,7 @@ export class Execution {
   /** The sagas that have not ended, in the order of their starts. */
   readonly sagas = new Set<Compensations>();
   readonly callers = new Callers(() => this.checkCaller());
+  readonly branches: Branches;
   successor: Successor | undefined;
   /** Describes the latest compensation without a step, for the job's error. */
   skippedCompensation: string | undefined;
@@ -92,6 +95,7 @@ export class Execution {
     this.#workflow = workflow;
     this.start = start;
     this.hasCleanup = (workflow.manifest as { settings?: { cleanup?: Json } }).settings?.cleanup !== undefined;
+    this.branches = new Branches(this.hasCleanup);
     this.nowMs = start.startedMs;
   }
 
@@ -99,7 +103,7 @@ export class Execution {
   async advance(results: Result[]): Promise<Turn> {
     this.#results.push(...results);
     this.#isInTurn = true;
-    if (!this.#hasBegun) void scopes.run(this.#scope, () => this.#begin());
+    if (!this.#hasBegun) void scopes.run({ ...this.#scope, branches: this.branches }, () => this.#begin());
     do await microtasksDone();
     while (this.#end === undefined && (this.#resumeNext() || this.#deliverNext()));
     this.#isInTurn = false;
@@ -140,7 +144,9 @@ export class Execution {
     const entry = this.#entries.get(name) as Entry;
     // The function may await a failed step later. If it never does, the end of the workflow reports that.
     promise.catch(() => {});
-    promise.onAwait = () => {
+    this.branches.noteRequest(request, promise);
+    promise.onAwait = (derived) => {
+      this.branches.notePromise(name, derived);
       entry.isAwaited = true;
       this.#noteUse(entry);
     };
@@ -162,6 +168,7 @@ export class Execution {
     if (entry.endedMs !== undefined) return;
 
     this.#races.left.set(name, 'cancelled');
+    this.branches.noteCancellation(name);
     Object.assign(entry, { isAwaited: true, endedMs: this.nowMs });
     entry.reject(raisedAt(new StepError(name, CANCELLED), entry.frames));
   }
@@ -192,7 +199,7 @@ export class Execution {
       const entry = this.#entries.get(name);
       if (!entry || entry.endedMs !== undefined || this.#isIdleReceiver(entry)) return false;
       const { kind, cleanup } = entry.request;
-      return !['sleep', 'listen', 'approve'].includes(kind) || (cleanup ? entry.isAwaited : this.isJobCancelled);
+      return !WAITS.includes(kind) || (cleanup ? entry.isAwaited : this.isJobCancelled);
     });
   }
 
@@ -234,6 +241,7 @@ export class Execution {
       const { manifest, fillDefaults } = this.#workflow;
       applyDefaults((manifest as { input?: Json }).input, input, fillDefaults);
       const returned = await this.#workflow.body(new Job(this), input as never);
+      this.branches.noteEnd();
       if (this.successor && returned !== this.successor) {
         throw new UsageError('job.continueAsNew() does not end the function; return its value');
       }
@@ -243,6 +251,7 @@ export class Execution {
       if (this.sagas.size > 0) await this.#endSagas(new Error('the workflow has returned before its saga'));
       this.#end ??= { value };
     } catch (error) {
+      this.branches.noteEnd();
       if (this.hasCleanup) await this.#endSagas(error).catch((failure: unknown) => this.fail(failure));
       this.fail(error);
     }
@@ -262,12 +271,16 @@ export class Execution {
   /** Names the work that `end` leaves undone. */
   #reportLosses(end: Outcome): void {
     this.sagas.forEach((saga) => saga.reportLoss());
+    const kept = this.branches.doneByLosers().filter((name) => !this.hasRequested(`undo-${name}`));
+    warnNotUndone(kept, 'it has completed, but lost a race; await the loser, or put the race inside the saga');
     if ('error' in end && this.skippedCompensation) end.error.detail += `; ${this.skippedCompensation}`;
-    if ('error' in end || !this.successor) return;
+    if ('error' in end || this.isJobCancelled) return;
 
-    for (const { request } of this.#openEntries()) {
-      if (request.kind === 'listen' || request.kind === 'sleep') continue;
-      warn(`job.continueAsNew() cancels step \`${request.name}\`; await its caller first (${request.at})`);
+    const cause = this.successor ? 'job.continueAsNew()' : 'the end of the workflow';
+    const cutOff = this.branches.cutOff((receiver) => this.callers.isAnswered(receiver), this.successor !== undefined);
+    for (const { name, at } of cutOff) warn(`${cause} cancels step \`${name}\`; await its caller first (${at})`);
+    for (const type of this.callers.partlyAnsweredTypes()) {
+      warn(`the workflow has ended without responding to a request \`${type}\` that it has read`);
     }
   }
 
@@ -317,6 +330,7 @@ export class Execution {
     const entry = this.#entries.get(name) as Entry;
     entry.endedMs = atMs;
     entry.hasSucceeded = !error;
+    this.branches.noteResult(name, !error);
     entry.isStopped = error?.type === JOB_CANCELLED.type && error.title === JOB_CANCELLED.title;
     this.#noteUse(entry);
     try {

@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers';
 import { UsageError } from '../errors.ts';
 import type { Request } from '../protocol.ts';
 import type { Compensations } from '../saga.ts';
+import type { Branches } from './branches.ts';
 import type { Races } from './races.ts';
 import type { Work } from './unfinished.ts';
 
@@ -27,6 +28,8 @@ export interface Scope {
   race(): void;
   /** In a workflow function: its listeners. */
   readonly races?: Races;
+  /** In a workflow function: its branches. */
+  readonly branches?: Branches;
   /** The innermost saga around the code. It may have ended. */
   readonly saga?: Compensations;
 }
@@ -53,10 +56,10 @@ export function watchWorkflows(): void {
   // Only these calls tell the loser of a race from a step whose `await` was forgotten, as in `forEach`.
   for (const name of ['race', 'any'] as const) {
     const original = Promise[name] as (values: unknown) => Promise<unknown>;
-    const value = function (this: unknown, values: unknown): Promise<unknown> {
+    const value = function (this: unknown, values: Iterable<unknown>): Promise<unknown> {
       const scope = scopes.getStore();
       scope?.race();
-      const race = (): Promise<unknown> => original.call(this, values);
+      const race = (): Promise<unknown> => original.call(this, scope?.branches?.enter(values, name) ?? values);
       return scope?.races && Array.isArray(values) ? scope.races.run(values, race) : race();
     };
     Object.defineProperty(Promise, name, { value });

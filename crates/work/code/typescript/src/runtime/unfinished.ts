@@ -31,11 +31,15 @@ const hook = createHook({
 /** The pending promises of one attempt. */
 export class Work {
   readonly #origins = new Map<number, Error>();
+  /** The promises that were pending in a race. They count only after the signal to stop. */
+  readonly #raced = new Map<number, Error>();
+  readonly #signal: AbortSignal | undefined;
   #isClosed = false;
   /** The time at which the budget of stacks is full again. */
   #refilledMs = 0;
 
-  constructor() {
+  constructor(signal: AbortSignal | undefined) {
+    this.#signal = signal;
     hook.enable();
   }
 
@@ -53,12 +57,17 @@ export class Work {
 
   remove(id: number): void {
     this.#origins.delete(id);
+    this.#raced.delete(id);
     owners.delete(id);
   }
 
   /** Lets the user's own race leave its losers behind. */
   race(): void {
-    if (isOwnFrame(rawFrames(new Error())[0])) this.#forget();
+    if (!isOwnFrame(rawFrames(new Error())[0])) return;
+    if (!this.#signal) return this.#forget();
+
+    this.#origins.forEach((origin, id) => this.#raced.set(id, origin));
+    this.#origins.clear();
   }
 
   /** Waits up to `limitMs` for all work. Returns the place of some that is still unfinished. */
@@ -79,11 +88,11 @@ export class Work {
   }
 
   #forget(): void {
-    for (const id of this.#origins.keys()) this.remove(id);
+    for (const id of [...this.#origins.keys(), ...this.#raced.keys()]) this.remove(id);
   }
 
   #firstPlace(): string | undefined {
-    for (const [id, origin] of this.#origins) {
+    for (const [id, origin] of this.#signal?.aborted ? [...this.#origins, ...this.#raced] : this.#origins) {
       const frame = ownCreator(origin);
       if (frame !== undefined) return place([frame]);
       this.remove(id);

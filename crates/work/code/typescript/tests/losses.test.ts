@@ -1,0 +1,139 @@
+// Warnings about work that is cut off, left done or parsed twice. Correct programs get none.
+
+import assert from 'node:assert/strict';
+import { mock, test } from 'node:test';
+import { type Job, type JobRequest, task, workflow } from '../src/index.ts';
+import { Execution } from '../src/runtime/execution.ts';
+import type { StandardSchema } from '../src/tasks/standard.ts';
+import { DENIED, run } from '../src/testing.ts';
+import { requireTool } from './support/tools.ts';
+
+type Body = (job: Job) => Promise<unknown>;
+
+const { z } = requireTool('zod');
+const nothing = (): null => null;
+
+async function logOf(action: () => Promise<unknown>): Promise<string> {
+  const write = mock.method(process.stderr, 'write', () => true);
+  await action().finally(() => write.mock.restore());
+  return write.mock.calls.map((call) => call.arguments[0]).join('');
+}
+
+/** The log of a job that completes after the steps in `order` have ended. The step `denied` fails. */
+function warnings(order: string, body: Body): Promise<string> {
+  const flow = workflow('t/w', { version: '1.0.0', cleanup: '1m' }, body);
+  const execution = new Execution(flow, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+  const outcome = (id: string): object => (id === 'denied' ? { error: DENIED } : { value: { id, type: 'add' } });
+  return logOf(async () => {
+    const { end } = await execution.advance(order.split(' ').map((name) => ({ name, atMs: 1, ...outcome(name) })));
+    assert.ok(end && 'value' in end, JSON.stringify(end));
+  });
+}
+
+async function serve(job: Job, handle: (request: JobRequest) => unknown): Promise<void> {
+  for (let number = 0; ; number++) await handle(await job.receive(`r${number}`, 'add'));
+}
+
+const due = (job: Job, ...others: unknown[]): Promise<unknown> => Promise.race([...others, job.sleep('due', '1h')]);
+
+test('a handler that is cut off is named, but an idle one is not', async () => {
+  const handlers: Body[] = [
+    (job) => job.step('work', nothing),
+    (job) => job.sleep('work', '1d'),
+    (job) => job.listen('work', { type: 'paid' }),
+  ];
+  const continuing: Body = (job) => due(job).then(() => job.continueAsNew());
+  const mains: Body[] = [due, (job) => due(job, new Promise(nothing)), continuing];
+  for (const handle of handlers) {
+    for (const main of mains) {
+      const body: Body = (job) => (void serve(job, () => handle(job)), main(job));
+      assert.match(await warnings('r0 due', body), /cancels step `work`/);
+      assert.equal(await warnings('r0 work due', body), '');
+    }
+  }
+});
+
+test('a step that was in no race is named', async () => {
+  const body: Body = (job) => (void job.step('work', nothing).then(nothing), due(job, job.approve('a').then(nothing)));
+  assert.match(await warnings('due', body), /^.*cancels step `work`.*\n$/);
+});
+
+test('a request without a response is named if others of its type have one', async () => {
+  const body: Body = async (job) => {
+    const inbox: JobRequest[] = [];
+    await due(job, serve(job, inbox.push.bind(inbox)));
+    inbox[0]?.respond();
+  };
+  assert.match(await warnings('r0 r1 due', body), /without responding to a request `add`/);
+  assert.equal(await warnings('r0 due', body), '');
+});
+
+test('steps that are left on purpose are not named', async () => {
+  const slow: Body = async (job) => [await job.step('a', nothing), await job.step('b', nothing)];
+  const correct: [string, Body][] = [
+    ['due', (job) => due(job, job.step('a', nothing)).then(() => job.continueAsNew())],
+    ['a due', (job) => due(job, slow(job))],
+    ['r a due', (job) => job.receive('r', 'add').then(() => due(job, slow(job)))],
+    ['a', (job) => Promise.any(new Set([job.step('a', nothing), job.step('b', nothing)]))],
+    ['denied', (job) => Promise.all([job.approve('a'), job.approve('denied')]).catch(nothing)],
+    ['r', (job) => job.receive('r', 'add').then(() => void job.listen('stop', { type: 'stop' }).then(nothing))],
+  ];
+  for (const [order, body] of correct) assert.equal(await warnings(order, body), '', String(body));
+});
+
+test('a saga that completes after losing a race is named, unless it is awaited again', async () => {
+  const book: Body = (job) => job.saga((saga) => (saga.undo('book', nothing), job.step('book', nothing)));
+  const bookAndMail: Body = async (job) => [await book(job), await job.step('mail', nothing)];
+  const racing = (branch: Body, isAwaited: boolean) => async (job: Job) => {
+    const booking = branch(job);
+    await due(job, booking);
+    await job.step('next', nothing);
+    if (isAwaited) await booking;
+  };
+  for (const branch of [book, bookAndMail]) {
+    assert.match(await warnings('due book mail next', racing(branch, false)), /not undo `book`: .* race/);
+    assert.match(await warnings('due book next', racing(branch, false)), /not undo `book`: .* race/);
+    assert.equal(await warnings('book mail due next', racing(branch, false)), '');
+    assert.equal(await warnings('due book mail next', racing(branch, true)), '');
+    assert.equal(await warnings('due next book mail', racing(branch, true)), '');
+  }
+
+  const lateRace: Body = async (job) => {
+    const both = [job.step('first', nothing), book(job)];
+    await job.step('next', nothing);
+    await Promise.race(both);
+  };
+  assert.match(await warnings('first book next', lateRace), /not undo `book`/);
+});
+
+test('a child job or task that transforms a parsed value again is named', async () => {
+  const input: StandardSchema = z.object({ p: z.number().transform((p: number) => p * 100), id: z.string().trim() });
+  const child = workflow('t/child', { version: '1.0.0', input }, nothing);
+  const receivers: ((job: Job, value: unknown) => Promise<unknown>)[] = [
+    (job, value) => due(job, job.child('a', child, value)),
+    (job, value) => job.detach('a', 't/child', value),
+    (job, value) => job.step('a', task('a', { input }, nothing), { input: value }),
+  ];
+  for (const pass of receivers) {
+    const log = (raw?: object): Promise<string> => {
+      const parent = workflow('t/parent', { version: '1.0.0', input }, (job, parsed) => pass(job, raw ?? parsed));
+      return logOf(() => run(parent, { p: 5, id: ' x ' }));
+    };
+    assert.match(await log(), /changes `input.p`/);
+    assert.equal(await log({ p: 7, id: 'x' }), '');
+  }
+});
+
+test('a successor may get raw values of another shape, but no date that would move again', async () => {
+  const log = (input: StandardSchema, first: unknown, next?: unknown): Promise<string> => {
+    const flow = workflow('t/w', { version: '1.0.0', input }, (job, parsed) => job.continueAsNew(next ?? parsed));
+    return logOf(() => run(flow, first));
+  };
+  const set = z.array(z.number()).transform((items: number[]) => new Set(items));
+  const renamed = z.object({ n: z.number() }).transform(({ n }: { n: number }) => ({ count: n }));
+  const later = z.coerce.date().transform((date: Date) => new Date(date.getTime() + 1));
+  assert.equal(await log(set, [1], [1, 2]), '');
+  assert.equal(await log(renamed, { n: 1 }, { n: 2 }), '');
+  assert.equal(await log(z.coerce.date(), '2030-01-01'), '');
+  await assert.rejects(log(later, '2030-01-01'), /changes `input`/);
+});
