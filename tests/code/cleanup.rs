@@ -82,11 +82,9 @@ async fn cancelled_chain_is_not_rewound(fleet: &CodeFleet) {
 async fn half_undone_child_needs_a_choice(fleet: &CodeFleet) {
     let job = fleet.submit_named("tour").await;
     fleet.error(&job).await;
-    for start in ["--from-beginning", "--from=failed-task"] {
-        assert_retry_is_refused(fleet, &job, start, "the compensation of step `flight` did not finish").await;
-    }
+    assert_retry_is_refused(fleet, &job, "--from-beginning", "the compensation of step `flight` did not finish").await;
 
-    let retry = fleet.fleetctl(&["job", "retry", &job, "--again", "other-jobs:compensation"]).await;
+    let retry = fleet.fleetctl(&["job", "retry", &job, "--from=failed-task"]).await;
     fleet.error(&text(&retry["jobId"])).await;
     assert_eq!(fleet.runs("tour", ["flight"]), [1]);
 }

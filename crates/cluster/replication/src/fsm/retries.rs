@@ -5,8 +5,6 @@
 //! Invariants: a failed attempt is stored before the job runs again. An attempt never repeats a completed step, unless
 //! the queue starts its jobs from the beginning.
 
-use std::collections::BTreeSet;
-
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_store::record::queue::{may_have_happened, retried, status_of, title_of};
@@ -157,31 +155,28 @@ fn reason_against_restart(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<Str
     if chains::has_taken_requests(scope.transaction, id)? {
         return Ok(Some(LOSES_REQUESTS.to_owned()));
     }
-    let child = child_with_doubtful_cleanup(scope, id)?;
+    let child = unfinished_child_with_cleanup(scope, id)?;
     Ok(child.map(|child| format!("child job {child} may not have undone all its work; a retry checks that")))
 }
 
-/// An awaited job below `id` that has a cleanup, and unfinished work or compensations. Only a replay could show whether its
-/// sagas are undone: even a completed job may have caught the error of a compensation.
-fn child_with_doubtful_cleanup(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<JobId>, Error> {
+/// An awaited job below `id` that has a cleanup and unfinished work. Only a replay could show whether its sagas are undone.
+fn unfinished_child_with_cleanup(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<JobId>, Error> {
     if scope.site.gate < TIME_VERSION {
         return Ok(None);
     }
 
     let mut open = children::begun_by(scope.transaction, id)?;
-    let mut seen = BTreeSet::new();
     while let Some(child) = open.pop() {
         let is_detached = children::parent(scope.transaction, child)?.is_some_and(|parent| !parent.awaits);
-        if is_detached || !seen.insert(child) {
+        if is_detached || !has_unfinished_work(scope, child)? {
             continue;
         }
 
-        if jobs::spec(scope.transaction, child)?.is_some_and(|spec| spec.cleanup_ms().is_some())
-            && (has_unfinished_work(scope, child)? || children::may_have_compensated(scope.transaction, child)?)
-        {
-            return Ok(Some(child));
+        let current = chains::current(scope.transaction, child)?;
+        if jobs::spec(scope.transaction, current)?.is_some_and(|spec| spec.cleanup_ms().is_some()) {
+            return Ok(Some(current));
         }
-        open.extend(children::working_for(scope.transaction, child)?);
+        open.extend(children::begun_by(scope.transaction, current)?);
     }
     Ok(None)
 }

@@ -170,14 +170,8 @@ fn attempt_from_the_beginning_cleans_up_only_if_it_has_had_a_robot() {
 }
 
 #[test]
-fn attempt_from_the_beginning_does_not_repeat_a_child_that_may_be_half_undone() {
-    let error = || Content::inline(r#"{"type":"x","status":503}"#);
-    for (limit_ms, last, end, expected) in [
-        (None, "pay", Next::Fail { error: error() }, JobState::Queued),
-        (Some(LIMIT_MS), "pay", Next::Fail { error: error() }, JobState::DeadLettered),
-        (Some(LIMIT_MS), "pay", complete(), JobState::Queued),
-        (Some(LIMIT_MS), r#"{"undoes":"book"}"#, complete(), JobState::DeadLettered),
-    ] {
+fn attempt_from_the_beginning_does_not_repeat_an_unfinished_child_with_a_cleanup() {
+    for (limit_ms, expected) in [(None, JobState::Queued), (Some(LIMIT_MS), JobState::DeadLettered)] {
         let (mut site, job) = queued();
         let fence = site.assign(job, 1, 1);
         let mut child = child(job, "/do/0/a", true);
@@ -187,9 +181,10 @@ fn attempt_from_the_beginning_does_not_repeat_a_child_that_may_be_half_undone() 
         let begun = JournalRecord { event: Content::inline(event.into_bytes()), ..begins(&child) };
         site.must(records(job, fence, 0, vec![begun], Next::Continue));
 
+        let error = Content::inline(r#"{"type":"x","status":503}"#);
         let of_child = site.assign(child.job, 2, 1);
-        site.must(record(child.job, of_child, 0, &["start", "book", last], end));
-        site.must(record(job, fence, 1, &["a"], Next::Fault { error: error(), failed: None }));
+        site.must(record(child.job, of_child, 0, &["start", "book", "undo"], Next::Fail { error: error.clone() }));
+        site.must(record(job, fence, 1, &["a"], Next::Fault { error, failed: None }));
         assert_eq!(site.state(job), expected);
     }
 }

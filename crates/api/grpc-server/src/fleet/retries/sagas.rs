@@ -27,7 +27,7 @@ impl FleetService {
         continued: BTreeSet<JobId>,
         order: &RetryOrder,
     ) -> Result<Option<v1::RetryChoice>, Error> {
-        if order.choices.get(CHOICE) == Some(&Choice::Again) {
+        if !order.may_drop_steps() || order.choices.get(CHOICE) == Some(&Choice::Again) {
             return Ok(None);
         }
 
