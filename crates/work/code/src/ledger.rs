@@ -173,7 +173,7 @@ impl Ledger {
         let ends: BTreeMap<&str, usize> = results.iter().map(|ended| ended.name.as_str()).zip(0..).collect();
         let begun: BTreeSet<&str> = past.asked.since(0).into_iter().map(|asked| asked.name.as_str()).collect();
         let is_overtaken = |name: &str| match ends.get(name) {
-            _ if past.left.contains_key(name) => true,
+            _ if past.left.contains_key(name) => !matches!(past.left[name], Left::Cancelled),
             Some(end) => is_request_new && *end >= past.seen,
             None => !(is_request_new && begun.contains(name)),
         };
@@ -326,6 +326,9 @@ mod tests {
 
         let resting = Past { left: BTreeMap::from([("b".to_owned(), Left::Resting)]).into(), ..past() };
         assert_eq!(ledger.overtaken_listeners(&resting), ["late", "last", "b"]);
+
+        let cancelled = Past { left: BTreeMap::from([("late".to_owned(), Left::Cancelled)]).into(), ..past() };
+        assert_eq!(ledger.overtaken_listeners(&cancelled), ["last"]);
     }
 
     #[test]

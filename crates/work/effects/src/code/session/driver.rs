@@ -348,10 +348,10 @@ impl Driver {
         let completes = unread.is_none() && matches!(end, Some(End(Ok(_))));
         let outcome = self.ledger.turn(past, requests, &left, end, unread);
         let overtaken = if completes { self.ledger.overtaken_listeners(past) } else { Vec::new() };
-        if !overtaken.is_empty() {
+        if let [first, others @ ..] = overtaken.as_slice() {
+            let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
             let warning = format!(
-                "warning: the job completes after a request, and may leave events unread for `{}`\n",
-                overtaken.join("`, `")
+                "warning: the job completes after a request, and may leave events unread for `{first}`{more}\n"
             );
             self.log(None, Stream::Stderr, warning.as_bytes());
         }
