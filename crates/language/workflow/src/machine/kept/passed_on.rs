@@ -1,7 +1,7 @@
 //! Steps of code whose arguments came from an undone step, such as the id of a booking.
 //!
 //! Their requests are likely to change, and a job that stops for a choice runs no compensations. So the plan asks about them
-//! before the first effect. A value that the code has transformed is not recognized: then the running job stops.
+//! before the first effect. A short or transformed value is not recognized: then the running job stops.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +16,8 @@ use crate::machine::event::{Event, Outcome};
 
 /// The members of a request that have the workflow's data.
 const DATA_MEMBERS: [&str; 5] = ["input", "arguments", "data", "subject", "title"];
+/// Shorter words, such as `1` or `EUR`, are too often equal by chance.
+const WORD_BYTES_MIN: usize = 4;
 
 /// A step whose request has a value that first appeared in the result of `source`.
 #[derive(Debug)]
@@ -34,12 +36,12 @@ fn words_in(mut values: Vec<&Value>) -> Vec<String> {
             Value::Array(items) => values.extend(items),
             Value::Object(members) => values.extend(members.values()),
             Value::Number(number) => words.push(number.to_string()),
-            Value::String(text) => {
-                words.extend(text.split(is_separator).filter(|word| !word.is_empty()).map(str::to_owned));
-            }
+            Value::String(text) => words.extend(text.split(is_separator).map(str::to_owned)),
             Value::Null | Value::Bool(_) => {}
         }
     }
+
+    words.retain(|word| word.len() >= WORD_BYTES_MIN);
     words
 }
 
@@ -104,5 +106,18 @@ impl History {
             Some(Question { detail, ..Question::new(subject, name, 1) })
         };
         steps.iter().filter(|recorded| recorded.step.is_undecided()).filter_map(ask).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn short_words_are_not_traced() {
+        let booking = json!({ "seats": 1, "currency": "EUR", "link": "/b/a7-c9" });
+        assert_eq!(words_in(vec![&booking]), ["a7-c9"]);
     }
 }
