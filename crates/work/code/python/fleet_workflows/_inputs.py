@@ -3,13 +3,14 @@
 Plain values are not compared: they are input that the receiver has yet to convert. See also `_continuation`.
 """
 
+from enum import Enum
 from functools import lru_cache
 from typing import Any
 
 from ._errors import UsageError
 from ._hints import shape_of
 from ._shapes import Shape
-from ._values import Place, _members, _model_members, place_text, refuse, require_same
+from ._values import Place, _members, _model_members, place_text, refuse, require_same, text_class
 
 _ADVICE = "declare its exact class, without excluded fields or validators that change it, or pass plain JSON values"
 _FIELD_ADVICE = "make it an ordinary field, or pass plain JSON values"
@@ -51,6 +52,12 @@ def _is_instance(value: Any) -> bool:
     return hasattr(value, "__dataclass_fields__") or hasattr(value, "__pydantic_extra__")
 
 
+def _is_data(value: Any) -> bool:
+    """Other objects, such as locks, may differ after their class has made them again."""
+    is_plain = isinstance(value, str | bytes | int | float | list | tuple | set | frozenset | dict | Enum | None)
+    return is_plain or _is_instance(value) or bool(text_class(type(value)))
+
+
 def _has_instance(value: Any) -> bool:
     return _is_instance(value) or any(map(_has_instance, _parts(value).values()))
 
@@ -66,8 +73,9 @@ def _parts(value: Any) -> dict[Any, Any]:
 def _require_kept(value: Any, restored: Any, place: Place) -> None:
     if _is_instance(value) and _is_instance(restored):
         require_same(value, restored, place, _ADVICE)
-        if getattr(value, "__pydantic_private__", None) != getattr(restored, "__pydantic_private__", None):
-            refuse(place, "would lose its private attributes; make them fields, or pass plain JSON values")
+        for name, private in (getattr(value, "__pydantic_private__", None) or {}).items():
+            if _is_data(private) and private != getattr(restored, name, None):
+                refuse(place, "would lose its private attributes; make them fields, or pass plain JSON values")
         _require_attributes(value, restored, place)
     elif hasattr(value, "__pydantic_extra__"):
         _require_written(value, place)
@@ -79,11 +87,10 @@ def _require_kept(value: Any, restored: Any, place: Place) -> None:
 
 
 def _require_attributes(instance: Any, restored: Any, place: Place) -> None:
-    """Refuses data beside the fields that the class does not make again. Other objects, such as locks, may differ."""
+    """Refuses data beside the fields that the class does not make again."""
     fields = _parts(instance)
     for name, attribute in getattr(instance, "__dict__", {}).items():
-        is_data = isinstance(attribute, str | bytes | int | float | list | tuple | set | dict)
-        if is_data and name not in fields and attribute != getattr(restored, name, None):
+        if name not in fields and _is_data(attribute) and attribute != getattr(restored, name, None):
             refuse((*place, name), f"is no field, so its value would be lost; {_FIELD_ADVICE}")
 
 
@@ -94,5 +101,6 @@ def _require_written(model: Any, place: Place) -> None:
             refuse((*place, name), f"is not written to JSON; {_FIELD_ADVICE}")
     for name, private in model.__private_attributes__.items():
         default = private.default_factory() if private.default_factory else private.default
-        if getattr(model, name, default) != default:
+        attribute = getattr(model, name, default)
+        if _is_data(attribute) and attribute != default:
             refuse((*place, name), f"is not written to JSON; {_FIELD_ADVICE}")

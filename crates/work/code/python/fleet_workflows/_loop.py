@@ -8,14 +8,19 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextvars import ContextVar
 from functools import cache
 from threading import Lock, Thread
+from time import monotonic
 from typing import Any
 
 from ._async_tasks import new_loop, owning_tasks
 from ._errors import warn
+from ._settings import length_ms
 from ._step import StopSignal
 
 # A job has at most this many open steps, and each may wait in `asyncio.to_thread`.
 _THREADS_MAX = 1000
+
+# The longest time for which a failed step waits for its threads.
+_WAIT_SECONDS_MAX = 10
 
 _starting = Lock()
 
@@ -32,8 +37,11 @@ class _Executor(ThreadPoolExecutor):
         return call
 
 
-def complete(coroutine: Coroutine[Any, Any, Any], root: str, signal: StopSignal | None = None) -> Any:
+def complete(
+    coroutine: Coroutine[Any, Any, Any], root: str, signal: StopSignal | None = None, timeout: str | int | None = None
+) -> Any:
     """Runs `coroutine` on the loop, in a copy of the caller's context, and waits for it. Its code is in `root`."""
+    started = monotonic()
     with _starting:
         loop = _running_loop()
     calls: set[Future[Any]] = set()
@@ -46,13 +54,21 @@ def complete(coroutine: Coroutine[Any, Any, Any], root: str, signal: StopSignal 
         wait(calls.copy())
     elif calls and error is not None:
         warn("the function has failed, and its step waits for a thread so that no compensation overtakes it")
-        wait(calls.copy())
+        if wait(calls.copy(), _wait_seconds(timeout, monotonic() - started)).not_done:
+            warn("the step has stopped waiting for a thread, which a compensation may overtake; give its work a limit")
     elif calls:
         # The thread may serve a library's connection, and never end.
         warn("the function has returned before a thread, which a compensation may overtake; await it")
     if error is not None:
         raise error
     return value
+
+
+def _wait_seconds(timeout: str | int | None, spent_seconds: float) -> float:
+    """The time for the threads of a failed step, which must report its own error before its `timeout`."""
+    if timeout is None or (limit_ms := length_ms(timeout)) is None:
+        return _WAIT_SECONDS_MAX
+    return min(_WAIT_SECONDS_MAX, max(0, limit_ms / 1000 - spent_seconds) / 2)
 
 
 def call_soon(callback: Callable[[], None]) -> None:

@@ -10,6 +10,7 @@ from contextlib import nullcontext
 from contextvars import Context
 from copy import deepcopy
 from functools import partial
+from threading import enumerate as living_threads
 from threading import get_ident
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeVar
 
@@ -120,6 +121,7 @@ class Run:
         self.newest_read = 0
         """The number of the latest request whose result the function has read. The first request has the number 1."""
         self._has_cleanup = "cleanup" in workflow._entry.get("settings", ())
+        self._earlier_threads = living_threads() if self._has_cleanup else []
         self._signals: dict[str, StopSignal] = {}
         self.futures: list[Future[Any]] = []
         """All requested steps, if the workflow has a cleanup."""
@@ -249,7 +251,7 @@ class Run:
             self._next_turn()
         self._names.add(name)
         if "cleanup" in request and name not in self._results:
-            for work in work_of_other_threads(self._root):
+            for work in work_of_other_threads(self._root, self._earlier_threads):
                 self.warn(f"the cleanup may overtake a thread that still runs {work}; join it in its step")
         if call and name not in self._results:
             self._calls[name] = call(), request
@@ -337,7 +339,7 @@ class Run:
             call, request = self._calls[name]
             at = request["at"]
             running_request.set((request, self._complain))
-            complete = partial(self._complete, step._signal)
+            complete = partial(self._complete, step._signal, request.get("timeout"))
             value = call.run(step, complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})
@@ -349,7 +351,9 @@ class Run:
         finally:
             self._signals.pop(name, None)
 
-    def _complete(self, signal: StopSignal | None, coroutine: Coroutine[Any, Any, Any]) -> Any:
+    def _complete(
+        self, signal: StopSignal | None, timeout: str | int | None, coroutine: Coroutine[Any, Any, Any]
+    ) -> Any:
         from ._loop import complete
 
-        return complete(coroutine, self._root, signal)
+        return complete(coroutine, self._root, signal, timeout)

@@ -175,7 +175,8 @@ class Start:
             if change := change or workflow._change_of(input):
                 if kind == "detach":
                     raise UsageError(change)
-                self._run._complain(change)
+                # Earlier releases accept this input, also in tests.
+                self._run.warn(change)
             input = encoded
             workflow, version, shape = workflow.name, workflow.version, workflow._function.result
         members = {"workflow": text(workflow, "workflow")}

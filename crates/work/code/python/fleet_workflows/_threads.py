@@ -43,9 +43,11 @@ def _work(inbox: SimpleQueue[_Work]) -> None:
         deliver(result)
 
 
-def work_of_other_threads(root: str) -> list[str]:
+def work_of_other_threads(root: str, ignored: list[Thread]) -> list[str]:
     """Names the functions of the program in `root` that threads run outside of the workflow and its steps."""
-    frames = [frame for thread, frame in sys._current_frames().items() if thread != get_ident()]
+    # A new thread may have the number of one that has ended.
+    skipped = {get_ident(), *(thread.ident for thread in ignored if thread.is_alive())}
+    frames = [frame for thread, frame in sys._current_frames().items() if thread not in skipped]
     return [work for frame in frames if (work := _outermost_own_function(frame, root))]
 
 

@@ -207,7 +207,7 @@ class StopTest(ProcessTest):
 
 
 class ThreadTest(ProcessTest):
-    def leaving(self, function):
+    def leaving(self, function, timeout="1h", at_import=""):
         process = self.started(f"""
             import asyncio, threading
 
@@ -230,12 +230,14 @@ class ThreadTest(ProcessTest):
                 await returns()
                 raise OSError
 
+            {at_import}
+
             @workflow("t/w", cleanup="1m")
             def trip(job):
                 job.start.step("release", lambda: released.set())
                 with job.saga() as saga:
                     saga.undo("book", lambda: None)
-                    job.step("book", {function})
+                    job.options(timeout="{timeout}").step("book", {function})
                     raise OSError
         """)
         process.advance()
@@ -249,6 +251,17 @@ class ThreadTest(ProcessTest):
             self.assertEqual(process.ask("ping"), {"type": "pong"})
         ended = {each["name"]: each for each in (process.run("release"), process.receive())}
         process.advance({"name": "book", "error": ended["book"]["error"] | {"type": "x", "status": 500}})
+        self.assertEqual(process.logs, [])
+
+    def test_failed_function_does_not_wait_for_an_endless_thread(self):
+        process = self.leaving("fails", timeout="10ms")
+        self.assertEqual(process.run("book")["error"]["title"], "OSError")
+        self.assertIn("has stopped waiting", str(process.logs))
+
+    def test_compensation_ignores_a_thread_of_the_import(self):
+        process = self.leaving("lambda: None", at_import="plain()")
+        turn = process.advance({"name": "book", "value": None})
+        self.assertIn("undoes", turn["requests"][0])
         self.assertEqual(process.logs, [])
 
     def test_return_before_a_thread_is_named(self):

@@ -2,13 +2,14 @@
 
 import io
 import unittest
+import warnings
 from collections.abc import Callable
 from contextlib import redirect_stderr
 from contextvars import copy_context
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 from fleet_workflows import Job, Step, UsageError, testing, workflow
 from fleet_workflows._run import Host, Run
@@ -106,14 +107,13 @@ class LongJobs(unittest.TestCase):
             lambda job, input: job.continue_as_new(input),
             lambda job, input: job.continue_as_new(pay.with_input(**input)),
             lambda job, input: job.detach("a", pay, input),
-            lambda job, input: job.child("a", pay.with_input(**input)),
             lambda job, input: job.continue_as_new(input | {"price": {"cents": "many"}}),
             lambda job, input: job.continue_as_new(job.input),
         ]
-        for way in range(5):
+        for way in range(4):
             with self.subTest(way), self.assertRaisesRegex(Exception, "`price.cents` (would change|must be)"):
-                testing.run(pay, {"price": {"cents": 5}, "way": way}, results={"a": "id"} if way == 3 else {})
-        plain = {"price": {"cents": 5}, "way": 5}
+                testing.run(pay, {"price": {"cents": 5}, "way": way})
+        plain = {"price": {"cents": 5}, "way": 4}
         self.assertEqual(testing.run(pay, plain).next_input, plain)
 
     def test_plain_value_is_not_converted_at_each_continuation(self) -> None:
@@ -142,6 +142,34 @@ class LongJobs(unittest.TestCase):
         self.assertIn("`it.cents` would change", log_of(Price(5)))
         self.assertIn("`it.seen` is no field", log_of(used))
         self.assertEqual(log_of([Cursor(1), {"cents": 5}]), "")
+
+    def test_changed_input_of_a_child_only_warns(self) -> None:
+        @workflow("t/pay")
+        def pay(job: Job, price: Price | None = None, cursor: Cursor | None = None) -> None: ...
+
+        @workflow("t/parent")
+        def parent(job: Job) -> None:
+            used = Cursor(1)
+            used.seen.append(1)
+            job.child("a", pay, {"cursor": used})
+            job.child("b", pay.with_input(Price(5)))
+
+        with redirect_stderr(io.StringIO()) as log:
+            testing.run(parent, results={"a": None, "b": None})
+        self.assertIn("`cursor.seen` is no field", log.getvalue())
+        self.assertIn("`price.cents` would change", log.getvalue())
+
+    def test_client_warns_about_an_instance_in_untyped_input(self) -> None:
+        @workflow("t/pay")
+        def pay(job: Job, price: Price) -> None: ...
+
+        with patch("fleet_workflows.client.jobs.submit") as submit, warnings.catch_warnings(action="error"):
+            for receiver in (pay, "t/pay"):
+                Client.submit(Mock(), receiver, {"price": {"cents": 5}})
+                with self.assertWarnsRegex(UserWarning, "`price.cents` would change") as warned:
+                    Client.submit(Mock(), receiver, {"price": Price(5)})
+                self.assertEqual(warned.filename, __file__)
+        self.assertEqual(submit.call_count, 4)
 
     def test_client_refuses_an_instance_that_would_change(self) -> None:
         @workflow("t/pay")

@@ -5,6 +5,7 @@ import sys
 import unittest
 from datetime import date
 from decimal import Decimal
+from threading import Lock
 from typing import Annotated, Literal
 from uuid import UUID, uuid4
 
@@ -15,7 +16,7 @@ from fleet_workflows._values import encode
 sys.path.insert(0, os.environ["FLEET_PROJECTS_PYTHON_DIR"])
 import numpy  # noqa: E402
 from client_fleet import FleetTest  # noqa: E402
-from pydantic import BaseModel, Field, HttpUrl, SecretStr, computed_field, create_model  # noqa: E402
+from pydantic import BaseModel, Field, HttpUrl, PrivateAttr, SecretStr, computed_field, create_model  # noqa: E402
 from robot import ProcessTest  # noqa: E402
 
 
@@ -86,6 +87,24 @@ class Models(unittest.TestCase):
         with self.assertRaisesRegex(testing.WorkflowFailed, "`offer.discount` is not written"):
             run(lambda job: job.continue_as_new({"offer": offer(discount=5)}))
         self.assertEqual(run(lambda job: job.continue_as_new({"offer": offer()})).next_input, {"offer": {}})
+
+    def test_input_may_lose_a_private_lock_but_no_private_data(self):
+        class Account(BaseModel):
+            _lock = PrivateAttr(default_factory=Lock)
+            _balance = PrivateAttr(0)
+
+        def typed(job, account: Account | None = None):
+            return untyped(job)
+
+        def untyped(job):
+            return job.continue_as_new({"account": given})
+
+        for function in (typed, untyped):
+            given = Account()
+            self.assertEqual(run(function).next_input, {"account": {}})
+            for balance in (5, Decimal(5), None, Card()):
+                given._balance = balance
+                self.assertRaisesRegex(testing.WorkflowFailed, "private attributes|is not written", run, function)
 
     def test_random_default_outside_a_step_is_noticed(self):
         ticket = create_model("Ticket", id=(UUID, Field(default_factory=uuid4)))

@@ -5,11 +5,13 @@ import math
 import os
 import socket
 import threading
+import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Self, TypedDict, TypeVar, Unpack, overload
 
-from .._definitions import Invocation
+from .._definitions import Invocation, Workflow
+from .._inputs import change_by_own_class
 from . import jobs, settings, worker
 from .approvals import Approvals
 from .errors import invalid
@@ -34,6 +36,18 @@ class _Submission(TypedDict, total=False):
     site: str | None
     not_before: datetime | None
     deadline: datetime | None
+
+
+def _change_of(workflow: str | NamedWorkflow, input: object) -> str | None:
+    """Describes how an instance in `input` would change before `workflow` gets it."""
+    try:
+        if isinstance(workflow, Workflow):
+            return workflow._change_of(input)
+        change = change_by_own_class(input, ("the input",))
+    except RecursionError:
+        # The request refuses a value that contains itself, with a better message.
+        return None
+    return change and f"if `{workflow_name(workflow)}` declares the same class, {change}"
 
 
 class Client:
@@ -90,6 +104,8 @@ class Client:
                 raise invalid(workflow._change, "Correct the input or its class.")
             input = workflow.input
             workflow = typed = workflow.workflow
+        elif change := _change_of(workflow, input):
+            warnings.warn(change, stacklevel=2)
 
         parameters = {
             "workflow": workflow_name(workflow),
