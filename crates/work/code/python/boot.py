@@ -82,6 +82,9 @@ def boot() -> None:
         print("\x1e" + json.dumps({"type": "failed", "error": error}))
         return
     first = json.loads(line)
+    # This function never returns, and the line has the whole package.
+    del line
+
     sources = {"<fleet>/" + path: text for path, text in first["sdk"].items()}
     cache = cache_folder()
 
