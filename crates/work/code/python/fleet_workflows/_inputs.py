@@ -3,6 +3,7 @@
 Plain values are not compared: they are input that the receiver has yet to convert. See also `_continuation`.
 """
 
+from collections.abc import Mapping, Sequence, Set
 from enum import Enum
 from functools import lru_cache
 from typing import Any
@@ -12,7 +13,7 @@ from ._hints import shape_of
 from ._shapes import Shape
 from ._values import Place, _members, _model_members, place_text, refuse, require_same, text_class
 
-_ADVICE = "declare its exact class, without excluded fields or validators that change it, or pass plain JSON values"
+_ADVICE = "declare its exact class, without excluded fields or validators that change it, or pass the unparsed input"
 _FIELD_ADVICE = "make it an ordinary field, or pass plain JSON values"
 
 
@@ -54,7 +55,7 @@ def _is_instance(value: Any) -> bool:
 
 def _is_data(value: Any) -> bool:
     """Other objects, such as locks, may differ after their class has made them again."""
-    is_plain = isinstance(value, str | bytes | int | float | list | tuple | set | frozenset | dict | Enum | None)
+    is_plain = isinstance(value, int | float | Sequence | Set | Mapping | Enum | None)
     return is_plain or _is_instance(value) or bool(text_class(type(value)))
 
 

@@ -3,6 +3,7 @@
 import os
 import sys
 import unittest
+from collections import deque
 from datetime import date
 from decimal import Decimal
 from threading import Lock
@@ -102,7 +103,7 @@ class Models(unittest.TestCase):
         for function in (typed, untyped):
             given = Account()
             self.assertEqual(run(function).next_input, {"account": {}})
-            for balance in (5, Decimal(5), None, Card()):
+            for balance in (5, Decimal(5), None, Card(), deque([5])):
                 given._balance = balance
                 self.assertRaisesRegex(testing.WorkflowFailed, "private attributes|is not written", run, function)
 
