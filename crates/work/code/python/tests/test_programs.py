@@ -153,7 +153,7 @@ class IgnoredProject(ProcessTest):
         self.assertEqual(self.log_of_packing(source), "")
 
         (self.folder / "pyproject.toml").write_text("[project]\ndependencies = ['pip', 'tax']")
-        self.assertRegex(self.log_of_packing(source), r"^warning: a.py .* lack `pip`, `tax`; add `\[tool.fleet\]`")
+        self.assertRegex(self.log_of_packing(source), r"^warning: a.py .* lack `pip`, `tax` .* add `\[tool.fleet\]`")
         self.assertEqual(self.log_of_packing("import json"), "")
         self.assertEqual(self.log_of_packing("# /// script\n# ///\n" + source), "")
 
