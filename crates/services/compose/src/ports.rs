@@ -78,8 +78,11 @@ fn publish_udp(reader: &mut Reader<'_>, item: &Field<'_>, ports: &[Port], spec: 
     };
     for Port { target, published, is_local, .. } in ports {
         let Some(published) = published else {
-            return reader
-                .notice(item, format!("port {target} is not published; write `{target}:{target}/udp` for that"));
+            let notice = format!(
+                "port {target} is not published, and UDP to the name of a service is dropped; \
+                 write `{target}:{target}/udp`, and send to its node"
+            );
+            return reader.notice(item, notice);
         };
         let address = if *is_local { "127.0.0.1:" } else { "" };
         let option = format!("--publish={address}{published}:{target}/udp");

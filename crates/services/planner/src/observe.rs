@@ -7,6 +7,7 @@ use fleet_service_spec::{Protocol, ServiceName, Spec};
 
 use crate::contacts::LEASE;
 use crate::rollout::must_serve;
+use crate::state::is_single_run;
 use crate::{DRAIN_MAX, Phase, Replica, Service, State, World};
 
 /// The default drain of the only replica of a service that stops first, and whose traffic is balanced by connection.
@@ -23,7 +24,7 @@ pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
         if replica.health != health {
             service.routed_at = state.ledger.revision;
         }
-        if replica.is_active() && replica.health != Health::Exited && !world.nodes.contains_key(&replica.node) {
+        if replica.is_active() && !replica.is_finished(&spec) && !world.nodes.contains_key(&replica.node) {
             replica.enter(Phase::Stop, state.ledger.revision, world.now);
         }
         if replica.phase == Phase::Drain
@@ -54,7 +55,15 @@ fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, worl
 
     // An exclusive replica has stopped by itself before its node counts as lost.
     let is_silent = |node: &crate::Node| node.is_lost() || (spec.is_exclusive && node.silence >= LEASE);
-    if world.nodes.get(&replica.node).is_none_or(is_silent) {
+    let is_lost = world.nodes.get(&replica.node).is_none_or(is_silent);
+
+    // A failed single run stays failed, unless a host of release 0.4 has really started it again.
+    let is_unknown = is_lost || status.is_none_or(|status| status.health == Health::Pending);
+    if is_unknown && replica.is_active() && replica.is_finished(spec) && !must_run {
+        return None;
+    }
+
+    if is_lost {
         replica.health = Health::Lost;
     } else if let Some(status) = status {
         copy_status(replica, status);
@@ -78,8 +87,14 @@ fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, worl
         _ if has_quit => Some(format!(
             "{place} has exited with code 0, although it has a published port. Run `fleetctl service restart {service}`."
         )),
+        (Health::Lost, _) if is_single_run(spec) => {
+            Some(format!("{place} is lost: its node does not report. A replacement may repeat its work."))
+        }
         (Health::Lost, _) => Some(format!("{place} is lost: its node does not report.")),
         (Health::Failed, Some(failure)) => Some(format!("{place} has failed: {}.", failure.reason)),
+        (Health::Pending | Health::Starting, _) if health_before == Health::Failed => {
+            Some(format!("{place} had failed, and may run again because its host has restarted."))
+        }
         (_, Some(failure)) if has_restarted => Some(format!("{place} was restarted: {}.", failure.reason)),
         (Health::Healthy, _) => Some(format!("{place} is healthy.")),
         (Health::Exited, _) => Some(format!("{place} has exited with code 0.")),

@@ -9,6 +9,7 @@ use fleet_service_spec::host::{Addresses, Health, Order, Orders, SecretValues, S
 use fleet_service_spec::routes::{container_address, local_address};
 
 use crate::routing::routes;
+use crate::state::is_single_run;
 use crate::{Phase, Replica, Service, State};
 
 /// The name of the breaker for all services.
@@ -82,9 +83,6 @@ fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Or
         stops_first: service.stops_first(&spec),
     };
     let version = service.version(replica.version);
-    let runs_once = !spec.restart.after_success && spec.restart.failures_max == Some(0);
-    // A server or worker that has failed gets another chance when its machine restarts.
-    let is_meant_to_end = spec.is_task || (runs_once && spec.ports.is_empty());
 
     Order {
         service: service.name.clone(),
@@ -92,7 +90,7 @@ fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Or
         image_key: image_key(service, replica.version),
         may_start: replica.phase != Phase::Prepare,
         has_exited: replica.health == Health::Exited,
-        has_failed: replica.health == Health::Failed && is_meant_to_end,
+        has_failed: replica.health == Health::Failed && is_single_run(&spec),
         ports: replica.ports.clone(),
         lease_end: spec.is_exclusive.then_some(here.lease_end),
         secrets: SecretValues::default(),

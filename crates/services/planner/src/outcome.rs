@@ -120,6 +120,10 @@ impl State {
                 let reason = format!("replica {place} keeps failing: {}", failure.reason);
                 return Verdict::Ended(Outcome::Failed, Some(Failure { reason, ..failure }));
             }
+            // Only its node knew the reason.
+            if replica.health == Health::Failed && replica.is_finished(&self.spec(service, replica.version)) {
+                return Verdict::failed(format!("replica {} has failed", replica.id.name(&service.name)));
+            }
         }
         let deadline_ms = self.current_spec(service).update.deadline_ms;
         let is_stuck =

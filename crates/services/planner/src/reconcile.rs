@@ -47,7 +47,7 @@ impl State {
         for service in self.services.values() {
             for replica in service.replicas.iter().filter(|replica| replica.node == node) {
                 match service.obstacle.as_ref().filter(|_| replica.is_active()) {
-                    _ if replica.is_active() && replica.health == Health::Exited => {}
+                    _ if replica.is_active() && replica.is_finished(&self.spec(service, replica.version)) => {}
                     Some(obstacle) => departure
                         .staying
                         .push(format!("replica {} stays, because {obstacle}", replica.id.name(&service.name))),
@@ -63,8 +63,8 @@ impl State {
 pub(crate) fn is_settled(replica: &Replica, spec: &Spec, world: &World) -> bool {
     let fits = |node: &crate::Node| !node.is_draining && placement::mismatch(spec, node).is_none();
     // A second replica of a task would do its work again.
-    let is_bound = replica.health == Health::Exited
-        || spec.is_task && matches!(replica.health, Health::Starting | Health::Healthy);
+    let is_bound =
+        replica.is_finished(spec) || spec.is_task && matches!(replica.health, Health::Starting | Health::Healthy);
     replica.is_active()
         && replica.health != Health::Lost
         && (is_bound && !spec.placement.is_global

@@ -428,7 +428,19 @@ impl Service {
     }
 }
 
+/// Whether replicas with `spec` do one piece of work. A server or worker that has failed gets another chance instead.
+pub(crate) fn is_single_run(spec: &Spec) -> bool {
+    let never_restarts = !spec.restart.after_success && spec.restart.failures_max == Some(0);
+    spec.is_task || (never_restarts && spec.ports.is_empty())
+}
+
 impl Replica {
+    /// Whether its run with `spec` is over, so that no other node may repeat it.
+    pub(crate) fn is_finished(&self, spec: &Spec) -> bool {
+        self.health == Health::Exited
+            || (self.health == Health::Failed && is_single_run(spec) && !spec.placement.is_global)
+    }
+
     /// Whether it is neither draining nor stopping.
     pub fn is_active(&self) -> bool {
         self.phase <= Phase::Run

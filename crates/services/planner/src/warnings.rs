@@ -1,5 +1,7 @@
 //! What a plan says about the surprising effects of a new version: a second writer, a repeated run, a secret that waits.
 
+use std::path::Path;
+
 use fleet_service_spec::host::Health;
 use fleet_service_spec::{Declared, SECOND_WRITER, Source, Spec};
 
@@ -13,8 +15,22 @@ impl State {
 
         let mut warnings = self.second_writers(declared, known, world);
         warnings.extend(known.and_then(|service| self.repeated_run(service, &declared.spec)));
+        warnings.extend(renewed_attempts(&declared.spec).map(str::to_owned));
         warnings.extend(changed_secret(&declared.spec));
         warnings
+    }
+
+    /// The warnings about what a new value of the secret `name` does to the services that use it.
+    #[must_use]
+    pub fn secret_warnings(&self, name: &str) -> Vec<String> {
+        let warning = |service: &Service| {
+            let spec = self.current_spec(service);
+            let is_wanted = !service.is_removed && (service.count > 0 || spec.placement.is_global);
+            let is_affected = is_wanted && spec.secrets.iter().any(|secret| secret.name == name);
+            let effect = secret_effect(&spec).filter(|_| is_affected)?;
+            Some(format!("service {}: a change of the secret `{name}` {effect}", service.name))
+        };
+        self.services.values().filter_map(warning).collect()
     }
 
     /// Names the services outside the file of `declared` that write to storage which it did not write to before.
@@ -27,29 +43,36 @@ impl State {
 
         let before = known.and_then(|service| Some(self.spec(service, service.stable?)));
         let is_new = |source: &&Source| before.as_ref().is_none_or(|before| !written(before).contains(source));
-        let is_omitted = |other: &&Service| {
-            other.name != *name
-                && other.name.namespace() == name.namespace()
-                && !file_services.contains(other.name.short())
-        };
 
         let mut warnings = Vec::new();
         for source in written(spec).into_iter().filter(is_new) {
-            for other in self.services.values().filter(is_omitted) {
-                let is_writer = |replica: &Replica| {
+            for other in self.services.values().filter(|other| other.name != *name) {
+                let is_writer = |replica: &&Replica| {
                     !matches!(replica.health, Health::Exited | Health::Failed)
                         && world.nodes.get(&replica.node).is_some_and(|node| !is_excluded(spec, node))
-                        && written(&self.spec(other, replica.version)).contains(&source)
+                        && written(&self.spec(other, replica.version)).into_iter().any(|theirs| is_same(theirs, source))
                 };
-                if other.replicas.iter().any(is_writer) {
+                let Some(writer) = other.replicas.iter().find(is_writer) else { continue };
+
+                let is_neighbor = other.name.namespace() == name.namespace();
+                if is_neighbor && !file_services.contains(other.name.short()) {
                     warnings.push(format!(
                         "{SECOND_WRITER}: {0} is not in this file, but still runs and writes to {source}; \
                          if you have renamed it, first run `fleetctl service remove {0}`",
                         other.name
                     ));
+                } else if !is_neighbor && matches!(source, Source::Path(_)) {
+                    // Its name may be outside the scope of the caller.
+                    warnings.push(format!(
+                        "{SECOND_WRITER}: a service of another namespace writes to {source} on node {}; \
+                         unless they can share it, choose another folder or mount it with `:ro`",
+                        world.name(writer.node)
+                    ));
                 }
             }
         }
+        warnings.sort_unstable();
+        warnings.dedup();
         warnings
     }
 
@@ -73,19 +96,48 @@ fn written(spec: &Spec) -> Vec<&Source> {
     volumes.chain(spec.data_folders()).map(|mount| &mount.source).collect()
 }
 
-/// The warning about what a new value of a secret does to a service with `spec`.
-fn changed_secret(spec: &Spec) -> Option<String> {
-    let effect = match () {
-        () if spec.secrets.is_empty() => return None,
-        () if spec.update.canary.is_some_and(|canary| canary.promote_after_ms.is_none()) => {
-            "reaches its regular replicas only after you promote a new canary, so keep the old value valid until then"
-        }
-        () if spec.is_task || !spec.restart.after_success && spec.ports.is_empty() => {
-            "runs it again, even if it has completed"
-        }
-        () => return None,
-    };
+/// Whether two sources are equal, apart from the spelling of a path.
+fn is_same(one: &Source, other: &Source) -> bool {
+    match (one, other) {
+        (Source::Path(one), Source::Path(other)) => Path::new(one) == Path::new(other),
+        _ => one == other,
+    }
+}
 
+/// Whether replicas with `spec` may do work that ends. The settings do not tell a worker from such a replica.
+fn may_complete(spec: &Spec) -> bool {
+    spec.is_task || (!spec.restart.after_success && spec.ports.is_empty())
+}
+
+/// The warning that work with `spec` can run more often than its restart policy says.
+fn renewed_attempts(spec: &Spec) -> Option<&'static str> {
+    match spec.restart.failures_max {
+        _ if !may_complete(spec) => None,
+        _ if spec.placement.is_global => {
+            Some("it is global, so it may run again after its end when a node restarts or returns")
+        }
+        Some(1..) if spec.is_task => Some("a reboot before its last attempt resets the count of its attempts"),
+        Some(1..) => Some(
+            "a reboot or a move to another node resets the count of its attempts, even after the last one; \
+             if a failure must be final, set its restart policy to `none`",
+        ),
+        _ => None,
+    }
+}
+
+/// The surprising effect of a new value of a secret on a service with `spec`.
+fn secret_effect(spec: &Spec) -> Option<&'static str> {
+    if spec.update.canary.is_some_and(|canary| canary.promote_after_ms.is_none()) {
+        return Some(
+            "reaches its regular replicas only after you promote a new canary, so keep the old value valid until then",
+        );
+    }
+    may_complete(spec).then_some("runs it again, even if it has completed")
+}
+
+/// The warning about that effect for a plan.
+fn changed_secret(spec: &Spec) -> Option<String> {
+    let effect = secret_effect(spec).filter(|_| !spec.secrets.is_empty())?;
     let names: Vec<String> = spec.secrets.iter().map(|secret| format!("`{}`", secret.name)).collect();
     Some(format!("a change of the secret {} {effect}", names.join(" or ")))
 }

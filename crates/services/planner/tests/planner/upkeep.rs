@@ -120,3 +120,33 @@ fn reboot_starts_a_failed_server_or_worker_but_no_failed_single_run() {
         assert_eq!(site.get("batch").replicas[0].health, expected);
     }
 }
+
+#[test]
+fn failed_single_run_is_not_repeated_without_its_node() {
+    for event in ["loss", "drain", "removal"] {
+        let mut declared = service("migrate", "one", 1);
+        declared.spec.is_task = true;
+        let mut site = Site::new(3);
+        site.deploy(std::slice::from_ref(&declared)).unwrap();
+        site.run(20, |_| {});
+        let replica = site.get("migrate").replicas[0].clone();
+        site.machine(replica.node).running.get_mut(&replica.id).unwrap().health = Health::Failed;
+        site.run(2, |_| {});
+
+        match event {
+            "loss" => site.machine(replica.node).is_cut_off = true,
+            "drain" => site.world.nodes.get_mut(&replica.node).unwrap().is_draining = true,
+            _ => {
+                site.machines.remove(&replica.node);
+                site.world.nodes.remove(&replica.node);
+            }
+        }
+        site.run(90, |site| assert_eq!(site.processes(), 0, "{event}"));
+        assert_eq!(site.get("migrate").replicas[0].health, Health::Failed, "{event}");
+        assert_eq!(site.state.departure(replica.node).leaving, 0, "{event}");
+
+        site.deploy(&[declared]).unwrap();
+        site.run(20, |_| {});
+        assert_eq!(site.processes(), 1, "a new deployment runs it after the {event}");
+    }
+}

@@ -72,5 +72,52 @@ fn plan_says_that_a_changed_secret_repeats_a_task_or_needs_a_promotion() {
         let said = details(&mut site, declared);
 
         assert_eq!(said.contains(expected.unwrap_or("secret")), expected.is_some(), "{said}");
+        let at_change = site.state.secret_warnings("key").concat();
+        assert_eq!(at_change.starts_with("service default/app: "), expected.is_some(), "{at_change}");
+        assert!(at_change.contains(expected.unwrap_or_default()), "{at_change}");
+        assert!(site.state.secret_warnings("other").is_empty());
+    }
+}
+
+#[test]
+fn writer_in_another_namespace_is_reported_without_its_name() {
+    let mounting = |whole_name: &str, source: Source| {
+        let mut declared = service(whole_name, "one", 1);
+        declared.spec.mounts.push(Mount {
+            source,
+            target: "data".into(),
+            is_read_only: false,
+            volume: None,
+            label: None,
+        });
+        declared.file_services.insert("db".to_owned());
+        declared
+    };
+
+    for (first, second, has_warning) in [
+        (Source::Path("/srv/db".into()), Source::Path("/srv/db/".into()), true),
+        (Source::Path("/srv/db".into()), Source::Path("/srv/db2".into()), false),
+        (Source::Volume("data".into()), Source::Volume("data".into()), false),
+    ] {
+        let said = details(&mut running(&mounting("payroll/db", first)), mounting("shop/db", second));
+
+        assert_eq!(said.contains(SECOND_WRITER), has_warning, "{said}");
+        assert!(!said.contains("payroll"), "{said}");
+    }
+}
+
+#[test]
+fn plan_says_that_a_reboot_resets_limited_attempts() {
+    for (port_count, failures_max, has_warning) in
+        [(0, Some(2), true), (0, Some(0), false), (0, None, false), (1, Some(2), false)]
+    {
+        let mut declared = service("batch", "one", 1);
+        declared.spec.ports.truncate(port_count);
+        declared.spec.restart.after_success = false;
+        declared.spec.restart.failures_max = failures_max;
+
+        let said = details(&mut Site::new(1), declared);
+
+        assert_eq!(said.contains("resets the count"), has_warning, "{said}");
     }
 }
