@@ -191,6 +191,12 @@ async fn deleted_secret_is_a_problem_and_refuses_a_restart() {
     let service = site.admin.json(&words("service get web")).await;
     assert!(service["healthy"] == 1 && text(&service["problem"]).contains("`key` does not exist"), "{service}");
     assert!(site.admin.try_run(&words("service restart web")).await.unwrap_err().contains("`key` does not exist"));
+
+    assert_eq!(site.admin.run_with(&words("secret set key"), b"first").await.code, Some(0));
+    let with_canary = json!({ "x-fleet": { "secrets": { "KEY": "key" }, "canary": { "replicas": 1 } } });
+    site.admin.deploy("careful", &process("one", &with_canary)).await;
+    let changed = site.admin.run_with(&words("secret set key"), b"second").await;
+    assert!(changed.stderr.contains("careful: a change of the secret `key` reaches"), "{changed:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -193,6 +193,7 @@ impl SecretKeeper {
             created_ms: secret.created_ms,
             changed_ms: secret.changed_at.0,
             robots: Some(v1::SecretRobots { names: names.collect(), ..v1::SecretRobots::default() }),
+            change_warnings: self.local.as_ref().map(|local| (local.change_warnings)(&secret.name)).unwrap_or_default(),
         }
     }
 }

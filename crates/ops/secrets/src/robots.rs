@@ -17,7 +17,10 @@ use crate::{SecretKeeper, rules};
 /// How long a node that may be down delays the response.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// What the settings of this node say about secrets.
+/// Returns the warnings about the secret with a name.
+type Warnings = Box<dyn Fn(&str) -> Vec<String> + Send + Sync>;
+
+/// What the settings and the services of this node say about secrets.
 pub struct LocalSecrets {
     /// Its files and variables.
     pub providers: Vec<Arc<dyn SecretProvider>>,
@@ -25,6 +28,8 @@ pub struct LocalSecrets {
     pub in_vault: Vec<String>,
     /// Returns the secrets that its robot may use now.
     pub allowed: Box<dyn Fn() -> AllowedSecrets + Send + Sync>,
+    /// Says what a new value does to services.
+    pub change_warnings: Warnings,
 }
 
 impl LocalSecrets {

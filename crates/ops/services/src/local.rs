@@ -65,6 +65,12 @@ impl Local {
         Ok(self.read()?.state.departure(node))
     }
 
+    /// The warnings about what a new value of the secret `name` does to services.
+    #[must_use]
+    pub fn secret_warnings(&self, name: &str) -> Vec<String> {
+        self.last_read().state.secret_warnings(name)
+    }
+
     /// Begins to replace the host with one that has the program and the rights of today. That restarts all its replicas.
     pub fn replace_host(&self) {
         self.is_replacing.send_replace(true);

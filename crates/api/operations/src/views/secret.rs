@@ -27,6 +27,8 @@ pub struct Secret {
     /// Those of its robots that have not responded, and so may use another value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unanswered: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub change_warnings: Vec<String>,
 }
 
 impl Secret {
@@ -73,6 +75,7 @@ impl From<&v1::SecretInfo> for Secret {
             robots: secret.robots.as_ref().map(|robots| robots.names.clone()),
             hidden_on: secret.robots.iter().flat_map(|robots| robots.hiding.clone()).collect(),
             unanswered: secret.robots.iter().flat_map(|robots| robots.unanswered.clone()).collect(),
+            change_warnings: secret.change_warnings.clone(),
         }
     }
 }

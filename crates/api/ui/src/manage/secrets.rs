@@ -116,10 +116,22 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         @for warning in rows.iter().filter_map(Secret::hiding_warning) {
             (notice::warning(html! { "Some robots use another value" }, text::message(&text::capital(&warning)), html! {}))
         }
+        (change_notice(&rows))
         section.sheet { (Table::new(&visit, "secrets", columns).empty(empty).render(&rows)) }
         p.quiet { "Values are encrypted and never shown. Secrets in files, variables and Vault are not listed." }
     };
     Ok(Page::new("Secrets", content).live(&[]))
+}
+
+/// The warning about what new values of `secrets` do to services.
+fn change_notice(secrets: &[Secret]) -> Markup {
+    let warnings: Vec<&String> = secrets.iter().flat_map(|secret| &secret.change_warnings).collect();
+    if warnings.is_empty() {
+        return html! {};
+    }
+
+    let effects = html! { @for warning in warnings { p { (text::message(&text::capital(warning))) } } };
+    notice::warning(html! { "A new value affects services" }, effects, html! {})
 }
 
 /// The warning about the secrets that no robot may use.

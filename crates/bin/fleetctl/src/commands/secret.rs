@@ -80,14 +80,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                         "All namespaces of site {site} may use this secret. Limit it with `--namespace`."
                     ));
                 }
-                Ok(warned(vec![secret]))
+                Ok(warned_of_change(secret))
             };
             at_each(session, sites, set).await
         }
         Command::Rotate { name, value, sites } => {
             let new = NewValue { value: value.read(&name)?.into(), which: Which { name } };
             at_each(session, sites, async |site| {
-                Ok(warned(vec![session.run(secrets::ROTATE, site, new.clone()).await?]))
+                Ok(warned_of_change(session.run(secrets::ROTATE, site, new.clone()).await?))
             })
             .await
         }
@@ -120,6 +120,14 @@ fn warned(secrets: Vec<Secret>) -> Vec<Secret> {
         render::say("Add the name to `robot.allow.secrets` in a node's fleetd.yaml, and run `fleetctl config reload`.");
     }
     secrets
+}
+
+/// The same for a `secret` with a new value, which also affects services.
+fn warned_of_change(secret: Secret) -> Vec<Secret> {
+    for warning in &secret.change_warnings {
+        render::say(&format!("warning: {warning}."));
+    }
+    warned(vec![secret])
 }
 
 /// Runs `call` at each site and prints the returned secrets. A site that fails does not stop the others.

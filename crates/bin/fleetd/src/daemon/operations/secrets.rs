@@ -20,10 +20,12 @@ use crate::daemon::start::parts::proxies;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let current = around.process.settings.subscribe();
+    let services = Arc::clone(&parts.local_services);
     let keeper = SecretKeeper::new(parts.site.clone(), parts.trust.clone()).behind(LocalSecrets {
         providers: local_sources(&around.settings),
         in_vault: around.settings.vault.iter().flat_map(|vault| vault.secrets.keys().cloned()).collect(),
         allowed: Box::new(move || AllowedSecrets::among(&current.borrow().allow.words())),
+        change_warnings: Box::new(move |name: &str| services.secret_warnings(name)),
     });
 
     operations
