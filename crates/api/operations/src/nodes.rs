@@ -4,6 +4,7 @@ use crate::views::{Node, Nodes, RemovedNode, Services};
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::pb::v1::services_client::ServicesClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -54,8 +55,25 @@ pub struct Drain {
 }
 
 async fn drain(calls: Calls, drain: Drain) -> Result<Node, Error> {
+    let warnings = Box::pin(warnings_before_drain(&calls, &drain.node)).await;
     let request = v1::DrainNodeRequest { node: drain.node, drain: true, deadline_ms: drain.deadline_ms };
-    Ok(Node::from(&calls.fleet(FleetClient::drain_node, request).await?))
+    let drained = calls.fleet(FleetClient::drain_node, request).await?;
+    Ok(Node { warnings, ..Node::from(&drained) })
+}
+
+/// The warnings for the response to a drain of the node `name`. After the drain, its replicas may already be gone.
+pub(crate) async fn warnings_before_drain(calls: &Calls, name: &str) -> Vec<String> {
+    let node = match get(calls.clone(), Which { node: name.to_owned() }).await {
+        Ok(node) if deletes_volumes(&node) => node,
+        Ok(_) => return Vec::new(),
+        Err(error) => {
+            return vec![format!("cannot check whether node {name} keeps its anonymous volumes: {}", error.message)];
+        }
+    };
+
+    let listed = calls.fleet_once(ServicesClient::list_services, v1::ListServicesRequest::default()).await;
+    let services = listed.as_ref().ok().map(Services::from);
+    drain_warning(&node, services.as_ref()).into_iter().collect()
 }
 
 /// Whether `node` has a release that deletes anonymous volumes with their replica.

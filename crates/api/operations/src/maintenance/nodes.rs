@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::Nothing;
 use crate::calls::Calls;
-use crate::nodes::Which;
+use crate::nodes::{Which, warnings_before_drain};
 
 /// Interval between two looks at a node.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -168,10 +168,9 @@ pub(super) async fn stop(calls: Calls, Stop { node, force }: Stop) -> Result<Nam
 }
 
 pub(super) async fn isolate(calls: Calls, Which { node }: Which) -> Result<NamedNode, Error> {
-    Ok(NamedNode {
-        node: calls.fleet(MaintenanceClient::isolate_node, v1::NamedNode { node }).await?.node,
-        warnings: Vec::new(),
-    })
+    let warnings = Box::pin(warnings_before_drain(&calls, &node)).await;
+    let isolated = calls.fleet(MaintenanceClient::isolate_node, v1::NamedNode { node }).await?;
+    Ok(NamedNode { node: isolated.node, warnings })
 }
 
 pub(super) async fn stores(calls: Calls, _: Nothing) -> Result<Stores, Error> {

@@ -102,7 +102,8 @@ impl From<v1::SiteTiming> for SiteTiming {
 pub struct NamedNode {
     /// Its name.
     pub node: String,
-    /// After a wait, the replicas of services that stay on it despite its drain, each with the reason.
+    /// After a wait, the replicas of services that stay on it despite its drain, each with the reason. After an isolation, the
+    /// data that it may delete.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub warnings: Vec<String>,
 }

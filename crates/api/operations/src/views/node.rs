@@ -30,6 +30,9 @@ pub struct Node {
     pub platform: String,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub load_is_old: bool,
+    /// In the response to a drain, the data that it may delete.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl Node {
@@ -66,6 +69,7 @@ impl From<&v1::Node> for Node {
             http_address: text(&node.http_address),
             without_copy: node.without_copy,
             load_is_old: node.load_is_old,
+            warnings: Vec::new(),
             // Earlier releases ran only on Linux.
             platform: text(&node.platform).unwrap_or_else(|| "linux".to_owned()),
         }

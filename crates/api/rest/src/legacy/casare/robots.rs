@@ -43,7 +43,12 @@ pub(in crate::legacy) async fn set_status(request: Request) -> Reply {
         "online" | "idle" => request.run(nodes::RESUME, which).await?,
         _ => return Err(invalid(unknown)),
     };
-    ok(view(&node, &running(&request).await?))
+
+    let mut robot = view(&node, &running(&request).await?);
+    if !node.warnings.is_empty() {
+        robot["warnings"] = json!(node.warnings);
+    }
+    ok(robot)
 }
 
 fn status(node: &Node) -> &'static str {

@@ -15,6 +15,7 @@ pub(super) const DEPLOY: Action = Action {
     fields: &["file"],
     more_fields: &["namespace", "emergency"],
     keywords,
+    preview: UPDATE.preview,
     ..Action::new(
         "service_deploy",
         &Open(services::DEPLOY, deployed),
@@ -80,7 +81,8 @@ pub(in crate::manage) const ACTIONS: &[Action] =
     &[DEPLOY, UPDATE, SCALE, RESTART, ROLL_BACK, PROMOTE, REMOVE, OPEN_BREAKER, CLOSE_BREAKER];
 
 fn keywords() -> Value {
-    json!({ "file": { "format": "textarea", "title": "Compose file" }, "required": ["file"] })
+    let description = "Update the preview and read the plan before you deploy.";
+    json!({ "file": { "format": "textarea", "title": "Compose file", "description": description }, "required": ["file"] })
 }
 
 fn update_keywords() -> Value {
@@ -94,7 +96,7 @@ fn update_keywords() -> Value {
 /// What a deployment with `input` would change.
 async fn plan(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
     // The form itself says what is wrong with its fields.
-    let Ok(mut input) = input else { return html! {} };
+    let Some(mut input) = input.ok().filter(|input| input.contains_key("file")) else { return html! {} };
     input.insert("dryRun".to_owned(), true.into());
     let plans = match visit.submit(services::DEPLOY, input).await {
         Ok(plans) => plans,
