@@ -81,11 +81,12 @@ fn has_new_change_options(asked: &v1::ChangeJobsRequest) -> bool {
     asked.retry.is_some() || asked.filter.as_ref().is_some_and(|filter| filter.with_discarded)
 }
 
+/// A request with a reference reaches every leader, because the called node checks the response.
 fn has_filter(asked: &v1::ListJobsRequest) -> bool {
     asked.filter.clone().is_some_and(|filter| {
         // The request has its own states and workflow, and a leader without filters has resolved no jobs.
         let further = v1::JobFilter { states: Vec::new(), workflow: String::new(), unresolved: false, ..filter };
-        further != v1::JobFilter::default()
+        further.reference.is_empty() && further != v1::JobFilter::default()
     })
 }
 
@@ -155,10 +156,11 @@ mod tests {
         let versions = [
             version(&v1::SubmitRequest { deployed: "a/b".to_owned(), ..Default::default() }),
             version(&v1::RetryJobRequest::default()),
+            version(&listing(v1::JobFilter { reference: "01a2".to_owned(), ..Default::default() })),
             version(&listing(v1::JobFilter { workflow: "a/b".to_owned(), ..Default::default() })),
             version(&trigger(v1::TriggerSettings { public: Some(false), ..Default::default() })),
             version(&v1::PutRoleRequest { deployed_only: Some(false), ..Default::default() }),
         ];
-        assert_eq!(versions, [None; 5]);
+        assert_eq!(versions, [None; 6]);
     }
 }

@@ -9,35 +9,26 @@ use tonic::{Request, Response, Status};
 
 use super::FleetService;
 
-/// A request for the jobs with a reference. It reaches every leader, and the response is checked instead of the version.
-/// `fleetctl` sends one for each prefix of an id, and continues after `Unsupported` but not after `Unavailable`.
-struct Lookup(v1::ListJobsRequest);
-
 impl FleetService {
     pub(super) async fn list_at_leader(
         &self,
         request: Request<v1::ListJobsRequest>,
     ) -> Result<Response<v1::ListJobsResponse>, Status> {
         let local = |asked: v1::ListJobsRequest| async move { self.list_here(&asked).await };
-        if !is_lookup(request.get_ref()) {
-            return answer(&self.site, request, local, FleetClient::list_jobs).await;
-        }
+        let lookup = is_lookup(request.get_ref()).then(|| request.get_ref().clone());
+        let found = answer(&self.site, request, local, FleetClient::list_jobs).await?;
 
-        let asked = request.get_ref().clone();
-        let found = answer(
-            &self.site,
-            request.map(Lookup),
-            |lookup: Lookup| local(lookup.0),
-            |client, request: Request<Lookup>| FleetClient::list_jobs(client, request.map(|lookup| lookup.0)),
-        )
-        .await?;
-        check_filtered(&asked, found.get_ref()).map_err(|error| status_of(&error))?;
+        if let Some(asked) = lookup {
+            check_filtered(&asked, found.get_ref()).map_err(|error| status_of(&error))?;
+        }
         Ok(found)
     }
 }
 
+/// Whether `request` asks for the jobs with a reference. Then the response is checked instead of the leader's version.
+/// `fleetctl` sends one for each prefix of an id, and continues after `Unsupported` but not after `Unavailable`.
 fn is_lookup(request: &v1::ListJobsRequest) -> bool {
-    request.search.is_empty() && request.filter.as_ref().is_some_and(|filter| !filter.reference.is_empty())
+    request.filter.as_ref().is_some_and(|filter| !filter.reference.is_empty())
 }
 
 #[cfg(test)]
