@@ -54,3 +54,34 @@ impl ConnectionKeeper {
 fn has_signed_in(record: &Record) -> bool {
     record.settings.auth() == Auth::OAuth && (record.state == State::Ready || record.problem.is_some())
 }
+
+#[cfg(test)]
+mod tests {
+    use fleet_effects::connections::Settings;
+
+    use super::*;
+
+    #[test]
+    fn only_connections_that_a_person_has_signed_in_to_are_refreshed() {
+        for (auth, state, problem, expected) in [
+            ("oauth", State::Ready, None, true),
+            ("oauth", State::NeedsSignIn, Some("invalid_grant"), true),
+            ("oauth", State::Refused, Some("invalid_client"), true),
+            ("oauth", State::NeedsSignIn, None, false),
+            ("bearer", State::Ready, None, false),
+            ("bearer", State::Refused, Some("401"), false),
+        ] {
+            let record = Record {
+                kind: "http".to_owned(),
+                settings: Settings([("auth".to_owned(), auth.to_owned())].into()),
+                created_ms: 0,
+                grant: String::new(),
+                state,
+                problem: problem.map(str::to_owned),
+                open_refreshes: 0,
+                encrypted: String::new(),
+            };
+            assert_eq!(has_signed_in(&record), expected, "{auth}, {}, {problem:?}", state.as_str());
+        }
+    }
+}
