@@ -310,6 +310,16 @@ async fn many_sites_stop_at_a_failure_and_name_the_absent() {
     }
     shop.apply("--site plant-* --check").await;
 
+    // The same holds for a deletion.
+    for version in ["2.0.0", "1.0.0"] {
+        shop.write("stock.yaml", &order(version, "").replace("name: order", "name: stock"));
+        shop.apply("--site plant-* --prune").await;
+    }
+    for node in &cluster.nodes[1..] {
+        let listed = Operator::at(node.endpoint()).json(&words("workflow list")).await;
+        assert!(!listed.to_string().contains("shop/stock:2.0.0"), "{listed}");
+    }
+
     let emptied = Checkout::new(&cluster, &operator, "emptied");
     emptied.write("fleet.yaml", "name: shop");
     emptied.refused("--prune-all", "at site plant-a still uses it").await;

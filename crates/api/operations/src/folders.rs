@@ -19,6 +19,8 @@ mod fields;
 mod plan;
 mod previews;
 mod reading;
+mod removal;
+mod rewrites;
 mod starts;
 mod users;
 mod writing;

@@ -14,8 +14,8 @@ use crate::calls::Calls;
 use crate::views::folder::{ObjectAction, ObjectKind};
 use crate::workflows::preview;
 
-/// The time for a new workflow to reach another site.
-const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
+/// The time for a new workflow or a deletion to reach another site.
+pub(super) const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
 const MISSING: &str = "the site has not received this version of the workflow";
 const ADVICE: &str = "If this persists, check the link and the clocks with `fleetctl doctor`. If a clock was ahead during \
                       the deployment, run `fleetctl workflow deploy` with the same file.";

@@ -22,6 +22,8 @@ pub(super) struct Step {
     pub(super) desired: Option<Desired>,
     /// When the object was created that the plan has seen.
     pub(super) created_ms: Option<u64>,
+    /// When the trigger was last changed that the plan has seen.
+    changed_ms: Option<u64>,
     /// The settings that the plan has seen.
     pub(super) seen: Option<Fields>,
 }
@@ -31,22 +33,31 @@ impl Step {
         let change =
             ObjectChange { site: site.map(str::to_owned), object, action, fields: Vec::new(), note: None, done: false };
         let seen = present.map(|present| present.fields.clone());
-        Self { change, desired: None, created_ms: present.map(|present| present.created_ms), seen }
+        let changed_ms = present.and_then(|present| present.changed_ms);
+        Self { change, desired: None, created_ms: present.map(|present| present.created_ms), changed_ms, seen }
     }
 
     /// A setting that somebody else has changed since the plan was made, and that this step would overwrite or delete.
     ///
-    /// An object that has moved to one of the folder's `workflows` has none, because that deployment may have rewritten it.
-    pub(super) fn overwritten_edit(&self, present: &Fields, workflows: &[String]) -> Option<String> {
+    /// `rewritten` has the settings of a schedule after this run has deployed its workflow. A move to one of the folder's
+    /// `workflows` is no edit, because a schedule may follow the latest release.
+    pub(super) fn overwritten_edit(
+        &self,
+        present: &Fields,
+        rewritten: Option<&Fields>,
+        workflows: &[String],
+    ) -> Option<String> {
         let desired = self.desired.as_ref().map(|desired| &desired.fields);
-        let edits = fields::differences(self.seen.as_ref()?, present);
-        if edits.iter().any(|edit| edit.field == WORKFLOW && workflows.iter().any(|name| edit.to == *name)) {
-            return None;
-        }
-        edits
+        fields::differences(rewritten.or(self.seen.as_ref())?, present)
             .into_iter()
+            .filter(|edit| edit.field != WORKFLOW || !workflows.iter().any(|name| edit.to == *name))
             .map(|edit| edit.field)
             .find(|name| desired.is_none_or(|desired| present.get(name) != desired.get(name)))
+    }
+
+    /// Whether this step would overwrite or delete the secret of a trigger that has changed since the plan was made.
+    pub(super) fn may_lose_secret(&self, present: &Present) -> bool {
+        self.changed_ms != present.changed_ms && self.desired.as_ref().is_none_or(|desired| desired.secret.is_some())
     }
 
     /// All that this step would replace, delete or write. A secret is left out, because a fingerprint would help to guess it.
@@ -56,7 +67,7 @@ impl Step {
             .desired
             .as_ref()
             .map(|one| json!([one.fields, one.schedule, digest(&one.file), one.poll_file.as_deref().map(digest)]));
-        json!([self.seen, written])
+        json!([self.seen, self.changed_ms, written])
     }
 
     /// Whether it only waits until its site has a deployed workflow.
@@ -180,15 +191,35 @@ mod tests {
         for (present, expected) in [
             (json!({"workflow": "a/b:1", "everyMs": 1}), None),
             (json!({"workflow": "a/b:1", "everyMs": 2}), None),
-            (json!({"workflow": "a/b:2", "everyMs": 3}), None),
+            (json!({"workflow": "a/b:2", "everyMs": 1}), None),
+            (json!({"workflow": "a/b:2", "everyMs": 3}), Some("everyMs")),
             (json!({"workflow": "a/b:1", "everyMs": 3}), Some("everyMs")),
             (json!({"workflow": "a/b:1"}), Some("everyMs")),
             (json!({"workflow": "a/b:1", "everyMs": 1, "queue": "night"}), Some("queue")),
             (json!({"workflow": "a/b:3", "everyMs": 1}), Some("workflow")),
         ] {
             let present = fields::of(present);
-            assert_eq!(step.overwritten_edit(&present, &["a/b:2".to_owned()]).as_deref(), expected, "{present:?}");
+            assert_eq!(
+                step.overwritten_edit(&present, None, &["a/b:2".to_owned()]).as_deref(),
+                expected,
+                "{present:?}"
+            );
+            assert_eq!(step.overwritten_edit(&present, Some(&present), &[]), None, "{present:?}");
         }
+    }
+
+    #[test]
+    fn secret_that_was_set_since_the_plan_is_not_overwritten() {
+        let trigger = |changed_ms: u64| Present { changed_ms: Some(changed_ms), ..Present::default() };
+        let update = |changed_ms: u64, secret: Option<&str>| Step {
+            desired: Some(Desired { secret: secret.map(str::to_owned), ..Desired::default() }),
+            ..Step::new(None, ObjectKind::Trigger.named("hook"), ObjectAction::Update, Some(&trigger(changed_ms)))
+        };
+
+        assert!(update(1, Some("new")).may_lose_secret(&trigger(2)));
+        assert!(!update(1, Some("new")).may_lose_secret(&trigger(1)));
+        assert!(!update(1, None).may_lose_secret(&trigger(2)));
+        assert_ne!(update(1, Some("new")).content(), update(2, Some("new")).content());
     }
 
     #[test]
@@ -206,8 +237,8 @@ mod tests {
 
         assert_ne!(creation(1).content(), creation(2).content());
         assert_ne!(deletion(1).content(), deletion(2).content());
-        assert_eq!(deletion(1).overwritten_edit(&value(1), &[]), None);
-        assert_eq!(deletion(1).overwritten_edit(&value(2), &[]).as_deref(), Some("value"));
+        assert_eq!(deletion(1).overwritten_edit(&value(1), None, &[]), None);
+        assert_eq!(deletion(1).overwritten_edit(&value(2), None, &[]).as_deref(), Some("value"));
     }
 
     #[test]

@@ -14,6 +14,7 @@ use super::declarations::Origin;
 use super::plan::{Plan, SitePlan};
 use super::previews::Desired;
 use super::reading::{Present, find};
+use super::rewrites::{Rewrites, edit_conflict};
 use super::{arrival, fields, located, writing};
 use crate::calls::Calls;
 use crate::views::folder::{ObjectAction, ObjectId, ObjectKind, SiteProgress};
@@ -33,7 +34,15 @@ impl Plan {
                 .filter(|step| step.change.object.kind == ObjectKind::Workflow)
                 .filter_map(|step| Some((step.change.object.name.clone(), step.desired.as_ref()?.file.clone())))
                 .unzip();
-            let run = Run { folder: &self.folder, home: &self.calls, workflows, deployed, new: self.new_workflows() };
+            let removals = Box::pin(self.removals()).await?;
+            let mut run = Run {
+                folder: &self.folder,
+                home: &self.calls,
+                workflows,
+                deployed,
+                new: self.new_workflows(),
+                rewrites: Rewrites::of(&self.sites),
+            };
 
             for site in &mut self.sites {
                 if !site.is_reached() {
@@ -46,6 +55,7 @@ impl Plan {
                 }
                 site.view.state = SiteProgress::Applied;
             }
+            Box::pin(self.confirm_removals(&removals)).await?;
             self.report().check_reached()
         })
     }
@@ -88,10 +98,11 @@ struct Run<'a> {
     deployed: Vec<Vec<u8>>,
     /// The workflows that this run deploys, with their files.
     new: Vec<(ObjectId, Vec<u8>)>,
+    rewrites: Rewrites,
 }
 
 impl Run<'_> {
-    async fn apply(&self, site: &mut SitePlan) -> Result<(), Error> {
+    async fn apply(&mut self, site: &mut SitePlan) -> Result<(), Error> {
         for id in &site.released {
             let calls = if id.kind == ObjectKind::Workflow { self.home } else { &site.calls };
             put_ownership(calls, id, "", 0).await?;
@@ -102,8 +113,20 @@ impl Run<'_> {
                 let is_shared = step.change.object.kind == ObjectKind::Workflow && !step.is_arrival();
                 let calls = if is_shared { self.home } else { &site.calls };
                 let place = format!("{} {}", step.change.action.as_str(), step.change.place());
+                let is_deployment = is_shared && step.desired.is_some();
+
+                if is_deployment {
+                    Box::pin(self.rewrites.check(&step.change.object.name))
+                        .await
+                        .map_err(|error| located(error, &place))?;
+                }
                 Box::pin(self.take(calls, step)).await.map_err(|error| located(error, &place))?;
                 step.change.done = true;
+                if is_deployment {
+                    Box::pin(self.rewrites.read_again(&step.change.object.name))
+                        .await
+                        .map_err(|error| located(error, &place))?;
+                }
             }
         }
 
@@ -135,10 +158,7 @@ impl Run<'_> {
         if !present.as_ref().is_none_or(is_expected) {
             return Err(Error::new(ErrorKind::Conflict, "somebody else has created it since the plan was made"));
         }
-        if let Some(name) = present.as_ref().and_then(|one| step.overwritten_edit(&one.fields, &self.workflows)) {
-            return Err(Error::new(ErrorKind::Conflict, format!("its `{name}` has changed since the plan was made"))
-                .with_next_step("To keep that change, add it to the folder."));
-        }
+        present.iter().try_for_each(|present| self.check_edits(step, present))?;
 
         let Some(desired) = &step.desired else {
             if present.is_some() {
@@ -165,6 +185,21 @@ impl Run<'_> {
             }
             None => Ok(()),
         }
+    }
+
+    /// Fails if `step` would overwrite or delete an edit that is newer than the plan.
+    fn check_edits(&self, step: &Step, present: &Present) -> Result<(), Error> {
+        if let Some(name) = step.overwritten_edit(&present.fields, self.rewrites.known(&step.change), &self.workflows) {
+            return Err(edit_conflict(&format!("its `{name}`")));
+        }
+        if step.may_lose_secret(present) {
+            return Err(Error::new(
+                ErrorKind::Conflict,
+                "it has changed since the plan was made, and may have a new secret",
+            )
+            .with_next_step("Check that your folder and your secret are still current."));
+        }
+        Ok(())
     }
 
     async fn write(

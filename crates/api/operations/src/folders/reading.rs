@@ -21,6 +21,8 @@ use crate::{Nothing, queues, schedules, triggers, variables, workflows};
 pub(super) struct Present {
     pub(super) fields: Fields,
     pub(super) created_ms: u64,
+    /// When a trigger was last changed. Nothing else shows that it has a new secret.
+    pub(super) changed_ms: Option<u64>,
     pub(super) origin: Origin,
     pub(super) is_paused: bool,
 }
@@ -43,7 +45,11 @@ impl Present {
     }
 
     fn trigger(trigger: &Trigger) -> Self {
-        Self { is_paused: !trigger.enabled, ..Self::new(fields::of_trigger(trigger), &trigger.created_at) }
+        Self {
+            is_paused: !trigger.enabled,
+            changed_ms: time_ms(&trigger.changed_at),
+            ..Self::new(fields::of_trigger(trigger), &trigger.created_at)
+        }
     }
 
     fn schedule(schedule: &Schedule) -> Self {
