@@ -139,7 +139,8 @@ async fn killed_leader_loses_and_doubles_no_item() {
     input.write_all(lines(half).as_bytes()).expect("it reads its input");
     let client = cluster.client();
     until("the first items", JOB_BOUND, || async {
-        let response = client.list_queues(v1::ListQueuesRequest { name: "items".to_owned() }).await;
+        let response =
+            client.list_queues(v1::ListQueuesRequest { name: "items".to_owned(), namespaces: Vec::new() }).await;
         let queues = response.map_err(|error| error.to_string())?.queues;
         if queues[0].jobs["queued"] > 0 { Ok(()) } else { Err("no items yet".to_owned()) }
     })

@@ -74,9 +74,21 @@ async fn shared_queue_hides_its_oldest_job(teams: &Teams) {
         assert!(team.json(&words(line)).await["oldestAt"].is_null(), "{line}");
     }
 
-    for line in ["status", "queue list", "queue get shared"] {
-        assert!(team.run_with(&words(line), b"").await.stderr.contains("all teams"), "{line}");
-        assert!(!teams.admin.run_with(&words(line), b"").await.stderr.contains("all teams"), "{line}");
+    submitted(&team, &format!("submit {} --queue shared", teams.echo("alpha/order"))).await;
+    teams.admin.must(&words("queue pause default")).await;
+    submitted(&teams.alpha, &format!("submit {}", teams.echo("alpha/order"))).await;
+    for (caller, line, queued) in [
+        (&teams.admin, "status", 3),
+        (&teams.admin, "queue get shared", 2),
+        (&teams.alpha, "status", 2),
+        (&teams.alpha, "queue get default", 1),
+        (&teams.beta, "queue get default", 0),
+        (&team, "status", 1),
+        (&team, "queue get shared", 1),
+        (&team, "queue pause shared", 1),
+    ] {
+        let shown = caller.json(&words(line)).await;
+        assert_eq!((&shown["jobs"]["queued"], &shown["sharedCounts"]), (&json!(queued), &Value::Null), "{line}");
     }
 
     teams.admin.must(&words("queue set shared --namespaces beta")).await;

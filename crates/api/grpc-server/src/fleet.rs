@@ -20,6 +20,7 @@ mod rpc;
 pub(crate) mod schedules;
 mod site_checks;
 mod status;
+pub(crate) mod team_counts;
 mod test_runs;
 mod triggers;
 mod voters;

@@ -3,6 +3,7 @@
 //! It reads the objects that a request names from the site that has them, and removes foreign objects from lists. So the
 //! services, the leader and other sites need not know the scope.
 
+mod counts;
 mod folders;
 mod jobs;
 mod objects;
@@ -138,6 +139,7 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
 /// Checks the calls about queues, reports, graphs and the files of services, and those that are passed on as they are.
 async fn check_further(call: &Call, method: Method) -> Answer {
     match method {
+        Method::FleetGetStatus => call.status().await,
         Method::FleetPutQueue => call.put_queue().await,
         Method::FleetControlQueue => call.control_queue().await,
         Method::MonitorGetReport => call.report().await,

@@ -48,7 +48,7 @@ async fn list(calls: Calls, _: Nothing) -> Result<Queues, Error> {
 
 async fn get(calls: Calls, which: Which) -> Result<Queue, Error> {
     let missing = || Error::new(ErrorKind::NotFound, format!("queue `{}` does not exist", which.queue));
-    let request = v1::ListQueuesRequest { name: which.queue.clone() };
+    let request = v1::ListQueuesRequest { name: which.queue.clone(), namespaces: Vec::new() };
     let response = calls.fleet(FleetClient::list_queues, request).await?;
     response.queues.iter().find(|queue| queue.name == which.queue).map(Queue::from).ok_or_else(missing)
 }

@@ -188,7 +188,9 @@ async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedu
         put.notes.extend(schedule.change_notes(before.as_ref(), asked.zone.as_deref()));
     }
     if let Some(queue) = asked.queue.filter(|queue| !queue.is_empty()) {
-        let found = calls.fleet(FleetClient::list_queues, v1::ListQueuesRequest { name: queue.clone() }).await;
+        let found = calls
+            .fleet(FleetClient::list_queues, v1::ListQueuesRequest { name: queue.clone(), namespaces: Vec::new() })
+            .await;
         let rules = found.ok().and_then(|found| found.queues.into_iter().next()?.rules).unwrap_or_default();
         put.notes.extend(crate::queues::ignored_by_schedules(&queue, &rules));
     }

@@ -7,6 +7,7 @@ mod rules;
 use fleet_core::{Clock, Error, ErrorKind, JobId, limits, site_clock};
 use fleet_node::{JobRequest, Node};
 use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
 use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::{Site, check_gate, not_found, read_failed};
 use fleet_store::StateReader;
@@ -18,6 +19,7 @@ use futures_util::{StreamExt, TryStreamExt};
 
 use super::FleetService;
 use super::names::Named;
+use super::team_counts::narrow_queues;
 
 /// Most items in one request.
 const ITEMS_MAX: usize = 1_000;
@@ -105,11 +107,17 @@ impl FleetService {
         } else {
             vec![request.name]
         };
+        let scope = Scope { namespaces: request.namespaces.clone(), ..Scope::default() };
+
         // The oldest job of the default queue may stand in the middle of a large backlog.
-        let read = move || names.iter().map(|name| self.queue_view(&reader, name)).collect::<Result<Vec<_>, _>>();
+        let read = move || -> Result<Vec<v1::Queue>, Error> {
+            let mut views = names.iter().map(|name| self.queue_view(&reader, name)).collect::<Result<Vec<_>, _>>()?;
+            narrow_queues(&reader, &scope, &mut views)?;
+            Ok(views)
+        };
         let views = tokio::task::spawn_blocking(read).await;
         let views = views.map_err(|source| Error::new(ErrorKind::Internal, "list queues").with_source(source))?;
-        Ok(v1::ListQueuesResponse { queues: views? })
+        Ok(v1::ListQueuesResponse { queues: views?, namespaces: request.namespaces })
     }
 
     pub(super) async fn control_queue_here(self, request: v1::ControlQueueRequest) -> Result<v1::Queue, Error> {
@@ -172,6 +180,7 @@ impl FleetService {
             oldest_ms: oldest_ms.unwrap_or_default(),
             site: self.site.name().to_owned(),
             has_schedules: false,
+            shared_counts: Vec::new(),
         })
     }
 

@@ -106,7 +106,7 @@ impl Call {
         let mut named = Some(request.deployed.clone()).filter(|deployed| !deployed.is_empty());
         if named.is_none() && request.workflow.is_empty() {
             let found: v1::ListQueuesResponse =
-                self.read(Method::FleetListQueues, v1::ListQueuesRequest { name }).await?;
+                self.read(Method::FleetListQueues, v1::ListQueuesRequest { name, namespaces: Vec::new() }).await?;
             named = found.queues.into_iter().find_map(|queue| queue.rules?.workflow);
         }
         if let Some(workflow) = named {

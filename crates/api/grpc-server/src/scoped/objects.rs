@@ -16,6 +16,7 @@ use prost::Message;
 
 use super::{Answer, Call, or};
 use crate::elsewhere::other_site_meant;
+use crate::fleet::team_counts::is_shared;
 use crate::functions::ALL_TENANTS;
 
 /// Most workflows that are checked for one file.
@@ -196,22 +197,12 @@ impl Call {
 
     pub(super) async fn put_queue(&self) -> Answer {
         self.check_queue_change(self.request()?)?;
-        self.edited(&self.message, |queue: &mut v1::Queue| self.hide_oldest(queue)).await
+        Box::pin(self.change_queue()).await
     }
 
     pub(super) async fn control_queue(&self) -> Answer {
         self.own_queue(&self.request::<v1::ControlQueueRequest>()?.name)?;
-        self.edited(&self.message, |queue: &mut v1::Queue| self.hide_oldest(queue)).await
-    }
-
-    /// Removes the time of the oldest job if `queue` accepts the jobs of other teams.
-    fn hide_oldest(&self, queue: &mut v1::Queue) {
-        let is_own = queue.rules.as_ref().is_some_and(|rules| {
-            !rules.namespaces.is_empty() && rules.namespaces.iter().all(|name| self.scope.has_namespace(name))
-        });
-        if !is_own && !self.scope.namespaces.is_empty() {
-            queue.oldest_ms = 0;
-        }
+        Box::pin(self.change_queue()).await
     }
 
     pub(super) async fn list_queues(&self) -> Answer {
@@ -221,16 +212,19 @@ impl Call {
         }
         let mut is_hidden = false;
         let edit = |page: &mut v1::ListQueuesResponse| {
+            self.label_counts(page);
             page.queues.retain_mut(|queue| self.show_queue(queue));
             is_hidden = page.queues.is_empty();
         };
-        let response = self.edited(&self.message, edit).await?;
+        let response = self.edited(&self.queues_request(&name).encode_to_vec(), edit).await?;
         self.require(name.is_empty() || !is_hidden, "queue", &name).map(|()| response)
     }
 
-    /// Whether the caller may see `queue`. Removes the rules that describe the workflow of another team.
+    /// Whether the caller may see `queue`. Removes what may describe the jobs or the workflow of another team.
     fn show_queue(&self, queue: &mut v1::Queue) -> bool {
-        self.hide_oldest(queue);
+        if is_shared(queue, &self.scope) {
+            queue.oldest_ms = 0;
+        }
         if !self.scope.queues.is_empty() {
             return self.scope.has_queue(&queue.name);
         }

@@ -24,6 +24,8 @@ pub struct Queue {
     pub oldest_at: Option<String>,
     pub rules: Rules,
     pub jobs: BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_counts: Vec<String>,
     /// After a change: the rules that do not apply to some of its jobs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
@@ -42,7 +44,16 @@ impl From<&v1::Queue> for Queue {
             oldest_at: time(queue.oldest_ms),
             rules: queue.rules.clone().unwrap_or_default().into(),
             jobs: counts(&queue.jobs),
+            shared_counts: queue.shared_counts.clone(),
         }
+    }
+}
+
+impl Queue {
+    /// Tells a team which counts are not its own.
+    pub fn counts_note(&self) -> Option<String> {
+        let states = self.shared_counts.join(", ");
+        (!states.is_empty()).then(|| format!("These counts of queue {} include all teams: {states}.", self.name))
     }
 }
 
@@ -180,6 +191,7 @@ mod tests {
     fn queue() -> v1::Queue {
         v1::Queue {
             has_schedules: false,
+            shared_counts: Vec::new(),
             name: "orders".to_owned(),
             rules: Some(v1::QueueRules {
                 workflow: Some("shop/import".to_owned()),
@@ -217,7 +229,7 @@ mod tests {
     fn queues_have_all_their_keys() {
         let full = r#"{"name":"orders","site":"plant-07","paused":true,"createdAt":"1970-01-01T00:00:01.000Z","changedAt":"1970-01-01T00:00:02.000Z","oldestAt":"1970-01-01T00:00:03.000Z","rules":{"workflow":"shop/import","priority":15,"retries":3,"retryDelayMs":60000,"retryBackoffPercent":200,"retryMaxDelayMs":3600000,"retryJitterPercent":10,"retryFrom":"failed-task","concurrency":5,"perWorkflow":4,"key":"${ .customer }","perKey":1,"rateCount":100,"ratePerMs":60001,"agingMs":600000,"ttlMs":3600001,"maxRunTimeMs":1800000,"leaseMs":300000},"jobs":{"queued":7,"running":2}}"#;
         let empty = r#"{"name":"","site":"","paused":false,"createdAt":null,"changedAt":null,"oldestAt":null,"rules":{"workflow":null,"priority":null,"retries":null,"retryDelayMs":null,"retryBackoffPercent":null,"retryMaxDelayMs":null,"retryJitterPercent":null,"retryFrom":null,"concurrency":null,"perWorkflow":null,"key":null,"perKey":null,"rateCount":null,"ratePerMs":null,"agingMs":null,"ttlMs":null,"maxRunTimeMs":null,"leaseMs":null},"jobs":{}}"#;
-        let response = v1::ListQueuesResponse { queues: vec![queue(), v1::Queue::default()] };
+        let response = v1::ListQueuesResponse { queues: vec![queue(), v1::Queue::default()], namespaces: Vec::new() };
         assert_eq!(json(&Queue::from(&queue())), full);
         assert_eq!(json(&Queues::from(&response)), format!(r#"{{"queues":[{full},{empty}]}}"#));
         assert_eq!(json(&DeletedQueue::from(&queue())), r#"{"queue":"orders"}"#);

@@ -26,6 +26,8 @@ pub struct Status {
     pub other_sites: Vec<Site>,
     pub nodes: BTreeMap<String, u64>,
     pub jobs: BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_counts: Vec<String>,
 }
 
 impl From<&v1::Status> for Status {
@@ -41,6 +43,7 @@ impl From<&v1::Status> for Status {
             other_sites: all(&status.other_sites),
             nodes: counts(&status.nodes),
             jobs: counts(&status.jobs),
+            shared_counts: status.shared_counts.clone(),
         }
     }
 }

@@ -72,18 +72,19 @@ async fn can_change(visit: &Visit) -> bool {
 }
 
 /// Tells a team which figures are not its own.
-async fn team_note(visit: &Visit) -> Markup {
+async fn team_note(visit: &Visit, shown: &[Queue]) -> Markup {
     let is_team = visit.caller().await.is_some_and(|caller| !caller.scope.namespaces.is_empty());
     html! {
         @if is_team {
-            p.quiet { "Except for dead letters, the counts include all teams. A shared queue hides its oldest job." }
+            p.quiet { "A shared queue hides its oldest job." }
+            @for note in shown.iter().filter_map(Queue::counts_note) { p.quiet { (note) } }
         }
     }
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let rows = visit.read(queues::LIST, Nothing {}).await?.queues;
-    let note = team_note(&visit).await;
+    let note = team_note(&visit, &rows).await;
     let dead = causes::open(&visit, &["dead_lettered"]).await;
     let is_changeable = can_change(&visit).await;
     let create = |look: Look| html! { @if is_changeable { (CREATE.button(&visit, &[], look)) } };
@@ -122,7 +123,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let notifications = Box::pin(super::notifications::sheet(&visit, "queue", name)).await;
     let fixed = [("queue", name)];
     let files = Box::pin(batches::latest(&visit, name)).await;
-    let note = team_note(&visit).await;
+    let note = team_note(&visit, std::slice::from_ref(&queue)).await;
     let is_changeable = can_change(&visit).await;
     let buttons = html! {
         (adding::button(&visit, name))

@@ -215,7 +215,8 @@ async fn states(visit: &Visit, are_all: bool) -> Markup {
     let awaiting = if counts.is_some() { super::approvals::waiting_jobs(visit).await } else { Count::Unknown };
     let count = |states: &str| {
         let is_counted = |state: &str| states.is_empty() || states.split(',').any(|one| one == state);
-        match counts {
+        let is_shared = visit.status().is_some_and(|status| status.shared_counts.iter().any(|state| is_counted(state)));
+        match counts.filter(|_| !is_shared) {
             Some(counts) if states != "awaiting_approval" => {
                 Count::Exactly(counts.iter().filter(|(state, _)| is_counted(state)).map(|(_, count)| count).sum())
             }

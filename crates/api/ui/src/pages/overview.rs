@@ -44,13 +44,12 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     );
     let ((firing, alerts), services) =
         tokio::join!(Box::pin(manage::alerts::firing(&visit)), Box::pin(manage::services::troubles(&visit)));
-    let is_team = visit.caller().await.is_some_and(|caller| !caller.scope.has_whole_sites());
     let buttons = html! {
         (first_run::ADD_MACHINE.button(&visit, &[], crate::action::Look::Plain))
         @if visit.may(&SUBMIT) { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
     };
     let content = html! {
-        (parts::heading(&heading(&sites::all(&visit), firing.len(), !services.0.is_empty()), unfinished(&visit, is_team), buttons))
+        (parts::heading(&heading(&sites::all(&visit), firing.len(), !services.0.is_empty()), unfinished(&visit), buttons))
         (problems(&visit, &firing))
         (alerts)
         (services)
@@ -113,15 +112,17 @@ pub(crate) fn answer(sites: &[&Site]) -> String {
 }
 
 /// The numbers of unfinished jobs, which only the own site reports.
-fn unfinished(visit: &Visit, is_team: bool) -> Markup {
+fn unfinished(visit: &Visit) -> Markup {
     let groups = [("running", &["assigned", "running"][..]), ("waiting", &["waiting"]), ("queued", &["queued"])];
     html! {
         @match visit.status().zip(visit.site()) {
             Some((status, site)) if site.own => span.counts {
-                @if is_team { span.quiet { "All teams:" } }
                 @for (word, states) in groups {
                     @let count: u64 = states.iter().filter_map(|state| status.jobs.get(*state)).sum();
-                    a.quiet href=(visit.to("/jobs").with("state", states.join(","))) { (text::number(count)) " " (word) }
+                    @let is_shared = status.shared_counts.iter().any(|state| states.contains(&state.as_str()));
+                    a.quiet href=(visit.to("/jobs").with("state", states.join(","))) {
+                        (text::number(count)) " " (word) @if is_shared { " in all teams" }
+                    }
                 }
             },
             Some((_, site)) => span.quiet { "Jobs of site " (text::name(&site.name)) },

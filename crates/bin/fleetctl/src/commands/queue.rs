@@ -112,7 +112,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Create { which, rules } => create(session, which, rules.rules()).await?,
         Command::List { site } => {
             let all = session.run(queues::LIST, site.as_deref(), Nothing {}).await?;
-            label_counts(session, &all.queues).await?;
+            label_counts(&all.queues);
             return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.queues.iter().map(row)))?);
         }
         Command::Get(which) => which.run(session, queues::GET).await?,
@@ -140,7 +140,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Rows(flags) => return batches::rows(session, flags).await,
         Command::Download(flags) => return batches::download(session, flags).await,
     };
-    label_counts(session, std::slice::from_ref(&queue)).await?;
+    label_counts(std::slice::from_ref(&queue));
     for note in &queue.notes {
         render::say(&format!("Note: {note}."));
     }
@@ -159,13 +159,11 @@ async fn create(session: &Session, which: Which, rules: Rules) -> Result<Queue, 
     Ok(queue)
 }
 
-/// Tells a team that the figures of the `shown` queues are not its own.
-async fn label_counts(session: &Session, shown: &[Queue]) -> Result<(), Error> {
-    let has_jobs = shown.iter().flat_map(|queue| queue.jobs.values()).any(|count| *count > 0);
-    if has_jobs && !super::whoami::scope(session).await?.namespaces.is_empty() {
-        render::say("Note: the job counts include all teams of the site. A shared queue hides its oldest job.");
+/// Tells a team which figures of the `shown` queues are not its own.
+fn label_counts(shown: &[Queue]) {
+    for note in shown.iter().filter_map(Queue::counts_note) {
+        render::say(&note);
     }
-    Ok(())
 }
 
 /// The reference of `job` for a table. An item without one has its first value and its line in parentheses.

@@ -19,9 +19,6 @@ const NAMED_MAX: usize = 4;
 
 pub(crate) async fn run(session: &Session) -> Result<(), Failure> {
     let status = session.run(STATUS, None, Nothing {}).await?;
-    if status.jobs.values().any(|count| *count > 0) && !super::whoami::scope(session).await?.has_whole_sites() {
-        render::say("Note: the job counts include all teams of the site.");
-    }
     Ok(render::data(session.format, &status, || text(&status))?)
 }
 
@@ -34,6 +31,9 @@ pub(crate) fn text(status: &Status) -> String {
     let held = if site.held { ", on hold after a recovery" } else { "" };
     let mut rows = vec![("fleet", format!("{fleet}{kind}")), ("health", status.health.to_string())];
     rows.extend(checks(&status.checks));
+    if !status.shared_counts.is_empty() {
+        rows.push(("note", format!("these job counts include all teams: {}", status.shared_counts.join(", "))));
+    }
     rows.extend([
         ("endpoint", format!("{} (version {})", status.node, status.version)),
         ("site", format!("{}{held}", site.name)),

@@ -170,6 +170,7 @@ pub(super) fn status() -> v1::Status {
         now_ms: 1_000,
         checks: vec![check()],
         other_sites: vec![site(false)],
+        shared_counts: Vec::new(),
     }
 }
 

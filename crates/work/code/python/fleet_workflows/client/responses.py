@@ -145,6 +145,7 @@ class Queue(TypedDict):
     oldestAt: str | None
     rules: Rules
     jobs: dict[str, int]
+    sharedCounts: NotRequired[list[str]]
     notes: NotRequired[list[str]]
 
 

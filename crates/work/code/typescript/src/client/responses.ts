@@ -133,6 +133,7 @@ export interface Queue {
   oldestAt: string | null;
   rules: Rules;
   jobs: Record<string, number>;
+  sharedCounts?: string[];
   notes?: string[];
 }
 

@@ -1,0 +1,150 @@
+//! Counts the jobs of a scope. The site has no counters by namespace, so this reads the jobs, up to a limit.
+//!
+//! Invariant: a count that may include other teams is named in `shared_counts`. It is not omitted, because programs would
+//! take it for zero.
+
+use std::collections::HashMap;
+
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
+use fleet_site_access::read_failed;
+use fleet_store::StateReader;
+use fleet_store::record::{DEFAULT_QUEUE, JobState};
+use fleet_store::state::{jobs, queue, queues};
+
+use super::FleetService;
+
+/// Most jobs that one request reads. Every page of the UI asks for the status.
+const READ_MAX: u64 = 10_000;
+
+impl FleetService {
+    /// The `status` of this node with the counts of `scope`.
+    pub(crate) async fn narrow_status(&self, status: v1::Status, scope: Scope) -> Result<v1::Status, Error> {
+        let reader = self.site.reader()?;
+        let counted = tokio::task::spawn_blocking(move || narrowed_status(&reader, &scope, status)).await;
+        counted
+            .map_err(|source| Error::new(ErrorKind::Internal, "count jobs").with_source(source))?
+            .map_err(read_failed)
+    }
+}
+
+fn narrowed_status(
+    reader: &StateReader,
+    scope: &Scope,
+    mut status: v1::Status,
+) -> Result<v1::Status, fleet_store::Error> {
+    if reader.is_excerpt()? {
+        status.shared_counts = occupied_states(&status.jobs);
+        return Ok(status);
+    }
+
+    let mut counter = Counter { reader, scope, budget: Budget(READ_MAX) };
+    for state in JobState::ALL {
+        counter.narrow(None, state, &mut status.jobs, &mut status.shared_counts)?;
+    }
+    Ok(status)
+}
+
+/// Gives the shared queues among `views` the counts of `scope`. Unfinished jobs are counted first.
+pub(super) fn narrow_queues(reader: &StateReader, scope: &Scope, views: &mut [v1::Queue]) -> Result<(), Error> {
+    let mut counter = Counter { reader, scope, budget: Budget(READ_MAX) };
+    for state in JobState::ALL {
+        for view in views.iter_mut().filter(|view| is_shared(view, scope)) {
+            counter
+                .narrow(Some(view.name.as_str()), state, &mut view.jobs, &mut view.shared_counts)
+                .map_err(read_failed)?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether a queue accepts the jobs of namespaces outside `scope`.
+pub(crate) fn is_shared(view: &v1::Queue, scope: &Scope) -> bool {
+    let is_own = view.rules.as_ref().is_some_and(|rules| {
+        !rules.namespaces.is_empty() && rules.namespaces.iter().all(|name| scope.has_namespace(name))
+    });
+    !is_own && !scope.namespaces.is_empty()
+}
+
+/// The states that have jobs.
+pub(crate) fn occupied_states(counts: &HashMap<String, u64>) -> Vec<String> {
+    let states = JobState::ALL.into_iter().map(|state| state.as_str().to_owned());
+    states.filter(|state| counts.get(state).is_some_and(|count| *count > 0)).collect()
+}
+
+/// The number of jobs that may still be read.
+struct Budget(u64);
+
+impl Budget {
+    fn takes(&mut self, count: u64) -> bool {
+        let Some(left) = self.0.checked_sub(count) else { return false };
+        self.0 = left;
+        true
+    }
+}
+
+struct Counter<'a> {
+    reader: &'a StateReader,
+    scope: &'a Scope,
+    budget: Budget,
+}
+
+impl Counter<'_> {
+    /// Corrects the count of `state` in the queue `within` or in the site, or else adds the state to `shared`.
+    fn narrow(
+        &mut self,
+        within: Option<&str>,
+        state: JobState,
+        counts: &mut HashMap<String, u64>,
+        shared: &mut Vec<String>,
+    ) -> Result<(), fleet_store::Error> {
+        let Some(count) = counts.get_mut(state.as_str()).filter(|count| **count > 0) else { return Ok(()) };
+        // The default queue has no index of its own.
+        let indexed = within.filter(|name| *name != DEFAULT_QUEUE);
+        let cost = if indexed.is_some() { *count } else { jobs::site(self.reader)?.counters.jobs_in(state) };
+        if !self.budget.takes(cost) {
+            shared.push(state.as_str().to_owned());
+            return Ok(());
+        }
+
+        let limit = usize::try_from(cost).unwrap_or(usize::MAX);
+        let candidates: Vec<JobId> = match indexed {
+            Some(name) => {
+                queues::jobs_in(self.reader, name, state, None, limit)?.into_iter().map(|(_, job)| job).collect()
+            }
+            None => queue::jobs_in(self.reader, state, None, limit)?.into_iter().map(|(_, job)| job).collect(),
+        };
+        *count = 0;
+        for job in candidates {
+            *count += u64::from(self.includes(job, within)?);
+        }
+        Ok(())
+    }
+
+    fn includes(&self, job: JobId, within: Option<&str>) -> Result<bool, fleet_store::Error> {
+        if jobs::spec(self.reader, job)?.is_none_or(|spec| !self.scope.has_namespace(&spec.workflow.namespace)) {
+            return Ok(false);
+        }
+        let terms = queues::terms(self.reader, job)?;
+        let name = terms.as_ref().map_or(DEFAULT_QUEUE, |terms| terms.queue.as_str());
+        Ok(self.scope.has_queue(name) && within.is_none_or(|wanted| wanted == name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_count_leaves_the_budget_to_smaller_ones() {
+        let mut budget = Budget(10);
+        assert_eq!([4, 7, 6, 1].map(|count| budget.takes(count)), [true, false, true, false]);
+    }
+
+    #[test]
+    fn empty_states_are_not_called_shared() {
+        let counts = HashMap::from([("queued".to_owned(), 0), ("failed".to_owned(), 2)]);
+        assert_eq!(occupied_states(&counts), ["failed"]);
+    }
+}
