@@ -8,7 +8,8 @@ use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
 use fleet_schedule::Calendar;
-use fleet_site_access::{Site, check_gate, not_found, read_failed};
+use fleet_site_access::forward::check_upgraded;
+use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::record::policy::ANY;
 use fleet_store::record::{PolicyKey, Rate, Share};
 use fleet_store::state::access;
@@ -29,7 +30,7 @@ pub fn check_supported(site: &Site, policy: &v1::Policy) -> Result<(), Error> {
     if policy.slots_max.is_none() && policy.priority_max.is_none() {
         return Ok(());
     }
-    check_gate(&site.reader()?, TEAMS_VERSION, "limits slots and priorities", "set a policy")
+    check_upgraded(site, TEAMS_VERSION, "limits slots and priorities", "set a policy")
 }
 
 /// Creates or replaces a policy.

@@ -238,7 +238,7 @@ impl FleetService {
         self.admit(&mut request).await?;
         let warnings = self.warnings(&request).await?;
         let job = self.node.submit(request).await.map_err(|error| self.site.node_failed(error))?;
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false, warnings, job: None })
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), warnings, ..Default::default() })
     }
 
     /// The reasons to expect that `job` fails.

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::filter::Conditions;
-use super::retries::{Corrections, Options};
+use super::retries::{Corrections, Options, warn_if_unchecked};
 use crate::calls::Calls;
 use crate::declaration::operations;
 
@@ -148,6 +148,9 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
         true => calls.fleet(FleetClient::correct_jobs, request).await?,
         false => calls.fleet(FleetClient::change_jobs, request).await.map_err(|error| of_old_node(action, error))?,
     };
+
+    let may_repeat = matches!(action, v1::JobsAction::Retry | v1::JobsAction::Resolve | v1::JobsAction::DiscardAndFree);
+    let response = if may_repeat { warn_if_unchecked(response) } else { response };
     Ok(ChangedJobs::from(&calls.reworded(response)))
 }
 

@@ -23,6 +23,8 @@ use crate::{Purpose, Site, check_gate, new_fields};
 const FORWARDED: &str = "fleet-forwarded";
 /// The deadline of a forwarded request, unless the client's own deadline is sooner.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
+/// The retry delay under an old leader. It exceeds the deadlines of clients, so they report the refusal at once.
+const UPGRADE_RETRY_AFTER: Duration = Duration::from_secs(5 * 60);
 /// The header with the caller's deadline.
 pub const TIMEOUT_HEADER: &str = "grpc-timeout";
 
@@ -210,7 +212,23 @@ fn check_fields(site: &Site, leader: NodeId, message: &dyn Any) -> Result<(), Er
         return Ok(());
     }
 
-    check_gate(&site.reader()?, version, can, "accept the request")
+    check_upgraded(site, version, can, "accept the request")
+}
+
+/// Like [`check_gate`], at a node that may forward the request.
+///
+/// # Errors
+/// `Unavailable` if a node may not know `version`.
+pub fn check_upgraded(site: &Site, version: u32, can: &str, operation: &str) -> Result<(), Error> {
+    check_gate(&site.reader()?, version, can, operation).map_err(|refusal| {
+        let of_leader = site.other_leader().and_then(|leader| site.group().command_version_of(leader));
+        with_upgrade_delay(refusal, of_leader, version)
+    })
+}
+
+/// Only an old leader proves that waiting is useless. Otherwise the gate may be about to rise.
+fn with_upgrade_delay(refusal: Error, of_leader: Option<u32>, needed: u32) -> Error {
+    if of_leader.is_some_and(|known| known < needed) { refusal.with_retry_after(UPGRADE_RETRY_AFTER) } else { refusal }
 }
 
 fn logged(leader: NodeId, status: tonic::Status) -> tonic::Status {
@@ -293,5 +311,12 @@ mod tests {
         for text in ["", "S", "5", "5x", "-5S", "123456789S", "5µ"] {
             assert_eq!(parse_timeout(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn only_an_old_leader_ends_the_retries() {
+        let delay =
+            |of_leader| with_upgrade_delay(Error::new(ErrorKind::Unavailable, "old"), of_leader, 19).retry_after;
+        assert_eq!([Some(18), Some(19), None].map(delay), [Some(UPGRADE_RETRY_AFTER), None, None]);
     }
 }

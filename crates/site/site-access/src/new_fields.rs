@@ -20,6 +20,7 @@ pub(crate) fn need_of(message: &dyn Any) -> Option<Need> {
             TIME_VERSION,
             "merges files",
         ),
+        (holds(message, is_guarded_commit), TIME_VERSION, "keeps a commit from repeating or branching"),
         (may_scale_outside_scope(message), TIME_VERSION, "limits scaling to the queues of your scope"),
         (holds(message, has_webhook_or_mail_settings), TEAMS_VERSION, "supports these settings"),
         (holds(message, follows_latest), TEAMS_VERSION, "follows the latest release"),
@@ -71,6 +72,10 @@ fn has_webhook_or_mail_settings(asked: &v1::PutTriggerRequest) -> bool {
             || settings.check_every_ms.is_some()
             || settings.look_back_ms.is_some()
     })
+}
+
+fn is_guarded_commit(asked: &v1::CommitGraphRequest) -> bool {
+    asked.is_linear || !asked.key.is_empty()
 }
 
 fn follows_latest(asked: &v1::PutScheduleRequest) -> bool {
@@ -162,5 +167,14 @@ mod tests {
             version(&v1::PutRoleRequest { deployed_only: Some(false), ..Default::default() }),
         ];
         assert_eq!(versions, [None; 6]);
+    }
+
+    #[test]
+    fn only_guarded_commits_need_a_new_leader() {
+        let commit =
+            |key: &str, is_linear| v1::CommitGraphRequest { key: key.to_owned(), is_linear, ..Default::default() };
+        assert_eq!(version(&commit("step", false)), Some(TIME_VERSION));
+        assert_eq!(version(&commit("", true)), Some(TIME_VERSION));
+        assert_eq!(version(&commit("", false)), None);
     }
 }

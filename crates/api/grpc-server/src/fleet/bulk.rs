@@ -164,7 +164,14 @@ impl FleetService {
         let retried = if is_preview { retried } else { retried.accepted()? };
         let warnings = retried.plan.warnings.clone();
         let (changed, plans) = (u64::from(retried.is_new), vec![retried.plan]);
-        Ok(v1::ChangeJobsResponse { matched: 1, changed, plans, warnings, ..v1::ChangeJobsResponse::default() })
+        Ok(v1::ChangeJobsResponse {
+            matched: 1,
+            changed,
+            plans,
+            warnings,
+            checked_children: true,
+            ..Default::default()
+        })
     }
 
     /// Changes the jobs with these ids.
@@ -186,6 +193,8 @@ impl FleetService {
         order: &Order,
         response: &mut v1::ChangeJobsResponse,
     ) -> Result<(), Error> {
+        response.checked_children = true;
+
         let mut changes = Vec::with_capacity(ids.len());
         for id in ids {
             changes.push(Box::pin(self.clone().change_one(*id, order.clone())));

@@ -9,6 +9,7 @@ use fleet_node::{JobRequest, Node};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
 use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION, TIME_VERSION};
+use fleet_site_access::forward::check_upgraded;
 use fleet_site_access::{Site, check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::batch::RowPlace;
@@ -38,13 +39,13 @@ impl FleetService {
     pub(super) fn check_queue_supported(&self, request: &v1::PutQueueRequest) -> Result<(), Error> {
         let can = match &request.rules {
             Some(rules) if !rules.no_retry_statuses.is_empty() => {
-                return check_gate(&self.site.reader()?, TIME_VERSION, "skips retries by status", "change a queue");
+                return check_upgraded(&self.site, TIME_VERSION, "skips retries by status", "change a queue");
             }
             Some(rules) if !rules.namespaces.is_empty() => "limits queues to namespaces",
             Some(rules) if rules.hold_key() => "holds keys",
             _ => return Ok(()),
         };
-        check_gate(&self.site.reader()?, TEAMS_VERSION, can, "change a queue")
+        check_upgraded(&self.site, TEAMS_VERSION, can, "change a queue")
     }
 
     pub(super) async fn put_queue_here(self, request: v1::PutQueueRequest) -> Result<v1::Queue, Error> {
@@ -195,7 +196,11 @@ impl FleetService {
 
         let taken = futures_util::stream::iter(self.take_items(&request).await?);
         let added = taken.map(move |job| add(self.node.clone(), self.site.clone(), job, None));
-        Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?, batch_id: Vec::new() })
+        Ok(v1::AddJobsResponse {
+            jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?,
+            batch_id: Vec::new(),
+            compared: true,
+        })
     }
 
     /// The checked jobs for the items of `request`.
@@ -270,7 +275,7 @@ impl FleetService {
         if existing && compared(&self.site, job, input.as_slice()).await?.differs {
             warnings.push(format!("job {job} has this reference and another input; the new input is not used"));
         }
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings, job: None })
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings, ..Default::default() })
     }
 
     /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.

@@ -69,7 +69,7 @@ impl FleetService {
         let new_job = order::new_job(&new_job_id)?;
         let id = self.jobs.id(&self.site.current_reader().await?, &request.job)?;
         let warnings = self.retry(id, new_job, RetryOrder::plain(start)).await?.accepted()?.plan.warnings;
-        Ok(v1::SubmitResponse { job_id: new_job_id, warnings, ..v1::SubmitResponse::default() })
+        Ok(v1::SubmitResponse { job_id: new_job_id, warnings, checked_children: true, ..v1::SubmitResponse::default() })
     }
 
     /// Runs the ended job `id` again as `new_job`, unless that was done before. The work goes on if the call times out,

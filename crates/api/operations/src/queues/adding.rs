@@ -176,7 +176,7 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
         let added = add_new(&calls, &new, replace_failed).await?;
         results.extend(new.items.iter().zip(&added.jobs).map(|(item, job)| AddedJob::new(item.line, job)));
         batch_id = job_id(&added.batch_id);
-        warning = (new.file.is_some() && batch_id.is_none()).then(|| NOT_KEPT.to_owned());
+        warning = warning_about(&added, new.file.is_some());
     }
     results.sort_by_key(|result| result.line);
     Ok(AddedJobs { batch_id, warning, ..AddedJobs::new(&queue, results) })
@@ -184,6 +184,20 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
 
 const NOT_KEPT: &str = "these rows cannot be downloaded later: the site is not fully upgraded, or the queue \
                         already keeps a million rows without a job";
+const NOT_COMPARED: &str = "items that count as existing were not added, even if they have other data, because a node has \
+                            an older program";
+
+/// What the site has not done with the `added` items. All parts of a file get the same text, so clients may keep any one.
+fn warning_about(added: &v1::AddJobsResponse, is_file: bool) -> Option<String> {
+    let is_unkept = is_file && added.batch_id.is_empty();
+    let is_uncompared = !added.compared && (is_file || added.jobs.iter().any(|job| job.existing));
+    match (is_unkept, is_uncompared) {
+        (true, true) => Some(format!("{NOT_KEPT}; {NOT_COMPARED}")),
+        (true, false) => Some(NOT_KEPT.to_owned()),
+        (false, true) => Some(NOT_COMPARED.to_owned()),
+        (false, false) => None,
+    }
+}
 
 fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, bad_rows: Vec<BadRow>) {
     let message = |BadRow { line, cells, error }| v1::BadRow { line, cells: cells.to_string().into_bytes(), error };
@@ -263,6 +277,17 @@ mod tests {
         assert_eq!(id(None, "a", 1), id(None, "a", 1));
         for other in [id(None, "a", 2), id(None, "b", 1), id(Some("plant"), "a", 1)] {
             assert_ne!(id(None, "a", 1), other);
+        }
+    }
+
+    #[test]
+    fn item_that_an_old_node_skips_has_a_warning() {
+        for (existing, compared, expected) in
+            [(true, false, Some(NOT_COMPARED)), (true, true, None), (false, false, None)]
+        {
+            let jobs = vec![v1::AddedJob { existing, ..Default::default() }];
+            let added = v1::AddJobsResponse { jobs, compared, ..Default::default() };
+            assert_eq!(warning_about(&added, false).as_deref(), expected);
         }
     }
 }

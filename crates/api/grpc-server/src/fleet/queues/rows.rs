@@ -72,7 +72,11 @@ impl FleetService {
 
         let rows = stream::iter(request.items.into_iter().zip(taken));
         let added = rows.map(move |(item, taken)| Box::pin(self.clone().add_row(batch, item, taken)));
-        Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?, batch_id })
+        Ok(v1::AddJobsResponse {
+            jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?,
+            batch_id,
+            compared: true,
+        })
     }
 
     /// The workflow of a request in which no row is valid. It decides who may read the rows.
@@ -131,7 +135,11 @@ impl FleetService {
 
         let rows = stream::iter(request.items.into_iter().zip(taken));
         let added = rows.map(move |(item, taken)| Box::pin(self.clone().correct_row(item, taken)));
-        Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?, batch_id: Vec::new() })
+        Ok(v1::AddJobsResponse {
+            jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?,
+            batch_id: Vec::new(),
+            compared: true,
+        })
     }
 
     async fn correct_row(self, item: v1::JobItem, taken: Taken) -> Result<v1::AddedJob, Error> {
