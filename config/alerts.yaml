@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "Site {{ $labels.site }} is disconnected"
           description: "Jobs for it wait. Run `fleetctl site list`."
+      - alert: SiteBlocked
+        expr: fleet_site_others_blocked > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Another site is on hold or has a full disk"
+          description: "Jobs for it wait. Run `fleetctl site list --problems`."
       - alert: SiteOnHold
         expr: fleet_site_on_hold == 1
         for: 5m
@@ -83,7 +90,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The clock of node {{ $labels.node }} has jumped by {{ $value | humanizeDuration }}"
-          description: "Running jobs continue. Check the time service, and run `fleetctl site time`."
+          description: "Running jobs continue, but state keys may expire early or late. Check the time service, and run `fleetctl site time`."
       - alert: ClockNotBelieved
         expr: abs(fleet_clock_error_seconds) > 0
         labels: { severity: warning }
@@ -96,7 +103,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Timers and schedules wait, because nothing has confirmed the leader's clock"
-          description: "They continue after some minutes. If the clock is wrong, set it now. `fleetctl site time` shows it."
+          description: "They continue after some minutes. If the clock is wrong, set it now, or state keys may expire early. `fleetctl site time` shows it."
       - alert: LeasesLost
         expr: fleet_robot_leases_lost >= 3
         labels: { severity: warning }

@@ -157,6 +157,7 @@ impl Courier {
             is_linked: true,
             through: None,
             is_leaderless: false,
+            obstacle: None,
             heard_at: None,
             robots: Vec::new(),
         };
@@ -233,6 +234,7 @@ impl Courier {
             is_linked: true,
             through: None,
             is_leaderless: false,
+            obstacle: None,
             heard_at: None,
             robots,
         };

@@ -26,7 +26,7 @@ pub use catalog_rows::CatalogRows;
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease};
 pub use group::{Group, LeaderStatus};
 pub use own_journal::OwnJournal;
-pub use sites::{KnownSite, KnownSites, RobotOffer, SiteServer, SiteTopic, Sites};
+pub use sites::{KnownSite, KnownSites, RobotOffer, SiteObstacle, SiteServer, SiteTopic, Sites};
 
 /// Runs effects.
 pub trait Effects: Send + Sync + 'static {

@@ -2,7 +2,7 @@
 
 use fleet_core::{Error, NodeId, SiteName, limits};
 use fleet_membership::{Member, MemberState, Metadata, View};
-use fleet_node::ports::KnownSite;
+use fleet_node::ports::{KnownSite, SiteObstacle};
 use fleet_protocol::pb::{peer, v1};
 use fleet_replication::Status;
 use fleet_replication::autopilot::COPIES;
@@ -116,6 +116,7 @@ pub(super) fn site(name: &str, group: &fleet_replication::Group, nodes: &[NodeRe
         nodes: u32::try_from(nodes.len()).ok(),
         heard_ms: 0,
         through: String::new(),
+        disk_full: false,
         own: true,
         contacts: nodes.iter().map(|node| node.profile.address.clone()).take(limits::SITE_CONTACTS_MAX).collect(),
     }
@@ -129,6 +130,7 @@ pub(super) fn other_site(
     has_tunnel_failed: bool,
 ) -> v1::Site {
     let heard_at = heard.and_then(|heard| heard.heard_at);
+    let obstacle = heard.and_then(KnownSite::current_obstacle);
     let state = match heard {
         Some(heard) if has_tunnel_failed && heard.through.is_some() => "silent",
         Some(heard) if heard.is_linked && heard.is_leaderless => "leaderless",
@@ -142,6 +144,8 @@ pub(super) fn other_site(
         state: state.to_owned(),
         heard_ms: heard_at.map_or(0, |at| at.0),
         contacts: record.contacts.clone(),
+        held: obstacle == Some(SiteObstacle::Held),
+        disk_full: obstacle == Some(SiteObstacle::DiskFull),
         through: heard.and_then(|heard| heard.through.as_ref()).map(ToString::to_string).unwrap_or_default(),
         ..v1::Site::default()
     }

@@ -91,7 +91,15 @@ mod tests {
 
     fn known(is_linked: bool, heard_at: Option<Timestamp>) -> KnownSite {
         let group = GroupId::from_bytes([7; 16]);
-        KnownSite { group, is_linked, through: None, is_leaderless: false, heard_at, robots: Vec::new() }
+        KnownSite {
+            group,
+            is_linked,
+            through: None,
+            is_leaderless: false,
+            obstacle: None,
+            heard_at,
+            robots: Vec::new(),
+        }
     }
 
     fn told(moved: &Move, other: Option<&KnownSite>, now_ms: u64) -> String {

@@ -75,7 +75,7 @@ impl Listed for Site {
     const SURVEYED_MAX: usize = 12;
 
     fn has_problem(&self) -> bool {
-        self.held || !matches!(self.state, SiteState::Alive | SiteState::Removed)
+        self.held || self.disk_full || !matches!(self.state, SiteState::Alive | SiteState::Removed)
     }
 
     fn texts(&self) -> Vec<&str> {
@@ -129,5 +129,12 @@ mod tests {
     fn only_a_long_list_begins_with_its_problems() {
         let first = |count| problems_first(&nodes(count))[0].name.clone();
         assert_eq!([first(20), first(21)], ["desk-1", "desk-21"]);
+    }
+
+    #[test]
+    fn full_disk_is_a_problem_of_a_connected_site() {
+        for disk_full in [false, true] {
+            assert_eq!(Site { state: SiteState::Alive, disk_full, ..Site::default() }.has_problem(), disk_full);
+        }
     }
 }

@@ -415,6 +415,7 @@ fn linked_to(site: &SiteName) -> watch::Sender<Arc<KnownSites>> {
         is_linked: true,
         through: None,
         is_leaderless: false,
+        obstacle: None,
         heard_at: None,
         robots: Vec::new(),
     };

@@ -157,6 +157,7 @@ mod tests {
             is_linked,
             through: None,
             is_leaderless: false,
+            obstacle: None,
             heard_at: None,
             robots: vec![offer],
         };

@@ -65,6 +65,8 @@ pub struct KnownSite {
     pub through: Option<SiteName>,
     /// Whether it last reported that it has no leader.
     pub is_leaderless: bool,
+    /// The obstacle in its last report.
+    pub obstacle: Option<SiteObstacle>,
     /// Time of the last contact by this node's wall clock; `None` if there was none.
     pub heard_at: Option<Timestamp>,
     /// The robots in its last report.
@@ -76,6 +78,21 @@ impl KnownSite {
     pub fn is_neighbour(&self) -> bool {
         self.is_linked && self.through.is_none()
     }
+
+    /// Its obstacle, unless the report may be old.
+    #[must_use]
+    pub fn current_obstacle(&self) -> Option<SiteObstacle> {
+        self.obstacle.filter(|_| self.is_linked)
+    }
+}
+
+/// Why a site does no new work although it is connected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SiteObstacle {
+    /// It is on hold after a restore or recovery.
+    Held,
+    /// Its leader has less free space than the reserve.
+    DiskFull,
 }
 
 /// A robot of another site.

@@ -14,7 +14,7 @@ use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
 use fleet_store::record::Payload;
 
 use super::hubs::HubOffer;
-use crate::ports::{RobotOffer, SiteTopic};
+use crate::ports::{RobotOffer, SiteObstacle, SiteTopic};
 
 /// The only version of the frames so far.
 const FORMAT: Format = Format::extensible("a frame between sites", 1);
@@ -91,6 +91,9 @@ pub struct SiteReport {
     /// The names of `nodes`. They follow the frame too.
     #[serde(skip)]
     pub names: Vec<(NodeId, String)>,
+    /// Why it does no new work. This follows the names.
+    #[serde(skip)]
+    pub obstacle: Option<SiteObstacle>,
 }
 
 impl SiteReport {
@@ -204,7 +207,7 @@ impl Frame {
     pub fn encode(&self) -> Result<Bytes, Error> {
         let failed = || Error::new(ErrorKind::Internal, "encode a frame for another site");
         let bytes = match self {
-            Self::Report(report) => FORMAT.encode(&(self, report.hub, &report.names))?,
+            Self::Report(report) => FORMAT.encode(&(self, report.hub, &report.names, report.obstacle))?,
             _ => FORMAT.encode(self)?,
         };
         if bytes.len() > FRAME_BYTES_MAX {
@@ -226,6 +229,10 @@ impl Frame {
         if let Self::Report(report) = &mut frame {
             let appended = FORMAT.decode::<(Self, _, _)>(bytes).map(|(_, hub, names)| (hub, names));
             (report.hub, report.names) = appended.unwrap_or((HubOffer::Unsupported, Vec::new()));
+
+            // An obstacle that only a later release knows must not hide the offer.
+            let whole = FORMAT.decode::<(Self, HubOffer, Vec<(NodeId, String)>, Option<SiteObstacle>)>(bytes);
+            report.obstacle = whole.ok().and_then(|(.., obstacle)| obstacle);
         }
         Ok(frame)
     }
@@ -238,7 +245,7 @@ mod tests {
     #[test]
     fn report_without_an_offer_comes_from_an_earlier_release() {
         let report = SiteReport { hub: HubOffer::Declined, ..SiteReport::default() };
-        assert_eq!(*Frame::Report(report.clone()).encode().unwrap(), [1, 1, 0, 0, 0, 0, 2, 0]);
+        assert_eq!(*Frame::Report(report.clone()).encode().unwrap(), [1, 1, 0, 0, 0, 0, 2, 0, 0]);
         assert_eq!(SiteReport::decode(&[1, 1, 0, 0, 0, 0, 2, 0]).unwrap(), report);
         assert_eq!(SiteReport::decode(&[1, 1, 0, 0, 0, 0]).unwrap().hub, HubOffer::Unsupported);
     }

@@ -84,8 +84,8 @@ impl NewsBoard {
         for (site, report) in linked {
             let entry = self.entries.entry(site.clone()).or_default();
             let told = &entry.report;
-            if (told.leader, told.hub, &told.names, &told.robots)
-                != (report.leader, report.hub, &report.names, &report.robots)
+            if (told.leader, told.hub, told.obstacle, &told.names, &told.robots)
+                != (report.leader, report.hub, report.obstacle, &report.names, &report.robots)
             {
                 self.latest.change += 1;
                 entry.report_change = self.latest.change;
@@ -181,6 +181,7 @@ mod tests {
     use fleet_core::{NodeId, Timestamp};
 
     use super::*;
+    use crate::ports::SiteObstacle;
 
     fn links(numbers: std::ops::Range<usize>, at: u64) -> BTreeMap<SiteName, Arc<SiteReport>> {
         let leader = Some(NodeId::from_bytes([1; 16]));
@@ -220,5 +221,18 @@ mod tests {
         }
         read(&NewsBoard::new(99), &mut hearsay);
         assert_eq!(hearsay.linked().count(), 0);
+    }
+
+    #[test]
+    fn hub_passes_on_each_change_of_an_obstacle() {
+        let mut board = NewsBoard::new(7);
+        let mut hearsay = Hearsay::default();
+        for obstacle in [Some(SiteObstacle::Held), Some(SiteObstacle::DiskFull), None] {
+            let report = Arc::new(SiteReport { obstacle, ..SiteReport::default() });
+            assert!(board.update(&BTreeMap::from([("shop".parse().unwrap(), report)])));
+
+            read(&board, &mut hearsay);
+            assert_eq!(hearsay.linked().next().unwrap().1.obstacle, obstacle);
+        }
     }
 }

@@ -115,6 +115,7 @@ impl Pair {
                 is_linked,
                 through: None,
                 is_leaderless: false,
+                obstacle: None,
                 heard_at: None,
                 robots: vec![robot],
             };

@@ -191,8 +191,15 @@ async fn job_of_a_queue_never_moves_to_another_site() {
         slots: 2,
     };
     let group = GroupId::from_bytes([20; 16]);
-    let site =
-        KnownSite { group, is_linked: true, through: None, is_leaderless: false, heard_at: None, robots: vec![robot] };
+    let site = KnownSite {
+        group,
+        is_linked: true,
+        through: None,
+        is_leaderless: false,
+        obstacle: None,
+        heard_at: None,
+        robots: vec![robot],
+    };
     let known = KnownSites::from([(there.clone(), site)]);
     let (clock, sites) = (TestClock::new(), Arc::new(GpuSite(watch::channel(Arc::new(known)).0)));
     let fleet = Fleet::start_site(Arc::clone(&clock), SharedLog::new(clock), sites, 1, &[1]).await;

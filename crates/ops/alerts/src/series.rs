@@ -12,7 +12,7 @@ use crate::limits::SAMPLES_MAX;
 pub const UP: &str = "up";
 
 /// Metrics of the whole site. Only the leader's values count, without a node, so their alerts outlast a change of the leader.
-const OF_SITE: [&str; 15] = [
+const OF_SITE: [&str; 16] = [
     "error_rate",
     "fleet_backup_age_seconds",
     "fleet_backup_failed",
@@ -23,6 +23,7 @@ const OF_SITE: [&str; 15] = [
     "fleet_reports_waiting",
     "fleet_polls_failing",
     "fleet_site_on_hold",
+    "fleet_site_others_blocked",
     "fleet_stream_lag",
     "job_queue_depth",
     "robot_availability",

@@ -24,10 +24,11 @@ const DOWN: Range<u64> = 20 * HOUR..21 * HOUR;
 const APPROVALS_EXPIRE: Range<u64> = 12 * HOUR..16 * HOUR;
 
 /// Rule, series, its good and its bad value, and the hours of the bad one.
-const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 25] = [
+const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 26] = [
     ("LowRobotAvailability", "robot_availability", 100.0, 66.0, 20..21),
     ("SiteSilent", "fleet_site_link_up{site=\"south\"}", 1.0, 0.0, 1..3),
     ("SiteOnHold", "fleet_site_on_hold", 0.0, 1.0, 19..22),
+    ("SiteBlocked", "fleet_site_others_blocked", 0.0, 1.0, 1..3),
     ("HighCPUUsage", "cpu_usage_percent", 85.0, 86.0, 2..4),
     ("HighMemoryUsage", "memory_usage_percent", 90.0, 91.0, 3..5),
     ("DiskSpaceLow", "casare_disk_usage_percent", 90.0, 95.0, 18..22),

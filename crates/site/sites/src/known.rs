@@ -114,7 +114,15 @@ pub(super) fn known(registered: &BTreeMap<SiteName, GroupId>, table: &Table) -> 
 }
 
 fn unheard(group: GroupId) -> KnownSite {
-    KnownSite { group, is_linked: false, through: None, is_leaderless: false, heard_at: None, robots: Vec::new() }
+    KnownSite {
+        group,
+        is_linked: false,
+        through: None,
+        is_leaderless: false,
+        obstacle: None,
+        heard_at: None,
+        robots: Vec::new(),
+    }
 }
 
 fn told(heard: &HeardSite) -> KnownSite {
@@ -122,7 +130,13 @@ fn told(heard: &HeardSite) -> KnownSite {
     // A report without a time means that there was none since this node started.
     let is_leaderless = report.at != Timestamp::default() && report.leader.is_none();
     let robots = report.robots.clone();
-    KnownSite { is_leaderless, heard_at: Some(heard.heard_at), robots, ..unheard(heard.group) }
+    KnownSite {
+        is_leaderless,
+        obstacle: report.obstacle,
+        heard_at: Some(heard.heard_at),
+        robots,
+        ..unheard(heard.group)
+    }
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use super::standing::SiteStanding;
 
 const UP: &str = "fleet_site_link_up";
 const HELD: &str = "fleet_site_link_held";
+const BLOCKED: &str = "fleet_site_others_blocked";
 const SILENT: &str = "fleet_site_silent_seconds";
 const ROUND_TRIP: &str = "fleet_site_link_round_trip_seconds";
 const WAITING: &str = "fleet_site_link_waiting";
@@ -20,6 +21,7 @@ const DIALS: &str = "fleet_site_dials_total";
 fn describe() {
     describe_gauge!(UP, "1 if this node knows of a link from its site to the other site, also through a hub, else 0");
     describe_gauge!(HELD, "1 if this node has a link to the other site, else 0");
+    describe_gauge!(BLOCKED, "Other sites that report a hold or a full disk");
     describe_gauge!(SILENT, "Seconds since the last contact with the other site; absent if there was none");
     describe_gauge!(ROUND_TRIP, "Last round trip over this node's link");
     describe_gauge!(WAITING, "Messages that wait for this node's link, by topic");
@@ -32,12 +34,17 @@ impl SiteLinks {
     /// Reads the figures of every other known site. The result sets their metrics. A fleet of one site has none.
     pub fn read_metrics(&self) -> impl FnOnce() + use<> {
         let standings = self.standings();
-        move || set(standings, SystemClock.now())
+        let blocked = self.shared.known.borrow().values().filter(|site| site.current_obstacle().is_some()).count();
+        move || set(standings, blocked, SystemClock.now())
     }
 }
 
-fn set(standings: Vec<SiteStanding>, now: Timestamp) {
+fn set(standings: Vec<SiteStanding>, blocked: usize, now: Timestamp) {
     describe();
+    if !standings.is_empty() {
+        gauge!(BLOCKED).set(blocked as f64);
+    }
+
     for standing in standings {
         let site = standing.site.to_string();
         let is_up = standing.is_up();

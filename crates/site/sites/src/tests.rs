@@ -540,6 +540,7 @@ async fn metrics_cover_every_other_site_only() {
         "fleet_site_link_up{site=\"south\"} 1",
         "fleet_site_link_up{site=\"west\"} 0",
         "fleet_site_link_held{site=\"south\"} 1",
+        "fleet_site_others_blocked 0",
         "fleet_site_silent_seconds{site=\"south\"} ",
         "fleet_site_link_round_trip_seconds{site=\"south\"} ",
         "fleet_site_link_waiting{site=\"south\",topic=\"courier\"} 0",

@@ -33,6 +33,8 @@ pub struct Site {
     pub contacts: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub through: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub disk_full: bool,
 }
 
 impl From<&v1::Site> for Site {
@@ -52,6 +54,7 @@ impl From<&v1::Site> for Site {
             held: site.held,
             contacts: site.contacts.clone(),
             through: text(&site.through),
+            disk_full: site.disk_full,
         }
     }
 }

@@ -136,6 +136,9 @@ fn situation(visit: &Visit, site: &Site) -> Markup {
             "Running steps continue. It accepts jobs again when most of its voting nodes are connected.",
         ),
         SiteState::Removed => (html! { "The site was removed" }, "Its nodes have no access to the fleet."),
+        _ if site.disk_full => {
+            (html! { "The disk is almost full" }, "The site accepts no jobs until its leader has space.")
+        }
         _ if site.held => (
             html! { "Jobs are on hold after a recovery" },
             "They start when every remaining node has reported, or after `fleetctl site recover --release-hold`.",

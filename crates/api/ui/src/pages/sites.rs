@@ -39,6 +39,7 @@ pub(crate) fn card(visit: &Visit, site: &Site, nodes: &[Node]) -> Markup {
                 h2 { a href=(Address::new("/sites").below(&site.name)) { (text::name(&site.name)) } }
                 @if site.state != SiteState::Alive { (state::badge(&site.state)) }
                 @else if site.held { (state::badge("held")) }
+                @else if site.disk_full { span { "disk full" } }
                 @else if nodes.is_empty() { span.quiet { (text::count(site.nodes.unwrap_or_default(), "node")) } }
                 @else if nodes.iter().any(|node| node.load_is_old) { span.quiet { "load unknown" } }
                 @else { span.quiet { (sum(|node| node.slots_busy)) " of " (text::count(sum(|node| node.slots), "slot")) " busy" } }

@@ -176,6 +176,8 @@ fn details(site: &Site) -> String {
             ("learners", site.learners.join(", ")),
             ("held", site.held.to_string()),
         ]);
+    } else if site.held {
+        lines.push(("held", site.held.to_string()));
     }
     lines.extend(site.through.clone().map(|hub| ("through", hub)));
     lines.push(("contacts", site.contacts.join(", ")));
@@ -196,6 +198,7 @@ pub(super) fn state(site: &Site, now: Timestamp) -> String {
         SiteState::Silent => {
             format!("last contact {}", ago(Timestamp(site.heard_ms.unwrap_or_default()), now))
         }
+        state if site.disk_full => format!("{}, disk full", words::state(state)),
         state => words::state(state),
     }
 }

@@ -28,6 +28,8 @@ pub struct Roster {
     pub keyring: Keyring,
     /// The latest version of commands that all nodes know.
     pub gate: u32,
+    /// Whether the site is on hold after a restore or recovery.
+    pub is_held: bool,
 }
 
 impl Roster {
@@ -39,7 +41,8 @@ impl Roster {
             sites::all_removed(state).map_err(read_failed)?.into_iter().map(|(group, _)| group).collect();
         let subscriptions = events::subscriptions(state).map_err(read_failed)?;
         let keyring = members::keyring(state).map_err(read_failed)?;
-        let gate = jobs::site(state).map_err(read_failed)?.gate;
-        Ok(Self { nodes, other_sites, removed_sites, subscriptions, revoked, keyring, gate })
+        let site = jobs::site(state).map_err(read_failed)?;
+        let is_held = site.hold.is_some();
+        Ok(Self { nodes, other_sites, removed_sites, subscriptions, revoked, keyring, gate: site.gate, is_held })
     }
 }

@@ -132,6 +132,7 @@ pub(super) fn site(own: bool) -> v1::Site {
         nodes: Some(2),
         heard_ms: 1_000,
         through: String::new(),
+        disk_full: false,
         own,
         contacts: vec![text("10.0.0.7:7000")],
     }

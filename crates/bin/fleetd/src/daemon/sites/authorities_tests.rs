@@ -196,6 +196,7 @@ async fn unknown_group_is_forgotten_when_registry_reports_removal() {
             is_linked: true,
             through: None,
             is_leaderless: false,
+            obstacle: None,
             heard_at: None,
             robots: Vec::new(),
         };

@@ -11,7 +11,7 @@ use fleet_membership::{
     Member, Membership, PacketRoute, View, WAN_NODES_MAX, WanPacket, WanTransport, site_hash, wan_nodes,
 };
 use fleet_node::decisions::site_rules::SiteSet;
-use fleet_node::ports::{KnownSites, RobotOffer, Sites};
+use fleet_node::ports::{KnownSites, RobotOffer, SiteObstacle, Sites};
 use fleet_node::site_link::{GossipPacket, Hello, LINK_VERSION, SiteReport, WanNode, is_large};
 use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::{Peers, Roster, Site};
@@ -41,6 +41,7 @@ pub(crate) struct OwnSite {
     identity: Identity,
     /// Configured nodes, `host:port`, which may belong to any site.
     seeds: Vec<String>,
+    reserve_bytes: u64,
 }
 
 /// The links of this node, created by [`fleet_sites::run`].
@@ -52,7 +53,13 @@ pub(crate) fn links(
     settings: &Settings,
     seeds: Vec<String>,
 ) -> (SiteLinks, Arc<dyn Home>) {
-    let own = OwnSite { site: site.clone(), membership: membership.clone(), identity: identity.clone(), seeds };
+    let own = OwnSite {
+        site: site.clone(),
+        membership: membership.clone(),
+        identity: identity.clone(),
+        seeds,
+        reserve_bytes: settings.reserve_bytes,
+    };
     let home: Arc<dyn Home> = Arc::new(own);
     let within: Arc<Peers> = Arc::new(site.peers().clone());
     let settings = LinkSettings {
@@ -85,6 +92,17 @@ impl OwnSite {
     fn roster(&self) -> Option<Arc<Roster>> {
         let roster = self.site.roster();
         roster.inspect_err(|error| tracing::warn!(%error, "the site's nodes and the other sites cannot be read")).ok()
+    }
+
+    fn obstacle(&self) -> Option<SiteObstacle> {
+        if self.roster().is_some_and(|roster| roster.is_held) {
+            return Some(SiteObstacle::Held);
+        }
+
+        // The disk of a follower stops no work. The check `disk` reports a disk that cannot be measured.
+        let is_full = self.site.other_leader().is_none()
+            && self.site.store().is_below_reserve(self.reserve_bytes).unwrap_or(false);
+        is_full.then_some(SiteObstacle::DiskFull)
     }
 }
 
@@ -154,6 +172,7 @@ impl Home for OwnSite {
                 .flat_map(|roster| &roster.nodes)
                 .filter_map(|node| offer(&view, node))
                 .collect(),
+            obstacle: self.obstacle(),
             ..SiteReport::default()
         }
     }
@@ -457,7 +476,15 @@ mod tests {
             let group = GroupId::from_bytes([9; 16]);
             KnownSites::from([(
                 site("south"),
-                KnownSite { group, is_linked, through: None, is_leaderless: false, heard_at: None, robots: Vec::new() },
+                KnownSite {
+                    group,
+                    is_linked,
+                    through: None,
+                    is_leaderless: false,
+                    obstacle: None,
+                    heard_at: None,
+                    robots: Vec::new(),
+                },
             )])
         };
         let (nobody, heard) = (BTreeSet::new(), BTreeSet::from([site("south")]));

@@ -40,8 +40,15 @@ impl Sites for Direct {
 
 fn linked(site: &str, alone: &Alone) -> watch::Sender<Arc<KnownSites>> {
     let group = alone.site.group().id();
-    let known =
-        KnownSite { group, is_linked: true, through: None, is_leaderless: false, heard_at: None, robots: Vec::new() };
+    let known = KnownSite {
+        group,
+        is_linked: true,
+        through: None,
+        is_leaderless: false,
+        obstacle: None,
+        heard_at: None,
+        robots: Vec::new(),
+    };
     watch::Sender::new(Arc::new([(name(site), known)].into()))
 }
 
