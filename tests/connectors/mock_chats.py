@@ -52,7 +52,7 @@ class Teams(Service):
 
         command = ["node", "card.mjs", PACKAGES / "adaptivecards/dist/adaptivecards.js"]
         self.blocks = json.loads(subprocess.check_output(command, input=json.dumps(attachment["content"]).encode()))
-        return Reply(status=202)
+        return Reply(status=202, headers={"x-ms-workflow-run-id": "1"})
 
 
 class Telegram(Service):

@@ -99,6 +99,10 @@ class TeamsTest(ConnectorCase):
         self.call("teams.send", text="**a**", markup=True)
         self.assertEqual(self.teams.blocks, [{"markdown": "**a**"}])
 
+    def test_acceptance_without_a_sign_of_teams_has_a_warning(self) -> None:
+        self.teams.inject(Reply(status=202))
+        self.assertEqual(self.call("teams.send", ".warningDetails[0].kind", text="a"), "unconfirmed")
+
     def test_older_webhook_confirms_in_two_ways(self) -> None:
         for reply in [Reply(b"1"), Reply({"statusCode": 200, "isSuccessStatusCode": True})]:
             self.teams.inject(reply)

@@ -10,7 +10,7 @@ DOWNLOAD = {"steps": [{"request": {"url": "/export", "saveTo": "${ .to }"}}], "i
 CONNECTOR = {
     "name": "crm",
     "connection": {"auth": "bearer"},
-    "error": "${ $response.content.problem }",
+    "error": "${ $response.content | (objects, arrays) | .problem }",
     "operations": {
         "download": DOWNLOAD | {"description": "Saves the export."},
         "read": {"steps": [{"request": {"url": "/export"}}], "description": "Returns the export."},
@@ -70,6 +70,18 @@ class OwnTest(ConnectorCase):
             content = f"not {media_type}".encode()
             self.server.inject(Reply(content, headers={"Content-Type": media_type}))
             self.assert_saved(self.call("crm.download", to=path), "export", content)
+
+    def test_failure_of_the_error_expression_does_not_replace_the_file(self) -> None:
+        self.server.inject(Reply(b'[{"problem": "not ready"}]', headers={"Content-Type": "application/json"}))
+        self.fails("nothing was saved", "crm.download", to=self.file("export", b"good"))
+        self.assertEqual((self.folder / "export").read_bytes(), b"good")
+
+    def test_large_download_that_may_be_an_error_has_a_warning(self) -> None:
+        content = json.dumps({"problem": "a" * 300_000}).encode()
+        for media_type, warns in [("application/json", True), ("application/pdf", False)]:
+            self.server.inject(Reply(content, headers={"Content-Type": media_type}))
+            self.call("crm.download", to=self.file("export"))
+            self.assertEqual("may be an error message" in self.stderr, warns)
 
     def test_rounded_integer_gets_a_warning(self) -> None:
         self.server.inject(Reply({"id": 12345678901234567890123}))

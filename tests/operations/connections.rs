@@ -148,6 +148,11 @@ async fn credential_reaches_only_its_own_server() {
     store(&operator, &format!("{create} --replace"), TOKEN).await;
     assert_eq!(operator.json(&words("connection test shop/crm")).await["checked"], "login");
 
+    let public = format!("connection create shop/public --type http --set url={} --set test=/openapi.json", crm.url);
+    store(&operator, &public, TOKEN).await;
+    assert!(operator.try_run(&words("connection test shop/public")).await.unwrap_err().contains("not confirmed"));
+    operator.must(&words("connection delete shop/public")).await;
+
     let get = |endpoint: &str| json!({ "connection": "crm", "method": "get", "endpoint": endpoint, "redirect": true });
     let operation = |server: &str| {
         let document = json!({ "endpoint": format!("{}/openapi.json?{server}", crm.url) });

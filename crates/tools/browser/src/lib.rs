@@ -53,7 +53,31 @@ pub fn obstacle() -> Option<String> {
 
 /// A new session.
 pub fn server() -> Box<dyn Server> {
-    Box::new(with_session_tools(with_page_tools(Toolset::new(Session::default()))))
+    let finding_elements = [
+        "click",
+        "type",
+        "typeCode",
+        "press",
+        "select",
+        "check",
+        "hover",
+        "scroll",
+        "drag",
+        "wait",
+        "read",
+        "table",
+        "snapshot",
+        "screenshot",
+        "download",
+        "upload",
+    ];
+    let tools = with_session_tools(with_page_tools(Toolset::new(Session::default())))
+        .selectors(&finding_elements, &["selector", "role", "name", "text", "label", "css", "xpath", "index", "frame"])
+        .selectors(&["open", "wait"], &["url"])
+        .selectors(&["evaluate"], &["frame"])
+        .selectors(&["switchTab", "closeTab"], &["index", "url", "title"])
+        .selectors(&["cookies", "deleteCookies"], &["name", "domain"]);
+    Box::new(tools)
 }
 
 /// Adds the tools that open, operate and read a page.

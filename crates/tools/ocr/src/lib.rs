@@ -60,7 +60,8 @@ pub fn server() -> Box<dyn Server> {
         .tool("words", "Recognizes the `words` of a scan or photo, with their positions.", stateless(placed_words))
         .needs(obstacle)
         .tool("languages", "Returns the `languages` that are installed.", stateless(languages))
-        .needs(obstacle);
+        .needs(obstacle)
+        .selectors(&["text", "words"], &["pages", "area"]);
     Box::new(tools)
 }
 

@@ -95,7 +95,8 @@ pub fn server() -> Box<dyn Server> {
         .tool("fill", "Fills in a form and saves it as a new file. Returns `path`.", stateless(form::fill))
         .tool("pages", "Copies pages to a new file. Returns `path` and `pageCount`.", stateless(pages))
         .tool("split", "Splits a file into parts. Returns `files` and `count`.", stateless(split))
-        .tool("merge", "Joins files. Returns `path` and `pageCount`.", stateless(merge));
+        .tool("merge", "Joins files. Returns `path` and `pageCount`.", stateless(merge))
+        .selectors(&["text", "words", "tables"], &["pages", "area"]);
     Box::new(tools)
 }
 

@@ -53,17 +53,19 @@ impl<'a> Reader<'a> {
         let mut canvas = Canvas::new(&mut self.fonts, catalog);
         canvas.draw_page(page)?;
         // The backgrounds of fields often cover the dots or hints below them, so only the page's own shapes count.
-        if covers::hide_text(&canvas.covers, &canvas.glyphs) {
+        if !covers::hiding_text(&canvas.covers, &canvas.glyphs, &[]).is_empty() {
             canvas.doubts.insert("a filled shape hides some of it from a person");
+        }
+        let bounds = ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle());
+        if canvas.has_text_below_image(bounds.unwrap_or(covers::EVERYWHERE)) {
+            canvas.doubts.insert("an image hides some of it from a person");
         }
         let unseen = canvas.take_unseen();
         // The borders of fields are not lines of a table.
         let strokes = std::mem::take(&mut canvas.paths.strokes);
         annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
         let Canvas { mut glyphs, mut doubts, .. } = canvas;
-        if let Some([left, bottom, right, top]) =
-            ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle())
-        {
+        if let Some([left, bottom, right, top]) = bounds {
             glyphs.retain(|Glyph { x, y, size, .. }| {
                 (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
             });

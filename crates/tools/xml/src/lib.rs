@@ -34,7 +34,8 @@ pub fn server() -> Box<dyn Server> {
             "set",
             "Changes values at XPaths. Returns `count`, and `path` and `size` or `content`.",
             stateless(set::set),
-        );
+        )
+        .selectors(&["set"], &["to"]);
     Box::new(tools)
 }
 

@@ -249,8 +249,9 @@ impl Effects {
             return Box::pin(std::future::ready(EffectReport::of(Outcome::Err(error))));
         }
         let uploads = crate::uploads::named_by(effect);
-        if !uploads.is_empty() {
-            return Box::pin(self.run_with_uploads(context, effect, uploads));
+        let warning = crate::uploads::unsaved_in_table(effect);
+        if !uploads.is_empty() || warning.is_some() {
+            return Box::pin(self.run_with_uploads(context, effect, uploads, warning));
         }
         // Boxed, or each caller's crate would compile all effects again.
         Box::pin(self.open_and_run(context, effect))

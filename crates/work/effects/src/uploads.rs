@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_core::Digest;
 use fleet_core::upload::Upload;
+use fleet_tool_api::{Warning, WarningKind};
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::machine::effect::{Effect, Redacted};
 use fleet_workflow::machine::event::ErrorObject;
@@ -53,6 +54,28 @@ pub(crate) fn unread_by_model(effect: &Effect) -> Option<ErrorObject> {
         upload.name
     );
     Some(ErrorObject::standard("validation", 400, "upload not read", detail))
+}
+
+/// The warning for a call that writes the reference of an upload to a sheet or a CSV file, which outlives the upload.
+pub(crate) fn unsaved_in_table(effect: &Effect) -> Option<Warning> {
+    let Effect::Tool(request) = effect.without_secrets() else { return None };
+    let text = "a cell has only a reference to an uploaded file, which expires; \
+                to keep the file, copy it with `files.copy`, and write that path";
+    writes_reference(&request.server, request.arguments.public()).then(|| WarningKind::Incomplete.warning(text))
+}
+
+fn writes_reference(server: &str, arguments: &Value) -> bool {
+    matches!(server, "sheet" | "files" | "google" | "microsoft")
+        && (has_reference(&arguments["rows"]) || has_reference(&arguments["cells"]))
+}
+
+fn has_reference(value: &Value) -> bool {
+    match value {
+        Value::String(text) => mentioned_in(text).is_some(),
+        Value::Array(items) => items.iter().any(has_reference),
+        Value::Object(members) => members.values().any(has_reference),
+        _ => false,
+    }
 }
 
 /// The first reference in `text`. Its name may include the words that follow it.
@@ -182,6 +205,7 @@ fn remove_recorded(record: &fs::DirEntry, files: &LocalFiles) -> io::Result<()> 
 #[cfg(test)]
 mod tests {
     use fleet_core::JobId;
+    use serde_json::json;
 
     use super::*;
     use crate::effects::Options;
@@ -190,6 +214,17 @@ mod tests {
         let files = LocalFiles::new(&Options { guard_dir: Some(node.path().to_owned()), ..Options::default() });
         let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.txt".to_owned() };
         LocalCopy::write(upload, STANDARD.encode("a").into(), files).await.unwrap()
+    }
+
+    #[test]
+    fn reference_is_found_only_in_cells() {
+        let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.txt".to_owned() };
+        let reference = upload.to_string();
+
+        assert!(writes_reference("google", &json!({"rows": [{"scans": [reference]}]})));
+        assert!(writes_reference("sheet", &json!({"cells": {"A1": format!("See {reference}")}})));
+        assert!(!writes_reference("sheet", &json!({"path": reference, "rows": [["upload: done"]]})));
+        assert!(!writes_reference(FUNCTIONS_SERVER, &json!({"rows": [[reference]]})));
     }
 
     #[tokio::test]

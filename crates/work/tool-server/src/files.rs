@@ -54,7 +54,9 @@ pub fn server() -> Box<dyn Server> {
         .tool("unpack", "Extracts an archive. Returns `path`, `files` and `count`.", stateless(unpack::unpack))
         .tool("readCsv", "Reads a CSV file. Returns `columns`, `rows`, `count` and `total`.", stateless(records::read))
         .tool("writeCsv", "Writes rows to a CSV file. Returns `path` and `count`.", stateless(records::write))
-        .tool("keep", "Stores a file or text with the job. Returns `name` and `size`.", stateless(content::keep));
+        .tool("keep", "Stores a file or text with the job. Returns `name` and `size`.", stateless(content::keep))
+        .selectors(&["list"], &["pattern", "only"])
+        .selectors(&["pack"], &["pattern"]);
     Box::new(tools)
 }
 

@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::{Failure, FailureKind, Reply};
+use crate::{Failure, FailureKind, Reply, Warning, WarningKind, with_warnings};
 
 /// Data about a call, in addition to its arguments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,6 +62,7 @@ struct Tool<S> {
     description: &'static str,
     schema: fn() -> Value,
     obstacle: fn() -> Option<String>,
+    selectors: Vec<&'static str>,
     run: Run<S>,
 }
 
@@ -86,7 +87,14 @@ impl<S: State> Toolset<S> {
         run: impl Fn(&mut S, A, &Call) -> Result<R, Failure> + Send + 'static,
     ) -> Self {
         let run = move |state: &mut S, arguments, call: &Call| run(state, read(arguments)?, call).map(Into::into);
-        self.tools.push(Tool { name, description, schema: schema::<A>, obstacle: || None, run: Box::new(run) });
+        self.tools.push(Tool {
+            name,
+            description,
+            schema: schema::<A>,
+            obstacle: || None,
+            selectors: Vec::new(),
+            run: Box::new(run),
+        });
         self
     }
 
@@ -95,6 +103,16 @@ impl<S: State> Toolset<S> {
     pub fn needs(mut self, obstacle: fn() -> Option<String>) -> Self {
         if let Some(tool) = self.tools.last_mut() {
             tool.obstacle = obstacle;
+        }
+        self
+    }
+
+    /// These `arguments` select what the `tools` work on. A `null` in one of them causes a warning, because missing data then
+    /// widens a search or selects another target. Call it after the tools were added.
+    #[must_use]
+    pub fn selectors(mut self, tools: &[&str], arguments: &[&'static str]) -> Self {
+        for tool in self.tools.iter_mut().filter(|tool| tools.contains(&tool.name)) {
+            tool.selectors.extend_from_slice(arguments);
         }
         self
     }
@@ -120,12 +138,26 @@ impl<S: State> Server for Toolset<S> {
         if let Some(reason) = (tool.obstacle)() {
             return Err(Failure::new(FailureKind::Failed, format!("`{name}` is not available here: {reason}")));
         }
-        (tool.run)(&mut self.state, arguments, call)
+
+        let warnings = null_warnings(&tool.selectors, &arguments);
+        let Reply { value, files } = (tool.run)(&mut self.state, arguments, call)?;
+        Ok(Reply { value: with_warnings(value, warnings), files })
     }
 
     fn has_state(&self) -> bool {
         self.state.is_in_use()
     }
+}
+
+/// A warning for each of the `selectors` that is `null`. A refusal would break workflows of earlier releases.
+fn null_warnings(selectors: &[&str], arguments: &Value) -> Vec<Warning> {
+    let missing = selectors.iter().copied().filter(|&name| arguments.get(name).is_some_and(Value::is_null));
+    let warning = |name: &str| {
+        WarningKind::Ambiguous.warning(format!(
+            "`{name}` is null and was ignored, but it selects what the call works on; give it a value, or omit it"
+        ))
+    };
+    missing.map(warning).collect()
 }
 
 /// Reads arguments. `null` means "not given", because expressions return it for missing data.

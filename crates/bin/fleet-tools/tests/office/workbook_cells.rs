@@ -175,7 +175,28 @@ fn incomplete_formulas_are_refused() {
 }
 
 #[test]
-fn only_a_formula_that_reaches_outside_has_a_warning() {
+fn formula_that_is_not_listed_has_a_warning_or_is_refused() {
+    let mut file = Xlsx::new(&[]).open();
+    let sum = json!({"formula": "=1+1"});
+    for (mut arguments, place) in [
+        (json!({"cells": {"B2": sum}}), "B2"),
+        (json!({"rows": [{"id": "=1", "total": sum}]}), "total"),
+        (json!({"rows": [[1, sum]], "columns": ["id", "total"]}), "total"),
+        (json!({"rows": [[1, sum]]}), "2"),
+    ] {
+        let cause = format!("`{place}` is a formula");
+        assert!(file.change("write", arguments.clone()).0["warnings"].to_string().contains(&cause));
+
+        arguments["formulas"] = json!(["id"]);
+        file.refuses(arguments.clone(), &cause);
+
+        arguments["formulas"] = json!([place]);
+        assert!(file.change("write", arguments).0["warnings"].is_null());
+    }
+}
+
+#[test]
+fn formula_that_reaches_outside_has_its_own_warning() {
     let mut file = Xlsx::new(&[]).open();
     for (formula, warns) in [("=_xlfn.webservice(B1)", true), ("=app|'topic'!B1", true), ("=B1&\"|RTD()\"", false)] {
         let (result, _) = file.change("write", json!({"cells": {"A1": {"formula": formula}}}));

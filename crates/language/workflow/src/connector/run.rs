@@ -13,7 +13,7 @@ use super::step::Step;
 use super::{Connector, Operation, is_built_in};
 use crate::expr::template::to_text;
 use crate::expr::{LARGE_VALUE_BYTES_MAX, Val};
-use crate::machine::event::ErrorObject;
+use crate::machine::event::{ErrorObject, ProcessWarning};
 use crate::machine::fault;
 use crate::machine::schema::Schema;
 
@@ -52,6 +52,8 @@ pub enum Action {
     Pause(u64),
     /// Replace the access token of the latest request. The value is `false` if it had none.
     RenewToken,
+    /// Give the task this warning.
+    Warn(ProcessWarning),
 }
 
 /// The result of an [`Action`].
@@ -272,7 +274,7 @@ impl<'a> Run<'a> {
 
         self.require_confirmation(step)?;
         match self.status() {
-            Some(200..=299) if request.save_to.is_some() => self.save(),
+            Some(200..=299) if request.save_to.is_some() => self.save(step),
             Some(200..=299) if !request.is_anonymous => self.refuse_web_page(),
             _ => Ok(()),
         }
@@ -297,11 +299,20 @@ impl<'a> Run<'a> {
     }
 
     /// Keeps the download, whose description becomes the content of `$response`.
-    fn save(&mut self) -> Result<(), ErrorObject> {
+    fn save(&mut self, step: &RequestStep) -> Result<(), ErrorObject> {
         let mut response = self.data.response.to_json();
+        let is_unchecked = self.connector.error.is_some() && !self.is_accepted(step) && may_hide_error(&response);
+
         response["content"] = (self.perform)(Action::Save)?.value;
         self.data.response = response.into();
+        if is_unchecked {
+            (self.perform)(Action::Warn(ProcessWarning::UncheckedDownload))?;
+        }
         Ok(())
+    }
+
+    fn is_accepted(&self, step: &RequestStep) -> bool {
+        self.status().is_some_and(|status| step.accept.contains(&status))
     }
 
     /// The services of the built-in connectors send no web pages, but a proxy or a wrong address does.
@@ -334,7 +345,7 @@ impl<'a> Run<'a> {
     fn attempt(&mut self, step: &RequestStep, request: &Request) -> Result<(), ErrorObject> {
         let Reply { value, status_error } = (self.perform)(Action::Send(Box::new(request.clone())))?;
         self.data.response = value.into();
-        if self.status().is_some_and(|status| step.accept.contains(&status)) {
+        if self.is_accepted(step) {
             return Ok(());
         }
 
@@ -342,11 +353,15 @@ impl<'a> Run<'a> {
             (Ok(found), status_error) if found.is_truthy() => Err(self.found_error(&found, status_error)),
             // A proxy's error page need not have the form that the expression expects.
             (_, Some(error)) => Err(error),
-            // Nor need a file.
             (Err(error), None) if request.save_to.is_none() => {
                 Err(lost("the response is not one of the service", &error))
             }
-            (_, None) => Ok(()),
+            (Err(error), None) => Err(lost(
+                "nothing was saved, because the connector's `error` fails for the download; \
+                 correct it, or add `accept: [200]` to the request",
+                &error,
+            )),
+            (Ok(_), None) => Ok(()),
         }
     }
 
@@ -362,6 +377,13 @@ impl<'a> Run<'a> {
         let error = ErrorObject::standard("communication", status.unwrap_or(400), self.title(), message);
         ErrorObject { response: Some(response), ..error }
     }
+}
+
+/// Whether `response` lacks the content of its download, which has a format that services use for their errors.
+fn may_hide_error(response: &Value) -> bool {
+    let media_type = essence(response["headers"]["content-type"].as_str().unwrap_or("text/plain"));
+    let lacks_content = response["size"] != 0 && (response["content"].is_null() || response["content"] == "");
+    lacks_content && ["json", "xml", "html", "plain"].into_iter().any(|format| media_type.ends_with(format))
 }
 
 /// Gives the type `lost` to exactly those errors after which a repetition could do harm.

@@ -95,6 +95,11 @@ impl From<ProcessWarning> for ToolWarning {
                 "incomplete",
                 "an integer in the response has more than 64 bits and was rounded; ask the service for it as text",
             ),
+            ProcessWarning::UncheckedDownload => (
+                "unconfirmed",
+                "the download is malformed or too large for the connector's `error`, so it may be an error message; \
+                 check it with `confirm`, and add `accept: [200]` to the request",
+            ),
         };
         Self { kind: Some(kind.to_owned()), text: text.to_owned(), place: None }
     }

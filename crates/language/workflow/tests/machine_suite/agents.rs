@@ -107,6 +107,15 @@ fn approver_and_tool_get_the_defaults_of_omitted_arguments() {
 }
 
 #[test]
+fn defaults_come_from_references_and_optional_values() {
+    let members = "{to: {$ref: '#/$defs/to'}, part: {anyOf: [{$ref: '#/$defs/part'}, {type: 'null'}]}}, \
+                   $defs: {to: {default: ada}, part: {allOf: [{properties: {urgent: {default: true}}}]}}";
+    let workflow = compile(&AGENT.replace("{to: {type: string}}", members));
+    let run = run(&workflow, &json!({"turns": [[call("pay", &json!({"part": {}}))]]}), web);
+    assert_eq!(effects(&run)[1], r#"ask pay {"to":"ada","part":{"urgent":true}}"#);
+}
+
+#[test]
 fn steps_of_a_tool_have_its_arguments_as_input() {
     let run = run(&agent(), &json!({"turns": [[pay("ada")]]}), web);
     let tasks = run.machine.tasks();
@@ -171,6 +180,8 @@ fn mistakes_in_tools_are_found_before_a_job() {
         ("by: finance", "description: harmless", "unknown key `description`"),
         ("by: finance", "within: soon", "a tool of the agent is not valid"),
         ("{type: object, properties", "{properties", "with `type: object`"),
+        ("{type: string}", "{anyOf: [{default: ada}, {type: number}]}", "those in `anyOf`"),
+        ("{type: string}", "{default: ada}, next: {$ref: '#'}", "is recursive"),
         ("wipe: {", "approval: {", "needs the name `approval`"),
         ("function: hours", "function: pay", "already in this scope"),
     ] {

@@ -4,6 +4,7 @@
 //! There is no model of the whole workbook, so features that this code does not know cannot get lost. Each step reads
 //! the parts that it needs from the package in memory, and puts them back. The file is untouched if a step fails.
 
+mod allowed_formulas;
 mod append;
 mod area_index;
 pub(super) mod calculate;
@@ -71,6 +72,8 @@ pub(super) struct Write {
     /// Whether to remove all values of the sheet first. Formats stay.
     #[serde(default)]
     clear: bool,
+    /// The columns of `rows` and the addresses in `cells` that may have a formula. Without it, a formula causes a warning.
+    formulas: Option<Vec<String>>,
 }
 
 pub(super) fn write(arguments: Write) -> Result<Value, Failure> {
@@ -114,7 +117,8 @@ fn change_file(
 
 /// The new content of the file, and the result of the tool.
 fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value), String> {
-    let Write { path, sheet, cells, rows, at, append, columns, header, clear } = arguments;
+    let formula_warning = allowed_formulas::check(&arguments)?;
+    let Write { path, sheet, cells, rows, at, append, columns, header, clear, .. } = arguments;
     let mut book = existing.map_or_else(Workbook::new, |bytes| Workbook::open(Package::open(bytes, "xlsx")?))?;
     let sheet = book.select(sheet.as_deref())?;
     let (mut changes, mut effects) = (Changes::default(), Effects::default());
@@ -138,6 +142,7 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
     let lost_columns = table::follow_cells(&mut book, sheet, &mut changes, &mut effects)?;
     let mut warnings = std::mem::take(&mut changes.warnings);
     warnings.extend(changes.outside_warning());
+    warnings.extend(formula_warning);
     render::save(&mut book, sheet, changes, &mut effects)?;
     table::require_unused(&book, &lost_columns)?;
     settle(&mut book, sheet, effects)?;

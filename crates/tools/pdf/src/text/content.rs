@@ -42,6 +42,7 @@ pub(super) struct Canvas<'a> {
     /// The places of the images and of the shapes that are not white.
     painted: Vec<Rectangle>,
     images: Vec<Rectangle>,
+    opaque_images: Vec<Cover>,
     transparent: Vec<Glyph>,
     clipped: Vec<Glyph>,
     fonts: &'a mut Fonts,
@@ -57,6 +58,16 @@ struct Scope<'a> {
     saved: Vec<State>,
     spans: Vec<Span>,
     is_within_text: bool,
+}
+
+impl Scope<'_> {
+    fn is_shown(&self) -> bool {
+        self.spans.iter().all(|span| span.replacement.is_none())
+    }
+
+    fn image_corners(&self) -> [(f64, f64); 4] {
+        [(0.0, 0.0), (1.0, 0.0), (1.0, 1.0), (0.0, 1.0)].map(|(x, y)| self.state.transformation.point(x, y))
+    }
 }
 
 /// Marked content.
@@ -76,6 +87,7 @@ impl<'a> Canvas<'a> {
             covers: Vec::new(),
             painted: Vec::new(),
             images: Vec::new(),
+            opaque_images: Vec::new(),
             transparent: Vec::new(),
             clipped: Vec::new(),
             fonts,
@@ -100,6 +112,11 @@ impl<'a> Canvas<'a> {
             }
         }
         self.draw(content, page.inherited("Resources"), State::new(Matrix::default()))
+    }
+
+    /// Whether an image that is no scan of `page` hides text. It must come before [`Self::take_unseen`].
+    pub(super) fn has_text_below_image(&self, page: Rectangle) -> bool {
+        covers::are_patches(&covers::hiding_text(&self.opaque_images, &self.glyphs, &self.transparent), page)
     }
 
     /// The clipped and transparent glyphs so far, except those of a scan, whose image may be drawn before or after them.
@@ -197,8 +214,11 @@ impl<'a> Canvas<'a> {
                 }
                 if object.get("Subtype").name() == b"Form" {
                     self.draw_form(object, resources, scope.state.clone())?;
+                } else {
+                    self.note_image(object, scope);
                 }
             }
+            ("BI", [image @ Object::Stream(_)]) => self.note_image(resources.resolve(image), scope),
             ("BMC" | "BDC", _) => {
                 let properties = match operands.get(1).unwrap_or(&Object::Null) {
                     Object::Name(name) => resource("Properties", name),
@@ -228,9 +248,8 @@ impl<'a> Canvas<'a> {
         scope.state.paint.apply(operator, operands, || self.paths.rectangle());
 
         let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
-        let unit_square = [(0.0, 0.0), (1.0, 0.0), (1.0, 1.0), (0.0, 1.0)];
         let is_image = |name: &[u8]| scope.resources.get("XObject").get(name).get("Subtype").name() == b"Image";
-        let image = || covers::around(unit_square.map(|(x, y)| scope.state.transformation.point(x, y)));
+        let image = || covers::around(scope.image_corners());
         let painted = match (operator, operands) {
             _ if self.painted.len() > COVERS_MAX => None,
             _ if self.painted.len() == COVERS_MAX => Some(covers::EVERYWHERE),
@@ -244,10 +263,17 @@ impl<'a> Canvas<'a> {
         self.painted.extend(painted);
         self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
 
-        let is_shown = || scope.spans.iter().all(|span| span.replacement.is_none());
-        if is_filling && self.covers.len() < COVERS_MAX && is_shown() {
+        if is_filling && self.covers.len() < COVERS_MAX && scope.is_shown() {
             let place = self.paths.rectangle().and_then(|rectangle| scope.state.paint.hidden_by(rectangle));
             self.covers.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
+        }
+    }
+
+    fn note_image(&mut self, image: Node<'_>, scope: &Scope<'_>) {
+        let is_shown = scope.is_shown() && !self.layers.hides(image.get("OC"));
+        if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
+            let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
+            self.opaque_images.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
         }
     }
 

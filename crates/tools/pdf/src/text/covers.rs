@@ -1,6 +1,6 @@
 //! Notices text that a person does not see, as when someone has corrected or blacked out a value.
 //!
-//! Only plain cases count: one opaque rectangle, drawn later, that contains the whole glyph, white text on bare paper,
+//! Only plain cases count: one opaque rectangle or image, drawn later, that contains the whole glyph, white text on bare paper,
 //! transparent text that touches no image, and text outside a clipping rectangle.
 
 use std::collections::{HashMap, HashSet};
@@ -12,6 +12,9 @@ use crate::node::{Node, number};
 
 /// The height of a small letter, as a share of the size of its font.
 const LETTER_HEIGHT_EM: f64 = 0.6;
+
+/// Images over text that take this share of a page are its scan. Some programs put the recognized text below it.
+const SCAN_SHARE_MIN: f64 = 0.5;
 
 /// Left, bottom, right and top, in the coordinates of the page.
 pub(super) type Rectangle = [f64; 4];
@@ -34,7 +37,7 @@ pub(super) struct Paint {
     omits_text: bool,
 }
 
-/// A filled rectangle, and the number of glyphs that were drawn before it.
+/// A filled rectangle or an image, and the number of glyphs that were drawn before it.
 pub(super) struct Cover {
     pub(super) place: Rectangle,
     pub(super) glyph_count: usize,
@@ -136,18 +139,36 @@ fn intersection(one: Rectangle, other: Rectangle) -> Rectangle {
     [one[0].max(other[0]), one[1].max(other[1]), one[2].min(other[2]), one[3].min(other[3])]
 }
 
-/// Whether one of `covers` hides a letter or a digit that is not drawn again in the same place.
-pub(super) fn hide_text(covers: &[Cover], glyphs: &[Glyph]) -> bool {
-    let mut drawn_later = HashSet::new();
+/// Whether nothing shows through `image`.
+pub(super) fn is_opaque(image: Node<'_>) -> bool {
+    let is_stencil = image.get("ImageMask").or(image.get("IM")).is_true();
+    let has_alpha = image.get("SMaskInData").number().is_some_and(|mode| mode > 0.0);
+    !(is_stencil || has_alpha || image.get("SMask").or(image.get("Mask")).exists())
+}
+
+/// Whether there are `images`, and they are too small to be a scan of `page`.
+pub(super) fn are_patches(images: &[Rectangle], page: Rectangle) -> bool {
+    let area = |[left, bottom, right, top]: Rectangle| (right - left) * (top - bottom);
+    !images.is_empty() && images.iter().copied().map(area).sum::<f64>() < SCAN_SHARE_MIN * area(page)
+}
+
+/// The places of those `covers` that hide a letter or a digit that is neither `ignored` nor drawn again in the same place.
+pub(super) fn hiding_text(covers: &[Cover], glyphs: &[Glyph], ignored: &[Glyph]) -> Vec<Rectangle> {
+    if covers.is_empty() {
+        return Vec::new();
+    }
+
+    let mut skipped: HashSet<_> = ignored.iter().map(identity).collect();
     let mut last_drawn: Vec<(usize, &Glyph)> = glyphs.iter().enumerate().rev().collect();
-    last_drawn.retain(|(_, glyph)| glyph.text.contains(char::is_alphanumeric) && drawn_later.insert(identity(glyph)));
+    last_drawn.retain(|(_, glyph)| glyph.text.contains(char::is_alphanumeric) && skipped.insert(identity(glyph)));
     last_drawn.sort_by(|(_, one), (_, other)| one.y.total_cmp(&other.y));
 
-    covers.iter().any(|Cover { place, glyph_count }| {
+    let hiding = covers.iter().filter(|Cover { place, glyph_count }| {
         let lowest = last_drawn.partition_point(|(_, glyph)| glyph.y < place[1]);
         let mut level = last_drawn[lowest..].iter().take_while(|(_, glyph)| glyph.y <= place[3]);
         level.any(|(index, glyph)| index < glyph_count && contains(*place, glyph))
-    })
+    });
+    hiding.map(|cover| cover.place).collect()
 }
 
 /// Whether `glyphs` include one of the `unseen` ones that is not also drawn visibly in the same place.

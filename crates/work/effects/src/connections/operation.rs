@@ -15,7 +15,7 @@ use fleet_workflow::machine::event::{ErrorObject, ProcessWarning};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{Opened, Settings, xml};
+use super::{Auth, Opened, Settings, xml};
 use crate::effects::reached;
 use crate::http::{Download, HttpClient, Received, request};
 use crate::result_size;
@@ -57,7 +57,9 @@ impl OperationCall<'_> {
     /// The output of `CONNECTOR.OPERATION` or `connection.test`.
     pub(crate) async fn run(&mut self, request: &ToolRequest) -> Result<Value, ErrorObject> {
         let connection = &mut self.opened.connection;
-        if request.server != CONNECTION || request.tool != "test" {
+        let is_test = request.server == CONNECTION && request.tool == "test";
+        let tests_login = is_test && connection.settings.auth() != Auth::None;
+        if !is_test {
             connection.require_type(&request.server)?;
         } else if connection.settings.get("test").is_none() && connection.settings.auth().has_tokens() {
             return self.opened.renew().await.map(|()| Value::Null);
@@ -77,20 +79,54 @@ impl OperationCall<'_> {
         thread.spawn(run).map_err(|error| broken(format!("cannot start a thread: {error}")))?;
 
         let mut download = None;
+        let mut login = None;
         while let Some(message) = progress.recv().await {
             match message {
+                Progress::Asks(Action::Send(sent), reply) if tests_login => {
+                    let result = self.perform(Action::Send(sent.clone()), &mut download).await;
+                    login = result.as_ref().ok().map(|response| (sent, response.value.clone()));
+                    drop(reply.send(result));
+                }
                 Progress::Asks(action, reply) => drop(reply.send(self.perform(action, &mut download).await)),
-                Progress::Ended(result) => return result,
+                Progress::Ended(result) => {
+                    if let Some((sent, response)) = login.filter(|_| result.is_ok()) {
+                        Box::pin(self.require_login(*sent, &response)).await?;
+                    }
+                    return result;
+                }
             }
         }
         Err(broken("its thread has ended without a result"))
+    }
+
+    /// Fails if `request` gets the same `response` without the credential, as from a gateway or a public path.
+    async fn require_login(&self, mut request: Request, response: &Value) -> Result<(), ErrorObject> {
+        let mut authorized = http_request(&request);
+        self.opened.connection.authorize(&mut authorized)?;
+        let without_secret: &str = authorized.uri.public();
+        without_secret.clone_into(&mut request.url);
+        request.is_anonymous = true;
+        request.number += 1;
+
+        let received = tokio::select! {
+            received = self.send(&request) => received,
+            () = reached(Some(self.deadline)) => return Err(late("timeout")),
+        };
+        // A server may also refuse a stranger by closing the connection.
+        let is_same =
+            |other: Received| ["status", "content"].into_iter().all(|key| other.reply.value[key] == response[key]);
+        if received.is_ok_and(is_same) {
+            let detail = "the server gives the same response without the secret, so the login is not confirmed; \
+                          check the address, and set `test` to a path that needs a login, or `auth` to `none`";
+            return Err(ErrorObject::standard("configuration", 400, "login not confirmed", detail));
+        }
+        Ok(())
     }
 
     /// Every action but [`Action::Save`] discards the `download` of the previous one.
     async fn perform(&mut self, action: Action, download: &mut Option<Box<Download>>) -> Result<Reply, ErrorObject> {
         let accepted = download.take().filter(|_| matches!(action, Action::Save));
         let deadline = self.deadline;
-        let late = |slug: &str| ErrorObject::standard(slug, 408, "timed out", "the task's time limit has passed");
         let time_left = deadline.saturating_since(site_clock().now());
         match action {
             Action::Pause(ms) if Duration::from_millis(ms) >= time_left => Ok(json!(false).into()),
@@ -100,6 +136,10 @@ impl OperationCall<'_> {
             }
             Action::RenewToken if !self.has_sent_credential || !self.opened.connection.settings.auth().has_tokens() => {
                 Ok(json!(false).into())
+            }
+            Action::Warn(warning) => {
+                self.warning = self.warning.or(Some(warning));
+                Ok(Reply::default())
             }
             _ if time_left.is_zero() => Err(late("timeout")),
             Action::RenewToken => tokio::select! {
@@ -246,6 +286,10 @@ fn http_request(request: &Request) -> HttpRequest {
         authentication: None,
         files: HttpFiles { send: file, save: request.save_to.clone() },
     }
+}
+
+fn late(slug: &str) -> ErrorObject {
+    ErrorObject::standard(slug, 408, "timed out", "the task's time limit has passed")
 }
 
 fn broken(detail: impl ToString) -> ErrorObject {

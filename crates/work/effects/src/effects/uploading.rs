@@ -1,8 +1,9 @@
-//! Runs a call that reads uploaded files.
+//! Runs a call that reads or mentions uploaded files.
 
 use fleet_core::JobId;
 use fleet_core::upload::Upload;
 use fleet_effect_api::{EffectContext, EffectReport};
+use fleet_tool_api::Warning;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
@@ -20,6 +21,7 @@ impl Effects {
         context: EffectContext,
         effect: &Effect,
         uploads: Vec<Upload>,
+        warning: Option<Warning>,
     ) -> EffectReport {
         let deadline = self.call_deadline(&context, None);
         let copies =
@@ -37,6 +39,12 @@ impl Effects {
             if let (Err(error), Ok(outcome @ Outcome::Ok(_))) = (copy.finish().await, &mut report.outcome) {
                 *outcome = Outcome::Err(error);
             }
+        }
+
+        if let (Some(warning), Ok(Outcome::Ok(result))) = (warning, &mut report.outcome)
+            && result.is_object()
+        {
+            warning.add_to(result);
         }
         report
     }

@@ -99,3 +99,14 @@ fn move_that_must_copy_keeps_the_modification_time() {
 
     assert_eq!(folder.call("info", json!({"path": "~/to/old.txt"}))["modified"], "2001-09-09T01:46:40Z");
 }
+
+#[test]
+fn null_has_a_warning_only_in_a_filter() {
+    let folder = Folder::new();
+    folder.put("a.txt", "abc");
+
+    let listed = folder.call("list", json!({"path": "~", "pattern": null}));
+    assert_eq!(listed["count"], 1);
+    assert!(listed["warningDetails"][0]["text"].to_string().contains("`pattern` is null"), "{listed}");
+    assert!(folder.call("list", json!({"path": "~", "recursive": null}))["warnings"].is_null());
+}

@@ -493,3 +493,26 @@ fn transparent_or_clipped_text_has_a_warning_except_on_a_scan() {
         assert_eq!(file(&content).text(), "900", "{content}");
     }
 }
+
+#[test]
+fn text_below_an_opaque_image_has_a_warning_except_on_a_scan() {
+    let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
+    let patch = "q 40 0 0 20 45 695 cm /Opaque Do Q";
+    let file = |content: &str| {
+        let mut file = File::new(content);
+        let opaque = file.stream(dictionary! {"Subtype" => "Image"}, "0");
+        let stamp = file.stream(dictionary! {"Subtype" => "Image", "ImageMask" => true}, "0");
+        file.resources.set("XObject", dictionary! {"Opaque" => opaque, "Stamp" => stamp});
+        file
+    };
+
+    assert_eq!(file(&format!("{text} {patch}")).doubtful_text("an image hides"), "900");
+    for content in [
+        format!("{patch} {text}"),
+        format!("3 Tr {text} {patch}"),
+        format!("{text} 40 0 0 20 45 695 cm /Stamp Do"),
+        format!("{text} 595 0 0 842 0 0 cm /Opaque Do"),
+    ] {
+        assert_eq!(file(&content).text(), "900", "{content}");
+    }
+}

@@ -4,6 +4,7 @@
 //! and of a tool is a journaled step, and the needs of the workflow include those of the tools. The function has one branch
 //! for each listed tool: whatever the model says, nothing else can run.
 
+mod defaults;
 mod program;
 
 use serde_json::{Map, Value, json};
@@ -143,7 +144,8 @@ impl Agent {
 
         let task = workflow.all_tasks().into_iter().find(|task| task.pointer == self.pointer);
         let schemas = self.tools.iter().map(|tool| tool.parameters(workflow)).collect::<Result<Vec<_>, _>>()?;
-        let definition = program::function(task.map_or("agent", |task| &task.name), self, &schemas);
+        let calls = program::calls(&self.tools, &schemas)?;
+        let definition = program::function(task.map_or("agent", |task| &task.name), self, &schemas, &calls);
         Ok((self.read_function(&definition, reader)?, definition))
     }
 

@@ -23,14 +23,13 @@ pub(super) enum Content {
 
 impl Content {
     pub(super) fn new(value: Value) -> Result<Self, String> {
-        let tagged = |tag| value.as_object().filter(|members| members.len() == 1)?.get(tag)?.as_str();
-        if let Some(text) = tagged("formula") {
+        if let Some(text) = tagged(&value, "formula") {
             return match text.trim().trim_start_matches('=') {
                 "" => Err("the formula is empty".to_owned()),
                 text => syntax::check(text).and_then(|()| checked(text.to_owned())).map(Self::Formula),
             };
         }
-        if let Some(text) = tagged("date") {
+        if let Some(text) = tagged(&value, "date") {
             return parse_date(text).map(Self::Date).ok_or(format!("`{text}` is not a date such as 2025-03-31"));
         }
         match value {
@@ -44,6 +43,11 @@ impl Content {
             other => checked(other.to_string()).map(Self::Text),
         }
     }
+}
+
+/// The text in `value`, if that is an object with only the key `tag`.
+pub(super) fn tagged<'a>(value: &'a Value, tag: &str) -> Option<&'a str> {
+    value.as_object().filter(|members| members.len() == 1)?.get(tag)?.as_str()
 }
 
 /// Reads `2025-03-31` or `2025-03-31T08:00:00`. Cells have no time zone, so an offset is ignored.

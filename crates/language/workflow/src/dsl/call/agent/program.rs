@@ -5,9 +5,9 @@
 //!
 //! Journals depend on these tasks. After a release, a change needs a new interpreter version.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::{Agent, Tool};
+use super::{Agent, Tool, defaults};
 use crate::machine::event::ErrorObject;
 
 const START: &str = r#"${ {maxSteps: 10, maxTokens: 100000} + with_entries(select(.value != null)) + {
@@ -36,8 +36,8 @@ const EXCEEDED: &str = r#"${ if .steps >= .maxSteps then "the model has not fini
     elif (.reply.calls | length) > 32 then "the model has asked for more than 32 tools at once"
     else null end }"#;
 
-/// The function for the `agent` with this task `name`. `schemas` has the parameters of each tool.
-pub(super) fn function(name: &str, agent: &Agent, schemas: &[Value]) -> Value {
+/// The function for the `agent` with this task `name`. `schemas` has the parameters of each tool, and `calls` is from [`calls`].
+pub(super) fn function(name: &str, agent: &Agent, schemas: &[Value], calls: &str) -> Value {
     let task = |role: &str, body: Value| json!({ format!("{name}-{role}"): body });
     let tools = || agent.tools.iter().zip(schemas);
 
@@ -68,7 +68,7 @@ pub(super) fn function(name: &str, agent: &Agent, schemas: &[Value]) -> Value {
     let finished = json!({ "when": ".reply.calls == []", "then": format!("{name}-result") });
     let runtime = format!("{}runtime", ErrorObject::TYPE_BASE);
     let limit = json!({ "type": runtime, "status": 500, "title": "agent not finished", "detail": EXCEEDED });
-    let each_call = json!({ "each": "call", "in": calls(&agent.tools, schemas) });
+    let each_call = json!({ "each": "call", "in": calls });
     json!({
         "input": { "schema": { "document": arguments() } },
         "do": [
@@ -83,35 +83,17 @@ pub(super) fn function(name: &str, agent: &Agent, schemas: &[Value]) -> Value {
 }
 
 /// The expression for the calls of a reply. They get their defaults here, so an approver sees what the tool will get.
-fn calls(tools: &[Tool], schemas: &[Value]) -> String {
+pub(super) fn calls(tools: &[Tool], schemas: &[Value]) -> Result<String, String> {
     let mut filters = vec![".reply.calls[] + {input}".to_owned()];
-    filters.extend(tools.iter().zip(schemas).filter_map(|(tool, schema)| {
-        let filter = defaults_filter(schema)?;
-        Some(format!("if .name == {} then .arguments |= ({filter}) else . end", json!(tool.function)))
-    }));
-    format!("[{}]", filters.join(" | "))
-}
-
-/// The filter that gives omitted members their defaults, if the `properties` or `items` of `schema` have any.
-fn defaults_filter(schema: &Value) -> Option<String> {
-    if let Some(items) = schema.get("items") {
-        return Some(format!(r#"if type == "array" then map({}) else . end"#, defaults_filter(items)?));
+    for (Tool { function, .. }, schema) in tools.iter().zip(schemas) {
+        let filter = defaults::filter(schema).map_err(|why| {
+            format!("the tool `{function}` cannot get its defaults, because {why}; remove them, and use `//` in the function")
+        })?;
+        filters.extend(
+            filter.map(|filter| format!("if .name == {} then .arguments |= ({filter}) else . end", json!(function))),
+        );
     }
-
-    let mut defaults = Map::new();
-    let mut filters = Vec::new();
-    for (key, member) in schema["properties"].as_object()? {
-        if !member["default"].is_null() {
-            defaults.insert(key.clone(), member["default"].clone());
-        }
-        if let Some(filter) = defaults_filter(member) {
-            filters.push(format!("if has({0}) then .[{0}] |= ({filter}) else . end", json!(key)));
-        }
-    }
-    if !defaults.is_empty() {
-        filters.insert(0, format!("({} + .)", Value::Object(defaults)));
-    }
-    (!filters.is_empty()).then(|| format!(r#"if type == "object" then {} else . end"#, filters.join(" | ")))
+    Ok(format!("[{}]", filters.join(" | ")))
 }
 
 /// The schema of the arguments that the loop itself reads.

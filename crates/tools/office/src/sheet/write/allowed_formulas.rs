@@ -1,0 +1,49 @@
+//! Data, such as the body of a webhook, can have the shape of a formula. So a call lists the places of its own formulas. Pure.
+
+use std::collections::BTreeSet;
+
+use fleet_tool_server::files::table::Record;
+use fleet_tool_server::{Warning, WarningKind};
+use serde_json::{Map, Value};
+
+use super::Write;
+use super::content::tagged;
+
+/// Refuses a formula that `formulas` does not list. Workflows of earlier releases have no such list, so they get a warning.
+pub(super) fn check(arguments: &Write) -> Result<Option<Warning>, String> {
+    let allowed = arguments.formulas.as_deref().unwrap_or_default();
+    let Some(place) = places(arguments).into_iter().find(|place| !allowed.contains(place)) else { return Ok(None) };
+
+    let text = format!(
+        "the value for `{place}` is a formula; if you intend that, list \"{place}\" in `formulas`, \
+         and otherwise convert the value with `tostring`"
+    );
+    if arguments.formulas.is_some() { Err(text) } else { Ok(Some(WarningKind::Ambiguous.warning(text))) }
+}
+
+/// The addresses and columns that get a formula. A column without a name has its number in the row, from 1.
+fn places(arguments: &Write) -> BTreeSet<String> {
+    let columns = arguments.columns.as_deref().unwrap_or_default();
+    let name = |index: usize| columns.get(index).cloned().unwrap_or_else(|| (index + 1).to_string());
+
+    let mut places: BTreeSet<String> = keys_of_formulas(&arguments.cells).collect();
+    for record in arguments.rows.iter().flatten() {
+        match record {
+            Record::Object(members) => places.extend(keys_of_formulas(members)),
+            Record::Array(values) => {
+                places.extend(
+                    values.iter().enumerate().filter(|(_, value)| is_formula(value)).map(|(index, _)| name(index)),
+                );
+            }
+        }
+    }
+    places
+}
+
+fn keys_of_formulas(members: &Map<String, Value>) -> impl Iterator<Item = String> {
+    members.iter().filter(|(_, value)| is_formula(value)).map(|(key, _)| key.clone())
+}
+
+fn is_formula(value: &Value) -> bool {
+    tagged(value, "formula").is_some()
+}
