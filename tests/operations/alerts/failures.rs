@@ -74,8 +74,10 @@ async fn failed_job_notifies_with_error_and_link() {
         assert!(refusal.contains(next_step), "{line}: {refusal}");
     }
     until_state(&cluster.client(), operator.submit(&set_only()).await, "completed").await;
-    let deployed = std::fs::read_to_string(cluster.root().join("pay.json")).expect("it was written");
-    let test_run = operator.submit(deployed.replace("1.0.0", "1.0.0-designer-test").as_bytes()).await;
+    let document = json!({ "dsl": "1.0.3", "namespace": "test", "name": "pay", "version": "1.0.0-designer-test" });
+    let child = json!({ "run": { "workflow": { "namespace": "test", "name": "pay", "version": "1.0.0" } } });
+    let draft = json!({ "document": document, "do": [{ "child": child }] }).to_string();
+    let test_run = operator.submit(draft.as_bytes()).await;
     until_state(&cluster.client(), test_run, "failed").await;
     add(&operator, "orders", ["INV-7".to_owned()]).await;
 
@@ -89,7 +91,7 @@ async fn failed_job_notifies_with_error_and_link() {
     assert_eq!(
         (failures(&of_workflow), &of_workflow[0]["labels"]["job"]),
         (1, &json!(job)),
-        "not the earlier job or the test run"
+        "not the earlier job, the test run or its child"
     );
 
     operator.must(&words("schedule create nightly test/pay --every 1d")).await;

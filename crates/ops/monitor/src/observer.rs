@@ -13,7 +13,7 @@ use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::{ApprovalVerdict, Content, Counters, Job, JobSpec, JobState};
 use fleet_store::state::listing::{self, Filter, Listed};
 use fleet_store::state::tables::EVENTS;
-use fleet_store::state::{approvals, jobs, queues};
+use fleet_store::state::{approvals, children, jobs, queues};
 use fleet_store::{StateRead, StateReader};
 use metrics::{counter, gauge, histogram};
 use serde_json::Value;
@@ -81,7 +81,8 @@ impl Observer {
         let page = listing::list(&state, &ended_jobs(), None, JOBS_RECOVERED_MAX).map_err(read_failed)?;
         for (id, listed, spec) in page.jobs {
             if let Listed::Here(job) = listed {
-                self.tally(&job, Some(&spec));
+                let is_test = children::belongs_to_test_run(&state, id, &spec).map_err(read_failed)?;
+                self.tally(&job, Some(&spec), is_test);
                 self.recovered.insert(id);
             }
         }
@@ -165,10 +166,11 @@ impl Observer {
     fn count_end(&mut self, state: &StateReader, id: JobId, leads: bool) -> Result<(), fleet_store::Error> {
         let Some(job) = jobs::job(state, id)?.filter(|job| job.state.is_ended()) else { return Ok(()) };
         let spec = jobs::spec(state, id)?;
+        let is_test = spec.as_ref().map_or(Ok(false), |spec| children::belongs_to_test_run(state, id, spec))?;
         if !self.recovered.remove(&id) {
-            self.tally(&job, spec.as_ref());
+            self.tally(&job, spec.as_ref(), is_test);
         }
-        if leads && !spec.as_ref().is_some_and(JobSpec::is_test_run) {
+        if leads && !is_test {
             counter!("casare_jobs_completed_total", "status" => job.state.as_str()).increment(1);
             if let Some(end) = job.ended_at {
                 histogram!("casare_job_duration_seconds").record(end.saturating_since(job.created_at));
@@ -180,9 +182,8 @@ impl Observer {
         Ok(())
     }
 
-    fn tally(&self, job: &Job, spec: Option<&JobSpec>) {
+    fn tally(&self, job: &Job, spec: Option<&JobSpec>, is_test: bool) {
         let workflow = &spec.map(workflow_of).unwrap_or_default();
-        let is_test = spec.is_some_and(JobSpec::is_test_run);
         let now = site_clock().now();
         let at = job.ended_at.map_or(now, |end| end.min(now));
         let mut minutes = self.monitor.minutes();

@@ -7,7 +7,7 @@ use fleet_journal::event::Event;
 
 use super::tables::{CHILDREN, PARENTS};
 use super::{chains, jobs, queues};
-use crate::record::{Content, JobState, JournalMark, Parent, ResolutionKind};
+use crate::record::{Content, JobSpec, JobState, JournalMark, Parent, ResolutionKind};
 use crate::{Error, StateRead};
 
 /// Records of a journal that are searched for child jobs at once.
@@ -31,6 +31,21 @@ pub fn parent(state: &impl StateRead, job: JobId) -> Result<Option<Parent>, Erro
 /// Number of ancestors of `job`.
 pub fn depth(state: &impl StateRead, job: JobId) -> Result<u32, Error> {
     Ok(parent(state, job)?.map_or(0, |parent| parent.depth))
+}
+
+/// Whether `job`, which has `spec`, is a test run of the designer or a job below one.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn belongs_to_test_run(state: &impl StateRead, mut job: JobId, spec: &JobSpec) -> Result<bool, Error> {
+    for _ in 0..depth(state, job)? {
+        let Some(above) = parent(state, job)? else { break };
+        job = above.job;
+        if jobs::spec(state, job)?.as_ref().is_some_and(JobSpec::is_test_run) {
+            return Ok(true);
+        }
+    }
+    Ok(spec.is_test_run())
 }
 
 /// At most `limit` children in `child_state` for which the job `parent` waits.

@@ -15,7 +15,7 @@ use fleet_store::StateReader;
 use fleet_store::record::run::{RunMark, RunStep};
 use fleet_store::record::{Ending, JobState};
 use fleet_store::state::listing::{Listed, listed};
-use fleet_store::state::{jobs, queues, runs, schedules};
+use fleet_store::state::{children, jobs, queues, runs, schedules};
 use serde::{Deserialize, Serialize};
 
 use super::leading::report;
@@ -204,7 +204,11 @@ fn failed_job(state: &StateReader, mark: &RunMark) -> Result<Option<FailedJob>, 
     if !matches!(ended, JobState::Failed | JobState::TimedOut | JobState::DeadLettered) {
         return Ok(None);
     }
-    let Some(spec) = jobs::spec(state, mark.job)?.filter(|spec| !spec.is_test_run()) else { return Ok(None) };
+    let Some(spec) = jobs::spec(state, mark.job)? else { return Ok(None) };
+    if children::belongs_to_test_run(state, mark.job, &spec)? {
+        return Ok(None);
+    }
+
     let terms = queues::terms(state, mark.job)?.unwrap_or_default();
     Ok(Some(FailedJob {
         id: mark.job,

@@ -6,8 +6,8 @@ use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Job, JobState, JournalMark};
-use fleet_store::state::jobs;
 use fleet_store::state::listing::{self, Filter, Listed};
+use fleet_store::state::{children, jobs};
 
 use crate::history::DAY_MS;
 use crate::observer::{duration_ms, ended_jobs, workflow_of};
@@ -57,7 +57,12 @@ impl Reading<'_> {
         let page = listing::list(&self.state, filter, None, JOBS_MAX)?;
         let mut partial = page.next.is_some() && page.jobs.last().is_none_or(|(_, job, _)| job.created_at() >= since);
         let names_version = filter.workflow.as_ref().is_some_and(|workflow| workflow.contains(':'));
-        for (id, listed, spec) in page.jobs.iter().filter(|(_, _, spec)| names_version || !spec.is_test_run()) {
+        for (id, listed, spec) in &page.jobs {
+            let is_named_test = names_version && spec.is_test_run();
+            if !is_named_test && children::belongs_to_test_run(&self.state, *id, spec)? {
+                continue;
+            }
+
             let Listed::Here(job) = listed else { continue };
             let Some(duration_ms) = duration_ms(job).filter(|_| job.ended_at >= Some(since)) else { continue };
             if self.bytes_left == 0 {
