@@ -59,7 +59,7 @@ pub(crate) fn results(
             other => unreachable!("a decided approval has a small result, not {other:?}"),
         };
         let outcome = outcome.expect("the result is JSON");
-        results.push(Event::ChildEnded { path: path.clone(), at_ms: now.0, job: job.clone(), outcome });
+        results.push(Event::ChildEnded { path: path.clone(), at_ms: now.0, job: job.clone(), outcome, is_late: false });
     }
     Some(results)
 }

@@ -31,6 +31,8 @@ pub enum ProcessWarning {
     MaskedResult,
     /// An integer in a response has lost digits.
     RoundedInteger,
+    /// A connector has saved a download in which it could not look for an error.
+    UncheckedDownload,
 }
 
 /// An event in a job's history. Every event carries its wall time, the only time that the interpreter knows.
@@ -148,6 +150,9 @@ pub enum Event {
         job: String,
         /// Its result or error.
         outcome: Outcome,
+        /// Whether it ended after a timeout around it, which the parent could not enforce in time.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_late: bool,
     },
     /// The parent is no longer waiting for a child job, which is cancelled.
     ChildLeft {

@@ -21,6 +21,7 @@ mod hold;
 pub mod kept;
 mod lifecycle;
 pub mod message;
+mod order;
 mod path;
 pub mod plan;
 pub mod report;
@@ -200,6 +201,7 @@ impl Machine {
         self.warn_of_stopped_child(event);
         if self.state.ended.is_none() {
             self.warn_of_overtaken_waits(event);
+            self.warn_of_late_result(event);
             self.follow_hold(event);
             self.dispatch(event);
             self.run_steps();

@@ -121,10 +121,21 @@ impl Children {
     }
 }
 
+/// The end of a child job or an approval.
+pub(super) struct ChildEnd {
+    /// Where it was started.
+    pub(super) path: EffectPath,
+    pub(super) job: String,
+    /// When it ended, or 0 if the state no longer has it.
+    pub(super) at: Timestamp,
+    /// The job of its chain that has the result.
+    last: JobId,
+}
+
 /// Ended children.
 pub(super) struct EndedChildren {
-    /// For each child the path where it was started, its id and its result.
-    pub(super) results: Vec<(EffectPath, String, Outcome)>,
+    /// Each with its result, in the order of their ends.
+    pub(super) results: Vec<(ChildEnd, Outcome)>,
     /// Whether more children have ended.
     pub(super) has_more: bool,
     /// Whether a child was left out because it ended too late.
@@ -241,22 +252,36 @@ impl SiteEvents {
         }
     }
 
-    /// The child jobs and approvals in `awaited` that have ended, but not after their `deadlines`. `None` if the
-    /// assignment is not applied on this node yet.
+    /// The earliest end among the child jobs and approvals in `awaited`.
+    pub(super) async fn first_end(
+        &self,
+        held_job: HeldJob,
+        awaited: &BTreeMap<EffectPath, String>,
+    ) -> Result<Option<Timestamp>, Error> {
+        let ends = self.read_assigned(held_job, |state, _| ends_of(state, held_job.job, awaited)).await?;
+        Ok(ends.and_then(|ends| ends.first().map(|end| end.at)))
+    }
+
+    /// The child jobs and approvals in `awaited` that have ended before `next_event`, and not after their `deadlines`. `None` if
+    /// the assignment is not applied on this node yet.
     pub(super) async fn results(
         &self,
         held_job: HeldJob,
         awaited: &BTreeMap<EffectPath, String>,
         deadlines: &BTreeMap<EffectPath, Timestamp>,
+        next_event: Option<Timestamp>,
     ) -> Result<Option<EndedChildren>, Error> {
-        let ended = self.read_assigned(held_job, |state, _| ended_of(state, held_job.job, awaited, deadlines)).await?;
+        let reading = self.read_assigned(held_job, |state, _| {
+            first_results(state, ends_of(state, held_job.job, awaited)?, deadlines, next_event)
+        });
+        let ended = reading.await?;
         let Some((group, EndedRows { rows, has_more, has_late })) = self.group.as_ref().zip(ended) else {
             return Ok(None);
         };
 
         let mut results = Vec::with_capacity(rows.len());
-        for (path, job, abandoned) in rows {
-            let outcome = match abandoned {
+        for (end, result) in rows {
+            let outcome = match result {
                 ChildResult::Output(content) => {
                     Outcome::Ok(read_json(&**group, content, "read the result of a child job").await?)
                 }
@@ -265,50 +290,64 @@ impl SiteEvents {
                 }
                 ChildResult::Nothing(error) => Outcome::Err(error),
             };
-            results.push((path, job, outcome));
+            results.push((end, outcome));
         }
         Ok(Some(EndedChildren { results, has_more, has_late }))
     }
 }
 
-/// An ended child: the path where it was started, its id and its result.
-type EndedRow = (EffectPath, String, ChildResult);
-
 /// What the state has for [`EndedChildren`].
 struct EndedRows {
-    rows: Vec<EndedRow>,
+    rows: Vec<(ChildEnd, ChildResult)>,
     has_more: bool,
     has_late: bool,
 }
 
-/// The first ended children in `awaited`, except those that ended after their `deadlines`.
-fn ended_of(
+/// The ends of the children in `awaited`, earliest first.
+fn ends_of(
     reader: &StateReader,
-    job: JobId,
+    parent: JobId,
     awaited: &BTreeMap<EffectPath, String>,
+) -> Result<Vec<ChildEnd>, Error> {
+    let ended = children::awaited(reader, parent, ChildState::Ended, usize::MAX).map_err(failed)?;
+    let ids: BTreeMap<String, JobId> = ended.into_iter().map(|id| (id.to_string(), id)).collect();
+
+    let mut ends = Vec::new();
+    for (path, job) in awaited {
+        let Some(id) = ids.get(job) else { continue };
+        let last = chains::last_known_as(reader, *id).map_err(failed)?;
+        let at = ended_at(reader, last)?.unwrap_or(Timestamp(0));
+        ends.push(ChildEnd { path: path.clone(), job: job.clone(), at, last });
+    }
+    ends.sort_by_key(|end| end.at);
+    Ok(ends)
+}
+
+/// The first results of those `ends` that precede `next_event`, except those after their `deadlines`.
+fn first_results(
+    reader: &StateReader,
+    ends: Vec<ChildEnd>,
     deadlines: &BTreeMap<EffectPath, Timestamp>,
+    next_event: Option<Timestamp>,
 ) -> Result<EndedRows, Error> {
-    let ended = children::awaited(reader, job, ChildState::Ended, usize::MAX).map_err(failed)?;
-    let ended: BTreeSet<String> = ended.iter().map(ToString::to_string).collect();
-    let mut found = awaited.iter().filter(|(_, job)| ended.contains(*job)).peekable();
-    let (mut rows, mut bytes) = (Vec::new(), 0);
-    let mut has_late = false;
-    while let Some((path, job)) = found.next_if(|_| rows.len() < RESULTS_AT_ONCE_MAX && bytes < RESULTS_BYTES) {
-        let id =
-            job.parse().map_err(|source| Error::new(ErrorKind::Internal, "read a job's id").with_source(source))?;
-        let last = chains::last_known_as(reader, id).map_err(failed)?;
-        if let Some(due) = deadlines.get(path)
-            && ended_at(reader, last)? > Some(*due)
-        {
-            has_late = true;
+    let mut found = EndedRows { rows: Vec::new(), has_more: false, has_late: false };
+    let mut bytes = 0;
+    for end in ends {
+        let is_full = found.rows.len() >= RESULTS_AT_ONCE_MAX || bytes >= RESULTS_BYTES;
+        if is_full || next_event.is_some_and(|at| at <= end.at) {
+            found.has_more = true;
+            break;
+        }
+        if deadlines.get(&end.path).is_some_and(|due| end.at > *due) {
+            found.has_late = true;
             continue;
         }
 
-        let result = result_of(reader, last)?;
+        let result = result_of(reader, end.last)?;
         bytes += result.length();
-        rows.push((path.clone(), job.clone(), result));
+        found.rows.push((end, result));
     }
-    Ok(EndedRows { rows, has_more: found.peek().is_some(), has_late })
+    Ok(found)
 }
 
 /// When the job or approval `id` ended, if the state still has it.

@@ -7,7 +7,10 @@ use fleet_replication::AppliedEntry;
 use fleet_replication::command::{Action, Outcome};
 use fleet_store::record::chain::{BEFORE_REQUESTS, ChainLink, RequestReceipt, SentRequest};
 use fleet_store::record::{Assignment, CommandId, EventLog, EventPlace, Job, KeptEvent, Milestone};
-use fleet_store::state::tables::{CHAIN_LINKS, EVENT_LOG, EVENTS, JOBS, LAST_REQUEST, OPEN_REQUESTS, REQUEST_RECEIPTS};
+use fleet_store::state::children::ChildState;
+use fleet_store::state::tables::{
+    CHAIN_LINKS, CHILDREN, EVENT_LOG, EVENTS, JOBS, LAST_REQUEST, OPEN_REQUESTS, REQUEST_RECEIPTS,
+};
 use fleet_store::{StateReader, Store};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
@@ -141,6 +144,48 @@ impl JobMachine for RecordingListeners {
     }
 }
 
+/// Waits for children and all events, and notes the paths that get some.
+#[derive(Clone)]
+struct ListeningParent {
+    awaits: Vec<Command>,
+    read: u64,
+    taken: watch::Sender<Vec<String>>,
+}
+
+impl Interpreter for ListeningParent {
+    fn begin(&self, _: JobId, _: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+impl JobMachine for ListeningParent {
+    fn apply(&mut self, event: &Event) -> Vec<Command> {
+        if let Event::EventReceived { position, .. } = event {
+            self.read = *position;
+        }
+        if let Event::EventReceived { path, .. } | Event::ChildEnded { path, .. } = event {
+            self.taken.send_modify(|taken| taken.push(path.0.clone()));
+        }
+        std::mem::take(&mut self.awaits)
+    }
+
+    fn is_timed_out(&self) -> bool {
+        false
+    }
+
+    fn workflow(&self) -> String {
+        "test/parent:1.0.0".to_owned()
+    }
+
+    fn listeners(&self) -> Vec<Listener> {
+        vec![Listener { path: EffectPath("/event".to_owned()), read: self.read, types: None }]
+    }
+
+    fn wants(&self, _: &EffectPath, _: u64, _: &CloudEvent) -> bool {
+        true
+    }
+}
+
 struct NoEffects;
 
 impl Effects for NoEffects {
@@ -200,25 +245,23 @@ async fn own_lifecycle_event_is_journaled_as_read() {
     }
 }
 
-#[tokio::test]
-async fn control_is_processed_during_a_long_backlog() {
-    let held_job = HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) };
+/// Runs `held_job` until it first looks at its control messages.
+async fn run_first_inputs(held_job: HeldJob, store: Store, interpreter: Arc<dyn Interpreter>) {
     let watchers = Watchers::default();
-    let group = Arc::new(BusyGroup { store: store(held_job).await, watchers: watchers.clone() });
-    let machine = CountingListener::default();
+    let group = Arc::new(BusyGroup { store, watchers: watchers.clone() });
     let deps = ExecutionDeps {
         node: NodeId::generate(),
         node_name: Arc::from("one"),
         clock: Arc::new(SystemClock),
         effects: Arc::new(NoEffects),
-        interpreter: Arc::new(machine.clone()),
-        interpreter_pool: InterpreterPool::start(0, Duration::MAX).unwrap(),
-        own_journal: Arc::new(Store::in_memory().unwrap()),
+        interpreter,
+        interpreter_pool: InterpreterPool::start(0, Duration::MAX).expect("the setup works"),
+        own_journal: Arc::new(Store::in_memory().expect("the setup works")),
         site_events: SiteEvents { group: Some(group), watchers },
         task_events: TaskEventPublisher::default(),
     };
     let (sender, control) = mpsc::channel(1);
-    sender.try_send(Control::Abort).unwrap();
+    sender.try_send(Control::Abort).expect("the setup works");
     let (_keeper, end) = watch::channel(BootInstant(Duration::MAX));
     let (definition, input) = (Payload::from("{}"), Payload::from("{}"));
     let job = AssignedJob {
@@ -233,6 +276,42 @@ async fn control_is_processed_during_a_long_backlog() {
     };
     let how = run(job, &deps, Lease::new(end, Arc::clone(&deps.clock)), control, &|_| {}).await;
     assert_eq!(how, EndKind::Stopped);
+}
+
+#[tokio::test]
+async fn waiting_events_and_results_are_taken_by_time() {
+    let held_job = HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) };
+    let children =
+        [("/a", 40), ("/b", 20), ("/c", 12), ("/d", 11)].map(|(path, at_ms)| (path, JobId::generate(), at_ms));
+    let store = store(held_job).await;
+    let filled = store.apply(GROUP, move |state| {
+        for (_, child, at_ms) in children {
+            state.put(&JOBS, &child, &Job { ended_at: Some(Timestamp(at_ms)), ..Job::queued(2, 0, Timestamp(1)) })?;
+            state.put(&CHILDREN, &(held_job.job, ChildState::Ended as u8, child), &())?;
+        }
+        for number in 1..=3_u64 {
+            let content = Content::inline(r#"{"cloudEvent":{"type":"paid"}}"#);
+            let event =
+                KeptEvent { type_name: "paid".to_owned(), at: Timestamp(10 * number), jobs: 1, key: None, content };
+            state.put(&EVENTS, &(INITIAL_EVENTS + number), &event)?;
+        }
+        state.put(&EVENT_LOG, &(), &EventLog { first: 1, last: INITIAL_EVENTS + 3, bytes: 0 })
+    });
+    filled.await.unwrap();
+
+    let awaits =
+        children.map(|(path, job, _)| Command::AwaitChild { path: EffectPath(path.to_owned()), job: job.to_string() });
+    let (taken, order) = watch::channel(Vec::new());
+    let parent = ListeningParent { awaits: awaits.to_vec(), read: INITIAL_EVENTS, taken };
+    run_first_inputs(held_job, store, Arc::new(parent)).await;
+    assert_eq!(*order.borrow(), ["/event", "/d", "/c", "/event", "/b", "/event", "/a"]);
+}
+
+#[tokio::test]
+async fn control_is_processed_during_a_long_backlog() {
+    let held_job = HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) };
+    let machine = CountingListener::default();
+    run_first_inputs(held_job, store(held_job).await, Arc::new(machine.clone())).await;
     assert_eq!(machine.pages.load(Ordering::Relaxed), INPUTS_AT_ONCE_MAX);
 }
 

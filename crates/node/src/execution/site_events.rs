@@ -86,6 +86,11 @@ impl Page {
         self.times.iter().find(|(_, at)| **at > due).map(|(position, _)| self.arrival(*position))
     }
 
+    /// The time of its first event or request after `time`.
+    pub(crate) fn time_after(&self, time: Timestamp) -> Option<Timestamp> {
+        self.times.values().copied().find(|at| *at > time)
+    }
+
     /// When its event or request at `position` has arrived.
     pub(crate) fn arrival(&self, position: u64) -> Arrival {
         match self.after_events.get(&position) {

@@ -717,3 +717,13 @@ fn wait_beside_a_running_child_ends_on_hold() {
     state.set_listeners(vec![listener("/d", 0, Some("paid"))]);
     assert!(state.due_timers(NOW).is_empty(), "an unread event may have arrived in time");
 }
+
+#[test]
+fn results_wait_with_the_events_for_a_turn() {
+    let mut state = state(1);
+    state.add_commands(vec![await_child("/c/child"), start("/c/~turn-2", OnLost::Retry)]).unwrap();
+    assert_eq!(state.next_input(NOW, 1), NextInput::Children);
+
+    state.set_listeners(vec![listener("/c/bid", 0, Some("bid"))]);
+    assert_eq!(state.next_input(NOW, 1), NextInput::Timers(Vec::new()));
+}

@@ -179,7 +179,7 @@ impl<S: FnMut(&Effect) -> Option<Outcome>> Site<S> {
             }
             Command::AwaitChild { path, job } => {
                 let effect = self.effects[job.parse::<usize>().expect("the number of an effect")].clone();
-                Event::ChildEnded { path, at_ms, job, outcome: self.outcome(&effect) }
+                Event::ChildEnded { path, at_ms, job, outcome: self.outcome(&effect), is_late: false }
             }
             Command::SetTimer { path, .. } => Event::TimerFired { path, at_ms },
             other => panic!("{other:?} is not outstanding"),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Machine;
 use super::command::{Command, EffectPath};
 use super::event::Event;
+use super::order::Disorder;
 use super::plan::TaskId;
 use super::state::{ActivationId, Purpose};
 
@@ -83,7 +84,7 @@ impl Machine {
         }
     }
 
-    /// Warns of the overdue waits that may lose a race to the result in `event`, because they are held.
+    /// Warns of the overdue waits and the listeners that may lose a race to the result in `event`, because they are held.
     pub(super) fn warn_of_overtaken_waits(&mut self, event: &Event) {
         let (Event::EffectEnded { path, at_ms, .. } | Event::ChildEnded { path, at_ms, .. }) = event else { return };
         if self.state.hold.stopping.is_empty() || self.is_reusing {
@@ -102,13 +103,19 @@ impl Machine {
             let warning = &mut self.state.reports[task].child_warning;
             warning.get_or_insert_with(|| ChildWarning { first: OVERTAKEN.to_owned(), others: 0 });
         }
+
+        for listener in self.listeners() {
+            if let Some(id) = self.listener_at(&listener.path, listener.read + 1)
+                && self.may_race(id, winner)
+            {
+                self.note_disorder(id, Disorder::HeldListener);
+            }
+        }
     }
 
     /// Whether the innermost task around both tasks is a competing fork or code.
     fn may_race(&self, one: ActivationId, other: ActivationId) -> bool {
-        let around =
-            |task: ActivationId| std::iter::successors(Some(task), move |id| self.state.activations.get(id)?.parent);
-        let common = around(one).find(|id| around(other).any(|outer| outer == *id));
+        let common = self.task_and_outer(one).find(|id| self.task_and_outer(other).any(|outer| outer == *id));
         common.is_some_and(|id| self.competes(id) || self.conversation(id).is_some())
     }
 

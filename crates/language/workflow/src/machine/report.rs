@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::event::ErrorObject;
 use super::hold::ChildWarning;
+use super::order::Disorder;
 use super::tool_warnings::Warned;
 use crate::expr::Val;
 
@@ -142,6 +143,9 @@ pub(super) struct Report {
     /// The warnings about the cleanups of its child jobs, in all its runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) child_warning: Option<ChildWarning>,
+    /// How its input was out of order, in any of its runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) disorder: Option<Disorder>,
 }
 
 const GAP: &str = "it may have missed an event: the site had deleted some of its type before this task could read them";
@@ -163,6 +167,7 @@ impl Report {
             last_event: Some(event),
             warned: self.warned.take(),
             child_warning: self.child_warning.take(),
+            disorder: self.disorder,
             ..Self::default()
         };
     }
@@ -225,7 +230,8 @@ impl Report {
             return Some(GAP.to_owned());
         }
         let of_child = self.child_warning.as_ref().map(ChildWarning::describe);
-        of_child.or_else(|| Some(self.warned.as_ref()?.describe(self.runs)))
+        let of_order = self.disorder.map(|disorder| disorder.describe().to_owned());
+        of_child.or(of_order).or_else(|| Some(self.warned.as_ref()?.describe(self.runs)))
     }
 
     /// `first` is the [`Self::first_inner`] of the tasks around it.

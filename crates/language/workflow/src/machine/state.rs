@@ -303,6 +303,9 @@ pub(super) struct Listening {
     /// The subscription if messages are consumed; `None` for events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) subscription: Option<Subscription>,
+    /// The position of the latest event that a parallel task has taken since this one began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) taken_beside: Option<u64>,
 }
 
 /// A subscription to a channel of messages.
@@ -341,6 +344,7 @@ impl Default for Listening {
             is_over: false,
             sequence: Sequence::default(),
             subscription: None,
+            taken_beside: None,
         }
     }
 }

@@ -70,7 +70,7 @@ fn decided(machine: &mut Machine, outcome: Outcome) -> Result<Value, ErrorObject
         has_cleanup: false,
     });
     assert_eq!(machine.outstanding(), [Command::AwaitChild { path: path.clone(), job: job.clone() }]);
-    machine.apply(&Event::ChildEnded { path, at_ms, job, outcome });
+    machine.apply(&Event::ChildEnded { path, at_ms, job, outcome, is_late: false });
     match machine.ended() {
         Some(Command::Complete { output }) => Ok(output.clone()),
         Some(Command::Fail { error }) => Err(error.clone()),
@@ -226,7 +226,13 @@ fn later_level_waits_and_a_decision_ends_all_messages() {
     assert!(machine.outstanding().iter().any(is_escalation));
 
     let path = EffectPath("/do/0/ask".to_owned());
-    machine.apply(&Event::ChildEnded { path, at_ms: START_MS, job: "7".to_owned(), outcome: Outcome::Ok(Value::Null) });
+    machine.apply(&Event::ChildEnded {
+        path,
+        at_ms: START_MS,
+        job: "7".to_owned(),
+        outcome: Outcome::Ok(Value::Null),
+        is_late: false,
+    });
     assert_eq!(
         machine.outstanding(),
         [Command::SetTimer { path: EffectPath("/do/1/rest".to_owned()), due_ms: START_MS + 1_000 }]

@@ -217,8 +217,16 @@ fn held_task_has_had_no_effect() {
 fn held_wait_that_loses_a_race_has_a_warning() {
     let workflow = json!({ "namespace": "t", "name": "seat", "version": "1.0.0" });
     let child = json!({ "seat": { "timeout": { "after": "1s" }, "run": { "workflow": workflow } } });
-    for (compete, after_ms, warns) in [(true, 9_000, true), (true, 2_000, false), (false, 9_000, false)] {
-        let rivals = [json!({ "limit": { "wait": { "seconds": 5 } } }), call("work")];
+    let wait = json!({ "wait": { "seconds": 5 } });
+    let listen = json!({ "listen": { "to": { "one": { "with": { "type": "stop" } } } } });
+    for (limit, compete, after_ms, warns) in [
+        (&wait, true, 9_000, true),
+        (&wait, true, 2_000, false),
+        (&wait, false, 9_000, false),
+        (&listen, true, 2_000, true),
+        (&listen, false, 2_000, false),
+    ] {
+        let rivals = [json!({ "limit": limit }), call("work")];
         let race = json!({ "race": { "fork": { "compete": compete, "branches": rivals } } });
         let branches = [json!({ "book": { "try": [child], "catch": {} } }), race];
         let mut job = Job::new(&[json!({ "both": { "fork": { "branches": branches } } })]);
@@ -262,6 +270,21 @@ fn parent_of_saga() -> Machine {
         has_cleanup: true,
     });
     machine
+}
+
+#[test]
+fn result_after_the_timeout_has_a_warning() {
+    for is_late in [true, false] {
+        let mut machine = parent_of_saga();
+        machine.apply(&Event::ChildEnded {
+            path: EffectPath(SEAT.to_owned()),
+            at_ms: START_MS + 9_000,
+            job: "child".to_owned(),
+            outcome: Outcome::Ok(Value::Null),
+            is_late,
+        });
+        assert_eq!(machine.tasks()[0].warning.is_some(), is_late);
+    }
 }
 
 #[test]

@@ -175,7 +175,7 @@ impl Driver {
                     Some(("denied", _)) => denied(),
                     _ => Outcome::Ok(json!({ "job": job })),
                 };
-                Event::ChildEnded { path: path.clone(), at_ms: due_ms, job, outcome }
+                Event::ChildEnded { path: path.clone(), at_ms: due_ms, job, outcome, is_late: false }
             }
             Command::Start { effect, .. } => ended(path, due_ms, world(&effect, &path.0)),
             _ => Event::TimerFired { path: path.clone(), at_ms: self.now_ms },

@@ -225,3 +225,25 @@ fn listener_warns_about_deleted_events_unless_an_equal_one_has_read_them() {
         assert_eq!(machine.tasks()[1].warning.is_some(), has_warning, "{second_type}");
     }
 }
+
+#[test]
+fn listener_that_a_parallel_one_overtakes_has_a_warning() {
+    let listen = "listen: {to: {any: [], until: length == 2}}";
+    let parallel = format!("- f: {{fork: {{branches: [{{a: {{{listen}}}}}, {{b: {{{listen}}}}}]}}}}");
+    let nested = format!("- a: {{{listen}, foreach: {{do: [{{b: {{listen: {{to: {{any: []}}}}}}}}]}}}}");
+
+    for (tasks, last, warns) in [(&parallel, 2, true), (&parallel, 3, false), (&nested, 2, false)] {
+        let mut machine = Machine::start(compile(&workflow(tasks)), context(), &json!({}));
+        machine.apply(&Event::started(START_MS));
+        for (name, position) in [("/a", 1), ("/b", 3), ("/a", last)] {
+            let path = machine.listeners().into_iter().find(|listener| listener.path.0.ends_with(name)).unwrap().path;
+            machine.apply(&Event::EventReceived {
+                path,
+                position,
+                at_ms: START_MS,
+                cloud_event: site_events().remove(0),
+            });
+        }
+        assert_eq!(machine.tasks().iter().any(|task| task.warning.is_some()), warns, "{tasks}: {last}");
+    }
+}

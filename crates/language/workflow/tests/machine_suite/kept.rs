@@ -352,7 +352,7 @@ fn equal_request_of_a_removed_item_needs_a_choice() {
                     version: String::new(),
                     has_cleanup: false,
                 })
-                .with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})) }),
+                .with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})), is_late: false }),
             false => job.completes(&["ask"]),
         };
         let (job, rest) = (job.ends("pay", status(500)), tasks(json!([2])));
@@ -441,7 +441,7 @@ fn changed_approval_is_asked_again() {
         version: String::new(),
         has_cleanup: false,
     });
-    let job = job.with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})) });
+    let job = job.with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})), is_late: false });
     let (job, changed, keep) = (job.ends("pay", status(500)), tasks("Pay 5000?"), [("ask", Choice::Keep)]);
     assert_eq!(job.continued(&changed, None, &keep).running(), ["/do/0/ask"]);
     assert_eq!(job.plan(&changed, None, &keep).unwrap().preview.kept_later, []);

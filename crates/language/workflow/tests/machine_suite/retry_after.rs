@@ -85,7 +85,7 @@ fn older_parent_ignores_the_response_in_the_error_of_its_child() {
             version: "1.0.0".to_owned(),
             has_cleanup: false,
         });
-        machine.apply(&Event::ChildEnded { path, at_ms, job, outcome: too_many(Some(500)) });
+        machine.apply(&Event::ChildEnded { path, at_ms, job, outcome: too_many(Some(500)), is_late: false });
         let output = json!({ "asked": asked });
         assert_eq!(machine.ended(), Some(&Command::Complete { output }), "version {version}");
     }

@@ -68,7 +68,7 @@ fn child(text: &str) -> Event {
 fn child_ended(text: &str, works: bool) -> Event {
     let error = ErrorObject::standard("runtime", 500, "t", "d");
     let outcome = if works { Outcome::Ok(Value::Null) } else { Outcome::Err(error) };
-    Event::ChildEnded { path: path(text), at_ms: 1, job: text.to_owned(), outcome }
+    Event::ChildEnded { path: path(text), at_ms: 1, job: text.to_owned(), outcome, is_late: false }
 }
 
 fn child_left(text: &str) -> Event {

@@ -1,14 +1,17 @@
 //! Passes to the machine what a job waits for: events, requests, the results of child jobs, and timers.
+//!
+//! A job that resumes late takes them in the order of their times. Within a millisecond, events precede results.
 
 use std::time::Duration;
 
-use fleet_core::Timestamp;
+use fleet_core::{Error, Timestamp};
 use fleet_store::record::cleanup::FORCED;
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::event::{CHILD_CANCELLED, Event, Outcome};
 
 use super::{Execution, ExitReason};
 use crate::execution::beside::beside;
+use crate::execution::children::ChildEnd;
 use crate::execution::delivery::{self, Reading};
 use crate::execution::state::NextInput;
 
@@ -38,7 +41,7 @@ impl Execution<'_> {
         let now = self.deps.clock.now();
         let is_read = match self.state.next_input(now, revision) {
             NextInput::Events(listeners) => Some(self.read_events(&listeners, revision, now).await?),
-            NextInput::Children => Some(self.read_children(revision, now).await?),
+            NextInput::Children => Some(self.read_children(revision, now, None).await?),
             NextInput::Timers(_) => None,
         };
         let due = match is_read {
@@ -70,7 +73,17 @@ impl Execution<'_> {
         self.state.overdue_since(now).filter(|_| self.interpreter >= TIMER_ORDER_SINCE)
     }
 
-    /// Processes a page of unread site events for all `listeners`. `false` if they cannot be read yet.
+    /// The time of the earliest unread result, if it could precede an event in `readings`.
+    async fn first_result(&mut self, readings: &[Reading]) -> Result<Option<Timestamp>, Error> {
+        if self.state.children().is_empty() || readings.iter().all(|reading| reading.page.events.is_empty()) {
+            return Ok(None);
+        }
+        let reading = self.deps.site_events.first_end(self.held_job, self.state.children());
+        beside(&mut self.effects, Box::pin(reading)).await
+    }
+
+    /// Processes a page of unread site events for all `listeners`, up to the first results among them. `false` if they
+    /// cannot be read yet.
     async fn read_events(&mut self, listeners: &[Listener], revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
         let first_number = self.machine.as_ref().and_then(|machine| machine.first_number());
         let mut readings = Vec::new();
@@ -87,7 +100,18 @@ impl Execution<'_> {
         }
 
         let due = self.input_deadline(now);
-        let late = due.and_then(|due| delivery::first_late(&readings, due));
+        let result_at = match self.first_result(&readings).await {
+            Ok(first) => first.filter(|at| due.is_none_or(|due| *at <= due)),
+            Err(error) => {
+                let error = fleet_core::error::chain(&error);
+                tracing::warn!(error, "cannot read the ends of child jobs; retrying");
+                return Ok(false);
+            }
+        };
+        let next_event =
+            result_at.and_then(|at| readings.iter().filter_map(|reading| reading.page.time_after(at)).min());
+        let late = result_at.or(due).and_then(|limit| delivery::first_late(&readings, limit));
+
         let node = self.deps.node;
         let delivered =
             self.run_machine(move |machine, progress| delivery::deliver(machine, node, &readings, late, now, progress));
@@ -95,6 +119,15 @@ impl Execution<'_> {
         for listener in listeners {
             self.state.set_partly_read(&listener.path);
         }
+
+        // The listeners stay unread, and go on after the results.
+        if next_event.is_some() {
+            if current.is_empty() || self.state.unread(revision).is_none() {
+                return Ok(true);
+            }
+            return Box::pin(self.read_children(revision, now, next_event)).await;
+        }
+
         for path in current {
             self.state.has_read(&path, revision);
         }
@@ -104,11 +137,16 @@ impl Execution<'_> {
         Ok(true)
     }
 
-    /// Processes the results of ended child jobs. `false` if they cannot be read yet.
-    async fn read_children(&mut self, revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
+    /// Processes the results of the child jobs that ended before `next_event`. `false` if they cannot be read yet.
+    async fn read_children(
+        &mut self,
+        revision: u64,
+        now: Timestamp,
+        next_event: Option<Timestamp>,
+    ) -> Result<bool, ExitReason> {
         let due = self.input_deadline(now);
         let deadlines = due.map(|due| self.state.result_deadlines(due)).unwrap_or_default();
-        let reading = self.deps.site_events.results(self.held_job, self.state.children(), &deadlines);
+        let reading = self.deps.site_events.results(self.held_job, self.state.children(), &deadlines, next_event);
         let mut ended = match beside(&mut self.effects, Box::pin(reading)).await {
             Ok(Some(ended)) => ended,
             Ok(None) => return Ok(false),
@@ -120,8 +158,8 @@ impl Execution<'_> {
         };
 
         // The end of a hold frees timers and events that may precede the other results, so those are read again.
-        if ended.results.iter().any(|(path, ..)| self.state.has_stopped_child(path)) {
-            ended.results.retain(|(path, ..)| self.state.has_stopped_child(path));
+        if ended.results.iter().any(|(end, _)| self.state.has_stopped_child(&end.path)) {
+            ended.results.retain(|(end, _)| self.state.has_stopped_child(&end.path));
         } else if !ended.has_more {
             self.state.set_children_read(revision);
         }
@@ -131,7 +169,7 @@ impl Execution<'_> {
 
         let at_ms = now.0;
         let mut events = Vec::new();
-        for (path, job, outcome) in ended.results {
+        for (ChildEnd { path, job, at, .. }, outcome) in ended.results {
             // An earlier result may stop this child.
             if !events.is_empty() && self.machine.as_ref().is_some_and(|machine| machine.child_has_cleanup(&path)) {
                 self.apply_events(std::mem::take(&mut events)).await?;
@@ -141,7 +179,7 @@ impl Execution<'_> {
                 let warning = remaining_work(&job, &outcome);
                 Event::ChildLeft { path, at_ms, job, warning }
             } else {
-                Event::ChildEnded { path, at_ms, job, outcome }
+                Event::ChildEnded { path, at_ms, job, outcome, is_late: due.is_some_and(|due| at > due) }
             });
         }
         if !events.is_empty() {

@@ -35,7 +35,12 @@ impl ExecutionState {
 
     /// Whether there may be unread events or results up to `revision`.
     pub fn is_behind(&self, revision: u64) -> bool {
-        let reads_children = self.accepts_input() || self.is_on_hold() && self.stop.is_none() && !self.has_left;
+        let reads_children = if self.is_on_hold() {
+            self.stop.is_none() && !self.has_left
+        } else {
+            // A result must not overtake the events that wait for a turn.
+            self.accepts_input() && !self.holds_events()
+        };
         self.unread(revision).is_some() || reads_children && !self.children.is_read(Some(revision))
     }
 

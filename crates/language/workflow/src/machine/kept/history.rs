@@ -567,7 +567,7 @@ impl History {
                     version: version.to_owned(),
                     has_cleanup: false,
                 },
-                Event::ChildEnded { path, at_ms, job, outcome: Outcome::Ok(output.clone()) },
+                Event::ChildEnded { path, at_ms, job, outcome: Outcome::Ok(output.clone()), is_late: false },
             ];
             let fate = Fate::Ended { events, matters: true, session: None };
             *recorded = Recorded::of(KeptStep { fate, ..recorded.step.clone() });

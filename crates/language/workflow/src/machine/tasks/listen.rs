@@ -270,6 +270,7 @@ impl Machine {
         let next = self.state.next_activation;
         self.state.consumed.entry(position).or_insert(next);
         self.note_receiver(id, position);
+        self.check_event_order(id, position);
         if let Err(error) = self.consume(id, choice, &event) {
             self.fault(id, error);
         }

@@ -25,7 +25,7 @@ impl Ended {
                     has_cleanup: false,
                 },
                 Command::AwaitChild { path, job } => {
-                    Event::ChildEnded { path, at_ms: START_MS, job, outcome: Outcome::Ok(json!({})) }
+                    Event::ChildEnded { path, at_ms: START_MS, job, outcome: Outcome::Ok(json!({})), is_late: false }
                 }
                 Command::Start { path, .. } => {
                     calls += 1;

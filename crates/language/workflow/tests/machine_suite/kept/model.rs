@@ -151,7 +151,7 @@ impl World {
                     true => self.run(&job, usize::MAX).expect("the child job ends"),
                     false => self.finish(job.clone(), format!("{id}{}", path.0)),
                 };
-                Event::ChildEnded { path, at_ms: self.now_ms, job, outcome }
+                Event::ChildEnded { path, at_ms: self.now_ms, job, outcome, is_late: false }
             }
             other => panic!("{other:?} is not outstanding"),
         }
