@@ -80,6 +80,31 @@ fn clipboard_belongs_to_the_job_with_the_display() {
     assert_eq!(first.call("readClipboard", json!({}))["text"], "");
 }
 
+#[cfg(feature = "x11")]
+#[test]
+#[ignore = "needs Xvfb and xclip"]
+fn job_clears_only_text_that_was_copied_during_its_turn() {
+    installed("xclip");
+    let display = Display::start();
+    let mut job = display.client("desktop", &mut program());
+    let copy = |text: &str| {
+        let script = r#"printf %s "$0" | xclip -sel c; until [ "$(xclip -sel c -o)" = "$0" ]; do :; done"#;
+        let mut command = Command::new("timeout");
+        command.args(["60", "sh", "-c", script, text]).env("DISPLAY", &display.1);
+        assert!(command.stdout(Stdio::null()).stderr(Stdio::null()).status().expect("it runs").success());
+    };
+
+    copy("of a person");
+    for (copies, left) in [(false, "of a person"), (true, "")] {
+        job.call("start", json!({"program": "sleep", "arguments": ["600"], "wait": false}));
+        if copies {
+            copy("of a menu");
+        }
+        job.call("release", json!({}));
+        assert_eq!(job.call("readClipboard", json!({}))["text"], left);
+    }
+}
+
 #[test]
 fn notification_passes_its_text_as_plain_arguments() {
     let folder = tempfile::tempdir().expect("it is created");

@@ -1,13 +1,14 @@
 //! Programs, windows, keyboard, mouse and screen, on any window system that implements the traits of `system`.
 //!
 //! Other programs react to a request later, or not at all. So each tool repeats a check until it sees the effect
-//! (`problem`). `area`, `choice`, `keys`, `matching`, `phrases` and `ink` are pure.
+//! (`problem`). `area`, `choice`, `copied`, `keys`, `matching`, `phrases` and `ink` are pure.
 
 pub(crate) mod area;
 mod arrange;
 pub(crate) mod choice;
 #[cfg(windows)]
 pub(crate) mod controls;
+pub(crate) mod copied;
 mod ink;
 mod keyboard;
 pub(crate) mod keys;
@@ -21,6 +22,7 @@ mod screen;
 pub(crate) mod system;
 
 use choice::Window;
+use copied::Copied;
 use fleet_tool_server::{Failure, FailureKind, Reply, Warning, WarningKind, with_warnings};
 use fleet_tool_support::deadline::Deadline;
 use problem::{Problem, Step, poll};
@@ -30,9 +32,9 @@ use system::{Input, Keys, Pressed, Screen};
 
 use super::request::{Request, Scope};
 #[cfg(windows)]
-use crate::platform::windows::{Display, Keyboard};
+use crate::platform::windows::{Display, Keyboard, clipboard};
 #[cfg(not(windows))]
-use crate::x11::{Display, Keyboard};
+use crate::x11::{Display, Keyboard, clipboard};
 
 /// Connects at the first call.
 #[derive(Default)]
@@ -47,6 +49,8 @@ struct Seat {
     is_reserved: bool,
     /// Whether the job has pressed keys that copy to the clipboard.
     has_copied: bool,
+    /// The content of the clipboard when the job reserved the display.
+    earlier_copy: Option<Copied>,
     /// The last field, so that the next job gets the display after the programs have ended.
     display: Display,
 }
@@ -92,6 +96,7 @@ impl Seat {
             current: None,
             is_reserved: false,
             has_copied: false,
+            earlier_copy: None,
             display,
         })
     }
@@ -135,18 +140,20 @@ impl Seat {
         if !self.is_reserved {
             await_turn(&self.display, Pressed::Release, deadline)?;
             #[cfg(windows)]
-            crate::platform::clipboard::prepare(deadline)?;
+            clipboard::prepare(deadline)?;
+            self.earlier_copy = Some(clipboard::content(&self.display));
             self.is_reserved = true;
         }
         Ok(deadline)
     }
 
-    /// Keeps what the job has copied with keys from the next job. A failure is only a warning, because keys need no `xclip`.
+    /// Keeps what the job has copied from the next job. What a person had copied before the job stays.
     fn clear_copy(&mut self) -> Option<Warning> {
-        if !std::mem::take(&mut self.has_copied) {
+        let earlier = self.earlier_copy.take()?;
+        if !self.has_copied && !clipboard::content(&self.display).is_new_since(&earlier) {
             return None;
         }
-        let failure = crate::platform::clipboard::write("").err()?;
+        let failure = clipboard::clear(&self.display).err()?.into_failure("clear the clipboard");
         Some(WarningKind::Unconfirmed.warning(format!("copied text may remain on the clipboard: {}", failure.message)))
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Input is checked and sent while the X server serves no other client, so no window can come between.
 
+pub(crate) mod clipboard;
 mod display;
 mod input;
 mod keyboard;

@@ -1,12 +1,18 @@
 //! The text of the clipboard. Its lines end with `\r\n` for programs, and with `\n` for workflows.
 
+use std::time::Duration;
+
 use fleet_tool_server::Failure;
 use fleet_tool_support::deadline::Deadline;
 use fleet_windows::desktop::clipboard::{Clipboard, clear_abandoned};
 
-use super::check_desktop;
+use super::{Display, check_desktop};
 use crate::TIME_LIMIT;
+use crate::seat::copied::Copied;
 use crate::seat::problem::{Problem, Step, poll};
+
+/// The longest wait for the clipboard in a job that may never use it.
+const CHECK_TIME_MAX: Duration = Duration::from_secs(1);
 
 pub(crate) fn read() -> Result<String, Failure> {
     open()
@@ -37,6 +43,18 @@ pub(crate) fn withdraw(text: &str) -> Result<(), Failure> {
 pub(crate) fn prepare(deadline: Deadline) -> Step<()> {
     let locked = |error| Problem::Pending(format!("another program keeps the clipboard open: {error}"));
     poll(deadline, || clear_abandoned().map_err(locked))
+}
+
+pub(crate) fn content(_: &Display) -> Copied {
+    let text = poll(Deadline::after(CHECK_TIME_MAX), || {
+        let clipboard = Clipboard::open().map_err(|error| Problem::Pending(error.to_string()))?;
+        Ok(clipboard.text()?)
+    });
+    text.map_or(Copied::Unreadable { owner: None }, Copied::Text)
+}
+
+pub(crate) fn clear(_: &Display) -> Step<()> {
+    Ok(open()?.set_text("")?)
 }
 
 fn with_windows_breaks(text: &str) -> String {
