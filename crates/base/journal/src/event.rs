@@ -31,6 +31,8 @@ pub enum ProcessWarning {
     MaskedResult,
     /// An integer in a response has lost digits.
     RoundedInteger,
+    /// Python may have read UTF-8 in a code page of Windows.
+    PythonEncoding,
     /// A connector has saved a download in which it could not look for an error.
     UncheckedDownload,
 }

@@ -14,6 +14,7 @@ mod live;
 mod log;
 mod outcome;
 mod plan;
+mod python_text;
 mod resident;
 mod server_process;
 pub mod supervised;
@@ -31,7 +32,7 @@ use fleet_core::{JobId, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
 use fleet_tool_api::reserved::Extent;
 use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::{ErrorObject, Outcome, ProcessWarning};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::watch;
@@ -219,6 +220,9 @@ impl Processes {
         };
         if matches!(report.outcome, Ok(Outcome::Ok(_))) {
             report.warnings = std::mem::take(&mut guarded.warnings);
+            if python_text::may_be_misread(request, &stdout.bytes) {
+                report.warnings.push(ProcessWarning::PythonEncoding);
+            }
         }
         (report.stdout_tail, report.stderr_tail) = (stdout.log_tail(), stderr.log_tail());
         (report.stdout, report.stderr) = (stdout.into_log(), stderr.into_log());

@@ -3,6 +3,7 @@
 //! Secrets are not cached, so a changed secret applies to the next effect. [`Mask`] removes the secrets of an effect
 //! from its result: a process may print its environment, and a server may repeat a header.
 
+mod code_pages;
 mod mask;
 mod stream;
 mod wrapped;

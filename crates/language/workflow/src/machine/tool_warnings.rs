@@ -85,11 +85,15 @@ impl From<ProcessWarning> for ToolWarning {
             ),
             ProcessWarning::ShownSecret => (
                 "incomplete",
-                "masking seems to have missed a wrapped or shortened secret; stop printing it, and change the secret",
+                "masking seems to have missed a wrapped, shortened or garbled secret; stop printing it, and change it",
             ),
             ProcessWarning::MaskedResult => (
                 "incomplete",
                 "the result has *** in place of a secret; if that was ordinary text, choose a secret that is no word",
+            ),
+            ProcessWarning::PythonEncoding => (
+                "ambiguous",
+                "Python may have misread letters outside ASCII; set `PYTHONUTF8: '1'` in the task's `environment`",
             ),
             ProcessWarning::RoundedInteger => (
                 "incomplete",

@@ -14,7 +14,7 @@ use fleet_workflow::machine::event::{Outcome, ProcessWarning};
 use reqwest::Url;
 use serde_json::Value;
 
-use super::wrapped;
+use super::{code_pages, wrapped};
 use crate::{output_text, platform};
 
 /// A shorter secret stays in the keys of a result. It may be a word such as `orders`, and expressions need the keys.
@@ -34,8 +34,7 @@ pub(super) const MASKED: &str = "***";
 /// The last line of standard error of a task in which a secret was replaced.
 const NOTICE: &str = "[Fleet replaced a secret with *** in the result or output of this task]\n";
 
-const WRAPPED_WARNING: &str =
-    "warning: this output seems to show a wrapped or shortened secret; stop printing it, and change the secret\n";
+const SHOWN_WARNING: &str = "warning: this output seems to show a wrapped, shortened or garbled secret; stop printing it, and change the secret\n";
 
 /// Appends `line` to the standard error of a task.
 fn add_line(report: &mut EffectReport, line: &str) {
@@ -140,8 +139,13 @@ fn misread_forms(text: &str) -> Vec<String> {
         return Vec::new();
     }
 
-    let mut forms = platform::misreadings(text);
-    forms.extend(output_text::legacy_bytes(text).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()));
+    let mut forms = Vec::new();
+    for form in code_pages::forms(text).into_iter().chain([text.to_owned()]) {
+        forms.extend(platform::misreadings(&form));
+        forms.extend(output_text::legacy_bytes(&form).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()));
+        forms.push(form);
+    }
+
     let is_legible = |sign: &char| !['?', ' ', char::REPLACEMENT_CHARACTER].contains(sign);
     forms.retain(|form| {
         form.len() >= MASKED_BYTES_MIN && form.chars().filter(is_legible).count() >= LEGIBLE_CHARACTERS_MIN
@@ -179,6 +183,8 @@ impl Mask {
             }
         }
         texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
+        texts.sort_unstable();
+        texts.dedup();
         let misread: Vec<String> = texts.iter().flat_map(|text| misread_forms(text)).collect();
         texts.extend(misread);
 
@@ -211,7 +217,9 @@ impl Mask {
     }
 
     /// Adds the notice to `report` if a secret was replaced, and a warning if later tasks get the changed text.
+    /// It also warns of a secret that the output shows in an unknown code page.
     pub(crate) fn add_notice(&self, report: &mut EffectReport) {
+        self.warn_of_shown(report, code_pages::shows_any);
         if !self.take_replacement() {
             return;
         }
@@ -225,11 +233,16 @@ impl Mask {
     /// Warns if the masked output in `report` still has a secret that was wrapped or shortened. It is too late to remove
     /// that, because the live log has shown it.
     pub(crate) fn warn_of_wrapped(&self, report: &mut EffectReport) {
-        if ![&report.stdout, &report.stderr].iter().any(|output| wrapped::shows_any(output, &self.texts)) {
+        self.warn_of_shown(report, wrapped::shows_any);
+    }
+
+    fn warn_of_shown(&self, report: &mut EffectReport, shows_any: fn(&[u8], &[String]) -> bool) {
+        let has_warned = report.stderr_tail.ends_with(SHOWN_WARNING);
+        if has_warned || ![&report.stdout, &report.stderr].iter().any(|output| shows_any(output, &self.texts)) {
             return;
         }
 
-        add_line(report, WRAPPED_WARNING);
+        add_line(report, SHOWN_WARNING);
         if matches!(report.outcome, Ok(Outcome::Ok(_))) {
             report.warnings.push(ProcessWarning::ShownSecret);
         }
@@ -348,7 +361,7 @@ mod tests {
     #[test]
     fn secret_that_a_console_has_wrapped_gets_a_warning() {
         let mask = Mask::of([Value::from("correct horse"), Value::from("1234")].iter());
-        for (output, warning) in [("Key : correct ho\r\n      rse", WRAPPED_WARNING), ("*** 1\n2\n3\n4\n", "")] {
+        for (output, warning) in [("Key : correct ho\r\n      rse", SHOWN_WARNING), ("*** 1\n2\n3\n4\n", "")] {
             let mut report = EffectReport::of(Outcome::Ok(Value::Null));
             report.stdout = output.into();
             mask.warn_of_wrapped(&mut report);
@@ -379,6 +392,26 @@ mod tests {
         let mut text = format!("Geheim\u{fffd}l77 {illegible}");
         mask.text(&mut text);
         assert_eq!(text, format!("*** {illegible}"));
+    }
+
+    #[test]
+    fn secret_is_found_in_the_code_page_of_another_country() {
+        // Windows-1251, code page 866 and Windows-1250.
+        let mut bytes = b"\xef\xe0\xf0\xee\xeb\xfc \xaf\xa0\xe0\xae\xab\xec has\xb3o7 \xef\xe0\xf0".to_vec();
+        Mask::of([json!("пароль"), json!("hasło7")].iter()).bytes(&mut bytes);
+        assert_eq!(bytes, b"*** *** *** \xef\xe0\xf0");
+    }
+
+    #[test]
+    fn secret_in_an_unknown_code_page_gets_a_warning() {
+        let mask = Mask::of([json!("GeheimÖl77"), json!("密码2024")].iter());
+        for (output, warning) in [(b"Geheim\x99l77".as_slice(), SHOWN_WARNING), ("于2024 Geheim Öl".as_bytes(), "")] {
+            let mut report = EffectReport::of(Outcome::Ok(Value::Null));
+            report.stdout = output.to_vec();
+            mask.add_notice(&mut report);
+            assert_eq!(report.stderr_tail, warning);
+            assert_eq!(report.warnings.is_empty(), warning.is_empty());
+        }
     }
 
     #[test]
