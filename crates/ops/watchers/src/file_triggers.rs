@@ -142,8 +142,14 @@ impl Watcher {
                 } else {
                     None
                 };
+                let unsettled = directory.memory.unsettled(watch, now.1);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
-                self.report(&about, trigger, &new, &removed).await.err().or(listing.problem).or(still_open)
+                self.report(&about, trigger, &new, &removed)
+                    .await
+                    .err()
+                    .or(listing.problem)
+                    .or(still_open)
+                    .or(unsettled)
             }
             Err(error) => Some(error),
         };

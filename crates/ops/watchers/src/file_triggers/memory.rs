@@ -17,6 +17,12 @@ use super::listing::{Identity, Listing};
 const MISSING_MAX: Duration = Duration::from_secs(120);
 /// The time after which a file that a writer keeps open is a problem of the trigger.
 const OPEN_MAX: Duration = Duration::from_secs(60);
+/// The time after which a file that keeps changing is a problem of the trigger.
+const CHANGING_MAX: Duration = Duration::from_secs(600);
+/// A reported file that grows after a longer pause counts as a new delivery, such as an hourly export.
+const WRITER_PAUSE_MAX: Duration = Duration::from_secs(900);
+/// The time for which the trigger shows that a reported file has grown.
+const GROWTH_SHOWN: Duration = Duration::from_secs(86_400);
 
 /// The files that are not reported yet, and the reported ones that are missing.
 #[derive(Debug, Default)]
@@ -33,6 +39,8 @@ pub(super) struct FileMemory {
     identities: BTreeMap<Digest, Identity>,
     /// The file system on which files were last seen.
     device: Option<u64>,
+    /// The last file that has grown after it was reported, and when.
+    grown: Option<(String, BootInstant)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +50,8 @@ struct Waiting {
     since: BootInstant,
     /// The same as wall time.
     found_at: Timestamp,
+    /// When it was first seen, or last found stable.
+    changing_since: BootInstant,
 }
 
 /// A file to report.
@@ -53,7 +63,26 @@ pub(super) struct NewFile {
     pub(super) found_at: Timestamp,
 }
 
+/// Whether the writer of the `reported` file seems to have continued after a pause.
+fn has_resumed(watch: &FileWatch, reported: SeenFile, current: SeenFile) -> bool {
+    let pause_ms = current.modified_ms.saturating_sub(reported.modified_ms).saturating_sub(watch.stable_ms);
+    current.bytes > reported.bytes && Duration::from_millis(pause_ms) < WRITER_PAUSE_MAX
+}
+
 impl FileMemory {
+    /// The problem with a file that never becomes stable, or that only seemed to be.
+    pub(super) fn unsettled(&self, watch: &FileWatch, now: BootInstant) -> Option<String> {
+        let keeps_changing = |waiting: &Waiting| waiting.since.saturating_since(waiting.changing_since) >= CHANGING_MAX;
+        if let Some((path, _)) = self.waiting.iter().find(|(_, waiting)| keeps_changing(waiting)) {
+            let stable = Duration::from_millis(watch.stable_ms);
+            return Some(format!("{path} keeps changing; it is reported when it stays the same for {stable:?}"));
+        }
+
+        let (path, _) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < GROWTH_SHOWN)?;
+        let advice = "raise `--stable`, or let the writer rename the finished file";
+        Some(format!("{path} has grown after its event and fires again, so a job may have read only a part; {advice}"))
+    }
+
     /// Holds back the `new` files until a listing has found them closed. Returns the problem if one stays open.
     pub(super) fn keep_closed(
         &mut self,
@@ -109,12 +138,21 @@ impl FileMemory {
                 self.waiting.remove(path);
                 continue;
             }
-            let found = Waiting { file: *file, since: now, found_at: wall };
+
+            // Only the first change tells a file that has grown from one that was replaced.
+            let is_last_seen = |known: &&SeenFile| self.waiting.get(path).is_none_or(|own| own.file == **known);
+            let before = reported.get(&digest).filter(is_last_seen);
+            if !is_other && before.is_some_and(|known| has_resumed(watch, *known, *file)) {
+                self.grown = Some((path.clone(), now));
+            }
+
+            let found = Waiting { file: *file, since: now, found_at: wall, changing_since: now };
             let waiting = self.waiting.entry(path.clone()).or_insert(found);
             if waiting.file != *file {
-                *waiting = found;
+                *waiting = Waiting { changing_since: waiting.changing_since, ..found };
             }
             if now.saturating_since(waiting.since) >= Duration::from_millis(watch.stable_ms) {
+                waiting.changing_since = now;
                 new.push(NewFile { path: path.clone(), file: *file, found_at: waiting.found_at });
             }
         }
@@ -176,6 +214,10 @@ mod tests {
             self.reported.retain(|path, _| !removed.contains(path));
             (new.len(), removed.len())
         }
+
+        fn problem(&self, second: u64) -> String {
+            self.memory.unsettled(&self.watch, BootInstant(Duration::from_secs(second))).unwrap_or_default()
+        }
     }
 
     #[test]
@@ -191,6 +233,33 @@ mod tests {
         assert_eq!(directory.look(70, Some((4, 0))), (0, 0), "not after a restart either");
         assert_eq!(directory.look(80, Some((4, 9))), (0, 0));
         assert_eq!(directory.look(82, Some((4, 9))), (1, 0), "it was written again");
+    }
+
+    #[test]
+    fn file_that_grows_soon_after_its_event_is_a_problem() {
+        for (inode, file, warns) in
+            [(7, (2, 9), true), (8, (2, 9), false), (7, (1, 9), false), (7, (2, 3_600_000), false)]
+        {
+            let mut directory = Directory::new(false);
+            directory.listing.identities.insert("/in/a".to_owned(), (7, None));
+            assert_eq!([0, 2].map(|second| directory.look(second, Some((1, 1)))), [(0, 0), (1, 0)]);
+
+            directory.listing.identities.insert("/in/a".to_owned(), (inode, None));
+            assert_eq!([9, 11].map(|second| directory.look(second, Some(file))), [(0, 0), (1, 0)]);
+            assert_eq!(directory.problem(11).starts_with("/in/a has grown"), warns, "{inode} {file:?}");
+            assert_eq!(directory.problem(9 + GROWTH_SHOWN.as_secs()), "");
+        }
+    }
+
+    #[test]
+    fn file_that_keeps_changing_is_a_problem_until_it_is_stable() {
+        let mut directory = Directory::new(false);
+        for second in 0..=600 {
+            directory.look(second, Some((second, 0)));
+            assert_eq!(directory.problem(second).starts_with("/in/a keeps changing"), second == 600);
+        }
+        assert_eq!(directory.look(602, Some((600, 0))), (1, 0));
+        assert_eq!(directory.problem(602), "");
     }
 
     #[test]
