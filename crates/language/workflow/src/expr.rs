@@ -18,6 +18,7 @@ mod exact;
 mod instrument;
 mod jaq;
 mod library;
+mod long_integers;
 pub mod markup;
 mod meter;
 mod natives;
@@ -34,6 +35,9 @@ mod update;
 pub mod uri;
 pub mod val;
 
+pub(crate) use long_integers::may_be_rounded;
+pub use long_integers::rounds_integer;
+pub(crate) use meter::take_rounding;
 pub use meter::{LARGE_VALUE_BYTES_MAX, RESULT_BYTES_MAX, VALUE_BYTES_MAX, VALUE_DEPTH_MAX, begin_event};
 pub use program::Program;
 pub use template::Template;

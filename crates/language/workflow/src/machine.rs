@@ -26,6 +26,7 @@ mod path;
 pub mod plan;
 pub mod report;
 pub mod retrying;
+mod rounding;
 pub(crate) mod schema;
 pub mod secret;
 pub mod snapshot;
@@ -135,7 +136,13 @@ impl Machine {
     /// A machine in its initial state. Nothing happens before [`Event::Started`] is applied.
     pub fn start(workflow: Arc<CompiledWorkflow>, context: JobContext, input: &serde_json::Value) -> Self {
         let root = Sequence { block: workflow.root, path: "/do".to_owned(), visits: Vec::new() };
-        let reports = vec![report::Report::default(); workflow.tasks.len()];
+        let mut reports = vec![report::Report::default(); workflow.tasks.len()];
+        if let Some(first) = workflow.order.first()
+            && crate::expr::may_be_rounded(input)
+        {
+            reports[*first].rounded = Some(rounding::Rounded::Input);
+        }
+
         let state = State { raw_input: Val::from(input), root, reports, ..State::default() };
         Self {
             workflow,
@@ -206,6 +213,7 @@ impl Machine {
             self.dispatch(event);
             self.run_steps();
             self.spread_cancellation();
+            self.warn_of_remaining_rounding();
         }
     }
 

@@ -80,5 +80,7 @@ fn to_number(value: Val) -> ValR {
     meter::step(1 + text.len() as u64 / 64)?;
     let whole = text.parse().map(Val::Int).or_else(|_| text.parse().map(Val::Unsigned)).ok();
     let fraction = || text.parse::<f64>().ok().filter(|number| number.is_finite()).map(Val::number);
-    whole.or_else(fraction).ok_or_else(|| Error::str("cannot parse as a number"))
+    let number = whole.or_else(fraction).ok_or_else(|| Error::str("cannot parse as a number"))?;
+    meter::note_rounding(matches!(number, Val::Float(_)) && super::rounds_integer(text));
+    Ok(number)
 }

@@ -103,6 +103,7 @@ thread_local! {
     static REACHED: RefCell<Option<Limit>> = const { RefCell::new(None) };
     static UPDATE_DEPTH: Cell<u32> = const { Cell::new(0) };
     static NOW_MS: Cell<u64> = const { Cell::new(0) };
+    static HAS_ROUNDED: Cell<bool> = const { Cell::new(false) };
     static IS_EXACT: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -120,6 +121,7 @@ pub(super) fn begin(now_ms: u64, budget: Budget, is_exact: bool) {
 /// Starts counting the evaluations for one journal event on this thread. The interpreter calls it for every event it
 /// applies.
 pub fn begin_event() {
+    HAS_ROUNDED.set(false);
     EVENT_STEPS.set(0);
     EVENT_STEPS_MAX.set(Budget::LEAST.event_steps());
 }
@@ -158,6 +160,16 @@ pub(super) fn now_ms() -> u64 {
 /// Whether the operators of this evaluation have the results of [`EXACT_SINCE`](super::EXACT_SINCE).
 pub(super) fn is_exact() -> bool {
     IS_EXACT.get()
+}
+
+/// Records whether an evaluation has rounded an integer that it read from a text.
+pub(super) fn note_rounding(has_rounded: bool) {
+    HAS_ROUNDED.set(HAS_ROUNDED.get() || has_rounded);
+}
+
+/// Whether an evaluation for this event has rounded an integer since the last call.
+pub(crate) fn take_rounding() -> bool {
+    HAS_ROUNDED.take()
 }
 
 /// Makes every further operation of the evaluation fail.

@@ -14,7 +14,7 @@ use super::meter::{self, Limit};
 use super::order::rank;
 use super::pattern::{self, Groups, Parts};
 use super::val::Val;
-use super::{EXACT_SINCE, JQ_SINCE, exact};
+use super::{EXACT_SINCE, JQ_SINCE, exact, may_be_rounded, rounds_integer};
 
 /// The function that counts a step. [`super::instrument`] inserts calls of it into every expression.
 pub(super) const TICK: &str = "count_step";
@@ -197,7 +197,10 @@ fn parse_json(value: &Val) -> ValR {
     // A parsed value may need many times the memory of its text, for example `[[],[],…`.
     meter::allocate((text.len() as u64).saturating_mul(8))?;
     match serde_json::from_str::<serde_json::Value>(text) {
-        Ok(parsed) => Ok(Val::from(&parsed)),
+        Ok(parsed) => {
+            meter::note_rounding(may_be_rounded(&parsed) && rounds_integer(text));
+            Ok(Val::from(&parsed))
+        }
         Err(_) if text == "nan" => Ok(Val::Float(f64::NAN)),
         Err(error) => Err(Error::str(format_args!("cannot parse {value} as JSON: {error}"))),
     }

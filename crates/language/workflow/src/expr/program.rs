@@ -133,11 +133,12 @@ impl Program {
                 let failed = |message| (Err(message), 0);
                 let work = || {
                     meter::begin(now_ms, budget, self.is_exact);
-                    contained(|| run(filter, input, values), failed)
+                    (contained(|| run(filter, input, values), failed), meter::take_rounding())
                 };
-                let (result, steps) =
+                let ((result, steps), has_rounded) =
                     if *deep { on_big_stack(work).map_err(|error| no_thread(&error))? } else { work() };
                 meter::add_to_event(steps);
+                meter::note_rounding(has_rounded);
                 result
             }
         }

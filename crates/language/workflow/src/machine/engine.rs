@@ -11,10 +11,11 @@ use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, RESPONSES_SINCE};
 use super::plan::{Flow, Shape, TaskId};
 use super::report::{Report, Skip};
+use super::rounding::Rounded;
 use super::state::{Activation, ActivationId, Extended, Purpose, Running};
 use super::trace::Traced;
 use super::{Machine, OUTPUT_BYTES_MAX, fault};
-use crate::expr::{Template, VALUE_DEPTH_MAX, Val, paths};
+use crate::expr::{Template, VALUE_DEPTH_MAX, Val, paths, take_rounding};
 
 /// Maximum number of tasks that one event may enter. It stops endless loops of tasks without effects.
 pub(super) const TASKS_PER_EVENT_MAX: u32 = 100_000;
@@ -127,12 +128,15 @@ impl Machine {
         self.state.activations.get_mut(&id).map(AsMut::as_mut).ok_or_else(|| fault::runtime("the task is gone"))
     }
 
-    /// Updates the report of a running task.
+    /// Updates the report of a running task. It also gets the warning of the expressions that have just run.
     pub(super) fn report(&mut self, id: ActivationId, change: impl Fn(&mut Report)) {
         let Some(activation) = self.state.activations.get(&id).filter(|found| !found.is_lane()) else { return };
         let task = activation.task;
         if let Some(report) = self.state.reports.get_mut(task) {
             change(report);
+            if take_rounding() {
+                report.rounded = Some(Rounded::Expression);
+            }
         }
         self.trace_change(id, task, change);
     }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::event::ErrorObject;
 use super::hold::ChildWarning;
 use super::order::Disorder;
+use super::rounding::Rounded;
 use super::tool_warnings::Warned;
 use crate::expr::Val;
 
@@ -143,6 +144,9 @@ pub(super) struct Report {
     /// The warnings about the cleanups of its child jobs, in all its runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) child_warning: Option<ChildWarning>,
+    /// The source of an integer that may have lost digits, in any of its runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) rounded: Option<Rounded>,
     /// How its input was out of order, in any of its runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) disorder: Option<Disorder>,
@@ -167,6 +171,7 @@ impl Report {
             last_event: Some(event),
             warned: self.warned.take(),
             child_warning: self.child_warning.take(),
+            rounded: self.rounded,
             disorder: self.disorder,
             ..Self::default()
         };
@@ -226,6 +231,11 @@ impl Report {
     }
 
     fn warning(&self) -> Option<String> {
+        let warnings = [self.warning_about_work(), self.rounded.map(Rounded::describe)];
+        warnings.into_iter().flatten().reduce(|first, second| format!("{first}; {second}"))
+    }
+
+    fn warning_about_work(&self) -> Option<String> {
         if self.has_gap {
             return Some(GAP.to_owned());
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::cancellation::Cause;
 use super::command::{Command, EffectPath, OnLost};
 use super::effect::Effect;
-use super::event::{ErrorObject, Event, Outcome};
+use super::event::{ErrorObject, Event, Outcome, ProcessWarning};
 use super::report::TaskState;
 use super::state::{ActivationId, Purpose, Waiting};
 use super::tasks::Kind;
@@ -27,21 +27,7 @@ impl Machine {
             Event::EffectEnded { path, outcome, warnings, session, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
                 self.note_session(&waiting.command, outcome, session.as_ref());
-                if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
-                    let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
-                    if let Err(error) = self.check_warnings(id, &warnings) {
-                        return self.fault(id, error);
-                    }
-                }
-                match (waiting.activation, waiting.purpose, outcome) {
-                    (None, ..) => {
-                        let begun = self.schema_read(path, outcome);
-                        self.fail_on_error(begun);
-                    }
-                    (Some(id), ..) if self.conversation(id).is_some() => self.turn_ended(id, outcome),
-                    (Some(id), Purpose::Resource, Outcome::Ok(part)) => self.resource_read(id, part),
-                    (Some(id), ..) => self.effect_ended(id, outcome),
-                }
+                self.pass_outcome(&waiting, path, outcome, warnings);
             }
             Event::EffectLost { path, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
@@ -70,6 +56,7 @@ impl Machine {
                 if let Some(id) = awaits.and_then(|waiting| waiting.activation) {
                     // A decided approval sends no more messages.
                     self.cancel_children(id);
+                    self.warn_of_rounded_result(id, outcome);
                     self.effect_ended(id, outcome);
                 }
             }
@@ -84,6 +71,30 @@ impl Machine {
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}
             Event::Checkpoint { .. } | Event::Notice { .. } => {}
+        }
+    }
+
+    /// Gives the `outcome` of the effect at `path` to the task that was `waiting` for it.
+    fn pass_outcome(&mut self, waiting: &Waiting, path: &EffectPath, outcome: &Outcome, warnings: &[ProcessWarning]) {
+        if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
+            let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
+            if let Err(error) = self.check_warnings(id, &warnings) {
+                return self.fault(id, error);
+            }
+        }
+        match (waiting.activation, waiting.purpose, outcome) {
+            (None, ..) => {
+                let begun = self.schema_read(path, outcome);
+                self.fail_on_error(begun);
+            }
+            (Some(id), ..) if self.conversation(id).is_some() => self.turn_ended(id, outcome),
+            (Some(id), Purpose::Resource, Outcome::Ok(part)) => self.resource_read(id, part),
+            (Some(id), ..) => {
+                if !warnings.contains(&ProcessWarning::RoundedInteger) {
+                    self.warn_of_rounded_result(id, outcome);
+                }
+                self.effect_ended(id, outcome);
+            }
         }
     }
 

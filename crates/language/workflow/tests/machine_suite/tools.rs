@@ -101,6 +101,28 @@ fn warning_of_an_early_iteration_stays_in_the_report() {
 }
 
 #[test]
+fn integer_beyond_64_bits_gets_a_warning_where_it_enters() {
+    let tasks = "do:\n- a: {set: {n: 1}}\n- b: {call: pdf.tables, with: {path: a.pdf}}\n\
+                 - c: {set: {text: '${ .text }', n: '${ .text | fromjson | tostring }'}}\n\
+                 - d: {set: {n: '${ .text | tonumber }'}}\n- e: {set: {n: '${ .n }'}}";
+    for (text, warns) in [
+        ("18446744073709551617", true),
+        ("-9223372036854775809", true),
+        ("18446744073709551615", false),
+        ("-9223372036854775808", false),
+        ("0.12345678901234567890123", false),
+    ] {
+        let data = json!({"ids": [text.parse::<Value>().unwrap()], "text": text});
+        let mut job = Job::start(&with_settings("{}", tasks));
+        job.respond(Outcome::Ok(data.clone()), None);
+
+        let (machine, _) = Machine::replay(job.compiled, context(), &data, &job.journal);
+        let warned: Vec<bool> = machine.tasks().iter().map(|task| task.warning.is_some()).collect();
+        assert_eq!(warned, [warns, warns, warns, warns, false], "{text}");
+    }
+}
+
+#[test]
 fn task_fails_on_the_warnings_that_it_names() {
     let layout = json!({"warnings": ["a guess"], "warningDetails": [{"kind": "layout", "text": "a guess"}]});
     let without_kind = json!({"warnings": ["old"]});

@@ -3,52 +3,7 @@
 use fleet_tool_api::without_lone_surrogates;
 use serde_json::Value;
 
-/// Every integer with at most this many characters fits into 64 bits.
-const SHORT_INTEGER_BYTES_MAX: usize = 19;
-
 /// The value of `json`. Half of a UTF-16 pair, such as a cut emoji, becomes U+FFFD.
 pub(super) fn parse(json: &str) -> serde_json::Result<Value> {
     serde_json::from_str(json).or_else(|_| serde_json::from_str(&without_lone_surrogates(json)))
-}
-
-/// Whether [`parse`] changes digits of an integer in `json`.
-pub(super) fn rounds_integer(json: &str) -> bool {
-    let mut is_in_string = false;
-    let mut is_escaped = false;
-    let ends_number = |byte: &u8| {
-        match byte {
-            _ if is_escaped => is_escaped = false,
-            b'\\' => is_escaped = true,
-            b'"' => is_in_string = !is_in_string,
-            _ => {}
-        }
-        is_in_string || !matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e' | b'E')
-    };
-    json.as_bytes().split(ends_number).any(|number| {
-        number.len() > SHORT_INTEGER_BYTES_MAX && std::str::from_utf8(number).is_ok_and(is_rounded_integer)
-    })
-}
-
-fn is_rounded_integer(number: &str) -> bool {
-    let fits = number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok();
-    !fits && !number.contains(['.', 'e', 'E']) && number.parse::<f64>().is_ok_and(|float| float.to_string() != number)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_integers_that_lose_digits_count_as_rounded() {
-        for json in ["18446744073709551617", "[-9223372036854775809]", r#"{"a\\":12345678901234567890123}"#] {
-            assert!(rounds_integer(json), "{json}");
-        }
-        for json in [
-            "[18446744073709551615, -9223372036854775808, 100000000000000000000]",
-            "[0.12345678901234567890123, 1.2345678901234568e+22]",
-            r#""\" 12345678901234567890123""#,
-        ] {
-            assert!(!rounds_integer(json), "{json}");
-        }
-    }
 }

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use fleet_core::Timestamp;
 use fleet_core::media::{charset, essence};
+use fleet_workflow::expr::rounds_integer;
 use fleet_workflow::http_date;
 use fleet_workflow::machine::effect::HttpOutput;
 use fleet_workflow::machine::event::{ErrorObject, ErrorResponse, ProcessWarning};
@@ -91,7 +92,7 @@ impl HttpResponse {
 
     /// Why its [`content`] differs from its body.
     pub(super) fn warning(&self) -> Option<ProcessWarning> {
-        (self.has_json() && json_body::rounds_integer(&self.text())).then_some(ProcessWarning::RoundedInteger)
+        (self.has_json() && rounds_integer(&self.text())).then_some(ProcessWarning::RoundedInteger)
     }
 
     /// How long the server asks to wait before the next request, milliseconds.

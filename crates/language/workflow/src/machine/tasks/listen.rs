@@ -263,13 +263,15 @@ impl Machine {
     /// Passes an event to the listener at `path`.
     pub(in super::super) fn receive(&mut self, path: &EffectPath, position: u64, event: &CloudEvent) {
         let Some(id) = self.listener_at(path, position) else { return };
-        let event = Val::from(&event.to_json());
+        let json = event.to_json();
+        let event = Val::from(&json);
         let choice = self.choose(id, position, &event);
         self.read_to(path, position);
         let Some(choice) = choice else { return };
         let next = self.state.next_activation;
         self.state.consumed.entry(position).or_insert(next);
         self.note_receiver(id, position);
+        self.warn_of_rounded_value(id, &json);
         self.check_event_order(id, position);
         if let Err(error) = self.consume(id, choice, &event) {
             self.fault(id, error);
