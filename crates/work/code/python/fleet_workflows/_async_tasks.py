@@ -9,6 +9,8 @@ import sys
 from collections.abc import Callable, Coroutine
 from contextvars import ContextVar
 from functools import partial
+from inspect import CO_COROUTINE
+from types import FrameType
 from typing import Any
 
 from ._errors import warn
@@ -17,8 +19,8 @@ from ._threads import is_in_connection_pool, late_timers, pool_upkeep
 
 # The folder of the running function's code, and the place at which it has started each of its open tasks.
 _started: ContextVar[tuple[str, dict[asyncio.Task[Any], str]] | None] = ContextVar("started", default=None)
-# The timers that this code has set, each with its place.
-_timers: ContextVar[list[tuple[asyncio.TimerHandle, str]]] = ContextVar("timers")
+# The timers that this code has set, each with its place, and whether it has done so without a library.
+_timers: ContextVar[list[tuple[asyncio.TimerHandle, str, bool]]] = ContextVar("timers")
 
 
 def new_loop() -> asyncio.AbstractEventLoop:
@@ -37,11 +39,22 @@ def _new_timer(
     if caller.f_code.co_name == "call_later":
         caller = sys._getframe(2)
     if (started := _started.get()) and is_own(caller, started[0]):
-        _timers.get().append((timer, place(caller, started[0])))
+        _timers.get().append((timer, place(caller, started[0]), True))
     # A pool may set its timer through a helper function.
     elif any(map(is_in_connection_pool, (caller, caller.f_back))) or _is_in_upkeep(loop):
         pool_upkeep.add(timer)
+    elif started and (at := _place_of_plain_call(caller, started[0])):
+        _timers.get().append((timer, at, False))
     return timer
+
+
+def _place_of_plain_call(frame: FrameType | None, root: str) -> str | None:
+    """Where the user's code has called the library in `frame` without awaiting it, as for a debounced function."""
+    while frame and not is_own(frame, root):
+        if frame.f_code.co_flags & CO_COROUTINE or frame.f_globals.get("__name__") == "asyncio.events":
+            return None
+        frame = frame.f_back
+    return place(frame, root) if frame else None
 
 
 def _is_in_upkeep(loop: asyncio.AbstractEventLoop) -> bool:
@@ -65,7 +78,7 @@ def _new_task(loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -
 async def owning_tasks(coroutine: Coroutine[Any, Any, Any], root: str) -> Any:
     """Awaits `coroutine`, and then cancels the open tasks that the files in `root` have started for it."""
     tasks: dict[asyncio.Task[Any], str] = {}
-    timers: list[tuple[asyncio.TimerHandle, str]] = []
+    timers: list[tuple[asyncio.TimerHandle, str, bool]] = []
     _timers.set(timers)
     _started.set((root, tasks))
     try:
@@ -78,6 +91,7 @@ async def owning_tasks(coroutine: Coroutine[Any, Any, Any], root: str) -> Any:
             for task in tasks:
                 task.cancel()
             await asyncio.wait(tasks)
-        for at in {at for timer, at in timers if getattr(timer, "_scheduled", False) and not timer.cancelled()}:
-            late_timers.add(at)
+        left = {(at, own) for timer, at, own in timers if getattr(timer, "_scheduled", False) and not timer.cancelled()}
+        late_timers.update(at for at, own in left if own)
+        for at in {at for at, _ in left}:
             warn(f"the function has ended before a callback, which may run late or never; await or cancel it ({at})")

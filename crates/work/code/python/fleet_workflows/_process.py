@@ -19,7 +19,7 @@ from ._errors import warn
 from ._job import Job
 from ._load import load, new_folder
 from ._run import Host, Message, Run
-from ._threads import late_timers, occupied_threads, other_threads, own_work
+from ._threads import deferred_call, late_timers, occupied_threads, other_threads, own_work
 
 
 def main(first: Message, messages: IO[bytes]) -> NoReturn:
@@ -123,9 +123,24 @@ class _Process:
         found = {work for thread, frame in threads.items() if (work := own_work(thread, frame, self._root))}
         if unnamed := found - run.named_leftovers:
             warn(f"the end of the job cuts off {', '.join(sorted(unnamed))}; join each thread in its step")
+            run.named_leftovers |= unnamed
+        self._report_deferred_work(run)
         return bool(found)
 
+    def _report_deferred_work(self, run: Run) -> None:
+        """The job may leave this process now, which may then end."""
+        threads = other_threads(self._threads_of_import)
+        found = (
+            own_work(thread, frame, self._root) or deferred_call(thread, run._results)
+            for thread, frame in threads.items()
+        )
+        if unnamed := set(filter(None, found)) - run.named_leftovers:
+            run.named_leftovers |= unnamed
+            warn(f"a step has left {', '.join(sorted(unnamed))}, which may act late or never; finish it in the step")
+
     def _exchange(self, requests: list[Message]) -> list[Message]:
+        if self._run and self._run.may_leave_robot(requests):
+            self._report_deferred_work(self._run)
         left = self._run.left if self._run else {}
         notices = self._run.take_notices() if self._run else {}
         turn: Message = {"type": "turn", "requests": requests}

@@ -320,6 +320,10 @@ class Run:
             self._unawaited[name] = future
         return future
 
+    def may_leave_robot(self, requests: list[Message]) -> bool:
+        """Whether the job may wait without this process after a turn with `requests`."""
+        return not self._calls and not any(request["kind"] in ("call", "emit", "detach") for request in requests)
+
     def _warn_about_leftovers(self, request: Message) -> None:
         # After successful steps, a cleanup often just stops a server.
         if not ("undoes" in request or self._has_failed_attempt or self.is_cancelled):

@@ -7,7 +7,7 @@ the context variables of the import, such as the rounding of `decimal`, but only
 import os
 import sys
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from contextvars import Context
 from functools import cache
 from queue import SimpleQueue
@@ -105,6 +105,12 @@ def own_work(thread: Thread, frame: FrameType, root: str) -> str | None:
     if function := outermost_own_function(frame, root):
         return f"a thread that still runs {function}"
     return f"the thread `{thread.name}`" if thread in starters and is_own_file(starters[thread][0], root) else None
+
+
+def deferred_call(thread: Thread, steps: Container[str]) -> str | None:
+    """Describes `thread` if it is a timer that one of `steps` has set, as that of a debounced function."""
+    step = starters[thread][1] if isinstance(thread, Timer) and thread in starters else None
+    return f"the thread `{thread.name}`" if step is not None and step in steps else None
 
 
 def outermost_own_function(frame: FrameType | None, root: str) -> str | None:

@@ -66,3 +66,24 @@ class LossTest(ProcessTest):
             process.advance()
             self.assertIn("undoes", process.advance(process.run("book"))["requests"][0])
             self.assertRegex(str(process.logs), log)
+
+    def test_deferred_call_of_a_library_is_named_once(self) -> None:
+        timers = ("threading.Timer(1000, int); timer.start()", "get_running_loop().call_later(1000, int)")
+        for timer in timers:
+            library = f"import threading\nfrom asyncio import *\ndef save(): timer = {timer}; return timer"
+            for flush, end, count in (("", "", 1), ("", "job.sleep('s', '1d')", 1), (".cancel()", "", 0)):
+                process = self.started(f"""
+                    library = dict(__name__="debounce")
+                    exec(compile({library!r}, "library", "exec"), library)
+
+                    async def book():
+                        library["save"](){flush}
+
+                    @workflow("t/w")
+                    def order(job):
+                        job.step("book", book)
+                        {end}
+                """)
+                process.advance()
+                process.advance(process.run("book"))
+                self.assertEqual(str(process.logs).count("warning:"), count, (timer, flush, end))

@@ -76,6 +76,16 @@ test('a request without a response is named', async () => {
   }
 });
 
+test('a handler that has responded and waits for a plain promise is named', async () => {
+  const serving = (gate: Promise<unknown>): Body => {
+    const handle = async (request: JobRequest): Promise<void> => void (request.respond(), await gate);
+    return (job) => (void serve(job, handle), due(job));
+  };
+  assert.match(await warnings('r0 due', serving(new Promise(nothing))), /^.*cuts off the handler of `r0`.*\n$/);
+  assert.equal(await warnings('r0 due', serving(Promise.resolve())), '');
+  assert.equal(await warnings('r0 due', (job) => (void answer(job, 'r0'), due(job))), '');
+});
+
 test('a step that is cut off without its compensation is named', async () => {
   const body: Body = (job) => job.saga((saga) => (saga.undo('pay', nothing), due(job, job.step('pay', nothing))));
   assert.match(await warnings('due', body), /^.*cancels step `pay` without its compensation.*\n$/);

@@ -78,3 +78,29 @@ test('a connection of `fetch` that another step uses is not named', async (t) =>
   const get = (path: string) => async () => (await fetch(`http://127.0.0.1:${port}${path}`)).text();
   assert.equal(await logAfter(t, get('/'), get('/slow'), () => once(server, 'request')), '');
 });
+
+test("a library's deferred call is named when the job ends or waits, but its upkeep is not", async (t) => {
+  const defer = (library: string, set: (action: Action, ms: number) => NodeJS.Timeout): NodeJS.Timeout =>
+    inLibrary(library, set, () => null, 1e6);
+  const cases: [() => NodeJS.Timeout, number][] = [
+    [() => defer('debounce', setTimeout), 1],
+    [() => defer('cache', setTimeout).unref(), 0],
+    [() => defer('pg-pool', setTimeout), 0],
+    [() => defer('heartbeat', setInterval), 0],
+  ];
+  for (const [start, count] of cases) {
+    for (const waits of [false, true]) {
+      const flow = workflow('t/w', { version: '1.0.0' }, async (job) => {
+        await job.step('book', () => t.after(clearTimeout.bind(null, start())));
+        if (waits) await job.sleep('rest', '1d');
+      });
+      const execution = new Execution(flow, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+      const write = t.mock.method(process.stderr, 'write', () => true);
+      await execution.advance([]);
+      await execution.run({ name: 'book', key: 'book', attempt: 1, secrets: {} });
+      await execution.advance([{ name: 'book', atMs: 1, value: null }]);
+      write.mock.restore();
+      assert.equal(write.mock.callCount(), count, `${start}`);
+    }
+  }
+});

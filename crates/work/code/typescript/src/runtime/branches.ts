@@ -135,6 +135,20 @@ export class Branches {
     return open.filter(isCutOff).map(({ request }) => request);
   }
 
+  /** The receivers whose branches wait for a plain promise. One that listens again may only have woken a worker. */
+  stalledReceivers(): Request[] {
+    const waiting = [...this.moments.pendingReactions].filter(({ parent }) => parent && !parent.ended);
+    if (waiting.length === 0) return [];
+
+    const steps = new Set([...this.#steps.values()].map(({ life }) => life));
+    const live = causes([this.#end ?? this.#now, ...this.#openSteps().map(({ begun }) => begun)]);
+    const continued = new Set([...live].map(({ message }) => message));
+    const stalled = waiting.filter(
+      (life) => !continued.has(life.born?.message) && ![...awaitedBy([life])].some((other) => steps.has(other)),
+    );
+    return [...new Set(stalled.flatMap(({ born }) => born?.message?.listener ?? []))];
+  }
+
   /** The open steps that may have effects, and whose sagas have completed with compensations for them. */
   leftBySagas(): Request[] {
     const undoable = new Set(this.#sagas.flatMap(({ names }) => names));

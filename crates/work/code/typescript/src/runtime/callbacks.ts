@@ -1,9 +1,9 @@
 // Finds the work of a step that has no promise: what would keep Node.js running, such as a subprocess or a timer.
 //
 // Libraries keep connections and timers on purpose. So a step waits only for those of the user's own code, and only
-// those count at the job's end. Before a compensation, a warning names all of them, except idle pools.
+// those and deferred calls count at the job's end. Before a compensation, a warning names all, except idle pools.
 
-import { createHook, executionAsyncResource } from 'node:async_hooks';
+import { createHook, executionAsyncId, executionAsyncResource } from 'node:async_hooks';
 import { warn } from '../errors.ts';
 import type { Request } from '../protocol.ts';
 import { scopes } from './scope.ts';
@@ -25,6 +25,8 @@ const POOL = /node_modules.*pool/i;
 interface Resource {
   hasRef?(): boolean;
   _destroyed?: boolean;
+  /** The period of an interval. */
+  _repeat?: number | null;
   handle?: Resource;
   bytesWritten?: number;
   /** The connection below TLS. */
@@ -41,6 +43,8 @@ interface Source {
   type: string;
   resource: Resource;
   origin: Error;
+  /** The origin of the first timer, if timers have set each other. */
+  firstOrigin: Error;
   isRaced?: boolean;
 }
 
@@ -81,6 +85,12 @@ export class Callbacks {
     const isWork = (source: Source): boolean =>
       isActive(source) && !(source.type === 'Timeout' && source.isRaced) && isOwn(source);
     Callbacks.#report(owner, 'ends with the job', isWork);
+    Callbacks.reportDeferred(owner);
+  }
+
+  /** Names the deferred calls when the job may leave this process. */
+  static reportDeferred(owner: Owner): void {
+    Callbacks.#report(owner, 'may run late or never', isDeferredCall);
   }
 
   /** Names each attempt once. The robot names processes. */
@@ -109,7 +119,11 @@ export class Callbacks {
   add(id: number, type: string, resource: Resource): void {
     if (![PROGRAM, HANDLE, OPERATION].some((kind) => kind.test(type))) return;
     if (sources.size >= sweepSize) sweep();
-    sources.set(id, { attempt: this, type, resource: resource.handle ?? resource, origin: originOfCall(FRAMES_MAX) });
+
+    const origin = originOfCall(FRAMES_MAX);
+    const running = sources.get(executionAsyncId());
+    const firstOrigin = running?.type === 'Timeout' && !running.resource._repeat ? running.firstOrigin : origin;
+    sources.set(id, { attempt: this, type, resource: resource.handle ?? resource, origin, firstOrigin });
   }
 
   /** Notes a race, which may leave its time limit behind. */
@@ -157,6 +171,13 @@ function isPooled(source: Source, owner: Owner): boolean {
 
   // Steps share connections, so a running one may be waiting for the answer.
   return owner.running.size > 0 || answeredBytes.get(resource) === resource.bytesWritten;
+}
+
+/** Whether it is a single timer that the user's call has set, as that of a debounced function. Upkeep repeats. */
+function isDeferredCall(source: Source): boolean {
+  const { type, resource, firstOrigin, isRaced } = source;
+  if (type !== 'Timeout' || resource._repeat || isRaced || !isActive(source)) return false;
+  return creators(firstOrigin).some(isOwnFrame);
 }
 
 /** Whether it keeps Node.js running. */

@@ -46,6 +46,11 @@ class StepPromise extends Promise<Json> {
   }
 }
 
+/** Whether the job stays in this process while `request` is open. */
+function keepsRobot({ kind }: Request): boolean {
+  return kind !== 'child' && !WAITS.includes(kind);
+}
+
 /** The state of one job in this process. */
 export class Execution {
   readonly start: Start;
@@ -118,6 +123,7 @@ export class Execution {
     const hasFailed = this.hasFailedAttempt || this.isJobCancelled;
     if (requests.some(({ cleanup, undoes }) => undoes || (cleanup && hasFailed))) Callbacks.reportBeforeCleanup(this);
     if (this.#end) Callbacks.reportAtEnd(this);
+    else if (!requests.some(keepsRobot) && this.#mayLeaveRobot()) Callbacks.reportDeferred(this);
     const { left } = this.#races;
     const notices = this.callers.takeNotices();
     return {
@@ -298,6 +304,9 @@ export class Execution {
       const alternative = WAITS.includes(kind) ? ', or use job.cancel()' : '';
       warn(`${cause} cancels step \`${name}\`; await its caller first${alternative} (${at})`);
     }
+    for (const { name, at } of this.branches.stalledReceivers().filter(({ name }) => this.callers.isAnswered(name))) {
+      warn(`${cause} cuts off the handler of \`${name}\`, which waits for a promise; await the handler first (${at})`);
+    }
   }
 
   #reportLateCancellation({ name, error }: Result): void {
@@ -314,6 +323,10 @@ export class Execution {
   /** Whether no code waits for this `job.receive`. Its request is withheld, so that another step can read it. */
   #isIdleReceiver({ request, isAwaited }: Entry): boolean {
     return request.requests === true && (!isAwaited || this.#races.left.has(request.name));
+  }
+
+  #mayLeaveRobot(): boolean {
+    return this.running.size === 0 && !this.#openEntries().some(({ request }) => keepsRobot(request));
   }
 
   #isCleaningUp(): boolean {

@@ -55,6 +55,8 @@ export class Moments {
   isEnteringRace = false;
   /** The promises that were pending when their `Promise.all` failed. */
   readonly leftByFailures = new Set<Life>();
+  /** The reactions to promises that code has registered after a request, and that have not run. */
+  readonly pendingReactions = new Set<Life>();
   readonly #lives = new WeakMap<object, Life>();
   readonly #gatherings = new WeakSet<Life>();
   /** The promise for which the engine is calling the `then` of another one. */
@@ -123,6 +125,7 @@ export class Moments {
     }
     if (!parent || this.isEnteringRace) return;
 
+    if (this.now.message?.listener.requests) this.pendingReactions.add(this.#newest);
     parent.used = this.now;
     this.join(parent.ended);
   }
@@ -133,6 +136,7 @@ export class Moments {
     this.#adopter = life?.parent?.ended ? undefined : life;
     if (!life) return;
 
+    this.pendingReactions.delete(life);
     this.join(life.born);
     // For the `await` of a step, the adopter's parent is the promise of the `async` function.
     if (life.parent && this.#adopter) life.parent.awaits = [life];
@@ -145,6 +149,7 @@ export class Moments {
       if (member.ended) this.join(member.ended);
       else this.leftByFailures.add(member);
     }
+    this.pendingReactions.delete(life);
     life.ended = this.now;
     life.awaits = undefined;
   }
