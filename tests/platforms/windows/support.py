@@ -34,6 +34,10 @@ def native(path):
 
 
 def run(command, **options):
+    # Wine sometimes gives Linux the exit code 0 of a program that has failed. `start` reads the code as Windows has it.
+    if HAS_WINE and command[0] == WINE[0] and Path(command[1]).is_absolute():
+        command = [*WINE, "start", "/exec", native(command[1]), *command[2:]]
+
     # A process of Wine may keep a pipe open for seconds after the program has ended.
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         code = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=output, stderr=errors, timeout=300, **options)
