@@ -33,6 +33,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Site {{ $labels.site }} is disconnected" }
+      - alert: SiteBlocked
+        expr: fleet_site_others_blocked > 0 and on (instance) fleet_leader == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Another site is on hold or has a full disk" }
       - alert: SiteOnHold
         expr: fleet_site_on_hold == 1 and on (instance) fleet_leader == 1
         for: 5m

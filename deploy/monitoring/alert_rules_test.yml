@@ -60,6 +60,9 @@ tests:
       - { series: 'fleet_stream_lag{instance="c"}', values: 1001x70 }
       - { series: 'fleet_approvals_expired_total{instance="a"}', values: 0+10x70 }
       - { series: 'fleet_approvals_expired_total{instance="b"}', values: 7x70 }
+      - { series: 'fleet_site_others_blocked{instance="a"}', values: 1x70 }
+      - { series: 'fleet_site_others_blocked{instance="b"}', values: 0x70 }
+      - { series: 'fleet_site_others_blocked{instance="c"}', values: 1x70 }
       - { series: 'fleet_site_on_hold{instance="a"}', values: 1x70 }
       - { series: 'fleet_site_on_hold{instance="b"}', values: 0x70 }
       - { series: 'fleet_site_on_hold{instance="c"}', values: 1x70 }
@@ -116,6 +119,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, site: north }
             exp_annotations: { summary: "Site north is disconnected" }
+      - { alertname: SiteBlocked, eval_time: 4m }
+      - alertname: SiteBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations: { summary: "Another site is on hold or has a full disk" }
       - { alertname: SiteOnHold, eval_time: 4m }
       - alertname: SiteOnHold
         eval_time: 5m

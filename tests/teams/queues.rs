@@ -91,6 +91,10 @@ async fn shared_queue_hides_its_oldest_job(teams: &Teams) {
         assert_eq!((&shown["jobs"]["queued"], &shown["sharedCounts"]), (&json!(queued), &Value::Null), "{line}");
     }
 
+    let headers = [("X-API-Key", teams.alpha_key.as_str()), ("Accept", "text/html")];
+    let (_, overview) = send(teams.http_port(), "GET", "/", &headers, "").await;
+    assert!(overview.to_string().contains(">2 queued<"), "{overview}");
+
     teams.admin.must(&words("queue set shared --namespaces beta")).await;
     assert!(teams.beta.json(&words("queue get shared")).await["oldestAt"].is_string());
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_protocol::FleetConnection;
-use fleet_protocol::client::{SITE_HEADER, until_led};
+use fleet_protocol::client::{SHARED_COUNTS_HEADER, SITE_HEADER, until_led};
 use fleet_protocol::flags::{rewritten, without_flags};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1::ChangeJobsResponse;
@@ -52,6 +52,7 @@ pub struct Calls {
     patience: Duration,
     /// Whether errors keep the flags of `fleetctl`.
     keeps_flags: bool,
+    accepts_shared_counts: bool,
     /// The site that must handle the calls. `None` means the site of the node.
     site: Option<AsciiMetadataValue>,
     check: Arc<Check>,
@@ -69,7 +70,16 @@ impl Calls {
     /// Calls within a node. `check` returns whether the caller may call a method; the services check it again.
     pub fn new(transport: Transport, check: impl Fn(Method) -> Result<(), Error> + Send + Sync + 'static) -> Self {
         let (transport, check) = (transport.into(), Arc::new(check));
-        Self { transport, patience: PATIENCE, keeps_flags: false, site: None, check, scope: Arc::default(), note: None }
+        Self {
+            transport,
+            patience: PATIENCE,
+            keeps_flags: false,
+            accepts_shared_counts: false,
+            site: None,
+            check,
+            scope: Arc::default(),
+            note: None,
+        }
     }
 
     /// The calls of `fleetctl`. `client` repeats them as the table of methods allows, and the nodes check them.
@@ -79,6 +89,7 @@ impl Calls {
             transport,
             patience: Duration::ZERO,
             keeps_flags: true,
+            accepts_shared_counts: false,
             site: None,
             check,
             scope: Arc::default(),
@@ -90,6 +101,12 @@ impl Calls {
     #[must_use]
     pub fn without_flags(self) -> Self {
         Self { keeps_flags: false, ..self }
+    }
+
+    /// The same for a caller who shows no job counts. They may then include all teams, which is faster.
+    #[must_use]
+    pub fn with_shared_counts(self) -> Self {
+        Self { accepts_shared_counts: true, ..self }
     }
 
     /// The same for a caller with this `scope`. The services apply it to calls, this crate only to live updates.
@@ -197,6 +214,10 @@ impl Calls {
         if let Some(site) = &self.site {
             request.metadata_mut().insert(SITE_HEADER, site.clone());
         }
+        if self.accepts_shared_counts {
+            request.metadata_mut().insert(SHARED_COUNTS_HEADER, AsciiMetadataValue::from_static("1"));
+        }
+
         // Streams and downloads are no operations, so their errors are rewritten here.
         let reword = self.rewording();
         method(&mut Client::over(self.transport.clone()), request).map(move |reply| received(reply).map_err(reword))

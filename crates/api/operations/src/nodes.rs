@@ -2,6 +2,7 @@
 
 use crate::views::{Node, Nodes, RemovedNode, Services};
 use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::services_client::ServicesClient;
@@ -63,7 +64,12 @@ async fn drain(calls: Calls, drain: Drain) -> Result<Node, Error> {
 
 /// The warnings for the response to a drain of the node `name`. After the drain, its replicas may already be gone.
 pub(crate) async fn warnings_before_drain(calls: &Calls, name: &str) -> Vec<String> {
-    let node = match get(calls.clone(), Which { node: name.to_owned() }).await {
+    // The caller has not asked for these reads, so their refusals must not reach the audit log.
+    let found = async {
+        calls.check(Method::FleetListNodes)?;
+        get(calls.clone(), Which { node: name.to_owned() }).await
+    };
+    let node = match found.await {
         Ok(node) if deletes_volumes(&node) => node,
         Ok(_) => return Vec::new(),
         Err(error) => {
@@ -71,8 +77,11 @@ pub(crate) async fn warnings_before_drain(calls: &Calls, name: &str) -> Vec<Stri
         }
     };
 
-    let listed = calls.fleet_once(ServicesClient::list_services, v1::ListServicesRequest::default()).await;
-    let services = listed.as_ref().ok().map(Services::from);
+    let listed = async {
+        calls.check(Method::ServicesListServices)?;
+        calls.fleet_once(ServicesClient::list_services, v1::ListServicesRequest::default()).await
+    };
+    let services = listed.await.as_ref().ok().map(Services::from);
     drain_warning(&node, services.as_ref()).into_iter().collect()
 }
 

@@ -90,7 +90,7 @@ fn explain_unknown_start(error: Error) -> Error {
     }
 }
 
-const UNCHECKED: &str = "a node has an older program, so check yourself whether the work of child jobs is done twice";
+const UNCHECKED: &str = "a node has an older program, so the site has not checked whether child jobs repeat their work";
 
 /// Adds a warning to the `response` to a decision about jobs if an older node has not checked their child jobs.
 pub(crate) fn warn_if_unchecked(mut response: v1::ChangeJobsResponse) -> v1::ChangeJobsResponse {

@@ -205,8 +205,8 @@ async fn deploy(calls: Calls, deployment: Deployment) -> Result<ServicePlans, Er
     Ok(ServicePlans::from(&response))
 }
 
-const PROJECT_IGNORED: &str = "a node has an older program, so these services share their data with services and volumes of \
-                               the same names from other folders; give the file of another project a `name`";
+const PROJECT_IGNORED: &str = "a node has an older program, so projects in other folders share services and volumes that \
+                               have the same names; to keep them apart, give each further project a `name`";
 
 /// Whether `plans` are for the namespace that projects share, and have passed a node of release 0.4, which omits versions.
 fn is_project_ignored(plans: &[v1::ServicePlan]) -> bool {

@@ -1,5 +1,6 @@
 //! One request for a page: its address, and the operations of its visitor.
 
+use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ use fleet_operations::Caller;
 use fleet_operations::status::STATUS;
 use fleet_operations::users::WHOAMI;
 use fleet_operations::views::states::SiteState;
-use fleet_operations::views::{self, Site, Status};
-use fleet_operations::{Calls, Declaration, Nothing, Operation};
+use fleet_operations::views::{self, Queues, Site, Status};
+use fleet_operations::{Calls, Declaration, Nothing, Operation, queues};
 use maud::{Markup, html};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -66,7 +67,7 @@ impl FromRequestParts<Caller> for Visit {
         // A refusal here is not the visitor's request, so it must not reach the audit log.
         let status = async {
             STATUS.check(&calls)?;
-            STATUS.call(calls.clone(), Nothing {}).await
+            STATUS.call(calls.clone().with_shared_counts(), Nothing {}).await
         };
         let status = match status.await {
             Err(error) if error.kind == ErrorKind::Unauthenticated => return Err(fleet_http_server::problem(&error)),
@@ -159,9 +160,27 @@ impl Visit {
         crate::parts::text::name(if is_developer { "developer" } else { name })
     }
 
-    /// The status at this node, if the visitor may read it.
+    /// The status at this node, if the visitor may read it. Its job counts include all teams.
     pub(crate) fn status(&self) -> Option<&Status> {
         self.0.status.as_ref()
+    }
+
+    /// The same with the job counts of the visitor's team. If they cannot be read, they stay labeled as shared.
+    pub(crate) async fn counted_status(&self) -> Option<Cow<'_, Status>> {
+        let status = self.status()?;
+        if status.shared_counts.is_empty() || self.is_elsewhere() {
+            return Some(Cow::Borrowed(status));
+        }
+
+        let counted = self.in_time(STATUS.call(self.0.calls.clone(), Nothing {})).await;
+        Some(counted.map_or(Cow::Borrowed(status), Cow::Owned))
+    }
+
+    /// The queues of the selected site, for an optional part of a page that shows no job counts.
+    pub(crate) async fn glance_at_queues(&self) -> Option<Queues> {
+        self.check(&queues::LIST).ok()?;
+        let calls = self.selected_site().into_iter().try_fold(self.0.calls.clone(), Calls::at_site).ok()?;
+        self.in_time(queues::LIST.call(calls.with_shared_counts(), Nothing {})).await.ok()
     }
 
     /// The name of the site in the address, if it has one.

@@ -82,6 +82,8 @@ impl Default for ClientOptions {
 
 /// The header with the site that must handle a call, if that can differ from the site of the called node.
 pub const SITE_HEADER: &str = "fleet-site";
+/// The header of a call that does not need the job counts of its scope, for which a node would have to read the jobs.
+pub const SHARED_COUNTS_HEADER: &str = "fleet-shared-counts";
 
 /// A client of the fleet. Cheap to clone; clones share connections.
 #[derive(Clone)]

@@ -15,7 +15,7 @@ use fleet_store::state::{jobs, queue, queues};
 
 use super::FleetService;
 
-/// Most jobs that one request reads. Every page of the UI asks for the status.
+/// Most jobs that one request reads. Live pages repeat their requests.
 const READ_MAX: u64 = 10_000;
 
 impl FleetService {

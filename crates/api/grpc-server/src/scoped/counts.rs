@@ -1,6 +1,7 @@
 //! Gives a caller with a scope the counts of its own jobs, and names those that include all teams.
 
 use fleet_core::error::chain;
+use fleet_protocol::client::SHARED_COUNTS_HEADER;
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use prost::Message;
@@ -16,7 +17,7 @@ impl Call {
         if self.scope.has_whole_sites() {
             return Ok(self.pass(&self.message).await);
         }
-        if other_site_meant(&self.head.headers, &self.sources.site)?.is_some() {
+        if self.accepts_shared_counts() || other_site_meant(&self.head.headers, &self.sources.site)?.is_some() {
             let label = |status: &mut v1::Status| status.shared_counts = occupied_states(&status.jobs);
             return self.edited(&self.message, label).await;
         }
@@ -25,12 +26,17 @@ impl Call {
         Ok(good(&self.sources.service.narrow_status(status, self.scope.clone()).await?.encode_to_vec()))
     }
 
-    /// The request for the queue `name`, or for all, with the counts of the scope.
-    pub(super) fn queues_request(&self, name: &str) -> v1::ListQueuesRequest {
-        v1::ListQueuesRequest { name: name.to_owned(), namespaces: self.scope.namespaces.clone() }
+    fn accepts_shared_counts(&self) -> bool {
+        self.head.headers.contains_key(SHARED_COUNTS_HEADER)
     }
 
-    /// Names the counts of an older leader, which has ignored the namespaces of that request.
+    /// The request for the queue `name`, or for all, with the counts that the caller needs.
+    pub(super) fn queues_request(&self, name: &str) -> v1::ListQueuesRequest {
+        let namespaces = if self.accepts_shared_counts() { Vec::new() } else { self.scope.namespaces.clone() };
+        v1::ListQueuesRequest { name: name.to_owned(), namespaces }
+    }
+
+    /// Names the counts that include all teams, because that request had no namespaces or an older leader has ignored them.
     pub(super) fn label_counts(&self, page: &mut v1::ListQueuesResponse) {
         if page.namespaces != self.scope.namespaces {
             for queue in page.queues.iter_mut().filter(|queue| is_shared(queue, &self.scope)) {

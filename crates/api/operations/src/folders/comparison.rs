@@ -22,7 +22,7 @@ pub(super) struct Step {
     pub(super) desired: Option<Desired>,
     /// When the object was created that the plan has seen.
     pub(super) created_ms: Option<u64>,
-    /// When the trigger was last changed that the plan has seen.
+    /// For a trigger, the time of the last change before the plan.
     changed_ms: Option<u64>,
     /// The settings that the plan has seen.
     pub(super) seen: Option<Fields>,

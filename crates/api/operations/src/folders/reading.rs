@@ -128,7 +128,7 @@ async fn list(calls: &Calls, kind: ObjectKind) -> Result<Vec<(String, Present)>,
             all.extend(found.iter().map(|one| (format!("{}/{}", one.namespace, one.name), Present::variable(one))));
         }
         ObjectKind::Queue => {
-            let found = queues::LIST.call(calls.clone(), Nothing {}).await?.queues;
+            let found = queues::LIST.call(calls.clone().with_shared_counts(), Nothing {}).await?.queues;
             all.extend(found.iter().map(|one| (one.name.clone(), Present::queue(one))));
         }
         ObjectKind::Trigger => {
@@ -154,9 +154,10 @@ pub(super) async fn find(calls: &Calls, id: &ObjectId) -> Result<Option<Present>
         ObjectKind::Variable => {
             variables::GET.call(calls, which_variable(&name)).await.map(|one| Present::variable(&one))
         }
-        ObjectKind::Queue => {
-            queues::GET.call(calls, queues::Which { queue: name }).await.map(|one| Present::queue(&one))
-        }
+        ObjectKind::Queue => queues::GET
+            .call(calls.with_shared_counts(), queues::Which { queue: name })
+            .await
+            .map(|one| Present::queue(&one)),
         ObjectKind::Workflow => {
             workflows::GET.call(calls, which_workflow(&name)).await.map(|one| Present::workflow(&one))
         }

@@ -51,8 +51,13 @@ impl Plan {
             self.sites.iter_mut().filter(|site| must_confirm(site)).map(|site| wait(site, removals)).collect();
         let Some(error) = join_all(waits).await.into_iter().find_map(Result::err) else { return Ok(()) };
 
-        let sites = self.report().sites_in(SiteProgress::Failed);
-        Err(located(error, &format!("a deletion is not confirmed at {sites}")).with_next_step(ADVICE))
+        let report = self.report();
+        let failed = report.sites_in(SiteProgress::Failed);
+        let advice = match report.sites_in(SiteProgress::Unreachable).as_str() {
+            "" => ADVICE.to_owned(),
+            unreached => format!("{ADVICE} Apply the folder again for the sites that were not reached: {unreached}."),
+        };
+        Err(located(error, &format!("a deletion is not confirmed at {failed}")).with_next_step(advice))
     }
 }
 

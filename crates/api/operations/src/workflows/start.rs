@@ -201,7 +201,8 @@ impl Start {
     }
 
     pub async fn present_queue(&self, calls: &Calls) -> Result<Option<Queue>, Error> {
-        if_present(queues::GET.call(self.at_its_site(calls)?, queues::Which { queue: self.name.clone() }).await)
+        let calls = self.at_its_site(calls)?.with_shared_counts();
+        if_present(queues::GET.call(calls, queues::Which { queue: self.name.clone() }).await)
     }
 
     pub async fn delete_trigger(&self, calls: &Calls) -> Result<(), Error> {

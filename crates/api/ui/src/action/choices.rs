@@ -1,7 +1,7 @@
 //! Fills the form of an action with what the fleet has: lists of names, and the inputs of the chosen workflow.
 
 use fleet_operations::workflows::{self, without_version};
-use fleet_operations::{Nothing, alerts, queues, users};
+use fleet_operations::{Nothing, alerts, users};
 use serde_json::{Value, json};
 
 use crate::fields::Fields;
@@ -20,7 +20,7 @@ async fn names(visit: &Visit, kind: &str) -> Option<Vec<String>> {
     Some(match kind {
         "zones" => schedule::zones(),
         "roles" => visit.glance(users::ROLE_LIST, Nothing {}).await?.roles.into_iter().map(|role| role.name).collect(),
-        "queues" => visit.glance(queues::LIST, Nothing {}).await?.queues.into_iter().map(|queue| queue.name).collect(),
+        "queues" => visit.glance_at_queues().await?.queues.into_iter().map(|queue| queue.name).collect(),
         "receivers" => {
             let found = visit.glance(alerts::LIST, alerts::Listing { local: true }).await?;
             found.receivers.into_iter().map(|receiver| receiver.name).collect()

@@ -2,7 +2,6 @@
 
 use fleet_core::Error;
 use fleet_operations::views::{Job, Jobs};
-use fleet_operations::{Nothing, queues};
 use maud::html;
 use serde_json::{Map, Value, json};
 
@@ -39,7 +38,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         _ => None,
     };
     let files = Box::pin(super::queues::batches::of_jobs(&visit, &rows)).await;
-    let listed = visit.glance(queues::LIST, Nothing {}).await;
+    let listed = visit.glance_at_queues().await;
     let names: Vec<&str> = listed.iter().flat_map(|listed| &listed.queues).map(|queue| queue.name.as_str()).collect();
     let empty = match (&refusal, next.is_some(), is_filtered) {
         (Some(error), ..) => notice::error(error, html! {}),

@@ -210,12 +210,13 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 
 /// A link for each state. The site counts all its jobs by state, so the numbers are shown only if `are_all`.
 async fn states(visit: &Visit, are_all: bool) -> Markup {
-    let counts =
-        visit.status().map(|status| &status.jobs).filter(|jobs| are_all && !visit.is_elsewhere() && !jobs.is_empty());
+    let status = if are_all && !visit.is_elsewhere() { Box::pin(visit.counted_status()).await } else { None };
+    let status = status.as_deref();
+    let counts = status.map(|status| &status.jobs).filter(|jobs| !jobs.is_empty());
     let awaiting = if counts.is_some() { super::approvals::waiting_jobs(visit).await } else { Count::Unknown };
     let count = |states: &str| {
         let is_counted = |state: &str| states.is_empty() || states.split(',').any(|one| one == state);
-        let is_shared = visit.status().is_some_and(|status| status.shared_counts.iter().any(|state| is_counted(state)));
+        let is_shared = status.is_some_and(|status| status.shared_counts.iter().any(|state| is_counted(state)));
         match counts.filter(|_| !is_shared) {
             Some(counts) if states != "awaiting_approval" => {
                 Count::Exactly(counts.iter().filter(|(state, _)| is_counted(state)).map(|(_, count)| count).sum())

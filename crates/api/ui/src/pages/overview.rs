@@ -7,7 +7,7 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::SUBMIT;
 use fleet_operations::shortlist::problems_first;
 use fleet_operations::views::states::{CheckResult, JobState, SiteState};
-use fleet_operations::views::{Approval, Jobs, Schedule, Site, time_ms};
+use fleet_operations::views::{Approval, Jobs, Schedule, Site, Status, time_ms};
 use fleet_operations::{changes, nodes};
 use fleet_protocol::methods::Method;
 use futures_util::future::join_all;
@@ -33,7 +33,8 @@ const ALERTS_OF_CHECKS: [(&str, &str); 3] =
     [("cpu", "HighCPUUsage"), ("memory", "HighMemoryUsage"), ("disk", "DiskSpace")];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let (cards, latest, counts, failed, open, scheduled) = tokio::join!(
+    let (status, cards, latest, counts, failed, open, scheduled) = tokio::join!(
+        Box::pin(visit.counted_status()),
         Box::pin(cards(&visit)),
         Box::pin(jobs::latest(&visit, Conditions::default(), 1)),
         Box::pin(activity::counts(&visit, "daily")),
@@ -49,7 +50,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         @if visit.may(&SUBMIT) { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
     };
     let content = html! {
-        (parts::heading(&heading(&sites::all(&visit), firing.len(), !services.0.is_empty()), unfinished(&visit), buttons))
+        (parts::heading(&heading(&sites::all(&visit), firing.len(), !services.0.is_empty()), unfinished(&visit, status.as_deref()), buttons))
         (problems(&visit, &firing))
         (alerts)
         (services)
@@ -112,10 +113,10 @@ pub(crate) fn answer(sites: &[&Site]) -> String {
 }
 
 /// The numbers of unfinished jobs, which only the own site reports.
-fn unfinished(visit: &Visit) -> Markup {
+fn unfinished(visit: &Visit, status: Option<&Status>) -> Markup {
     let groups = [("running", &["assigned", "running"][..]), ("waiting", &["waiting"]), ("queued", &["queued"])];
     html! {
-        @match visit.status().zip(visit.site()) {
+        @match status.zip(visit.site()) {
             Some((status, site)) if site.own => span.counts {
                 @for (word, states) in groups {
                     @let count: u64 = states.iter().filter_map(|state| status.jobs.get(*state)).sum();

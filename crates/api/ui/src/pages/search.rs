@@ -4,7 +4,6 @@ use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::workflows;
-use fleet_operations::{Nothing, queues};
 use maud::{Markup, html};
 
 use super::{jobs, workflow};
@@ -22,7 +21,7 @@ const FOUND_MAX: usize = 6;
 async fn named(visit: &Visit, wanted: &str) -> Vec<(&'static str, String, Address)> {
     let (deployed, queues, scheduled) = tokio::join!(
         Box::pin(visit.glance(workflows::LIST, workflows::List::default())),
-        Box::pin(visit.glance(queues::LIST, Nothing {})),
+        Box::pin(visit.glance_at_queues()),
         Box::pin(schedules::all(visit)),
     );
     let names = deployed.as_ref().map(|all| workflows::names(&all.workflows)).unwrap_or_default();

@@ -119,7 +119,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_site_link_up", "1 if this site has a link to another `site`, also through a hub"),
     ("fleet_site_link_waiting", "Messages that wait for a link, by `site` and `topic`"),
     ("fleet_site_on_hold", "1 while the site starts no jobs after a restore or recovery"),
-    ("fleet_site_others_blocked", "Other sites that report a hold or a full disk"),
+    ("fleet_site_others_blocked", "Other sites that report a hold or a full disk; beyond five sites, only the first site counts them"),
     ("fleet_site_silent_seconds", "Time since the last contact with another `site`; absent if there was none"),
     ("fleet_slots", "Slots of the site's nodes that are online"),
     ("fleet_state_used_percent", "Use of each `limit` of state and polling triggers, on the leader"),

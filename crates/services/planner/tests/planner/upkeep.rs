@@ -118,6 +118,27 @@ fn reboot_starts_a_failed_server_or_worker_but_no_failed_single_run() {
         site.run(40, |_| {});
 
         assert_eq!(site.get("batch").replicas[0].health, expected);
+        let notes = &site.get("batch").notes;
+        let is_noted = notes.iter().any(|note| note.text.contains("had failed, and may run again"));
+        assert_eq!(is_noted, expected == Health::Healthy, "{notes:#?}");
+    }
+}
+
+#[test]
+fn loss_of_a_running_task_warns_that_its_work_may_be_repeated() {
+    for is_task in [true, false] {
+        let mut declared = service("batch", "one", 1);
+        declared.spec.is_task = is_task;
+        let mut site = Site::new(3);
+        site.deploy(&[declared]).unwrap();
+        site.run(20, |_| {});
+
+        let host = site.get("batch").replicas[0].node;
+        site.machine(host).is_cut_off = true;
+        site.run(90, |_| {});
+
+        let loss = site.get("batch").notes.iter().find(|note| note.text.contains("is lost")).unwrap();
+        assert_eq!(loss.text.contains("may repeat its work"), is_task, "{}", loss.text);
     }
 }
 

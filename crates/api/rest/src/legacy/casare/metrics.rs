@@ -57,7 +57,7 @@ pub(in crate::legacy) async fn fleet(request: Request) -> Reply {
 
     let robots = |wanted: &str| nodes.iter().filter(|node| robots::counted_status(node, &working) == wanted).count();
     let jobs = |states: &[&str]| states.iter().filter_map(|state| status.jobs.get(*state)).sum::<u64>();
-    ok(json!({
+    let mut metrics = json!({
         "total_robots": nodes.len(),
         "active_robots": robots("busy"),
         "idle_robots": robots("idle"),
@@ -66,7 +66,14 @@ pub(in crate::legacy) async fn fleet(request: Request) -> Reply {
         "active_jobs": jobs(ACTIVE),
         "queue_depth": jobs(PENDING),
         "average_job_duration_seconds": today.map(Today::average_seconds),
-    }))
+    });
+
+    let is_shown = |state: &&String| ACTIVE.contains(&state.as_str()) || PENDING.contains(&state.as_str());
+    let shared: Vec<&String> = status.shared_counts.iter().filter(is_shown).collect();
+    if !shared.is_empty() {
+        metrics["shared_counts"] = json!(shared);
+    }
+    ok(metrics)
 }
 
 pub(in crate::legacy) async fn robots(request: Request) -> Reply {

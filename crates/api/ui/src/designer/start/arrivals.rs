@@ -70,7 +70,7 @@ impl Arrivals {
         let kind = kind::of(&draft.file);
         if kind == "queue" {
             visit.check(&queues::GET)?;
-            let queue = if_present(queues::GET.call(calls, queues::Which { queue: name }).await)?;
+            let queue = if_present(queues::GET.call(calls.with_shared_counts(), queues::Which { queue: name }).await)?;
             self.has_queue = queue.is_some_and(|queue| is_version_of(queue.rules.workflow.as_deref(), workflow));
         } else {
             visit.check(&triggers::GET)?;
