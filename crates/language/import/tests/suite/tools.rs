@@ -42,7 +42,7 @@ const CASES: &str = r##"
 ["ExcelGetRangeNode", {"workbook": "a.xlsx", "sheet": 2, "range": "A1:B1"}, "sheet.read", {"path": "a.xlsx", "sheet": "Two", "range": "A1:B1", "header": false}, {"sheets": ["One", "Two"], "rows": [[1, 2]], "rowNumbers": [1]}, {"data": [[1, 2]], "rows": 1, "columns": 2}]
 ["ExcelGetRangeNode", {"workbook": "a.xlsx", "range": "$A$2:B"}, "sheet.read", {"path": "a.xlsx", "range": "$A$2:B", "header": false}, {"rows": [[1, 2], [3, 4]], "rowNumbers": [3, 5]}, {"data": [[null, null], [1, 2], [null, null], [3, 4]], "rows": 4, "columns": 2}]
 ["ExcelGetRangeNode", {"workbook": "a.xlsx", "range": "A:A"}, "sheet.read", {"path": "a.xlsx", "range": "A:A", "header": false}, {"rows": [], "rowNumbers": []}, {"data": [], "rows": 0, "columns": 0}]
-["ExcelWriteCellNode", {"workbook": "a.xlsx", "sheet": "S", "cell": "A1", "value": "=B1"}, "sheet.write", {"path": "a.xlsx", "sheet": "S", "cells": {"A1": {"formula": "=B1"}}, "formulas": ["A1"]}, {}, {}]
+["ExcelWriteCellNode", {"workbook": "a.xlsx", "sheet": "S", "cell": "A1", "value": "=B1"}, "sheet.write", {"path": "a.xlsx", "sheet": "S", "cells": {"A1": {"formula": "=B1"}}}, {}, {}]
 ["ReadPDFTextNode", {"file_path": "a.pdf", "start_page": 2, "page_separator": "|"}, "pdf.text", {"path": "a.pdf", "pages": "2-"}, {"pages": [{"text": "a"}, {"text": "b"}]}, {"text": "a|b"}]
 ["GetPDFInfoNode", {"file_path": "a.pdf"}, "pdf.info", {"path": "a.pdf"}, {"pageCount": 2, "title": "T"}, {"page_count": 2, "title": "T", "author": ""}]
 ["MergePDFsNode", {"input_files": ["a", "b"], "output_path": "c"}, "pdf.merge", {"from": ["a", "b"], "to": "c"}, {"path": "c"}, {"output_path": "c"}]

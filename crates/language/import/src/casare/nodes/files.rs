@@ -169,7 +169,7 @@ fn zip(node: &Node<'_>) -> Outcome {
             // The last parts of the path may be a pattern.
             let source = node.required("source_path files")?.text();
             let folder = source.pipe(r#"sub("/?[^/]*[*?].*$"; "") | if . == "" then "." end"#);
-            let pattern = source.pipe(r#"if test("[*?]") then split("/")[-1] else "*" end"#);
+            let pattern = source.pipe(r#"if test("[*?]") then split("/")[-1] else null end"#);
             let base = source.pipe(format!(r#"if test("[*?]") then {folder} else null end"#));
             tool.set("from", folder.pipe("[.]")).set("pattern", pattern).set("base", base)
         }

@@ -110,16 +110,13 @@ fn get_range(node: &Node<'_>) -> Outcome {
 
 /// Only a formula that the file itself has is written as one, so that data cannot become a formula.
 fn write_cell(node: &Node<'_>) -> Outcome {
-    let cell = node.required("cell")?.text();
-    let mut tool = Tool::new(node, "sheet.write");
     let mut value = node.any("value", "");
     if node.connected("value").is_none()
         && node.raw("value").and_then(Value::as_str).is_some_and(|text| text.starts_with('='))
     {
         value = value.pipe("{formula: .}");
-        tool = tool.set("formulas", cell.pipe("[.]"));
     }
-    let cells = Expr::Term(format!("{{({cell}): {value}}}"));
+    let cells = Expr::Term(format!("{{({}): {value}}}", node.required("cell")?.text()));
     // A write would replace a lost draft by an empty workbook, which later nodes would read.
-    on_sheet(node, tool.set("cells", cells), draft_opener(node).is_some())
+    on_sheet(node, Tool::new(node, "sheet.write").set("cells", cells), draft_opener(node).is_some())
 }
