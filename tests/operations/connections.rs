@@ -150,7 +150,7 @@ async fn credential_reaches_only_its_own_server() {
 
     let public = format!("connection create shop/public --type http --set url={} --set test=/openapi.json", crm.url);
     store(&operator, &public, TOKEN).await;
-    assert!(operator.try_run(&words("connection test shop/public")).await.unwrap_err().contains("not confirmed"));
+    assert_eq!(operator.json(&words("connection test shop/public")).await["checked"], "address");
     operator.must(&words("connection delete shop/public")).await;
 
     let get = |endpoint: &str| json!({ "connection": "crm", "method": "get", "endpoint": endpoint, "redirect": true });

@@ -33,6 +33,7 @@ pub(super) async fn test(calls: Calls, which: Which) -> Result<ConnectionTest, E
 
     match job.outcome.map(|outcome| *outcome) {
         Some(outcome) if outcome.state == JobState::Completed => {
+            let checked = if outcome.output == "unverified" { "address" } else { checked };
             Ok(ConnectionTest { checked, job_id: job.job_id, node: outcome.node })
         }
         Some(outcome) if outcome.ended_at.is_some() => {
@@ -64,5 +65,6 @@ fn task(connection: &Connection) -> Result<(Value, &'static str), &'static str> 
     };
     with["connection"] = json!(connection.name);
     let checked = if call == "connection.test" && !has("test") { "token" } else { "login" };
-    Ok((json!({ "call": call, "with": with, "output": { "as": "null" } }), checked))
+    let output = if call == "connection.test" { r#"if .warnings then "unverified" else null end"# } else { "null" };
+    Ok((json!({ "call": call, "with": with, "output": { "as": output } }), checked))
 }

@@ -103,7 +103,8 @@ pub struct Connections {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ConnectionTest {
-    /// `login` if the server has accepted it; `token` if only the provider was asked for a new token.
+    /// `login` if the server has accepted it; `token` if only the provider was asked for a new token; `address` if the secret is
+    /// not verified.
     pub checked: &'static str,
     /// The job that has tested it.
     pub job_id: String,
@@ -172,5 +173,20 @@ mod tests {
         assert_eq!(shown("ready", &[("auth", "bearer"), ("test", "/me")]), "ready");
         assert_eq!(shown("ready", &[("auth", "oauth"), ("tokenUrl", "https://id.example")]), "ready");
         assert_eq!(shown("ready", &[("auth", "none")]), "ready");
+    }
+}
+
+impl ConnectionTest {
+    /// What the test says about the secret, for people.
+    #[must_use]
+    pub fn finding(&self) -> &'static str {
+        match self.checked {
+            "token" => "The provider issues tokens. Its service was not called.",
+            "address" => {
+                "The server responds, but the secret is not verified: a request without it was not refused. \
+                 To verify it, set `test` to a path that needs a login."
+            }
+            _ => "The credential is accepted.",
+        }
     }
 }

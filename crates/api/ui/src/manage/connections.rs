@@ -3,7 +3,7 @@
 //! The provider sends the browser back with `GET`. That page only offers a button, so opening a link changes nothing.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::connection::{Connection, Connector, SignInPage};
+use fleet_operations::views::connection::{Connection, ConnectionTest, Connector, SignInPage};
 use fleet_operations::{Nothing, connections};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
@@ -40,8 +40,11 @@ pub(super) const CREATE: Action = Action {
         ["New connection", "Store the connection", "The connection is stored"],
     )
 };
-const TEST: Action =
-    Action::new("connection_test", &connections::TEST, ["Test", "Test the connection", "The credential is accepted"]);
+const TEST: Action = Action::new(
+    "connection_test",
+    &Show(connections::TEST, finding),
+    ["Test", "Test the connection", "The connection is tested"],
+);
 const SIGN_IN: Action = Action {
     fixable: &["redirectUri"],
     ..Action::new(
@@ -104,6 +107,10 @@ fn read_lines(input: &mut Map<String, Value>) {
 
 fn return_address(visit: &Visit) -> String {
     format!("{}{RETURN}", visit.base())
+}
+
+fn finding(_: &Visit, test: &ConnectionTest, _: &Filled) -> Markup {
+    html! { p { (text::message(test.finding())) } }
 }
 
 fn provider_link(visit: &Visit, page: &SignInPage, _: &Filled) -> Markup {

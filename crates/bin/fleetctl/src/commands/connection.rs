@@ -143,8 +143,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let passed = session.run(connections::TEST, None, name.clone()).await?;
             let node = passed.node.as_deref().unwrap_or("a robot");
             render::data(session.format, &passed, || match passed.checked {
-                "token" => format!("The provider issues tokens for {}. Its service was not called.", name.full_name()),
-                _ => format!("The connection {} works on {node}.", name.full_name()),
+                "login" => format!("The connection {} works on {node}.", name.full_name()),
+                _ => passed.finding().to_owned(),
             })?;
         }
         Command::Delete { named: Named { name, at }, yes } => {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use fleet_core::media::essence;
 use fleet_core::{Clock, Timestamp, site_clock};
+use fleet_tool_api::{WarningKind, with_warnings};
 use fleet_workflow::connector::{self, Action, Body, Connector, Reply, Request, Run};
 use fleet_workflow::dsl::call::connection::CONNECTION;
 use fleet_workflow::machine::effect::tool::ToolRequest;
@@ -22,6 +23,8 @@ use crate::result_size;
 
 const STACK_BYTES: usize = 16 * 1024 * 1024;
 const REDIRECTS_MAX: usize = 5;
+/// The longest wait for the response to a test without the credential.
+const COMPARISON_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A message of the thread.
 enum Progress {
@@ -90,7 +93,7 @@ impl OperationCall<'_> {
                 Progress::Asks(action, reply) => drop(reply.send(self.perform(action, &mut download).await)),
                 Progress::Ended(result) => {
                     if let Some((sent, response)) = login.filter(|_| result.is_ok()) {
-                        Box::pin(self.require_login(*sent, &response)).await?;
+                        return Box::pin(self.verify_login(*sent, &response)).await;
                     }
                     return result;
                 }
@@ -99,8 +102,9 @@ impl OperationCall<'_> {
         Err(broken("its thread has ended without a result"))
     }
 
-    /// Fails if `request` gets the same `response` without the credential, as from a gateway or a public path.
-    async fn require_login(&self, mut request: Request, response: &Value) -> Result<(), ErrorObject> {
+    /// The output of a test whose `request`, a GET, has got `response`. A gateway or a public path accepts any credential,
+    /// so the output has a warning unless the server treats one request without it differently.
+    async fn verify_login(&mut self, mut request: Request, response: &Value) -> Result<Value, ErrorObject> {
         let mut authorized = http_request(&request);
         self.opened.connection.authorize(&mut authorized)?;
         let without_secret: &str = authorized.uri.public();
@@ -108,19 +112,16 @@ impl OperationCall<'_> {
         request.is_anonymous = true;
         request.number += 1;
 
-        let received = tokio::select! {
-            received = self.send(&request) => received,
-            () = reached(Some(self.deadline)) => return Err(late("timeout")),
-        };
-        // A server may also refuse a stranger by closing the connection.
-        let is_same =
-            |other: Received| ["status", "content"].into_iter().all(|key| other.reply.value[key] == response[key]);
-        if received.is_ok_and(is_same) {
-            let detail = "the server gives the same response without the secret, so the login is not confirmed; \
-                          check the address, and set `test` to a path that needs a login, or `auth` to `none`";
-            return Err(ErrorObject::standard("configuration", 400, "login not confirmed", detail));
+        let patience = COMPARISON_TIME_MAX.min(self.deadline.saturating_since(site_clock().now()) / 2);
+        let anonymous = tokio::time::timeout(patience, self.send(&request)).await;
+        if matches!(anonymous, Ok(Ok(received)) if needs_login(response, &received.reply.value)) {
+            return Ok(Value::Null);
         }
-        Ok(())
+
+        // A connection whose secret was refused must keep that state.
+        self.has_sent_credential = false;
+        let text = "the secret is not verified, because the server has not refused a request without it";
+        Ok(with_warnings(json!({}), [WarningKind::Unconfirmed.warning(text)]))
     }
 
     /// Every action but [`Action::Save`] discards the `download` of the previous one.
@@ -247,6 +248,19 @@ impl Work {
     }
 }
 
+/// Whether the `anonymous` response is of another kind than the `authorized` one. Values, such as times, may always differ.
+fn needs_login(authorized: &Value, anonymous: &Value) -> bool {
+    if authorized["status"] != anonymous["status"] {
+        return !matches!(anonymous["status"].as_u64(), Some(408 | 429 | 500..));
+    }
+    match (&authorized["content"], &anonymous["content"]) {
+        (Value::Object(own), Value::Object(other)) => {
+            own.len() != other.len() || own.keys().any(|key| !other.contains_key(key))
+        }
+        (own, other) => std::mem::discriminant(own) != std::mem::discriminant(other),
+    }
+}
+
 fn with_parsed_xml(mut reply: Reply, is_download: bool) -> Result<Reply, ErrorObject> {
     let is_xml = reply.value["headers"]["content-type"].as_str().is_some_and(|value| essence(value).ends_with("xml"));
     let Some(text) = reply.value["content"].as_str().filter(|text| is_xml && !text.is_empty()) else {
@@ -294,4 +308,25 @@ fn late(slug: &str) -> ErrorObject {
 
 fn broken(detail: impl ToString) -> ErrorObject {
     ErrorObject::standard("runtime", 500, "connector failed", detail.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_another_kind_of_response_verifies_a_login() {
+        let authorized = json!({"status": 200, "content": {"ok": true, "time": 1}});
+        for (status, content, expected) in [
+            (401, Value::Null, true),
+            (200, json!({"ok": false, "error": "not_authed"}), true),
+            (200, json!("Sign in"), true),
+            (200, json!({"ok": true, "time": 2}), false),
+            (429, Value::Null, false),
+            (503, Value::Null, false),
+        ] {
+            let anonymous = json!({"status": status, "content": content});
+            assert_eq!(needs_login(&authorized, &anonymous), expected, "{anonymous}");
+        }
+    }
 }
