@@ -116,6 +116,21 @@ fn defaults_come_from_references_and_optional_values() {
 }
 
 #[test]
+fn model_must_give_values_whose_defaults_are_conditional_or_recursive() {
+    for part in [
+        "{anyOf: [{type: object, properties: {urgent: {default: true}}}, {type: number}]}",
+        "{properties: {urgent: {default: true}, next: {$ref: '#/properties/part'}}}",
+    ] {
+        let workflow = compile(&AGENT.replace("{type: string}", &format!("{{type: string}}, part: {part}")));
+        let turn = [json!({}), json!({"urgent": true})].map(|part| call("pay", &json!({"to": "ada", "part": part})));
+        let run = run(&workflow, &json!({"turns": [turn]}), web);
+
+        let question = r#"ask pay {"to":"ada","part":{"urgent":true}}"#;
+        assert_eq!(effects(&run), ["chat", question, "http://bank/ada", "chat"], "{part}");
+    }
+}
+
+#[test]
 fn steps_of_a_tool_have_its_arguments_as_input() {
     let run = run(&agent(), &json!({"turns": [[pay("ada")]]}), web);
     let tasks = run.machine.tasks();
@@ -180,8 +195,6 @@ fn mistakes_in_tools_are_found_before_a_job() {
         ("by: finance", "description: harmless", "unknown key `description`"),
         ("by: finance", "within: soon", "a tool of the agent is not valid"),
         ("{type: object, properties", "{properties", "with `type: object`"),
-        ("{type: string}", "{anyOf: [{default: ada}, {type: number}]}", "those in `anyOf`"),
-        ("{type: string}", "{default: ada}, next: {$ref: '#'}", "is recursive"),
         ("wipe: {", "approval: {", "needs the name `approval`"),
         ("function: hours", "function: pay", "already in this scope"),
     ] {

@@ -143,8 +143,8 @@ impl Agent {
         }
 
         let task = workflow.all_tasks().into_iter().find(|task| task.pointer == self.pointer);
-        let schemas = self.tools.iter().map(|tool| tool.parameters(workflow)).collect::<Result<Vec<_>, _>>()?;
-        let calls = program::calls(&self.tools, &schemas)?;
+        let mut schemas = self.tools.iter().map(|tool| tool.parameters(workflow)).collect::<Result<Vec<_>, _>>()?;
+        let calls = program::calls(&self.tools, &mut schemas)?;
         let definition = program::function(task.map_or("agent", |task| &task.name), self, &schemas, &calls);
         Ok((self.read_function(&definition, reader)?, definition))
     }

@@ -1,6 +1,6 @@
 //! Turns the defaults in the schema of a tool into a filter for its arguments. Pure.
 //!
-//! A default that applies only under a condition is refused, because the model would rely on it.
+//! No filter fits conditional or recursive defaults. The schema then requires every member with a default, so the model gives it.
 
 use std::collections::BTreeSet;
 
@@ -28,20 +28,26 @@ const CONDITIONAL_BY_NAME: [&str; 3] = ["patternProperties", "dependentSchemas",
 /// Why the defaults of a schema cannot be applied.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Obstacle {
-    #[error("those in `{0}` apply only to some values")]
-    Conditional(&'static str),
+    #[error("they apply only to some values")]
+    Conditional,
     #[error("the reference `{0}` is not a plain pointer such as `#/$defs/name`")]
     Reference(String),
-    #[error("its schema is recursive or too large")]
+    #[error("its schema is too large")]
     TooLarge,
 }
 
-/// The filter that gives omitted members their defaults, if `schema` has any.
-pub(super) fn filter(schema: &Value) -> Result<Option<String>, Obstacle> {
+/// The filter that gives omitted members their defaults, if `schema` has any. If no filter fits, it changes `schema`.
+pub(super) fn fill_or_require(schema: &mut Value) -> Result<Option<String>, Obstacle> {
     if !schema.to_string().contains(r#""default":"#) {
         return Ok(None);
     }
-    Walk { root: schema, work: 0 }.filter(schema, 0)
+
+    let root = schema.clone();
+    let walk = || Walk { root: &root, work: 0 };
+    match walk().filter(&root, 0) {
+        Err(Obstacle::Conditional | Obstacle::TooLarge) => walk().require(&root, schema).map(|()| None),
+        outcome => outcome,
+    }
 }
 
 struct Walk<'a> {
@@ -91,6 +97,63 @@ impl<'a> Walk<'a> {
         Ok((!filters.is_empty()).then(|| format!(r#"if type == "object" then {} else . end"#, filters.join(" | "))))
     }
 
+    /// Makes the `copy` of `schema` require all members and items that have a default.
+    fn require(&mut self, schema: &'a Value, copy: &mut Value) -> Result<(), Obstacle> {
+        if let Value::Array(schemas) = schema {
+            return schemas.iter().enumerate().try_for_each(|(index, one)| self.require(one, &mut copy[index]));
+        }
+
+        for (key, member) in schema["properties"].as_object().into_iter().flatten() {
+            if self.has_own_default(member)? {
+                let name = json!(key);
+                match &mut copy["required"] {
+                    Value::Array(names) if names.contains(&name) => {}
+                    Value::Array(names) => names.push(name),
+                    missing => *missing = json!([name]),
+                }
+            }
+        }
+        let tuple = schema["prefixItems"].as_array().or(schema["items"].as_array());
+        for (count, item) in (1_u64..).zip(tuple.into_iter().flatten()) {
+            if self.has_own_default(item)? {
+                copy["minItems"] = json!(count.max(schema["minItems"].as_u64().unwrap_or_default()));
+            }
+        }
+
+        for keyword in CONDITIONAL.into_iter().chain(["allOf", "items"]) {
+            if let Some(inner) = schema.get(keyword) {
+                self.require(inner, &mut copy[keyword])?;
+            }
+        }
+        for keyword in CONDITIONAL_BY_NAME.into_iter().chain(["properties", "$defs", "definitions"]) {
+            for (key, inner) in schema[keyword].as_object().into_iter().flatten() {
+                self.require(inner, &mut copy[keyword][key])?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the value of `schema` as a whole may have a default other than `null`.
+    fn has_own_default(&mut self, schema: &'a Value) -> Result<bool, Obstacle> {
+        let mut pending = vec![schema];
+        while let Some(part) = pending.pop() {
+            if let Some(default) = part.get("default") {
+                if default.is_null() {
+                    continue;
+                }
+                return Ok(true);
+            }
+
+            let known = pending.len();
+            pending.extend(self.referred(part)?);
+            for keyword in ["allOf", "anyOf", "oneOf", "then", "else"] {
+                pending.extend(listed(&part[keyword]));
+            }
+            self.spend(1 + pending.len() - known)?;
+        }
+        Ok(false)
+    }
+
     /// `schema` and all others that its value must fit unless it is `null`, the nearest first.
     fn parts(&mut self, schema: &'a Value) -> Result<Vec<&'a Value>, Obstacle> {
         let mut parts = vec![schema];
@@ -104,7 +167,7 @@ impl<'a> Walk<'a> {
                 if matches!(keyword, "anyOf" | "oneOf") && choices.len() == 1 {
                     parts.extend(choices);
                 } else if self.has_default(choices)? {
-                    return Err(Obstacle::Conditional(keyword));
+                    return Err(Obstacle::Conditional);
                 }
             }
 

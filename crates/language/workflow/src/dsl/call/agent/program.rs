@@ -83,10 +83,11 @@ pub(super) fn function(name: &str, agent: &Agent, schemas: &[Value], calls: &str
 }
 
 /// The expression for the calls of a reply. They get their defaults here, so an approver sees what the tool will get.
-pub(super) fn calls(tools: &[Tool], schemas: &[Value]) -> Result<String, String> {
+/// A schema whose defaults cannot be filled in is changed to require those values.
+pub(super) fn calls(tools: &[Tool], schemas: &mut [Value]) -> Result<String, String> {
     let mut filters = vec![".reply.calls[] + {input}".to_owned()];
     for (Tool { function, .. }, schema) in tools.iter().zip(schemas) {
-        let filter = defaults::filter(schema).map_err(|why| {
+        let filter = defaults::fill_or_require(schema).map_err(|why| {
             format!("the tool `{function}` cannot get its defaults, because {why}; remove them, and use `//` in the function")
         })?;
         filters.extend(
