@@ -103,6 +103,14 @@ fn job_clears_only_text_that_was_copied_during_its_turn() {
         job.call("release", json!({}));
         assert_eq!(job.call("readClipboard", json!({}))["text"], left);
     }
+
+    let mut killed = display.client("desktop", &mut program());
+    killed.call("writeClipboard", json!({"text": ""}));
+    copy("of a menu");
+    killed.process.kill().expect("it is ours");
+    let read = job.call("readClipboard", json!({}));
+    assert_eq!(read["text"], "");
+    assert!(read["warnings"].to_string().contains("interrupted job"), "{read}");
 }
 
 #[test]

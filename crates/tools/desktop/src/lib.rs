@@ -232,15 +232,15 @@ fn read_clipboard(
     ReadClipboard { timeout_seconds }: ReadClipboard,
     _: &Call,
 ) -> Result<Value, Failure> {
-    let text = if can_reserve_display() && !state.session.has_display() {
+    let (text, warning) = if can_reserve_display() && !state.session.has_display() {
         Session::between_jobs(timeout_seconds, platform::clipboard::read)?
     } else {
-        platform::clipboard::read()?
+        (platform::clipboard::read()?, None)
     };
 
     let result = json!({"text": text});
     check_size("the text of the clipboard", &result.to_string(), CLIPBOARD_BYTES_MAX)?;
-    Ok(with_sharing_warning(result))
+    Ok(with_sharing_warning(with_warnings(result, warning)))
 }
 
 fn write_clipboard(

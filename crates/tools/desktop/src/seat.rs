@@ -51,6 +51,8 @@ struct Seat {
     has_copied: bool,
     /// The content of the clipboard when the job reserved the display.
     earlier_copy: Option<Copied>,
+    /// The warning for the next result.
+    warning: Option<Warning>,
     /// The last field, so that the next job gets the display after the programs have ended.
     display: Display,
 }
@@ -65,11 +67,14 @@ impl Session {
     pub(super) fn between_jobs<T>(
         timeout_seconds: Option<f64>,
         read: fn() -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
+    ) -> Result<(T, Option<Warning>), Failure> {
         let deadline = Deadline::new(timeout_seconds)?;
         let display = Display::open().map_err(|problem| problem.into_failure("open the display"))?;
         await_turn(&display, Pressed::Keep, deadline).map_err(|problem| problem.into_failure("reserve the display"))?;
-        read()
+        #[cfg(windows)]
+        clipboard::prepare(deadline).map_err(|problem| problem.into_failure("clear the clipboard"))?;
+        let warning = end_abandoned_turn(&display).map_err(|problem| problem.into_failure("clear the clipboard"))?;
+        Ok((read()?, warning))
     }
 
     pub(super) fn perform(&mut self, request: Request) -> Result<Reply, Failure> {
@@ -97,6 +102,7 @@ impl Seat {
             is_reserved: false,
             has_copied: false,
             earlier_copy: None,
+            warning: None,
             display,
         })
     }
@@ -131,7 +137,7 @@ impl Seat {
             #[cfg(not(windows))]
             Request::Control(_) => ("use the control", Err(Problem::failed(crate::platform::NO_CONTROLS))),
         };
-        (action, outcome.map(Reply::from))
+        (action, outcome.map(|result| Reply::from(with_warnings(result, self.warning.take()))))
     }
 
     /// Waits until no other job uses the display. Returns the time limit of the call.
@@ -141,6 +147,8 @@ impl Seat {
             await_turn(&self.display, Pressed::Release, deadline)?;
             #[cfg(windows)]
             clipboard::prepare(deadline)?;
+            self.warning = end_abandoned_turn(&self.display)?;
+            clipboard::set_turn_open(&self.display, true)?;
             self.earlier_copy = Some(clipboard::content(&self.display));
             self.is_reserved = true;
         }
@@ -150,11 +158,9 @@ impl Seat {
     /// Keeps what the job has copied from the next job. What a person had copied before the job stays.
     fn clear_copy(&mut self) -> Option<Warning> {
         let earlier = self.earlier_copy.take()?;
-        if !self.has_copied && !clipboard::content(&self.display).is_new_since(&earlier) {
-            return None;
-        }
-        let failure = clipboard::clear(&self.display).err()?.into_failure("clear the clipboard");
-        Some(WarningKind::Unconfirmed.warning(format!("copied text may remain on the clipboard: {}", failure.message)))
+        let has_copied = self.has_copied || clipboard::content(&self.display).is_new_since(&earlier);
+        let failure = end_turn(&self.display, has_copied).err()?.into_failure("clear the clipboard");
+        Some(WarningKind::Unconfirmed.warning(format!("copied data may remain on the clipboard: {}", failure.message)))
     }
 
     /// Makes `window`, or the owner of this dialog, the receiver of later keys.
@@ -168,6 +174,26 @@ fn await_turn(display: &Display, pressed: Pressed, deadline: Deadline) -> Step<(
     let advice = "raise `timeoutSeconds`, or let that job call `desktop.release`";
     let taken = || Problem::Pending(format!("another job uses the display; {advice}"));
     poll(deadline, || display.try_reserve(pressed)?.then_some(()).ok_or_else(taken))
+}
+
+/// After a failure, the turn stays open, so the next job clears the clipboard.
+fn end_turn(display: &Display, has_copied: bool) -> Step<()> {
+    if has_copied {
+        clipboard::clear(display)?;
+    }
+    clipboard::set_turn_open(display, false)
+}
+
+/// Clears the clipboard after a killed server. A person may have copied something since, so that causes a warning.
+fn end_abandoned_turn(display: &Display) -> Step<Option<Warning>> {
+    if !clipboard::is_turn_open(display)? {
+        return Ok(None);
+    }
+
+    let has_content = clipboard::content(display) != Copied::Nothing;
+    end_turn(display, has_content)?;
+    let text = "the clipboard was cleared, because an interrupted job may have left its data there";
+    Ok(has_content.then(|| WarningKind::Incomplete.warning(text)))
 }
 
 impl Drop for Seat {

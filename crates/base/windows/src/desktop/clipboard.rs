@@ -10,7 +10,8 @@ use std::sync::OnceLock;
 
 use windows_sys::Win32::Foundation::{GlobalFree, HWND};
 use windows_sys::Win32::System::DataExchange::{
-    CloseClipboard, EmptyClipboard, GetClipboardData, IsClipboardFormatAvailable, OpenClipboard,
+    CloseClipboard, CountClipboardFormats, EmptyClipboard, GetClipboardData, GetClipboardSequenceNumber,
+    GlobalAddAtomW, GlobalDeleteAtom, GlobalFindAtomW, IsClipboardFormatAvailable, OpenClipboard,
     RegisterClipboardFormatW, SetClipboardData,
 };
 use windows_sys::Win32::System::Memory::{GMEM_MOVEABLE, GlobalAlloc, GlobalLock, GlobalSize, GlobalUnlock};
@@ -26,6 +27,8 @@ const TEXT: u32 = 13;
 const MARK: &str = "Fleet writer";
 /// Windows neither records nor uploads content that has this format.
 const NO_HISTORY: &str = "ExcludeClipboardContentFromMonitorProcessing";
+/// The name of a global atom. Like the clipboard, it belongs to the window station and outlives a killed process.
+const TURN: &str = "Fleet turn";
 
 fn format_named(name: &str) -> io::Result<u32> {
     // SAFETY: The name ends with NUL.
@@ -56,6 +59,43 @@ pub fn clear_abandoned() -> io::Result<()> {
     let event = unsafe { own(OpenEventW(EVENT_MODIFY_STATE, 0, wide(&mark)?.as_ptr())) };
     let has_ended = !mark.is_empty() && event.is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
     if has_ended { clipboard.set_text("") } else { Ok(()) }
+}
+
+/// Whether the clipboard has no content of any format.
+#[must_use]
+pub fn is_empty() -> bool {
+    // SAFETY: The call has no pointers.
+    unsafe { CountClipboardFormats() == 0 }
+}
+
+/// A number that changes with the content.
+#[must_use]
+pub fn change_count() -> u32 {
+    // SAFETY: The call has no pointers.
+    unsafe { GetClipboardSequenceNumber() }
+}
+
+/// Whether a job has begun its turn at the display, and has not checked the clipboard at its end.
+pub fn is_turn_open() -> io::Result<bool> {
+    Ok(turn_atom()? != 0)
+}
+
+/// Sets the result of [`is_turn_open`] for all processes.
+pub fn set_turn_open(is_open: bool) -> io::Result<()> {
+    let atom = turn_atom()?;
+    if is_open && atom == 0 {
+        // SAFETY: The name ends with NUL.
+        check(unsafe { GlobalAddAtomW(wide(TURN)?.as_ptr()) }.into())?;
+    } else if !is_open && atom != 0 {
+        // SAFETY: The call has no pointers.
+        unsafe { GlobalDeleteAtom(atom) };
+    }
+    Ok(())
+}
+
+fn turn_atom() -> io::Result<u16> {
+    // SAFETY: The name ends with NUL.
+    Ok(unsafe { GlobalFindAtomW(wide(TURN)?.as_ptr()) })
 }
 
 /// The open clipboard. No other program can use it until this is dropped.

@@ -1,19 +1,19 @@
-//! Decides whether a job has left text on the clipboard. Pure.
+//! Decides whether a job has left something on the clipboard. Pure.
 //!
-//! Any click may copy text, so the clipboard is compared with its content from before the job.
+//! Any click may copy something, so the clipboard is compared with its content from before the job.
 
 /// The content of the clipboard.
 #[derive(PartialEq, Eq)]
 pub(crate) enum Copied {
-    /// Empty if the clipboard has no text.
+    Nothing,
     Text(String),
-    /// The content cannot be read. X11 still names the window that owns it.
-    Unreadable { owner: Option<u32> },
+    /// An image, files, or something unreadable. The number is its owner on X11, and the count of changes on Windows.
+    Other(Option<u32>),
 }
 
 impl Copied {
-    /// Whether this may be text that was copied after the `earlier` content.
+    /// Whether this may have been copied after the `earlier` content.
     pub(super) fn is_new_since(&self, earlier: &Self) -> bool {
-        self != earlier && !matches!(self, Self::Text(text) if text.is_empty())
+        self != earlier && *self != Self::Nothing
     }
 }

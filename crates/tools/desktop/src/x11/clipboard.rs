@@ -1,6 +1,7 @@
 //! Checks and clears the clipboard, also on a machine without `xclip`.
 
-use x11rb::protocol::xproto::ConnectionExt as _;
+use x11rb::protocol::xproto::{AtomEnum, ConnectionExt as _, PropMode};
+use x11rb::wrapper::ConnectionExt as _;
 use x11rb::{CURRENT_TIME, NONE};
 
 use super::Display;
@@ -10,8 +11,8 @@ use crate::seat::problem::Step;
 
 pub(crate) fn content(display: &Display) -> Copied {
     match owner(display).ok() {
-        Some(NONE) => Copied::Text(String::new()),
-        owner => clipboard::read().map_or(Copied::Unreadable { owner }, Copied::Text),
+        Some(NONE) => Copied::Nothing,
+        owner => clipboard::read().ok().filter(|text| !text.is_empty()).map_or(Copied::Other(owner), Copied::Text),
     }
 }
 
@@ -20,6 +21,19 @@ pub(crate) fn clear(display: &Display) -> Step<()> {
     if clipboard::write("").is_err() {
         display.connection.set_selection_owner(NONE, display.atoms.CLIPBOARD, CURRENT_TIME)?.check()?;
     }
+    Ok(())
+}
+
+/// Whether a job has begun its turn at the display, and has not checked the clipboard at its end.
+pub(crate) fn is_turn_open(display: &Display) -> Step<bool> {
+    Ok(display.numbers(display.root, display.atoms._FLEET_TURN)? == [1])
+}
+
+/// A property of the root window outlives a killed server.
+pub(crate) fn set_turn_open(display: &Display, is_open: bool) -> Step<()> {
+    let name = display.atoms._FLEET_TURN;
+    let value = [u32::from(is_open)];
+    display.connection.change_property32(PropMode::REPLACE, display.root, name, AtomEnum::CARDINAL, &value)?.check()?;
     Ok(())
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fleet_tool_server::Failure;
 use fleet_tool_support::deadline::Deadline;
-use fleet_windows::desktop::clipboard::{Clipboard, clear_abandoned};
+use fleet_windows::desktop::clipboard::{self as native, Clipboard, clear_abandoned};
 
 use super::{Display, check_desktop};
 use crate::TIME_LIMIT;
@@ -46,11 +46,23 @@ pub(crate) fn prepare(deadline: Deadline) -> Step<()> {
 }
 
 pub(crate) fn content(_: &Display) -> Copied {
+    if native::is_empty() {
+        return Copied::Nothing;
+    }
+
     let text = poll(Deadline::after(CHECK_TIME_MAX), || {
         let clipboard = Clipboard::open().map_err(|error| Problem::Pending(error.to_string()))?;
         Ok(clipboard.text()?)
     });
-    text.map_or(Copied::Unreadable { owner: None }, Copied::Text)
+    text.ok().filter(|text| !text.is_empty()).map_or(Copied::Other(Some(native::change_count())), Copied::Text)
+}
+
+pub(crate) fn is_turn_open(_: &Display) -> Step<bool> {
+    Ok(native::is_turn_open()?)
+}
+
+pub(crate) fn set_turn_open(_: &Display, is_open: bool) -> Step<()> {
+    Ok(native::set_turn_open(is_open)?)
 }
 
 pub(crate) fn clear(_: &Display) -> Step<()> {
