@@ -131,6 +131,7 @@ impl Watcher {
         }
         // After a change of the tags, this robot forgets its files.
         let listed = if is_meant { directory.list(watch, &self.reserved).await } else { Ok(Listing::default()) };
+        let prefix = format!("{}: ", self.node_name);
         let error = match listed {
             // An empty listing instead would report the files of a shared directory as removed.
             Err(_) if self.is_left_to_others(watch)? => None,
@@ -142,7 +143,9 @@ impl Watcher {
                 } else {
                     None
                 };
-                let unsettled = directory.memory.unsettled(watch, now.1);
+                // This doubt must not replace the error of another robot.
+                let is_free = trigger.stats.error.is_empty() || trigger.stats.error.starts_with(&prefix);
+                let unsettled = directory.memory.unsettled(watch, now.1).filter(|_| is_free);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
                 self.report(&about, trigger, &new, &removed)
                     .await
@@ -153,7 +156,6 @@ impl Watcher {
             }
             Err(error) => Some(error),
         };
-        let prefix = format!("{}: ", self.node_name);
         let error = error.map(|error| format!("{prefix}{error}"));
         let is_recorded = match &error {
             // Each event clears the error, also if another file still has its problem.

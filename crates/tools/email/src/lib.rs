@@ -67,7 +67,9 @@ pub fn server() -> Box<dyn Server> {
         .tool("mark", "Marks messages as read, unread, flagged or unflagged. Returns `count`.", stateless(sort::mark))
         .tool("move", "Moves messages to another folder. Returns `count`.", stateless(sort::relocate))
         .tool("delete", "Deletes messages; Gmail only archives them. Returns `count`.", stateless(sort::delete))
-        .selectors(&["read"], &["unread", "flagged", "from", "subject", "since", "uid"])
+        .selectors(&["read"], &["unread", "flagged", "from", "subject", "uid"])
+        .selectors(&["read", "poll"], &["since"])
+        .selectors(&["read", "mark", "move", "delete"], &["uidValidity"])
         .selectors(&["read", "poll", "mark", "move", "delete"], &["folder"]);
     Box::new(tools)
 }

@@ -79,8 +79,10 @@ impl FileMemory {
         }
 
         let (path, _) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < GROWTH_SHOWN)?;
-        let advice = "raise `--stable`, or let the writer rename the finished file";
-        Some(format!("{path} has grown after its event and fires again, so a job may have read only a part; {advice}"))
+        let advice = "unless you intend that, raise `--stable`, or let the writer rename the finished file";
+        Some(format!(
+            "{path} has grown after its event and fires again, so the first job may have read only a part; {advice}"
+        ))
     }
 
     /// Holds back the `new` files until a listing has found them closed. Returns the problem if one stays open.

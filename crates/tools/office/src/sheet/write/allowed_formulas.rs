@@ -4,20 +4,26 @@ use std::collections::BTreeSet;
 
 use fleet_tool_server::files::table::Record;
 use fleet_tool_server::{Warning, WarningKind};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::Write;
 use super::content::tagged;
 
+/// The most places that a message lists.
+const LISTED_MAX: usize = 20;
+
 /// Refuses a formula that `formulas` does not list. Workflows of earlier releases have no such list, so they get a warning.
 pub(super) fn check(arguments: &Write) -> Result<Option<Warning>, String> {
     let allowed = arguments.formulas.as_deref().unwrap_or_default();
-    let Some(place) = places(arguments).into_iter().find(|place| !allowed.contains(place)) else { return Ok(None) };
+    let places = places(arguments);
+    let Some(place) = places.iter().find(|place| !allowed.contains(place)) else { return Ok(None) };
 
-    let text = format!(
-        "the value for `{place}` is a formula; if you intend that, list \"{place}\" in `formulas`, \
-         and otherwise convert the value with `tostring`"
-    );
+    // With a part of the list, the next call would be refused.
+    let remedy = match places.len() {
+        ..=LISTED_MAX => format!("set `formulas: {}`", json!(places)),
+        count => format!("list all {count} such columns and cells in `formulas`"),
+    };
+    let text = format!("the value for `{place}` is a formula; if you intend that, {remedy}; otherwise use `tostring`");
     if arguments.formulas.is_some() { Err(text) } else { Ok(Some(WarningKind::Ambiguous.warning(text))) }
 }
 
