@@ -112,6 +112,21 @@ pub struct ConnectionTest {
     pub node: Option<String>,
 }
 
+impl ConnectionTest {
+    /// What the test says about the secret, for people.
+    #[must_use]
+    pub fn finding(&self) -> &'static str {
+        match self.checked {
+            "token" => "The provider issues tokens. Its service was not called.",
+            "address" => {
+                "The server responds, but the secret is not verified: a request without it was not refused. \
+                 To verify it, set `test` to a path that needs a login."
+            }
+            _ => "The credential is accepted.",
+        }
+    }
+}
+
 /// The start of a sign-in.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -173,20 +188,5 @@ mod tests {
         assert_eq!(shown("ready", &[("auth", "bearer"), ("test", "/me")]), "ready");
         assert_eq!(shown("ready", &[("auth", "oauth"), ("tokenUrl", "https://id.example")]), "ready");
         assert_eq!(shown("ready", &[("auth", "none")]), "ready");
-    }
-}
-
-impl ConnectionTest {
-    /// What the test says about the secret, for people.
-    #[must_use]
-    pub fn finding(&self) -> &'static str {
-        match self.checked {
-            "token" => "The provider issues tokens. Its service was not called.",
-            "address" => {
-                "The server responds, but the secret is not verified: a request without it was not refused. \
-                 To verify it, set `test` to a path that needs a login."
-            }
-            _ => "The credential is accepted.",
-        }
     }
 }
