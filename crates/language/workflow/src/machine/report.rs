@@ -231,17 +231,14 @@ impl Report {
     }
 
     fn warning(&self) -> Option<String> {
-        let warnings = [self.warning_about_work(), self.rounded.map(Rounded::describe)];
+        let warnings = [
+            self.has_gap.then(|| GAP.to_owned()),
+            self.child_warning.as_ref().map(ChildWarning::describe),
+            self.disorder.map(|disorder| disorder.describe().to_owned()),
+            self.warned.as_ref().map(|warned| warned.describe(self.runs)),
+            self.rounded.map(Rounded::describe),
+        ];
         warnings.into_iter().flatten().reduce(|first, second| format!("{first}; {second}"))
-    }
-
-    fn warning_about_work(&self) -> Option<String> {
-        if self.has_gap {
-            return Some(GAP.to_owned());
-        }
-        let of_child = self.child_warning.as_ref().map(ChildWarning::describe);
-        let of_order = self.disorder.map(|disorder| disorder.describe().to_owned());
-        of_child.or(of_order).or_else(|| Some(self.warned.as_ref()?.describe(self.runs)))
     }
 
     /// `first` is the [`Self::first_inner`] of the tasks around it.

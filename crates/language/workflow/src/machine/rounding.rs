@@ -27,7 +27,9 @@ impl Rounded {
             Self::Received => "the task has received",
             Self::Expression => "`fromjson` or `tonumber` has read",
         };
-        format!("{subject} a number beyond 64 bits, which keeps only about 16 digits; use a text to keep all")
+        format!(
+            "{subject} a number beyond 64 bits, which keeps only about 16 digits; if all digits matter, send it as text"
+        )
     }
 }
 
