@@ -122,3 +122,32 @@ test('an image has the libraries, but not this package', async (t) => {
   await robot.load({ 'main.ts': main }, { installs: false });
   assert.deepEqual((await robot.start('a')).end, { value: 'hello' });
 });
+
+test('a loop that changes a variable before its steps start gets a warning', (t) => {
+  const step = 'job.step(`s${i}`, async () => await send(items[i]))';
+  const write = t.mock.method(process.stderr, 'write', () => true);
+  const warningsOf = (loop: string): string => {
+    write.mock.resetCalls();
+    pack(join(folderWith({ 'main.js': `\n${loop}` }), 'main.js'), String);
+    return write.mock.calls.map((call) => call.arguments[0]).join('');
+  };
+
+  for (const loop of [
+    `for (var i = 0; i < 2; i++) all.push(${step}); await Promise.all(all);`,
+    `for (i of ids) { all.push(${step}); }`,
+    `while (i < 2) { all.push(${step}); i += 1; }`,
+  ]) {
+    assert.match(warningsOf(loop), /^.*last value of `i`.*\(main.js:2\)\n$/, loop);
+  }
+  for (const loop of [
+    `for (let n = 2, i = 0; i < n; i++) all.push(${step});`,
+    `for (var i = 0; i < 2; i++) await ${step};`,
+    `for (var i = 0; i < 2; i++) { const sent = ${step}; await sent; }`,
+    `for (var i = 0; i < 2; i++) { ((i) => all.push(${step}))(i); }`,
+    `for (const id of ids) i++; all.push(${step});`,
+    'for (const id of ids) { all.push(job.step(`s${i++}`, () => send({ i: id.i }))); }',
+    'for (var i of ids) all.push(job.step(i, (_, i) => send(i), { input: i }), job.step(i, sender(i)));',
+  ]) {
+    assert.equal(warningsOf(loop), '', loop);
+  }
+});

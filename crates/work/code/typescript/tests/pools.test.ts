@@ -87,6 +87,7 @@ test("a library's deferred call is named when the job ends or waits, but its upk
     [() => defer('cache', setTimeout).unref(), 0],
     [() => defer('pg-pool', setTimeout), 0],
     [() => defer('heartbeat', setInterval), 0],
+    [runInThisContext('(function close() { return setTimeout(Date, 1e6); })', '/node_modules/ws/index.js'), 0],
   ];
   for (const [start, count] of cases) {
     for (const waits of [false, true]) {

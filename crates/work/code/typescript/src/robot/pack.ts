@@ -9,6 +9,7 @@ import type { Files } from '../protocol.ts';
 import { located, placeInHeader } from './diagnosis.ts';
 import { findImports } from './imports.ts';
 import { compile, MODULE, PACKAGE_NAME, PROJECT_MARK, type Strip } from './load.ts';
+import { findSharedVariables } from './loops.ts';
 import { asksForProject, lockedFiles, type Manifest, parseManifest, warnAboutLostSettings } from './manifest.ts';
 import { candidates, localTarget, sourceOf } from './resolution.ts';
 import { hasExactCase, storedName } from './windows.ts';
@@ -25,6 +26,17 @@ interface Packed {
 
 /** The files of the program whose main file is at `path`. */
 export function pack(path: string, strip: Strip): Packed {
+  const packed = packProgram(path, strip);
+  for (const [file, code] of Object.entries(packed.files).filter(([file]) => MODULE.test(file))) {
+    for (const { name, line } of findSharedVariables(code)) {
+      const advice = 'copy it to a `const` inside the loop, or pass it as `input`';
+      warn(`all steps of this loop see only the last value of \`${name}\`; ${advice} (${file}:${line})`);
+    }
+  }
+  return packed;
+}
+
+function packProgram(path: string, strip: Strip): Packed {
   const folder = dirname(resolve(path));
   const name = IS_WINDOWS ? storedName(folder, basename(path)) : basename(path);
   if (!MODULE.test(name)) throw new UsageError(`the name of ${name} must end in .ts, .mts, .js or .mjs`);

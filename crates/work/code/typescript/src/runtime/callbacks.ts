@@ -20,6 +20,8 @@ const TIMERS = /node:(internal\/)?timers|at new Promise /;
 const FETCH = /node:internal\/deps\/undici/;
 /** A library's file such as `pg-pool/index.js` or `mysql2/lib/pool.js`. */
 const POOL = /node_modules.*pool/i;
+/** A library's function that closes a connection. Its timer only limits the wait for the other side. */
+const CLOSING = /at (\S+\.)?(close|disconnect) .*node_modules/;
 
 /** A resource of Node.js. A connection that is used again is in `handle`. */
 interface Resource {
@@ -177,7 +179,9 @@ function isPooled(source: Source, owner: Owner): boolean {
 function isDeferredCall(source: Source): boolean {
   const { type, resource, firstOrigin, isRaced } = source;
   if (type !== 'Timeout' || resource._repeat || isRaced || !isActive(source)) return false;
-  return creators(firstOrigin).some(isOwnFrame);
+
+  const lines = creators(firstOrigin);
+  return lines.some(isOwnFrame) && !lines.some((line) => CLOSING.test(line));
 }
 
 /** Whether it keeps Node.js running. */
