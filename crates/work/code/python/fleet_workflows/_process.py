@@ -4,12 +4,13 @@ The main thread reads the messages and runs the workflow function, which reads f
 Steps run on other threads.
 """
 
+import atexit
 import json
 import os
 import sys
 from collections.abc import Callable
 from contextvars import Context, copy_context
-from threading import Thread
+from threading import Thread, Timer
 from typing import IO, Any, NoReturn
 
 from ._channel import Channel, Log
@@ -20,6 +21,9 @@ from ._job import Job
 from ._load import load, new_folder
 from ._run import Host, Message, Run
 from ._threads import deferred_call, late_timers, occupied_threads, other_threads, own_work
+
+# How long exit hooks may take. The robot kills the process a little later.
+_EXIT_SECONDS_MAX = 1
 
 
 def main(first: Message, messages: IO[bytes]) -> NoReturn:
@@ -59,6 +63,17 @@ def _may_start_python(source: str) -> bool:
     """Windows cannot fork, so its workers are new interpreters too."""
     has_workers = sys.platform == "win32" and ("multiprocessing" in source or "ProcessPool" in source)
     return has_workers or "sys.executable" in source
+
+
+def _exit_after_hooks() -> NoReturn:
+    """Lets libraries flush their buffers. No hook, thread or worker process may keep this process alive."""
+    try:
+        Timer(_EXIT_SECONDS_MAX, os._exit, [0]).start()
+        if join_workers := getattr(sys.modules.get("multiprocessing.util"), "_exit_function", None):
+            atexit.unregister(join_workers)
+        atexit._run_exitfuncs()
+    finally:
+        os._exit(0)
 
 
 class _Process:
@@ -169,8 +184,7 @@ class _Process:
                         self.serve()
                 case _:
                     self.prepare(message)
-        # Threads and exit handlers of user code must not keep the process alive.
-        os._exit(0)
+        _exit_after_hooks()
 
     def _start(self, message: Message) -> None:
         # A step of the previous job may have changed it.

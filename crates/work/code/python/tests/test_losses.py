@@ -87,3 +87,17 @@ class LossTest(ProcessTest):
                 process.advance()
                 process.advance(process.run("book"))
                 self.assertEqual(str(process.logs).count("warning:"), count, (timer, flush, end))
+
+    def test_exit_hooks_run_but_cannot_keep_the_process(self) -> None:
+        process = self.started("""
+            import atexit, os, threading
+            atexit.register(threading.Event().wait)
+            atexit.register(os.write, 2, b"flushed")
+
+            @workflow("t/w")
+            def order(job):
+                job.sleep("rest", "1d")
+        """)
+        process.advance()
+        process.child.communicate()
+        self.assertEqual((process.child.returncode, process.stderr()), (0, "flushed"))

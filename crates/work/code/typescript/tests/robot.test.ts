@@ -343,3 +343,16 @@ test('a new stripped source removes the old ones from the cache', async (t) => {
   await new Process(t, { home }).load({ 'main.ts': `${IMPORT} workflow('t/a', '1.0.0', () => 1);` });
   assert.deepEqual(paths.map(existsSync), [false, false, true]);
 });
+
+test('exit hooks run when the input ends', async (t) => {
+  const robot = new Process(t);
+  const main = `import { workflow } from 'fleet-workflows'; import { writeSync } from 'node:fs';
+    let state = 'lost';
+    process.on('beforeExit', () => setImmediate(() => (state = 'flushed')));
+    process.on('exit', () => writeSync(2, state + '\\n'));
+    setInterval(() => {}, 1e6);
+    workflow('t/a', '1.0.0', () => null);`;
+  await robot.load({ 'main.ts': main });
+  robot.closeInput();
+  assert.equal(await robot.errorLine(), 'flushed');
+});

@@ -1,5 +1,7 @@
 //! A process that runs workflows as code, on the robot's machine or in a container: its start, its messages and its end.
 
+use std::time::Duration;
+
 use fleet_code::{FromProcess, MESSAGE_MARK, Package, ToProcess};
 use fleet_core::text::cut;
 use fleet_effect_api::Lease;
@@ -22,6 +24,8 @@ use crate::tools::MESSAGE_BYTES_MAX;
 const PART_BYTES: usize = 1024 * 1024;
 /// A longer message is read on another thread, because it would delay the robot's other work.
 const SHORT_BYTES_MAX: usize = 256 * 1024;
+/// How long a process may take to exit. It limits its exit hooks to one second itself, unless they block it.
+const EXIT_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// A running process. Dropping it kills the process.
 pub(crate) struct CodeProcess {
@@ -175,6 +179,12 @@ impl CodeProcess {
     /// Whether the guard has ended the process because it did not receive a renewal of the lease in time.
     pub(crate) fn has_lost_lease(&self) -> bool {
         self.process.has_lost_lease()
+    }
+
+    /// Closes the input, so that the process runs its exit hooks, and waits briefly for its end.
+    pub(crate) async fn let_exit(&mut self) {
+        self.process.guarded.close_input().await;
+        let _ = tokio::time::timeout(EXIT_TIMEOUT, self.process.wait()).await;
     }
 
     /// Kills the process and waits until its descendants have exited too.

@@ -24,6 +24,9 @@ type Message =
   | { type: 'stop'; name: string }
   | { type: 'ping' };
 
+/** How long exit hooks may take. The robot kills the process a little later. */
+const EXIT_MS_MAX = 1000;
+
 const exit = process.exit.bind(process);
 
 class Session {
@@ -127,6 +130,13 @@ function crash(error: unknown): never {
   return exit(1);
 }
 
+/** Lets libraries flush their buffers. Node.js itself emits no `beforeExit` while a connection or a timer is open. */
+function exitAfterHooks(): void {
+  setTimeout(exit, EXIT_MS_MAX, 0).unref();
+  if (!process.emit('beforeExit', 0)) exit(0);
+  process.removeAllListeners('beforeExit');
+}
+
 /** Runs until the input ends. `received` is the input that `boot.cjs` has read beyond the first message. */
 export async function main(first: First, received: Buffer, strip: Strip): Promise<void> {
   // `node -e` defines these names, but ES modules do not have them elsewhere.
@@ -138,5 +148,5 @@ export async function main(first: First, received: Buffer, strip: Strip): Promis
     throw new UsageError('process.exit() would end the other steps too; return a value or throw an error');
   };
   await new Session().serve(first, received, strip).catch(crash);
-  exit(0);
+  exitAfterHooks();
 }

@@ -64,6 +64,10 @@ export class Process {
     return (await once(createInterface({ input: this.#child.stderr }), 'line'))[0];
   }
 
+  closeInput(): void {
+    this.#child.stdin.end();
+  }
+
   send(message: object | string): void {
     this.#child.stdin.write(`${typeof message === 'string' ? message : JSON.stringify(message)}\n`);
   }

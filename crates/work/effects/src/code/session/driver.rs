@@ -104,7 +104,11 @@ pub(super) async fn run(
 
     // No call is answered while its function may still run.
     let has_lost_lease = driver.process.as_ref().is_some_and(CodeProcess::has_lost_lease);
+    let is_at_rest = served.is_ok() && driver.current.is_none() && driver.steps.is_empty() && driver.ping_at.is_none();
     if let Some(process) = &mut driver.process {
+        if is_at_rest {
+            process.let_exit().await;
+        }
         process.kill().await;
     }
 
