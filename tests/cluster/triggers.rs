@@ -118,6 +118,7 @@ async fn examples_of_the_manual_start_jobs() {
         slow.write_all(b"1234567890\n").expect("it is written");
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
+    drop(slow);
     let job = jobs_of(&operator, "inbox", 1).await.remove(0);
     assert_eq!(output_of(&cluster.client(), &job).await, json!({ "name": "a.csv", "bytes": 110 }));
     let trigger = operator.json(&["trigger", "get", "inbox"]).await;

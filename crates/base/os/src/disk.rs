@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::platform::system;
+pub use crate::platform::system::Writers;
 
 /// How long another program may keep a file open before that is an error. Virus scanners open each new file for a moment.
 const IN_USE_PATIENCE: Duration = Duration::from_secs(2);

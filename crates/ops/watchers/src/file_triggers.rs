@@ -16,6 +16,7 @@ use fleet_core::error::chain;
 use fleet_core::{Clock, Digest, Error, NodeId, SystemClock, Timestamp};
 use fleet_effects::ReservedFolders;
 use fleet_membership::Membership;
+use fleet_os::disk::Writers;
 use fleet_protocol::pb::v1;
 use fleet_replication::Remembered;
 use fleet_site_access::{Site, next_beat, read_failed};
@@ -82,7 +83,9 @@ struct Directory {
     memory: FileMemory,
     reported: Remembered<Arc<BTreeMap<Digest, SeenFile>>>,
     /// A listing that has not ended. A thread that hangs on a network directory must not be started again.
-    listing: Option<JoinHandle<Result<Listing, String>>>,
+    listing: Option<JoinHandle<(Result<Listing, String>, Writers)>>,
+    /// A listing takes them, and returns them at its end.
+    writers: Writers,
     /// The last error that was recorded.
     error: Option<String>,
 }
@@ -141,6 +144,7 @@ impl Watcher {
                 let still_open = if Platform::OWN == Platform::Windows {
                     directory.memory.keep_closed(&mut new, &listing, now.1)
                 } else {
+                    directory.memory.delay_open(&mut new, &listing, now.1);
                     None
                 };
                 // This doubt must not replace the error of another robot.
@@ -245,13 +249,19 @@ impl Directory {
         let listing = self.listing.get_or_insert_with(|| {
             let (watch, reserved) = (watch.clone(), reserved.clone());
             let stable = self.memory.stable.clone();
-            tokio::task::spawn_blocking(move || listing::list_with_closed(&watch, &reserved, stable))
+            let mut writers = std::mem::take(&mut self.writers);
+            tokio::task::spawn_blocking(move || {
+                (listing::list_with_writers(&watch, &reserved, stable, &mut writers), writers)
+            })
         });
         let Ok(listed) = tokio::time::timeout(LISTING_WAIT_MAX, listing).await else {
             return Err(format!("{} responds slowly", watch.directory));
         };
         self.listing = None;
-        listed.unwrap_or_else(|error| Err(format!("cannot read {}: {error}", watch.directory)))
+
+        let (listed, writers) = listed.map_err(|error| format!("cannot read {}: {error}", watch.directory))?;
+        self.writers = writers;
+        listed
     }
 }
 

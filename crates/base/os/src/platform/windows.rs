@@ -1,8 +1,9 @@
 //! The functions of this crate on Windows.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -64,6 +65,20 @@ pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
 pub(crate) fn is_in_use(paths: &[&Path], error: &io::Error) -> bool {
     files::is_sharing_violation(error)
         || error.kind() == io::ErrorKind::PermissionDenied && paths.iter().any(|path| files::is_open_elsewhere(path))
+}
+
+/// Follows no writers, because [`crate::disk::has_writer`] can ask Windows at any time.
+#[derive(Debug, Default)]
+pub struct Writers {}
+
+impl Writers {
+    /// Does nothing.
+    pub fn watch(&mut self, _: &[PathBuf]) {}
+
+    /// Returns no files.
+    pub fn open_files(&mut self) -> BTreeSet<PathBuf> {
+        BTreeSet::new()
+    }
 }
 
 pub(crate) fn has_writer(path: &Path) -> bool {

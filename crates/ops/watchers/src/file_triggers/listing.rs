@@ -8,7 +8,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use fleet_core::limits::TRIGGER_FILES_MAX;
 use fleet_effects::{Extent, ReservedFolders};
-use fleet_os::disk;
+use fleet_os::disk::{self, Writers};
 use fleet_store::record::{FileWatch, SeenFile};
 
 use super::pattern::is_selected;
@@ -28,6 +28,10 @@ pub(super) struct Listing {
     pub(super) identities: BTreeMap<String, Identity>,
     /// The stable files that no program had open for writing.
     pub(super) closed: BTreeSet<String>,
+    /// The files that had a writer during the listing, as far as Linux tells.
+    pub(super) open: BTreeSet<PathBuf>,
+    /// The folders that were read.
+    pub(super) folders: Vec<PathBuf>,
     /// Why others cannot be used.
     pub(super) problem: Option<String>,
     /// The files and folders that cannot be read now. They may still exist.
@@ -36,14 +40,20 @@ pub(super) struct Listing {
     pub(super) device: Option<u64>,
 }
 
-/// As [`list`], and finds the closed ones among the `stable` files. That comes first, so the listing has their final size.
-pub(super) fn list_with_closed(
+/// As [`list`], and finds the open files and the closed `stable` ones. That comes first, so a closed file has its final size.
+pub(super) fn list_with_writers(
     watch: &FileWatch,
     reserved: &ReservedFolders,
     stable: Vec<String>,
+    writers: &mut Writers,
 ) -> Result<Listing, String> {
     let closed = stable.into_iter().filter(|path| !disk::has_writer(Path::new(path))).collect();
-    Ok(Listing { closed, ..list(watch, reserved)? })
+    let mut open = writers.open_files();
+    let listing = list(watch, reserved)?;
+
+    writers.watch(&listing.folders);
+    open.extend(writers.open_files());
+    Ok(Listing { closed, open, ..listing })
 }
 
 /// The files that `watch` selects, outside the `reserved` folders.
@@ -61,6 +71,7 @@ fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String
     let is_open = |folder: &Path| is_all_open || reserved.check(folder, Extent::Entry).is_ok();
     let (mut files, mut folders, mut count) = (Files::new(), vec![root.clone()], 0);
     let (mut problem, mut unreadable, mut identities) = (None, Vec::new(), BTreeMap::new());
+    let mut visited = Vec::new();
     while let Some(folder) = folders.pop() {
         let failed = |error: &std::io::Error| format!("cannot read {}: {error}", folder.display());
         let entries = match fs::read_dir(&folder) {
@@ -111,9 +122,11 @@ fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String
                 }
             }
         }
+        visited.push(folder);
     }
     let root = disk::id(&root).map_err(|error| format!("cannot read {}: {error}", root.display()))?;
-    Ok(Listing { files, identities, closed: BTreeSet::new(), problem, unreadable, device: Some(root.device) })
+    let device = Some(root.device);
+    Ok(Listing { files, identities, folders: visited, problem, unreadable, device, ..Listing::default() })
 }
 
 fn seen(metadata: &fs::Metadata) -> SeenFile {
@@ -135,6 +148,38 @@ mod tests {
             stable_ms: 0,
             is_shared: false,
         }
+    }
+
+    #[test]
+    fn file_is_open_until_its_writer_closes_or_renames_it() {
+        let root = tempfile::tempdir().expect("a directory");
+        let watch = tables_in(root.path());
+        let [first, second] = ["a.csv", "b.csv"].map(|name| root.path().join(name));
+        let mut writers = Writers::default();
+        let mut open = || {
+            list_with_writers(&watch, &ReservedFolders::default(), Vec::new(), &mut writers)
+                .expect("it can be read")
+                .open
+        };
+        assert!(open().is_empty());
+
+        let upload = fs::File::create(&first).expect("it is created");
+        assert!(open().contains(&first));
+        fs::read(&first).expect("it is read");
+        assert!(open().contains(&first), "a reader does not end the upload");
+        drop(upload);
+        assert!(open().is_empty());
+
+        fs::File::open(&first).and_then(|file| file.set_modified(UNIX_EPOCH)).expect("it is touched");
+        fs::hard_link(&first, &second).expect("it is linked");
+        let _reader = fs::File::open(&first).expect("it is opened");
+        assert!(open().is_empty());
+
+        let upload = fs::File::create(&second).expect("it is opened");
+        upload.set_len(1).expect("it grows");
+        assert!(open().contains(&second));
+        fs::rename(&second, root.path().join("c.csv")).expect("it is renamed");
+        assert!(open().is_empty());
     }
 
     #[test]

@@ -21,8 +21,8 @@ const OPEN_MAX: Duration = Duration::from_secs(60);
 const CHANGING_MAX: Duration = Duration::from_secs(600);
 /// A reported file that grows after a longer pause counts as a new delivery, such as an hourly export.
 const WRITER_PAUSE_MAX: Duration = Duration::from_secs(900);
-/// The time for which the trigger shows that a reported file has grown.
-const GROWTH_SHOWN: Duration = Duration::from_secs(86_400);
+/// The time for which the trigger shows that a reported file has grown, or was still open.
+const DOUBT_SHOWN: Duration = Duration::from_secs(86_400);
 
 /// The files that are not reported yet, and the reported ones that are missing.
 #[derive(Debug, Default)]
@@ -41,6 +41,8 @@ pub(super) struct FileMemory {
     device: Option<u64>,
     /// The last file that has grown after it was reported, and when.
     grown: Option<(String, BootInstant)>,
+    /// The last file that was reported although it had a writer, and when.
+    unfinished: Option<(String, BootInstant)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +80,14 @@ impl FileMemory {
             return Some(format!("{path} keeps changing; it is reported when it stays the same for {stable:?}"));
         }
 
-        let (path, _) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < GROWTH_SHOWN)?;
+        if let Some((path, _)) = self.unfinished.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN) {
+            let advice = "unless you intend that, let the writer rename the finished file";
+            return Some(format!(
+                "{path} was still open for writing at its event, so the job may have read only a part; {advice}"
+            ));
+        }
+
+        let (path, _) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN)?;
         let advice = "unless you intend that, raise `--stable`, or let the writer rename the finished file";
         Some(format!(
             "{path} has grown after its event and fires again, so the first job may have read only a part; {advice}"
@@ -102,6 +111,25 @@ impl FileMemory {
 
         let (path, _) = self.held.iter().find(|(_, since)| now.saturating_since(**since) >= OPEN_MAX)?;
         Some(format!("a program keeps {path} open for writing; the file is reported when that program closes it"))
+    }
+
+    /// Holds back the `new` files that are open, but only for [`OPEN_MAX`], because some writers never close their file.
+    pub(super) fn delay_open(&mut self, new: &mut Vec<NewFile>, listing: &Listing, now: BootInstant) {
+        let is_open = |path: &str| listing.open.contains(Path::new(path));
+        self.held.retain(|path, _| self.waiting.contains_key(path) && is_open(path));
+
+        new.retain(|file| {
+            if !is_open(&file.path) {
+                return true;
+            }
+
+            let since = *self.held.entry(file.path.clone()).or_insert(now);
+            let is_due = now.saturating_since(since) >= OPEN_MAX;
+            if is_due {
+                self.unfinished = Some((file.path.clone(), now));
+            }
+            is_due
+        });
     }
 
     /// Compares the files of `listing` with the `reported` ones. Returns the files to report and those to forget.
@@ -249,7 +277,7 @@ mod tests {
             directory.listing.identities.insert("/in/a".to_owned(), (inode, None));
             assert_eq!([9, 11].map(|second| directory.look(second, Some(file))), [(0, 0), (1, 0)]);
             assert_eq!(directory.problem(11).starts_with("/in/a has grown"), warns, "{inode} {file:?}");
-            assert_eq!(directory.problem(9 + GROWTH_SHOWN.as_secs()), "");
+            assert_eq!(directory.problem(9 + DOUBT_SHOWN.as_secs()), "");
         }
     }
 
@@ -305,6 +333,28 @@ mod tests {
                 listing.closed.insert("/in/a".to_owned());
             }
             assert_eq!(look(66, &listing), None);
+        }
+    }
+
+    #[test]
+    fn open_file_is_delayed_and_its_problem_outlasts_it() {
+        for (closed_at, expected) in [(61, [0, 0, 1, 1]), (99, [0, 0, 0, 1])] {
+            let mut memory = FileMemory::default();
+            let at = |second: u64| (Timestamp(0), BootInstant(Duration::from_secs(second)));
+            let counts = [0, 2, 61, 62].map(|second: u64| {
+                let mut listing = mounted();
+                listing.files.insert("/in/a".to_owned(), SeenFile { bytes: 1, modified_ms: 1 });
+                if second < closed_at {
+                    listing.open.insert("/in/a".into());
+                }
+                let (mut new, _) = memory.compare(&watch(false), &listing, &BTreeMap::new(), at(second));
+                memory.delay_open(&mut new, &listing, at(second).1);
+                new.len()
+            });
+            assert_eq!(counts, expected);
+
+            memory.compare(&watch(false), &mounted(), &BTreeMap::new(), at(63));
+            assert_eq!(memory.unsettled(&watch(false), at(63).1).is_some(), closed_at == 99);
         }
     }
 
