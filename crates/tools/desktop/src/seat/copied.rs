@@ -7,13 +7,17 @@
 pub(crate) enum Copied {
     Nothing,
     Text(String),
-    /// An image, files, or something unreadable. The number is its owner on X11, and the count of changes on Windows.
+    /// An image, files, or something unreadable. The number is the count of changes, or the owner on an X server without XFIXES.
     Other(Option<u32>),
 }
 
 impl Copied {
     /// Whether this may have been copied after the `earlier` content.
     pub(super) fn is_new_since(&self, earlier: &Self) -> bool {
-        self != earlier && *self != Self::Nothing
+        match self {
+            Self::Nothing => false,
+            Self::Other(None) => true,
+            _ => self != earlier,
+        }
     }
 }

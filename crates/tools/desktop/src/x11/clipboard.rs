@@ -9,10 +9,14 @@ use crate::platform::clipboard;
 use crate::seat::copied::Copied;
 use crate::seat::problem::Step;
 
+/// Prefers the text to the count of copies, which also rises when a clipboard manager takes over a person's text.
 pub(crate) fn content(display: &Display) -> Copied {
     match owner(display).ok() {
         Some(NONE) => Copied::Nothing,
-        owner => clipboard::read().ok().filter(|text| !text.is_empty()).map_or(Copied::Other(owner), Copied::Text),
+        owner => match clipboard::read() {
+            Ok(text) if !text.is_empty() => Copied::Text(text),
+            _ => Copied::Other(display.copy_count().ok().and_then(|count| count.or(owner))),
+        },
     }
 }
 

@@ -1,9 +1,12 @@
 //! The connection to the X server.
 
+use std::sync::atomic::{AtomicU32, Ordering};
+
 use fleet_tool_server::FailureKind;
 use fleet_tool_support::deadline::Deadline;
 use x11rb::connection::{Connection, RequestConnection};
 use x11rb::protocol::Event;
+use x11rb::protocol::xfixes::{self, ConnectionExt as _, SelectionEventMask};
 use x11rb::protocol::xkb::{self, ConnectionExt as _};
 use x11rb::protocol::xproto::{
     AtomEnum, ClientMessageEvent, ConnectionExt as _, CreateWindowAux, EventMask, GrabMode, GrabStatus, WindowClass,
@@ -36,6 +39,8 @@ pub(crate) struct Display {
     pub(super) atoms: Atoms,
     /// A window of this session that is never shown.
     pub(super) own: u32,
+    /// How often a program has taken the clipboard, if the server tells that.
+    copies: Option<AtomicU32>,
 }
 
 impl Display {
@@ -52,7 +57,21 @@ impl Display {
         let (root, own) = (connection.setup().roots[screen].root, connection.generate_id()?);
         connection.create_window(0, own, root, 0, 0, 1, 1, 0, WindowClass::INPUT_ONLY, 0, &CreateWindowAux::new())?;
         let atoms = Atoms::new(&connection)?.reply()?;
-        Ok(Self { connection, screen, root, atoms, own })
+
+        let tells_copies = connection.extension_information(xfixes::X11_EXTENSION_NAME)?.is_some();
+        if tells_copies {
+            connection.xfixes_query_version(1, 0)?.reply()?;
+            connection
+                .xfixes_select_selection_input(own, atoms.CLIPBOARD, SelectionEventMask::SET_SELECTION_OWNER)?
+                .check()?;
+        }
+        Ok(Self { connection, screen, root, atoms, own, copies: tells_copies.then(AtomicU32::default) })
+    }
+
+    /// The number of copies to the clipboard since this connection began, if the server tells them.
+    pub(super) fn copy_count(&self) -> Step<Option<u32>> {
+        self.events()?;
+        Ok(self.copies.as_ref().map(|copies| copies.load(Ordering::Relaxed)))
     }
 
     /// Waits until all requests are done, and returns the events since the last call.
@@ -63,6 +82,11 @@ impl Display {
             match event {
                 Event::Error(error) => {
                     return Err(Problem::failed(format!("the display has refused a request: {error:?}")));
+                }
+                Event::XfixesSelectionNotify(_) => {
+                    if let Some(copies) = &self.copies {
+                        copies.fetch_add(1, Ordering::Relaxed);
+                    }
                 }
                 event => events.push(event),
             }
