@@ -249,7 +249,7 @@ impl Effects {
             return Box::pin(std::future::ready(EffectReport::of(Outcome::Err(error))));
         }
         let uploads = crate::uploads::named_by(effect);
-        let warning = crate::uploads::unsaved_in_table(effect);
+        let warning = crate::uploads::unsaved_by(effect);
         if !uploads.is_empty() || warning.is_some() {
             return Box::pin(self.run_with_uploads(context, effect, uploads, warning));
         }

@@ -31,9 +31,7 @@ pub(crate) fn named_by(effect: &Effect) -> Vec<Upload> {
     match effect.without_secrets() {
         Effect::Http(request) => request.files.send.as_deref().and_then(Upload::parse).into_iter().collect(),
         Effect::Tool(request) if request.server != FUNCTIONS_SERVER => {
-            let values = PATH_ARGUMENTS.iter().filter_map(|name| request.arguments.public().get(name));
-            let paths = values.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
-            paths.filter_map(|path| Upload::parse(path.as_str()?)).collect()
+            paths_in(request.arguments.public()).filter_map(Upload::parse).collect()
         }
         _ => Vec::new(),
     }
@@ -56,17 +54,50 @@ pub(crate) fn unread_by_model(effect: &Effect) -> Option<ErrorObject> {
     Some(ErrorObject::standard("validation", 400, "upload not read", detail))
 }
 
-/// The warning for a call that writes the reference of an upload to a sheet or a CSV file, which outlives the upload.
-pub(crate) fn unsaved_in_table(effect: &Effect) -> Option<Warning> {
+/// The warning for a call that writes the reference of an upload to a table, a database or a message, which outlives the upload.
+pub(crate) fn unsaved_by(effect: &Effect) -> Option<Warning> {
     let Effect::Tool(request) = effect.without_secrets() else { return None };
-    let text = "a cell has only a reference to an uploaded file, which expires; \
-                to keep the file, copy it with `files.copy`, and write that path";
+    let text = "the call passes only a reference to an uploaded file, which expires; \
+                to keep the file, attach it to a message, or copy it with `files.copy` and write that path";
     writes_reference(&request.server, request.arguments.public()).then(|| WarningKind::Incomplete.warning(text))
 }
 
 fn writes_reference(server: &str, arguments: &Value) -> bool {
-    matches!(server, "sheet" | "files" | "google" | "microsoft")
-        && (has_reference(&arguments["rows"]) || has_reference(&arguments["cells"]))
+    let has_any = |names: &[&str]| names.iter().any(|name| has_reference(&arguments[*name]));
+    let is_in_message = || {
+        ["subject", "title", "text", "html"]
+            .iter()
+            .filter_map(|name| arguments[*name].as_str())
+            .any(|text| mentions_unattached(text, arguments))
+    };
+    let is_lookup = || {
+        arguments["sql"]
+            .as_str()
+            .and_then(|sql| sql.split_whitespace().next())
+            .is_some_and(|verb| verb.eq_ignore_ascii_case("select") || verb.eq_ignore_ascii_case("delete"))
+    };
+
+    match server {
+        "sheet" | "files" => has_any(&["rows", "cells"]),
+        "google" | "microsoft" => has_any(&["rows", "cells"]) || is_in_message(),
+        "email" | "slack" | "teams" | "telegram" => is_in_message(),
+        "sql" => has_any(&["sql", "parameters", "parameterSets"]) && !is_lookup(),
+        _ => false,
+    }
+}
+
+/// Whether `text` has the reference of an upload that the message with these `arguments` does not carry.
+fn mentions_unattached(text: &str, arguments: &Value) -> bool {
+    let attached = paths_in(arguments).filter(|path| Upload::parse(path).is_some());
+    text.contains("upload:")
+        && mentioned_in(&attached.fold(text.to_owned(), |rest, path| rest.replace(path, ""))).is_some()
+}
+
+fn paths_in(arguments: &Value) -> impl Iterator<Item = &str> {
+    let values = PATH_ARGUMENTS.into_iter().filter_map(move |name| arguments.get(name));
+    values
+        .flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice))
+        .filter_map(Value::as_str)
 }
 
 fn has_reference(value: &Value) -> bool {
@@ -217,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn reference_is_found_only_in_cells() {
+    fn reference_is_found_only_where_it_outlives_the_upload() {
         let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.txt".to_owned() };
         let reference = upload.to_string();
 
@@ -225,6 +256,12 @@ mod tests {
         assert!(writes_reference("sheet", &json!({"cells": {"A1": format!("See {reference}")}})));
         assert!(!writes_reference("sheet", &json!({"path": reference, "rows": [["upload: done"]]})));
         assert!(!writes_reference(FUNCTIONS_SERVER, &json!({"rows": [[reference]]})));
+
+        assert!(writes_reference("sql", &json!({"sql": "INSERT INTO a VALUES (?)", "parameterSets": [[reference]]})));
+        assert!(!writes_reference("sql", &json!({"sql": "SELECT ?", "parameters": [reference]})));
+        assert!(writes_reference("slack", &json!({"text": reference})));
+        assert!(writes_reference("email", &json!({"text": reference, "attachments": "a.txt"})));
+        assert!(!writes_reference("email", &json!({"text": reference, "attachments": [reference]})));
     }
 
     #[tokio::test]
