@@ -71,8 +71,9 @@ pub fn server() -> Box<dyn Server> {
         "download",
         "upload",
     ];
+    // Jobs copy a missing `index` or `frame` from a snapshot as null. A doubtful match has its own warning.
     let tools = with_session_tools(with_page_tools(Toolset::new(Session::default())))
-        .selectors(&finding_elements, &["selector", "role", "name", "text", "label", "css", "xpath", "index", "frame"])
+        .selectors(&finding_elements, &["selector", "role", "name", "text", "label", "css", "xpath"])
         .selectors(&["open", "wait"], &["url"])
         .selectors(&["evaluate"], &["frame"])
         .selectors(&["switchTab", "closeTab"], &["index", "url", "title"])
