@@ -72,7 +72,8 @@ class OwnTest(ConnectorCase):
             self.assert_saved(self.call("crm.download", to=path), "export", content)
 
     def test_failure_of_the_error_expression_does_not_replace_the_file(self) -> None:
-        self.server.inject(Reply(b'[{"problem": "not ready"}]', headers={"Content-Type": "application/json"}))
+        for _attempt in range(3):
+            self.server.inject(Reply(b'[{"problem": "not ready"}]', headers={"Content-Type": "application/json"}))
         self.fails("nothing was saved", "crm.download", to=self.file("export", b"good"))
         self.assertEqual((self.folder / "export").read_bytes(), b"good")
 
