@@ -73,7 +73,13 @@ pub struct Writers {}
 
 impl Writers {
     /// Does nothing.
-    pub fn watch(&mut self, _: &[PathBuf]) {}
+    ///
+    /// # Errors
+    ///
+    /// Only on Linux.
+    pub fn watch(&mut self, _: &[PathBuf]) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Returns no files.
     pub fn open_files(&mut self) -> BTreeSet<PathBuf> {

@@ -49,9 +49,12 @@ pub(super) fn list_with_writers(
 ) -> Result<Listing, String> {
     let closed = stable.into_iter().filter(|path| !disk::has_writer(Path::new(path))).collect();
     let mut open = writers.open_files();
-    let listing = list(watch, reserved)?;
+    let mut listing = list(watch, reserved)?;
 
-    writers.watch(&listing.folders);
+    if let Err(error) = writers.watch(&listing.folders) {
+        let problem = format!("cannot see whether files are still open: {error}; raise the limits `fs.inotify.*`");
+        listing.problem.get_or_insert(problem);
+    }
     open.extend(writers.open_files());
     Ok(Listing { closed, open, ..listing })
 }
@@ -180,6 +183,17 @@ mod tests {
         assert!(open().contains(&second));
         fs::rename(&second, root.path().join("c.csv")).expect("it is renamed");
         assert!(open().is_empty());
+    }
+
+    #[test]
+    fn failed_watch_is_an_error_unless_its_folder_is_gone() {
+        let root = tempfile::tempdir().expect("a directory");
+        let mut writers = Writers::default();
+        assert!(writers.watch(&[root.path().join("gone")]).is_ok());
+        assert!(writers.watch(&[root.path().join("a".repeat(300)), root.path().to_owned()]).is_err());
+
+        let _upload = fs::File::create(root.path().join("a.csv")).expect("it is created");
+        assert_eq!(writers.open_files().len(), 1);
     }
 
     #[test]

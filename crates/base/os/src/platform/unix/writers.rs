@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
+use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
@@ -33,21 +34,33 @@ struct Usage {
 
 impl Writers {
     /// Watches only these `folders` from now on. The next call tries a failed one again.
-    pub fn watch(&mut self, folders: &[PathBuf]) {
-        if self.queue.is_none() {
-            self.queue = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK).ok();
-        }
-        let Some(queue) = &self.queue else { return };
+    ///
+    /// # Errors
+    ///
+    /// If a folder cannot be watched, usually because of the kernel's limits. The others are watched.
+    pub fn watch(&mut self, folders: &[PathBuf]) -> io::Result<()> {
+        let queue: &OwnedFd = match &mut self.queue {
+            Some(queue) => queue,
+            none => none.insert(inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?),
+        };
 
         let names = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
         let flags = names | WatchFlags::OPEN | WatchFlags::MODIFY | WatchFlags::CLOSE | WatchFlags::EXCL_UNLINK;
-        let add = |folder: &PathBuf| Some((inotify::add_watch(queue, folder.as_path(), flags).ok()?, folder.clone()));
-        let earlier = std::mem::replace(&mut self.folders, folders.iter().filter_map(add).collect());
+        let earlier = std::mem::take(&mut self.folders);
+        let mut outcome = Ok(());
+        for folder in folders {
+            match inotify::add_watch(queue, folder.as_path(), flags) {
+                Ok(watch) => drop(self.folders.insert(watch, folder.clone())),
+                Err(Errno::NOENT) => {}
+                Err(error) => outcome = Err(error.into()),
+            }
+        }
 
         for watch in earlier.into_keys().filter(|watch| !self.folders.contains_key(watch)) {
             // The kernel has already removed the watch of a deleted folder.
             let _gone = inotify::remove_watch(queue, watch);
         }
+        outcome
     }
 
     /// The files that a program has created or changed, and has not closed.
