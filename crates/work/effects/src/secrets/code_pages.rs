@@ -3,8 +3,17 @@
 use encoding_rs::{Encoding, WINDOWS_1252};
 
 /// The code pages in which a secret is masked.
-const LABELS: &str = "cp866 windows-874 cp1250 cp1251 cp1253 cp1254 cp1255 cp1256 cp1257 cp1258 iso-8859-2 iso-8859-5 \
-    iso-8859-7 iso-8859-15 koi8-u macintosh shift_jis euc-jp euc-kr gbk big5";
+const LABELS: &str = "cp866 windows-874 cp1250 cp1251 cp1252 cp1253 cp1254 cp1255 cp1256 cp1257 cp1258 iso-8859-2 \
+    iso-8859-5 iso-8859-7 iso-8859-15 koi8-u macintosh shift_jis euc-jp euc-kr gbk big5";
+/// The characters from byte 128 on in the code pages 850, 852 and 858, which `encoding_rs` lacks.
+const DOS_PAGES: [&str; 3] = [
+    "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐\
+     └┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}",
+    "ÇüéâäůćçłëŐőîŹÄĆÉĹĺôöĽľŚśÖÜŤťŁ×čáíóúĄąŽžĘę¬źČş«»░▒▓│┤ÁÂĚŞ╣║╗╝Żż┐\
+     └┴┬├─┼Ăă╚╔╩╦╠═╬¤đĐĎËďŇÍÎě┘┌█▄ŢŮ▀ÓßÔŃńňŠšŔÚŕŰýÝţ´\u{ad}˝˛ˇ˘§÷¸°¨˙űŘř■\u{a0}",
+    "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐\
+     └┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈ€ÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}",
+];
 /// Stands for a run of bytes outside ASCII.
 const GAP: u8 = 0x80;
 /// Fewer letters and digits around a gap could appear by chance.
@@ -12,13 +21,48 @@ const AROUND_GAP_MIN: usize = 4;
 /// The same for a single run of ASCII, which may be a word or a year.
 const BESIDE_GAP_MIN: usize = 8;
 
-/// `text` after it was written in each code page that has its characters, and read as Windows-1252. That reading loses no byte.
+/// `text` after it was written in each code page, and read in that one or as Windows-1252, which loses no byte.
 pub(super) fn forms(text: &str) -> Vec<String> {
-    let form = |label: &str| {
-        let (bytes, _, lacks_characters) = Encoding::for_label(label.as_bytes())?.encode(text);
-        (!lacks_characters).then(|| WINDOWS_1252.decode_without_bom_handling(&bytes).0.into_owned())
+    let read = |bytes: &[u8]| WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned();
+
+    let mut forms = vec![with_python_escapes(text, |_| false)];
+    for encoding in LABELS.split(' ').filter_map(|label| Encoding::for_label(label.as_bytes())) {
+        let escaped = with_python_escapes(text, |sign| !encoding.encode(&sign.to_string()).2);
+        forms.push(read(&encoding.encode(&escaped).0));
+        forms.push(escaped);
+    }
+
+    for page in DOS_PAGES {
+        let escaped = with_python_escapes(text, |sign| page.contains(sign));
+        let written = [in_dos_page(text, page), in_dos_page(&escaped, page)];
+        // A form such as `Pass?` could be ordinary text.
+        forms.extend(written.iter().filter(|bytes| !bytes.is_ascii()).map(|bytes| read(bytes.as_slice())));
+        forms.push(escaped);
+    }
+
+    forms.sort_unstable();
+    forms.dedup();
+    forms
+}
+
+/// `text` as Python writes it to standard error, with escapes for the characters that the code page lacks.
+fn with_python_escapes(text: &str, is_in_page: impl Fn(char) -> bool) -> String {
+    let written = |sign: char| match u32::from(sign) {
+        _ if sign.is_ascii() || is_in_page(sign) => sign.to_string(),
+        code @ ..=0xFF => format!("\\x{code:02x}"),
+        code @ 0x100..=0xFFFF => format!("\\u{code:04x}"),
+        code => format!("\\U{code:08x}"),
     };
-    LABELS.split(' ').filter_map(form).collect()
+    text.chars().map(written).collect()
+}
+
+/// The bytes of `text` in one of the [`DOS_PAGES`], with `?` for a missing character.
+fn in_dos_page(text: &str, page: &str) -> Vec<u8> {
+    let byte_of = |sign: char| match u8::try_from(sign) {
+        Ok(byte) if byte.is_ascii() => byte,
+        _ => page.chars().zip(0x80..=u8::MAX).find(|(own, _)| *own == sign).map_or(b'?', |(_, byte)| byte),
+    };
+    text.chars().map(byte_of).collect()
 }
 
 /// Whether `output` has one of the `secrets`, with other bytes for its characters outside ASCII.
@@ -55,6 +99,7 @@ mod tests {
 
     #[test]
     fn every_label_names_a_code_page() {
-        assert_eq!(forms("a").len(), LABELS.split(' ').count());
+        assert!(LABELS.split(' ').all(|label| Encoding::for_label(label.as_bytes()).is_some()));
+        assert_eq!(DOS_PAGES.map(|page| page.chars().count()), [128; 3]);
     }
 }

@@ -403,9 +403,25 @@ mod tests {
     }
 
     #[test]
+    fn secret_is_found_with_escapes_of_python_and_in_code_pages_of_dos() {
+        let mask = Mask::of([json!("Zażółć-Gęś7"), json!("Søren€1")].iter());
+        for mut bytes in [
+            b"Za\\u017c\xf3\\u0142\\u0107-G\\u0119\\u015b7".to_vec(),
+            b"Za\\u017c\xc3\xb3\\u0142\\u0107-G\\u0119\\u015b7".to_vec(),
+            b"Za\\u017c\\xf3\\u0142\\u0107-G\\u0119\\u015b7".to_vec(),
+            b"Za\xbe\xa2\x88\x86-G\xa9\x987".to_vec(),
+            b"S\x9bren\xd51".to_vec(),
+            b"S\x9bren?1".to_vec(),
+        ] {
+            mask.bytes(&mut bytes);
+            assert_eq!(bytes, b"***");
+        }
+    }
+
+    #[test]
     fn secret_in_an_unknown_code_page_gets_a_warning() {
         let mask = Mask::of([json!("GeheimÖl77"), json!("密码2024")].iter());
-        for (output, warning) in [(b"Geheim\x99l77".as_slice(), SHOWN_WARNING), ("于2024 Geheim Öl".as_bytes(), "")] {
+        for (output, warning) in [(b"Geheim\xdal77".as_slice(), SHOWN_WARNING), ("于2024 Geheim Öl".as_bytes(), "")] {
             let mut report = EffectReport::of(Outcome::Ok(Value::Null));
             report.stdout = output.to_vec();
             mask.add_notice(&mut report);
