@@ -67,9 +67,15 @@ impl Desktop {
 
 impl Drop for Desktop {
     fn drop(&mut self) {
-        // The session has ended, so no call could report a failure.
-        let _failed = self.withdraw_copy();
+        if self.withdraw_copy().is_err() {
+            report_remaining_copy();
+        }
     }
+}
+
+/// After the session, no call could report a warning. The robot looks for these words, and warns in its log.
+fn report_remaining_copy() {
+    let _closed = std::io::Write::write_all(&mut std::io::stderr(), b"copied data may remain on the clipboard\n");
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -176,7 +176,7 @@ fn await_turn(display: &Display, pressed: Pressed, deadline: Deadline) -> Step<(
     poll(deadline, || display.try_reserve(pressed)?.then_some(()).ok_or_else(taken))
 }
 
-/// After a failure, the turn stays open, so the next job clears the clipboard.
+/// After a failure, the turn stays open, so the next desktop call clears the clipboard.
 fn end_turn(display: &Display, has_copied: bool) -> Step<()> {
     if has_copied {
         clipboard::clear(display)?;
@@ -201,8 +201,9 @@ impl Drop for Seat {
         if self.is_reserved {
             // If this fails, the next session finds the keys on the list of loans.
             let _failed = self.keyboard.restore(&self.display);
-            // The session has ended, so no call could report a warning.
-            let _unreported = self.clear_copy();
+            if self.clear_copy().is_some() {
+                crate::report_remaining_copy();
+            }
         }
     }
 }

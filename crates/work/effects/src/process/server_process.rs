@@ -11,7 +11,7 @@ use super::plan::{self, EffectIdentity, Server};
 use super::resident::Resident;
 use super::{EXIT_TIMEOUT, outcome};
 use crate::effects::Options;
-use crate::guard::protocol::Launch;
+use crate::guard::protocol::{Ending, Launch};
 use crate::secrets::Mask;
 use crate::tools::MESSAGE_BYTES_MAX;
 use crate::{mcp, output_text, rpc};
@@ -80,10 +80,14 @@ impl ServerProcess {
     }
 
     /// Closes the server's input, and kills it if it does not exit soon.
-    pub(crate) async fn close(mut self) {
+    /// Returns its standard error since the last call, unmasked, or `None` if it has failed or was killed.
+    pub(crate) async fn close(mut self) -> Option<String> {
         self.process.guarded.close_input().await;
         let _ = tokio::time::timeout(EXIT_TIMEOUT, self.process.wait()).await;
         self.kill().await;
+
+        let has_succeeded = matches!(self.process.ending, Some(Ok(Ending::Exited(0))));
+        has_succeeded.then(|| String::from_utf8_lossy(self.process.guarded.stderr.bytes()).into_owned())
     }
 
     /// Kills the server and waits until its descendants have exited too.

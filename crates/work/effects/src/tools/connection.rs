@@ -185,10 +185,14 @@ impl Connection {
     }
 
     /// Ends the session, and gives the server time to release what it has opened.
-    pub(super) async fn close(self, mask: &Mask) {
+    /// Returns the last standard error, unmasked, or `None` if the process has failed or was killed.
+    pub(super) async fn close(self, mask: &Mask) -> Option<String> {
         match self.channel {
             Channel::Process(process) => process.close().await,
-            Channel::Remote(remote) => remote.close(mask).await,
+            Channel::Remote(remote) => {
+                remote.close(mask).await;
+                Some(String::new())
+            }
         }
     }
 }

@@ -90,11 +90,14 @@ struct Task {
     mask: Mask,
 }
 
+/// The server `desktop` writes these words to its standard error if it cannot clear the clipboard at its end.
+const COPY_REMAINS: &str = "copied data may remain on the clipboard";
 const NO_LEASE: &str = "the robot has lost its lease";
 const PAST_TOTAL: &str = "the session has reached its `total` time limit";
 
 impl Task {
     async fn run(mut self, mut orders: mpsc::Receiver<Order>) -> String {
+        let mut job_at_desktop = None;
         let why = loop {
             let (call, reply) = match self.next(&mut orders).await {
                 Ok(order) => order,
@@ -103,6 +106,10 @@ impl Task {
             let Some((mut report, end)) = self.call(&call).await else {
                 break "the remote server no longer has the session".to_owned();
             };
+            if call.request.server == "desktop" && call.request.tool != "notify" {
+                let has_released = call.request.tool == "release" && matches!(report.outcome, Ok(Outcome::Ok(_)));
+                job_at_desktop = (!has_released).then_some(call.context.job);
+            }
             if end.is_some()
                 && let Some(connection) = &mut self.connection
             {
@@ -118,7 +125,11 @@ impl Task {
             }
         };
         if let Some(connection) = self.connection.take() {
-            connection.close(&self.mask).await;
+            let has_started = connection.is_open();
+            let may_remain = connection.close(&self.mask).await.is_none_or(|stderr| stderr.contains(COPY_REMAINS));
+            if let Some(job) = job_at_desktop.filter(|_| has_started && may_remain) {
+                tracing::warn!(%job, "the desktop server did not clean up; {COPY_REMAINS} until the next desktop call");
+            }
         }
         why
     }
