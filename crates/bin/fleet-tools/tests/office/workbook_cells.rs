@@ -194,6 +194,8 @@ fn formula_that_is_not_listed_has_a_warning_or_is_refused() {
         assert!(file.change("write", arguments).0["warnings"].is_null());
     }
 
+    file.refuses(json!({"rows": [[1, sum]], "formulas": ["B"]}), "letters and addresses name no column");
+
     let (result, _) = file.change("write", json!({"cells": {"B2": sum, "C2": sum}}));
     assert!(result["warnings"][0].as_str().is_some_and(|text| text.contains(r#"`formulas: ["B2","C2"]`"#)), "{result}");
 }

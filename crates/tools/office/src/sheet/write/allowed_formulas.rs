@@ -23,7 +23,14 @@ pub(super) fn check(arguments: &Write) -> Result<Option<Warning>, String> {
         ..=LISTED_MAX => format!("set `formulas: {}`", json!(places)),
         count => format!("list all {count} such columns and cells in `formulas`"),
     };
-    let text = format!("the value for `{place}` is a formula; if you intend that, {remedy}; otherwise use `tostring`");
+    let (kind, naming) = if arguments.cells.contains_key(place) {
+        ("cell", "")
+    } else {
+        ("column", " (for `rows`, letters and addresses name no column)")
+    };
+    let text = format!(
+        "the value for {kind} `{place}` is a formula; if you intend that, {remedy}{naming}; otherwise use `tostring`"
+    );
     if arguments.formulas.is_some() { Err(text) } else { Ok(Some(WarningKind::Ambiguous.warning(text))) }
 }
 
