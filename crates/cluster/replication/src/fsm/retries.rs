@@ -24,7 +24,8 @@ use super::transition::Transition;
 use crate::command::{Outcome, Refusal, TEAMS_VERSION, TIME_VERSION};
 
 /// Why a job with attempts left gets none. Every member writes this text into its state, so it must never change.
-const NEEDS_BEGINNING: &str = "the error followed other steps, such as a cleanup, so only a start from the beginning can avoid it; \
+const NEEDS_BEGINNING: &str = "the failed step cannot be repeated alone, as after a lost tool session or a cleanup, \
+                               so only a start from the beginning can avoid it; \
                                if that is safe, run `fleetctl queue set NAME --retry-from beginning`";
 
 /// The same if the job has read requests.
