@@ -17,6 +17,7 @@ from ._channel import Channel, Log
 from ._definitions import Workflow
 from ._determinism import mentions_chance
 from ._errors import warn
+from ._files import finish_files, watch_files
 from ._job import Job
 from ._load import load, new_folder
 from ._run import Host, Message, Run
@@ -24,6 +25,9 @@ from ._threads import deferred_call, late_timers, occupied_threads, other_thread
 
 # How long exit hooks may take. The robot kills the process a little later.
 _EXIT_SECONDS_MAX = 1
+# Only the exit status reports their problems, because a text may have the secrets of any job.
+_HOOK_FAILED = 70
+_HOOK_CUT_OFF = 71
 
 
 def main(first: Message, messages: IO[bytes]) -> NoReturn:
@@ -67,13 +71,23 @@ def _may_start_python(source: str) -> bool:
 
 def _exit_after_hooks() -> NoReturn:
     """Lets libraries flush their buffers. No hook, thread or worker process may keep this process alive."""
+    has_failed = False
+
+    def note_failure(ignored: Any) -> None:
+        nonlocal has_failed
+        is_success = isinstance(ignored.exc_value, SystemExit) and not ignored.exc_value.code
+        has_failed |= "atexit" in str(ignored.err_msg) and not is_success
+
     try:
-        Timer(_EXIT_SECONDS_MAX, os._exit, [0]).start()
+        Timer(_EXIT_SECONDS_MAX, os._exit, [_HOOK_CUT_OFF]).start()
+        sys.unraisablehook = note_failure
         if join_workers := getattr(sys.modules.get("multiprocessing.util"), "_exit_function", None):
             atexit.unregister(join_workers)
         atexit._run_exitfuncs()
+        if finish_files() and not has_failed:
+            os._exit(0)
     finally:
-        os._exit(0)
+        os._exit(_HOOK_FAILED)
 
 
 class _Process:
@@ -114,6 +128,7 @@ class _Process:
         if any(map(_may_start_python, files.values())):
             # A new interpreter may import the program again, and so must find this package beside it.
             files = files | message["sdk"]
+        watch_files()
         offered = load(self._root, files, message["main"], message["installs"])
         self._working_directory = os.getcwd()
         self._imported = copy_context()

@@ -17,6 +17,7 @@ from ._call import Call
 from ._definitions import Workflow
 from ._determinism import watching
 from ._errors import CANCELLED, JOB_CANCELLED, Cancelled, StepError, UsageError, warn
+from ._files import flushing_files
 from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, StopSignal, current_step, secrets_read
@@ -418,7 +419,8 @@ class Run:
             at = request["at"]
             running_request.set((request, self._complain))
             complete = partial(self._complete, step._signal, request.get("timeout"))
-            value = call.run(step, complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
+            run = partial(call.run, step, complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
+            value = flushing_files(name, run)
             self._warn_about_mask(f"the result of the step at {at}", value)
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})

@@ -1,5 +1,7 @@
 """Warnings about work that is cut off or left running. Correct programs get none."""
 
+import gzip
+
 from robot import ProcessTest
 
 LIBRARY = """
@@ -100,4 +102,26 @@ class LossTest(ProcessTest):
         """)
         process.advance()
         process.child.communicate()
-        self.assertEqual((process.child.returncode, process.stderr()), (0, "flushed"))
+        self.assertEqual((process.child.returncode, process.stderr()), (71, "flushed"))
+
+    def test_open_files_are_saved_and_a_failed_hook_sets_the_status(self) -> None:
+        for hook, status in [("int", 0), ("sys.exit", 0), ("int, 'secret'", 70)]:
+            process = self.started(f"""
+                import atexit, gzip, sys
+                rows = open("{self.folder}/rows", "w")
+                packed = gzip.open("{self.folder}/packed", "wt")
+                atexit.register(rows.write, "end")
+                atexit.register({hook})
+
+                @workflow("t/w")
+                def order(job):
+                    job.step("book", lambda: rows.write("row,") + packed.write("row"))
+            """)
+            process.advance()
+            process.run("book")
+            self.assertEqual((self.folder / "rows").read_text(), "row,")
+
+            output, _ = process.child.communicate()
+            self.assertEqual((process.child.returncode, output, process.logs), (status, b"", []))
+            self.assertEqual((self.folder / "rows").read_text(), "row,end")
+            self.assertEqual(gzip.decompress((self.folder / "packed").read_bytes()), b"row")

@@ -356,3 +356,40 @@ test('exit hooks run when the input ends', async (t) => {
   robot.closeInput();
   assert.equal(await robot.errorLine(), 'flushed');
 });
+
+test('the exit status tells whether a hook has failed or was cut off', async (t) => {
+  const hooks = [
+    ['beforeExit', '() => void setImmediate(() => {})', '0'],
+    ['beforeExit', '() => process.exit(0)', '0'],
+    ['beforeExit', 'async () => JSON.parse("secret")', '70'],
+    ['exit', '() => JSON.parse("secret")', '70'],
+    ['beforeExit', '() => new Promise(() => {})', '71'],
+    ['beforeExit', '() => void setTimeout(() => {}, 1e6)', '71'],
+  ];
+  const before = `{ const end = process.reallyExit, { writeSync } = require('node:fs');
+    process.reallyExit = (status) => (writeSync(2, status + '\\n'), end(status)); }`;
+  const check = async ([event, hook, status]: string[]): Promise<void> => {
+    const robot = new Process(t, { before });
+    const main = `import { workflow } from 'fleet-workflows';
+      process.on('${event}', ${hook});
+      setInterval(() => {}, 1e6);
+      workflow('t/a', '1.0.0', () => null);`;
+    await robot.load({ 'main.ts': main });
+    robot.closeInput();
+    assert.equal(await robot.errorLine(), status, hook);
+  };
+  await Promise.all(hooks.map(check));
+});
+
+test('a step waits for its writes to an open file', async (t) => {
+  const robot = new Process(t);
+  const path = join(folderWith({}), 'rows');
+  const main = `import { workflow } from 'fleet-workflows'; import fs from 'node:fs';
+    const write = (...parameters) => setTimeout(fs.write, 100, ...parameters);
+    const rows = fs.createWriteStream(${JSON.stringify(path)}, { fs: { ...fs, write } });
+    workflow('t/a', '1.0.0', (job) => job.step('book', () => rows.write('row')));`;
+  await robot.load({ 'main.ts': main });
+  await robot.start('a');
+  await robot.run('book');
+  assert.deepEqual([readFileSync(path, 'utf8'), robot.logs], ['row', []]);
+});

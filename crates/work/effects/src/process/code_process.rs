@@ -15,7 +15,7 @@ use super::captured::Captured;
 use super::plan::{self, EffectIdentity, JOB_VARIABLE, KEY_VARIABLE, Server};
 use super::resident::Resident;
 use super::{Processes, container, outcome};
-use crate::guard::protocol::{Launch, Stream};
+use crate::guard::protocol::{Ending, Launch, Stream};
 use crate::output_text;
 use crate::secrets::Mask;
 use crate::tools::MESSAGE_BYTES_MAX;
@@ -26,6 +26,9 @@ const PART_BYTES: usize = 1024 * 1024;
 const SHORT_BYTES_MAX: usize = 256 * 1024;
 /// How long a process may take to exit. It limits its exit hooks to one second itself, unless they block it.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// The exit statuses with which both packages report on their exit hooks.
+const HOOK_FAILED: i32 = 70;
+const HOOK_CUT_OFF: i32 = 71;
 
 /// A running process. Dropping it kills the process.
 pub(crate) struct CodeProcess {
@@ -185,6 +188,16 @@ impl CodeProcess {
     pub(crate) async fn let_exit(&mut self) {
         self.process.guarded.close_input().await;
         let _ = tokio::time::timeout(EXIT_TIMEOUT, self.process.wait()).await;
+
+        // The output stays out of the log, because it may have the secrets of any job that the process has served.
+        let problem = match self.process.ending {
+            Some(Ok(Ending::Exited(HOOK_FAILED))) => "an exit hook or the last write to a file has failed",
+            Some(Ok(Ending::Exited(HOOK_CUT_OFF))) => "an exit hook was cut off after one second",
+            // An engine may need longer to remove a container whose process has ended.
+            None if !self.is_in_container => "the process did not exit in time, so an exit hook may be cut off",
+            _ => return,
+        };
+        tracing::warn!(problem, "a process with workflow code may have lost buffered data; flush it in a step");
     }
 
     /// Kills the process and waits until its descendants have exited too.

@@ -12,6 +12,8 @@ import { describe } from '../runtime/traces.ts';
 import { parseExactly } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { mayHaveChildren, watchPrograms } from './children.ts';
+import { exit, exitAfterHooks } from './exit.ts';
+import { flushingFiles, watchFiles } from './files.ts';
 import { load, type Strip } from './load.ts';
 import { Output } from './output.ts';
 
@@ -23,11 +25,6 @@ type Message =
   | ({ type: 'run' } & Attempt)
   | { type: 'stop'; name: string }
   | { type: 'ping' };
-
-/** How long exit hooks may take. The robot kills the process a little later. */
-const EXIT_MS_MAX = 1000;
-
-const exit = process.exit.bind(process);
 
 class Session {
   readonly #channel = new Channel();
@@ -86,8 +83,9 @@ class Session {
       this.#respond({ type: 'turn', ...turn, ...facts });
     } else if (message.type === 'run' && this.#execution) {
       const { name } = message;
-      this.#execution
-        .run({ ...message, onProgress: (progress) => this.#isStale() || this.#send({ type: 'progress', ...progress }) })
+      const execution = this.#execution;
+      const onProgress = (progress: object) => this.#isStale() || this.#send({ type: 'progress', ...progress });
+      flushingFiles(name, () => execution.run({ ...message, onProgress }))
         .then((outcome) => this.#respond({ type: 'ran', name, ...outcome }, name))
         .catch(crash);
     } else {
@@ -130,13 +128,6 @@ function crash(error: unknown): never {
   return exit(1);
 }
 
-/** Lets libraries flush their buffers. Node.js itself emits no `beforeExit` while a connection or a timer is open. */
-function exitAfterHooks(): void {
-  setTimeout(exit, EXIT_MS_MAX, 0).unref();
-  if (!process.emit('beforeExit', 0)) exit(0);
-  process.removeAllListeners('beforeExit');
-}
-
 /** Runs until the input ends. `received` is the input that `boot.cjs` has read beyond the first message. */
 export async function main(first: First, received: Buffer, strip: Strip): Promise<void> {
   // `node -e` defines these names, but ES modules do not have them elsewhere.
@@ -144,6 +135,7 @@ export async function main(first: First, received: Buffer, strip: Strip): Promis
     Reflect.deleteProperty(globalThis, name);
   Error.stackTraceLimit = 30;
   watchChance();
+  watchFiles();
   process.exit = () => {
     throw new UsageError('process.exit() would end the other steps too; return a value or throw an error');
   };
