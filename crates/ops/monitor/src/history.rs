@@ -25,8 +25,10 @@ pub const DAY_MS: u64 = 24 * HOUR_MS;
 pub(crate) const HOURS_MAX: usize = 100 * 24;
 /// Ended jobs that a node reads at its start, because its minutes were lost.
 pub(crate) const JOBS_RECOVERED_MAX: usize = 1_000;
-/// The time for which minutes stay in memory. History waits that long for a leader.
+/// The running time for which minutes stay in memory. History waits that long for a leader.
 const KEPT_MS: u64 = 3 * HOUR_MS;
+/// No report has older minutes. It is less than [`HOURS_MAX`], so that a deleted hour is not stored again.
+const AGE_MAX_MS: u64 = 90 * DAY_MS;
 /// The time after its end in which a minute may still receive jobs.
 const SETTLING_MS: u64 = 10_000;
 /// Minutes that are stored together, unless many jobs have ended.
@@ -83,8 +85,13 @@ impl Minutes {
     }
 
     /// Deletes old minutes, and those from before a correction of the clock.
+    ///
+    /// The time in which the node was off or asleep does not count, because it could store nothing then.
     pub fn forget_old(&mut self, now: Timestamp) {
-        self.0.retain(|minute_ms, _| minute_ms.abs_diff(now.0) <= KEPT_MS);
+        let mut running = self.0.range(..=now.0).rev().filter(|(_, tally)| tally.has_samples());
+        let oldest_ms = running.nth((KEPT_MS / MINUTE_MS) as usize).map_or(0, |(minute_ms, _)| *minute_ms);
+        let kept = oldest_ms.max(now.0.saturating_sub(AGE_MAX_MS))..=now.0.saturating_add(KEPT_MS);
+        self.0.retain(|minute_ms, _| kept.contains(minute_ms));
     }
 
     /// The sum of the current minute and `count` before it, and its length in minutes.

@@ -111,6 +111,11 @@ impl Tally {
         self.slots_busy_max = self.slots_busy_max.max(load.slots_busy);
     }
 
+    /// Whether the node ran in this period. A minute with only recovered jobs has no samples.
+    pub(super) fn has_samples(&self) -> bool {
+        self.samples > 0
+    }
+
     /// Adds another period.
     pub fn add(&mut self, other: &Self) {
         self.completed += other.completed;

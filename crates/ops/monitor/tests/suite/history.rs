@@ -60,6 +60,33 @@ fn each_minute_counts_once_while_leaders_change() {
     assert_eq!((report.status.as_str(), report.data_from_ms), ("healthy", START_MS));
 }
 
+/// A node has stored the first of two jobs, is off for a night, and recovers both.
+#[test]
+fn jobs_from_before_a_night_wait_for_three_hours_of_running() {
+    let mut minutes = Minutes::default();
+    minutes.at(Timestamp(START_MS)).count_job(JobState::Completed, "", None);
+    let stored = minutes.complete(Hour::empty(START_MS));
+    minutes.at(Timestamp(START_MS + MINUTE_MS)).count_job(JobState::Completed, "", None);
+
+    for minute in 0..=181 {
+        let now = Timestamp(START_MS + 14 * HOUR_MS + minute * MINUTE_MS);
+        minutes.forget_old(now);
+        minutes.at(now).sample(LOAD);
+        let ended = minutes.due(&stored, now).map(|hour| hour.tally.ended());
+        assert_eq!(ended, (minute <= 180).then_some(2), "minute {minute}");
+    }
+}
+
+#[test]
+fn minutes_outside_of_all_reports_are_forgotten() {
+    let mut minutes = Minutes::default();
+    for at_ms in [START_MS - 91 * DAY_MS, START_MS - 89 * DAY_MS, START_MS + DAY_MS] {
+        minutes.at(Timestamp(at_ms)).count_job(JobState::Completed, "", None);
+    }
+    minutes.forget_old(Timestamp(START_MS));
+    assert_eq!(minutes.hours(), [START_MS - 89 * DAY_MS]);
+}
+
 #[test]
 fn report_says_which_time_has_data() {
     let empty = report_of("", &[], &[], START_MS);
