@@ -30,6 +30,11 @@ fn each_entry_finds_its_element_and_has_no_content() {
         for member in ["role", "name", "exact", "index", "frame"] {
             arguments[member] = entry[member].clone();
         }
+        if entry["name"].is_null() {
+            let widened = browser.call("read", arguments.clone());
+            assert!(widened["warnings"].to_string().contains("`name` is null"), "{widened}");
+            arguments.as_object_mut().unwrap().remove("name");
+        }
         let found = browser.call("read", arguments);
         assert_eq!((&found["value"], &found["warnings"]), (&json!(number.to_string()), &Value::Null), "{entry}");
     }
