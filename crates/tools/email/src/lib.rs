@@ -69,6 +69,7 @@ pub fn server() -> Box<dyn Server> {
         .tool("delete", "Deletes messages; Gmail only archives them. Returns `count`.", stateless(sort::delete))
         .selectors(&["read"], &["unread", "flagged", "from", "subject", "uid"])
         .selectors(&["read", "poll"], &["since"])
+        .selectors(&["poll"], &["cursor"])
         .selectors(&["read", "mark", "move", "delete"], &["uidValidity"])
         .selectors(&["read", "poll", "mark", "move", "delete"], &["folder"]);
     Box::new(tools)
