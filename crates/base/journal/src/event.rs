@@ -35,6 +35,8 @@ pub enum ProcessWarning {
     PythonEncoding,
     /// A connector has saved a download in which it could not look for an error.
     UncheckedDownload,
+    /// A request or a message had the reference of an upload instead of its content.
+    UnsentUpload,
 }
 
 /// An event in a job's history. Every event carries its wall time, the only time that the interpreter knows.

@@ -250,7 +250,7 @@ impl Effects {
         }
         let uploads = crate::uploads::named_by(effect);
         let warning = crate::uploads::unsaved_by(effect);
-        if !uploads.is_empty() || warning.is_some() {
+        if !uploads.is_empty() || warning.is_some() || crate::uploads::sends_reference(effect) {
             return Box::pin(self.run_with_uploads(context, effect, uploads, warning));
         }
         // Boxed, or each caller's crate would compile all effects again.

@@ -15,6 +15,7 @@ use fleet_tool_api::{Warning, WarningKind};
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::machine::effect::{Effect, Redacted};
 use fleet_workflow::machine::event::ErrorObject;
+use fleet_workflow::machine::message::MessageStep;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -60,6 +61,19 @@ pub(crate) fn unsaved_by(effect: &Effect) -> Option<Warning> {
     let text = "the call passes only a reference to an uploaded file, which expires; \
                 to keep the file, attach it to a message, or copy it with `files.copy` and write that path";
     writes_reference(&request.server, request.arguments.public()).then(|| WarningKind::Incomplete.warning(text))
+}
+
+/// Whether the body of a request or of a broker message has the reference of an upload, which its receiver cannot read.
+pub(crate) fn sends_reference(effect: &Effect) -> bool {
+    match effect.without_secrets() {
+        Effect::Http(request) => request.body.public().as_ref().is_some_and(has_reference),
+        Effect::Grpc(request) => has_reference(request.arguments.public()),
+        Effect::Message(request) => match &request.step {
+            MessageStep::Send { payload, .. } => payload.public().as_ref().is_some_and(has_reference),
+            MessageStep::Receive { .. } | MessageStep::Acknowledge { .. } => false,
+        },
+        _ => false,
+    }
 }
 
 fn writes_reference(server: &str, arguments: &Value) -> bool {

@@ -10,14 +10,15 @@ mod transfers;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{BootInstant, Clock, SystemClock};
+use fleet_core::upload::Upload;
+use fleet_core::{BootInstant, Clock, Digest, JobId, SystemClock};
 use fleet_effects::{EffectContext, EffectReport, Effects, Interruption, Lease, Options, SecretVariables};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use fleet_workflow::machine::effect::{
     Authentication, Effect, HttpOutput, HttpRequest, ProcessRequest, ProcessReturn, Program, ResourcePart,
     ResourceRequest, ScriptLanguage, ScriptSource, TokenRequest, TokenSource,
 };
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::{ErrorObject, Outcome, ProcessWarning};
 use fleet_workflow::machine::secret::{SecretEffect, SecretPlace};
 use serde_json::{Value, json};
 use server::Server;
@@ -98,6 +99,19 @@ async fn request_arrives_complete() {
         ..request("GET", server.uri("/echo"))
     };
     assert_eq!(ok(own).await["headers"]["idempotency-key"], "mine");
+}
+
+#[tokio::test]
+async fn reference_of_an_upload_in_a_body_has_a_warning() {
+    let server = Server::start().await;
+    let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.txt".to_owned() };
+    let post = |scan: &str| HttpRequest {
+        body: Some(json!({"scans": [scan]})).into(),
+        ..request("POST", server.uri("/echo"))
+    };
+
+    assert_eq!(run(post(&upload.to_string())).await.warnings, [ProcessWarning::UnsentUpload]);
+    assert!(run(post("upload: done")).await.warnings.is_empty());
 }
 
 #[tokio::test]

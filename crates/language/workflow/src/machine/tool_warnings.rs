@@ -99,6 +99,10 @@ impl From<ProcessWarning> for ToolWarning {
                 "incomplete",
                 "an integer in the response has more than 64 bits and was rounded; ask the service for it as text",
             ),
+            ProcessWarning::UnsentUpload => (
+                "incomplete",
+                "the receiver got only a reference to an uploaded file, which expires; send the content with `sendFile` or from `files.read`, or omit the reference",
+            ),
             ProcessWarning::UncheckedDownload => (
                 "unconfirmed",
                 "the download is malformed or too large for the connector's `error`, so it may be an error message; \

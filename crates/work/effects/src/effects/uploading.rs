@@ -5,12 +5,12 @@ use fleet_core::upload::Upload;
 use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_tool_api::Warning;
 use fleet_workflow::machine::effect::Effect;
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::{ErrorObject, Outcome, ProcessWarning};
 
 use super::{Effects, while_allowed};
 use crate::functions;
 use crate::secrets::unserved;
-use crate::uploads::LocalCopy;
+use crate::uploads::{LocalCopy, sends_reference};
 
 /// Most uploads in one call.
 const UPLOADS_MAX: usize = 100;
@@ -45,6 +45,9 @@ impl Effects {
             && result.is_object()
         {
             warning.add_to(result);
+        }
+        if matches!(report.outcome, Ok(Outcome::Ok(_))) && sends_reference(&effect) {
+            report.warnings.push(ProcessWarning::UnsentUpload);
         }
         report
     }
