@@ -107,6 +107,9 @@ impl Watcher {
                 let looked = self.look_into(&mut directory, name, trigger, watch).await;
                 self.directories.insert(trigger.id, directory);
                 looked?;
+            } else if let Some(directory) = self.directories.get_mut(&trigger.id) {
+                // Without listings, the handles of files would never be closed.
+                directory.writers = Writers::default();
             }
         }
         Ok(())
@@ -121,6 +124,9 @@ impl Watcher {
         watch: &FileWatch,
     ) -> Result<(), Error> {
         let is_meant = watch.tags.iter().all(|tag| self.tags.contains(tag));
+        if !is_meant {
+            directory.writers = Writers::default();
+        }
         if watch.is_shared && !is_meant {
             return Ok(());
         }

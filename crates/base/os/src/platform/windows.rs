@@ -1,7 +1,7 @@
 //! The functions of this crate on Windows.
 
 use std::collections::BTreeSet;
-use std::fs::{File, OpenOptions};
+use std::fs::{File, Metadata, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -83,6 +83,16 @@ impl Writers {
 
     /// Returns no files.
     pub fn open_files(&mut self) -> BTreeSet<PathBuf> {
+        BTreeSet::new()
+    }
+
+    /// Returns no files.
+    pub fn early_files(&self) -> Vec<(PathBuf, Metadata)> {
+        Vec::new()
+    }
+
+    /// Returns no folders.
+    pub fn remote_folders(&self) -> BTreeSet<PathBuf> {
         BTreeSet::new()
     }
 }

@@ -30,6 +30,10 @@ pub(super) struct Listing {
     pub(super) closed: BTreeSet<String>,
     /// The files that had a writer during the listing, as far as Linux tells.
     pub(super) open: BTreeSet<PathBuf>,
+    /// The files that may have had a writer before the watch, even if they were moved or deleted since.
+    pub(super) early: BTreeMap<PathBuf, SeenFile>,
+    /// The folders in which Linux cannot see all writers.
+    pub(super) remote: BTreeSet<PathBuf>,
     /// The folders that were read.
     pub(super) folders: Vec<PathBuf>,
     /// Why others cannot be used.
@@ -56,7 +60,8 @@ pub(super) fn list_with_writers(
         listing.problem.get_or_insert(problem);
     }
     open.extend(writers.open_files());
-    Ok(Listing { closed, open, ..listing })
+    let early = writers.early_files().into_iter().map(|(path, metadata)| (path, seen(&metadata))).collect();
+    Ok(Listing { closed, open, early, remote: writers.remote_folders(), ..listing })
 }
 
 /// The files that `watch` selects, outside the `reserved` folders.

@@ -43,11 +43,18 @@ pub(super) struct FileMemory {
     grown: Option<(String, BootInstant)>,
     /// The last file that was reported although it had a writer, and when.
     unfinished: Option<(String, BootInstant)>,
+    /// The early files of the listing, as they were at their events.
+    early: BTreeMap<String, SeenFile>,
+    /// The last file that has grown in a remote folder without a known writer, and when.
+    remote: Option<(String, BootInstant)>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Waiting {
     file: SeenFile,
+    identity: Option<Identity>,
+    /// Whether it had a known writer when this size and time were first seen.
+    was_open: bool,
     /// When this size and time were first seen.
     since: BootInstant,
     /// The same as wall time.
@@ -87,10 +94,16 @@ impl FileMemory {
             ));
         }
 
-        let (path, _) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN)?;
+        let Some((path, _)) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN) else {
+            let (path, _) = self.remote.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN)?;
+            return Some(format!(
+                "{path} was written under its final name on a network or FUSE file system, where a pause longer than \
+                 `--stable` starts the job with only a part; let the writer rename the finished file"
+            ));
+        };
         let advice = "unless you intend that, raise `--stable`, or let the writer rename the finished file";
         Some(format!(
-            "{path} has grown after its event and fires again, so the first job may have read only a part; {advice}"
+            "{path} has grown after its event and may fire again, so the first job may have read only a part; {advice}"
         ))
     }
 
@@ -132,6 +145,26 @@ impl FileMemory {
         });
     }
 
+    /// Notes the files that an unknown writer has extended since the last look.
+    fn note_unknown_writers(&mut self, watch: &FileWatch, listing: &Listing, now: BootInstant) {
+        self.early.retain(|path, at_event| {
+            let Some(current) = listing.early.get(Path::new(path)) else { return false };
+            if has_resumed(watch, *at_event, *current) {
+                self.grown = Some((path.clone(), now));
+            }
+            *current == *at_event
+        });
+
+        for (path, waiting) in &self.waiting {
+            let is_remote = Path::new(path).parent().is_some_and(|folder| listing.remote.contains(folder));
+            let has_grown = listing.files.get(path).is_some_and(|file| file.bytes > waiting.file.bytes);
+            let is_same = listing.identities.get(path) == waiting.identity.as_ref();
+            if is_remote && has_grown && is_same && !waiting.was_open {
+                self.remote = Some((path.clone(), now));
+            }
+        }
+    }
+
     /// Compares the files of `listing` with the `reported` ones. Returns the files to report and those to forget.
     pub(super) fn compare(
         &mut self,
@@ -140,6 +173,8 @@ impl FileMemory {
         reported: &BTreeMap<Digest, SeenFile>,
         (wall, now): (Timestamp, BootInstant),
     ) -> (Vec<NewFile>, Vec<Digest>) {
+        self.note_unknown_writers(watch, listing, now);
+
         let (mut new, mut replaced, listed) = (Vec::new(), BTreeSet::new(), &listing.files);
         self.identities.retain(|digest, _| reported.contains_key(digest));
         if !listed.is_empty() {
@@ -164,7 +199,9 @@ impl FileMemory {
             self.present.insert(digest, path.clone());
             // In a shared directory, another robot may have reported a later state of the file.
             let is_known = |known: &SeenFile| known == file || watch.is_shared && file.modified_ms <= known.modified_ms;
+            let is_early = listing.early.get(Path::new(path)) == Some(file);
             if reported.get(&digest).is_some_and(is_known) {
+                self.early.extend(is_early.then(|| (path.clone(), *file)));
                 self.waiting.remove(path);
                 continue;
             }
@@ -176,13 +213,22 @@ impl FileMemory {
                 self.grown = Some((path.clone(), now));
             }
 
-            let found = Waiting { file: *file, since: now, found_at: wall, changing_since: now };
+            let was_open = listing.open.contains(Path::new(path));
+            let found = Waiting {
+                file: *file,
+                identity: identity.copied(),
+                was_open,
+                since: now,
+                found_at: wall,
+                changing_since: now,
+            };
             let waiting = self.waiting.entry(path.clone()).or_insert(found);
             if waiting.file != *file {
                 *waiting = Waiting { changing_since: waiting.changing_since, ..found };
             }
             if now.saturating_since(waiting.since) >= Duration::from_millis(watch.stable_ms) {
                 waiting.changing_since = now;
+                self.early.extend((is_early && !was_open).then(|| (path.clone(), *file)));
                 new.push(NewFile { path: path.clone(), file: *file, found_at: waiting.found_at });
             }
         }
@@ -198,6 +244,10 @@ impl FileMemory {
 
 #[cfg(test)]
 mod tests {
+    use fleet_effects::ReservedFolders;
+    use fleet_os::disk::Writers;
+
+    use super::super::listing::list_with_writers;
     use super::*;
 
     fn watch(is_shared: bool) -> FileWatch {
@@ -278,6 +328,47 @@ mod tests {
             assert_eq!([9, 11].map(|second| directory.look(second, Some(file))), [(0, 0), (1, 0)]);
             assert_eq!(directory.problem(11).starts_with("/in/a has grown"), warns, "{inode} {file:?}");
             assert_eq!(directory.problem(9 + DOUBT_SHOWN.as_secs()), "");
+        }
+    }
+
+    #[test]
+    fn early_file_that_grows_after_its_removal_is_a_problem() {
+        let root = tempfile::tempdir().expect("a directory");
+        let watch = FileWatch { directory: root.path().display().to_string(), stable_ms: 0, ..watch(false) };
+        let upload = std::fs::File::create(root.path().join("a")).expect("it is created");
+        let mut writers = Writers::default();
+        let mut memory = FileMemory::default();
+        let mut look = || {
+            let now = (Timestamp(0), BootInstant(Duration::ZERO));
+            let listing = list_with_writers(&watch, &ReservedFolders::default(), Vec::new(), &mut writers);
+            let (new, _) = memory.compare(&watch, &listing.expect("it can be read"), &BTreeMap::new(), now);
+            (new.len(), memory.unsettled(&watch, now.1))
+        };
+        assert_eq!(look(), (1, None));
+
+        std::fs::remove_file(root.path().join("a")).expect("it is removed");
+        assert_eq!(look(), (0, None));
+        upload.set_len(1).expect("it grows");
+        assert!(look().1.is_some_and(|problem| problem.contains("has grown")));
+    }
+
+    #[test]
+    fn unknown_writer_on_a_share_is_a_problem() {
+        for (share, open, inode, warns) in [
+            ("/in", "/in/b", 7, true),
+            ("/out", "/in/b", 7, false),
+            ("/in", "/in/a", 7, false),
+            ("/in", "/in/b", 8, false),
+        ] {
+            let mut directory = Directory::new(false);
+            directory.listing.remote.insert(share.into());
+            directory.listing.open.insert(open.into());
+            directory.listing.identities.insert("/in/a".to_owned(), (7, None));
+            directory.look(0, Some((1, 1)));
+
+            directory.listing.identities.insert("/in/a".to_owned(), (inode, None));
+            directory.look(1, Some((2, 2)));
+            assert_eq!(directory.problem(1).contains("final name"), warns, "{share} {open} {inode}");
         }
     }
 
