@@ -59,6 +59,8 @@ impl<'a> Reader<'a> {
         let bounds = ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle());
         if canvas.has_text_below_image(bounds.unwrap_or(covers::EVERYWHERE)) {
             canvas.doubts.insert("an image hides some of it from a person");
+        } else if canvas.may_have_covered_text() {
+            canvas.doubts.insert("an image or a mask lies over some of it, so a person may not see it");
         }
         let unseen = canvas.take_unseen();
         // The borders of fields are not lines of a table.

@@ -43,6 +43,8 @@ pub(super) struct Canvas<'a> {
     painted: Vec<Rectangle>,
     images: Vec<Rectangle>,
     opaque_images: Vec<Cover>,
+    /// The images and masked shapes that are not faint.
+    possible_covers: Vec<Cover>,
     transparent: Vec<Glyph>,
     clipped: Vec<Glyph>,
     fonts: &'a mut Fonts,
@@ -88,6 +90,7 @@ impl<'a> Canvas<'a> {
             painted: Vec::new(),
             images: Vec::new(),
             opaque_images: Vec::new(),
+            possible_covers: Vec::new(),
             transparent: Vec::new(),
             clipped: Vec::new(),
             fonts,
@@ -119,7 +122,12 @@ impl<'a> Canvas<'a> {
         covers::are_patches(&covers::hiding_text(&self.opaque_images, &self.glyphs, &self.transparent), page)
     }
 
-    /// The clipped and transparent glyphs so far, except those of a scan, whose image may be drawn before or after them.
+    /// Whether an image or a masked shape lies over text that is not transparent. It must come before [`Self::take_unseen`].
+    pub(super) fn may_have_covered_text(&self) -> bool {
+        !covers::hiding_text(&self.possible_covers, &self.glyphs, &self.transparent).is_empty()
+    }
+
+    /// The clipped, masked and transparent glyphs so far, except those of a scan, whose image may be drawn before or after them.
     pub(super) fn take_unseen(&mut self) -> Vec<Glyph> {
         let mut unseen = std::mem::take(&mut self.transparent);
         unseen.retain(|glyph| covers::is_on_paper(glyph, &self.images));
@@ -146,6 +154,9 @@ impl<'a> Canvas<'a> {
         };
         let bounds = form.get("BBox").rectangle().and_then(|bounds| covers::rectangle(&corners(bounds)));
         state.paint.enter_form(bounds);
+        if form.get("Group").exists() {
+            state.paint.enter_group();
+        }
 
         let content = self.content(form)?;
         self.depth += 1;
@@ -266,11 +277,24 @@ impl<'a> Canvas<'a> {
         if is_filling && self.covers.len() < COVERS_MAX && scope.is_shown() {
             let place = self.paths.rectangle().and_then(|rectangle| scope.state.paint.hidden_by(rectangle));
             self.covers.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
+            if scope.state.paint.has_mask() {
+                self.note_possible_cover(self.paths.extent(), scope);
+            }
+        }
+    }
+
+    fn note_possible_cover(&mut self, extent: Option<Rectangle>, scope: &Scope<'_>) {
+        if self.possible_covers.len() < COVERS_MAX {
+            let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
+            self.possible_covers.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
         }
     }
 
     fn note_image(&mut self, image: Node<'_>, scope: &Scope<'_>) {
         let is_shown = scope.is_shown() && !self.layers.hides(image.get("OC"));
+        if is_shown {
+            self.note_possible_cover(covers::around(scope.image_corners()), scope);
+        }
         if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
             let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
             self.opaque_images.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
@@ -306,6 +330,8 @@ impl<'a> Canvas<'a> {
                         self.clipped.push(glyph.clone());
                     } else if paint.has_transparent_text() {
                         self.transparent.push(glyph.clone());
+                    } else if paint.has_mask() {
+                        self.clipped.push(glyph.clone());
                     }
                     self.glyphs.push(glyph);
                 }

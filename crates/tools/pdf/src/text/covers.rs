@@ -1,7 +1,8 @@
 //! Notices text that a person does not see, as when someone has corrected or blacked out a value.
 //!
 //! Only plain cases count: one opaque rectangle or image, drawn later, that contains the whole glyph, white text on bare paper,
-//! transparent text that touches no image, and text outside a clipping rectangle.
+//! transparent text that touches no image, and text outside a clipping rectangle. Other images and masks may hide text, depending
+//! on pixels that are not read.
 
 use std::collections::{HashMap, HashSet};
 
@@ -13,8 +14,11 @@ use crate::node::{Node, number};
 /// The height of a small letter, as a share of the size of its font.
 const LETTER_HEIGHT_EM: f64 = 0.6;
 
-/// Images over text that take this share of a page are its scan. Some programs put the recognized text below it.
+/// Images over text that take this share of a page may be its scan. Some programs put the recognized text below it.
 const SCAN_SHARE_MIN: f64 = 0.5;
+
+/// Text stays legible below paint with less opacity, such as a watermark.
+const HIDING_OPACITY_MIN: f64 = 0.8;
 
 /// Left, bottom, right and top, in the coordinates of the page.
 pub(super) type Rectangle = [f64; 4];
@@ -27,6 +31,9 @@ pub(super) struct Paint {
     /// The place outside of which nothing is drawn. `None` if that is no rectangle.
     clip: Option<Rectangle>,
     opacity: f64,
+    /// The lowest opacity with which an enclosing group is drawn.
+    group_opacity: f64,
+    is_in_masked_group: bool,
     is_blended: bool,
     is_masked: bool,
     is_pattern: bool,
@@ -47,6 +54,8 @@ impl Paint {
     pub(super) const OPAQUE: Self = Self {
         clip: Some(EVERYWHERE),
         opacity: 1.0,
+        group_opacity: 1.0,
+        is_in_masked_group: false,
         is_blended: false,
         is_masked: false,
         is_pattern: false,
@@ -90,6 +99,22 @@ impl Paint {
     /// Enters a form with this box. If the form as a whole lets something through, nothing in it hides text.
     pub(super) fn enter_form(&mut self, bounds: Option<Rectangle>) {
         self.clip = bounds.and_then(|bounds| self.hidden_by(bounds));
+    }
+
+    /// Enters a form that is drawn as a whole, so its own settings cannot undo the current opacity and mask.
+    pub(super) fn enter_group(&mut self) {
+        self.group_opacity = self.group_opacity.min(self.opacity);
+        self.is_in_masked_group = self.has_mask();
+    }
+
+    pub(super) fn has_mask(&self) -> bool {
+        self.is_masked || self.is_in_masked_group
+    }
+
+    /// The largest place that painting within `extent` may hide.
+    pub(super) fn possibly_hidden_by(&self, extent: Rectangle) -> Option<Rectangle> {
+        let can_hide = self.opacity.min(self.group_opacity) >= HIDING_OPACITY_MIN;
+        can_hide.then(|| intersection(self.clip.unwrap_or(EVERYWHERE), extent))
     }
 
     pub(super) fn has_transparent_text(&self) -> bool {

@@ -495,7 +495,7 @@ fn transparent_or_clipped_text_has_a_warning_except_on_a_scan() {
 }
 
 #[test]
-fn text_below_an_opaque_image_has_a_warning_except_on_a_scan() {
+fn text_below_an_image_or_a_mask_has_a_warning() {
     let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
     let patch = "q 40 0 0 20 45 695 cm /Opaque Do Q";
     let file = |content: &str| {
@@ -503,15 +503,26 @@ fn text_below_an_opaque_image_has_a_warning_except_on_a_scan() {
         let opaque = file.stream(dictionary! {"Subtype" => "Image"}, "0");
         let stamp = file.stream(dictionary! {"Subtype" => "Image", "ImageMask" => true}, "0");
         file.resources.set("XObject", dictionary! {"Opaque" => opaque, "Stamp" => stamp});
+        let masked = dictionary! {"SMask" => dictionary! {"S" => "Luminosity"}};
+        file.resources.set("ExtGState", dictionary! {"Faint" => dictionary! {"ca" => 0.3}, "Masked" => masked});
         file
     };
 
     assert_eq!(file(&format!("{text} {patch}")).doubtful_text("an image hides"), "900");
+    assert_eq!(file(&format!("/Masked gs {text}")).doubtful_text("transparent or clipped"), "900");
+    for cover in [
+        "40 0 0 20 45 695 cm /Stamp Do",
+        "40 2 -1 20 45 695 cm /Opaque Do",
+        "595 0 0 842 0 0 cm /Opaque Do",
+        "/Masked gs 45 695 40 20 re f",
+    ] {
+        assert_eq!(file(&format!("{text} {cover}")).doubtful_text("lies over"), "900", "{cover}");
+    }
     for content in [
         format!("{patch} {text}"),
         format!("3 Tr {text} {patch}"),
-        format!("{text} 40 0 0 20 45 695 cm /Stamp Do"),
-        format!("{text} 595 0 0 842 0 0 cm /Opaque Do"),
+        format!("{text} 40 0 0 20 45 600 cm /Stamp Do"),
+        format!("{text} /Faint gs 595 0 0 842 0 0 cm /Opaque Do"),
     ] {
         assert_eq!(file(&content).text(), "900", "{content}");
     }
