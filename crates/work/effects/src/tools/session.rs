@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::text::cut;
 use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease};
 use fleet_workflow::machine::effect::tool::ToolRequest;
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::{ERROR_TEXT_BYTES_MAX, ErrorObject, Outcome};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -95,6 +96,12 @@ const COPY_REMAINS: &str = "copied data may remain on the clipboard";
 const NO_LEASE: &str = "the robot has lost its lease";
 const PAST_TOTAL: &str = "the session has reached its `total` time limit";
 
+/// `reason` with a warning about the clipboard, within the limit for the text of an error.
+fn with_clipboard_warning(reason: &str) -> String {
+    let warning = format!("; {COPY_REMAINS}, so clear it or call `desktop.readClipboard`");
+    format!("{}{warning}", cut(reason, ERROR_TEXT_BYTES_MAX - warning.len()))
+}
+
 impl Task {
     async fn run(mut self, mut orders: mpsc::Receiver<Order>) -> String {
         let mut job_at_desktop = None;
@@ -115,6 +122,12 @@ impl Task {
             {
                 // No process may run when its call is reported as ended.
                 connection.kill().await;
+                if job_at_desktop.is_some()
+                    && connection.is_open()
+                    && let Ok(Outcome::Err(error)) = &mut report.outcome
+                {
+                    error.detail = error.detail.as_deref().map(with_clipboard_warning);
+                }
             }
             if let Some(connection) = &mut self.connection {
                 connection.report_output(&mut report, &self.mask);
@@ -129,6 +142,7 @@ impl Task {
             let may_remain = connection.close(&self.mask).await.is_none_or(|stderr| stderr.contains(COPY_REMAINS));
             if let Some(job) = job_at_desktop.filter(|_| has_started && may_remain) {
                 tracing::warn!(%job, "the desktop server did not clean up; {COPY_REMAINS} until the next desktop call");
+                return with_clipboard_warning(&why);
             }
         }
         why

@@ -17,6 +17,7 @@ use crate::fixture::{BOUND, Case, Fixture, block_on, error, eventually, ok};
 pub(crate) const PYTHON_CASES: &[Case] = &[
     ("calls_of_a_job_share_one_process", || block_on(calls_of_a_job_share_one_process())),
     ("call_to_a_lost_session_does_not_run", || block_on(call_to_a_lost_session_does_not_run())),
+    ("killed_desktop_warns_of_the_clipboard", || block_on(killed_desktop_warns_of_the_clipboard())),
     ("session_ends_at_its_limits", || block_on(session_ends_at_its_limits())),
     ("interrupted_call_ends_its_session", || block_on(interrupted_call_ends_its_session())),
     ("idle_session_follows_its_lease", || block_on(idle_session_follows_its_lease())),
@@ -134,6 +135,19 @@ async fn call_to_a_lost_session_does_not_run() {
     let stateless = call(&fixture, ToolRequest { is_stateless: true, ..request("note", json!(2), None) }).await;
     assert_eq!((id(&stateless), &ok(stateless)["seen"]), (None, &json!([1, 2])));
     fixture.effects.end_all().await;
+}
+
+async fn killed_desktop_warns_of_the_clipboard() {
+    let fixture = Fixture::new();
+    for server in ["desktop", "memo"] {
+        let to_server = |request: ToolRequest| ToolRequest { server: server.to_owned(), ..request };
+        let session = id(&call(&fixture, to_server(request("note", json!(1), None))).await);
+        for tool in ["crash", "late"] {
+            let report = call(&fixture, to_server(request(tool, json!(2), session.as_ref()))).await;
+            let detail = error(report).detail.unwrap();
+            assert_eq!(detail.contains("may remain on the clipboard"), server == "desktop", "{detail}");
+        }
+    }
 }
 
 async fn session_ends_at_its_limits() {
