@@ -25,8 +25,10 @@ pub const DAY_MS: u64 = 24 * HOUR_MS;
 pub(crate) const HOURS_MAX: usize = 100 * 24;
 /// Ended jobs that a node reads at its start, because its minutes were lost.
 pub(crate) const JOBS_RECOVERED_MAX: usize = 1_000;
-/// The running time for which minutes stay in memory. History waits that long for a leader.
+/// The running time for which minutes stay in memory.
 const KEPT_MS: u64 = 3 * HOUR_MS;
+/// The latest minutes with jobs that stay longer. No job ends without a leader, so they wait for the next one.
+const KEPT_WITH_JOBS: usize = 2 * STORED_TOGETHER;
 /// No report has older minutes. It is less than [`HOURS_MAX`], so that a deleted hour is not stored again.
 const AGE_MAX_MS: u64 = 90 * DAY_MS;
 /// The time after its end in which a minute may still receive jobs.
@@ -90,8 +92,14 @@ impl Minutes {
     pub fn forget_old(&mut self, now: Timestamp) {
         let mut running = self.0.range(..=now.0).rev().filter(|(_, tally)| tally.has_samples());
         let oldest_ms = running.nth((KEPT_MS / MINUTE_MS) as usize).map_or(0, |(minute_ms, _)| *minute_ms);
-        let kept = oldest_ms.max(now.0.saturating_sub(AGE_MAX_MS))..=now.0.saturating_add(KEPT_MS);
-        self.0.retain(|minute_ms, _| kept.contains(minute_ms));
+        let mut with_jobs = self.0.range(..=now.0).rev().filter(|(_, tally)| tally.has_jobs());
+        let oldest_with_jobs_ms = with_jobs.nth(KEPT_WITH_JOBS - 1).map_or(0, |(minute_ms, _)| *minute_ms);
+
+        let possible = now.0.saturating_sub(AGE_MAX_MS)..=now.0.saturating_add(KEPT_MS);
+        self.0.retain(|minute_ms, tally| {
+            let has_latest_jobs = tally.has_jobs() && *minute_ms >= oldest_with_jobs_ms;
+            possible.contains(minute_ms) && (*minute_ms >= oldest_ms || has_latest_jobs)
+        });
     }
 
     /// The sum of the current minute and `count` before it, and its length in minutes.

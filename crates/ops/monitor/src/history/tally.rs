@@ -116,6 +116,11 @@ impl Tally {
         self.samples > 0
     }
 
+    /// Whether a job or a test run ended in this period.
+    pub(super) fn has_jobs(&self) -> bool {
+        self.ended() > 0 || !self.workflows.is_empty()
+    }
+
     /// Adds another period.
     pub fn add(&mut self, other: &Self) {
         self.completed += other.completed;

@@ -62,19 +62,26 @@ fn each_minute_counts_once_while_leaders_change() {
 
 /// A node has stored the first of two jobs, is off for a night, and recovers both.
 #[test]
-fn jobs_from_before_a_night_wait_for_three_hours_of_running() {
+fn jobs_from_before_a_night_wait_for_a_leader() {
     let mut minutes = Minutes::default();
     minutes.at(Timestamp(START_MS)).count_job(JobState::Completed, "", None);
     let stored = minutes.complete(Hour::empty(START_MS));
     minutes.at(Timestamp(START_MS + MINUTE_MS)).count_job(JobState::Completed, "", None);
 
-    for minute in 0..=181 {
+    for minute in 0..600 {
         let now = Timestamp(START_MS + 14 * HOUR_MS + minute * MINUTE_MS);
         minutes.forget_old(now);
         minutes.at(now).sample(LOAD);
         let ended = minutes.due(&stored, now).map(|hour| hour.tally.ended());
-        assert_eq!(ended, (minute <= 180).then_some(2), "minute {minute}");
+        assert_eq!(ended, Some(2), "minute {minute}");
     }
+
+    for minute in 0..60 {
+        let now = Timestamp(START_MS + DAY_MS + minute * MINUTE_MS);
+        minutes.at(now).count_job(JobState::Completed, "", None);
+        minutes.forget_old(now);
+    }
+    assert!(!minutes.hours().contains(&START_MS), "later jobs show that the site has had a leader");
 }
 
 #[test]
