@@ -80,6 +80,11 @@ pub(super) fn shows_any(output: &[u8], secrets: &[String]) -> bool {
     outlines.iter().any(|secret| output.windows(secret.len()).any(|part| part == secret.as_slice()))
 }
 
+/// Whether `secret` depends on the code page, and has too little ASCII for [`shows_any`].
+pub(super) fn is_unrecognizable(secret: &str) -> bool {
+    !secret.is_ascii() && !is_telling(&outline(secret.as_bytes()))
+}
+
 /// `bytes` with one gap for each run outside ASCII.
 fn outline(bytes: &[u8]) -> Vec<u8> {
     let mut outline: Vec<u8> = bytes.iter().map(|byte| GAP.min(*byte)).collect();

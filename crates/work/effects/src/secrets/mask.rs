@@ -35,6 +35,8 @@ pub(super) const MASKED: &str = "***";
 const NOTICE: &str = "[Fleet replaced a secret with *** in the result or output of this task]\n";
 
 const SHOWN_WARNING: &str = "warning: this output seems to show a wrapped, shortened or garbled secret; stop printing it, and change the secret\n";
+const UNCHECKED_WARNING: &str =
+    "warning: this output is not UTF-8, so masking may miss a secret outside ASCII; make the program write UTF-8\n";
 
 /// Appends `line` to the standard error of a task.
 fn add_line(report: &mut EffectReport, line: &str) {
@@ -158,6 +160,8 @@ fn misread_forms(text: &str) -> Vec<String> {
 pub(crate) struct Mask {
     /// The longest first.
     pub(super) texts: Vec<String>,
+    /// Whether a secret would not be noticed in an unknown code page.
+    has_unrecognizable: bool,
     /// Whether it has replaced a secret. Clones share it.
     has_replaced: Arc<AtomicBool>,
 }
@@ -185,17 +189,19 @@ impl Mask {
         texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
         texts.sort_unstable();
         texts.dedup();
+        let has_unrecognizable = texts.iter().any(|text| code_pages::is_unrecognizable(text));
         let misread: Vec<String> = texts.iter().flat_map(|text| misread_forms(text)).collect();
         texts.extend(misread);
 
         let mut mask = Self::default();
-        mask.extend(&Self { texts, ..Self::default() });
+        mask.extend(&Self { texts, has_unrecognizable, ..Self::default() });
         mask
     }
 
     /// Adds the secrets of `other`.
     pub(crate) fn extend(&mut self, other: &Self) {
         self.texts.extend_from_slice(&other.texts);
+        self.has_unrecognizable |= other.has_unrecognizable;
         // The longest first, because one secret may contain another.
         self.texts.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
         self.texts.dedup();
@@ -220,6 +226,9 @@ impl Mask {
     /// It also warns of a secret that the output shows in an unknown code page.
     pub(crate) fn add_notice(&self, report: &mut EffectReport) {
         self.warn_of_shown(report, code_pages::shows_any);
+        if [&report.stdout, &report.stderr].iter().any(|output| std::str::from_utf8(output).is_err()) {
+            self.warn_of_code_page(report);
+        }
         if !self.take_replacement() {
             return;
         }
@@ -234,6 +243,19 @@ impl Mask {
     /// that, because the live log has shown it.
     pub(crate) fn warn_of_wrapped(&self, report: &mut EffectReport) {
         self.warn_of_shown(report, wrapped::shows_any);
+    }
+
+    /// Warns if a secret could be unnoticed in the output of `report`, which the program did not write as UTF-8.
+    pub(crate) fn warn_of_code_page(&self, report: &mut EffectReport) {
+        let has_warned = [SHOWN_WARNING, UNCHECKED_WARNING].into_iter().any(|line| report.stderr_tail.ends_with(line));
+        if has_warned || !self.has_unrecognizable {
+            return;
+        }
+
+        add_line(report, UNCHECKED_WARNING);
+        if matches!(report.outcome, Ok(Outcome::Ok(_))) {
+            report.warnings.push(ProcessWarning::UncheckedOutput);
+        }
     }
 
     fn warn_of_shown(&self, report: &mut EffectReport, shows_any: fn(&[u8], &[String]) -> bool) {
@@ -426,6 +448,23 @@ mod tests {
             report.stdout = output.to_vec();
             mask.add_notice(&mut report);
             assert_eq!(report.stderr_tail, warning);
+            assert_eq!(report.warnings.is_empty(), warning.is_empty());
+        }
+    }
+
+    #[test]
+    fn secret_without_ascii_warns_unless_the_output_is_utf8() {
+        let in_code_page_855 = b"\xd8\xa0\xe1\xd6\xd0\xed".as_slice();
+        for (secret, output, warning) in [
+            ("пароль", in_code_page_855, UNCHECKED_WARNING),
+            ("пароль", "привет".as_bytes(), ""),
+            ("GeheimÖl77", in_code_page_855, ""),
+            ("hunter2", in_code_page_855, ""),
+        ] {
+            let mut report = EffectReport::of(Outcome::Ok(Value::Null));
+            report.stdout = output.to_vec();
+            Mask::of([json!(secret)].iter()).add_notice(&mut report);
+            assert_eq!(report.stderr_tail, warning, "{secret}");
             assert_eq!(report.warnings.is_empty(), warning.is_empty());
         }
     }

@@ -101,7 +101,9 @@ impl Tree {
     /// The doubts about the result of a child that has ended, and whose `results` were read.
     pub(crate) fn warnings(&self, results: &[Stream]) -> Vec<ProcessWarning> {
         let is_guessed = results.iter().any(|stream| self.is_encoding_guessed(*stream));
+        let is_any_guessed = self.is_encoding_guessed(Stream::Stdout) || self.is_encoding_guessed(Stream::Stderr);
         let warnings = [
+            is_any_guessed.then_some(ProcessWarning::UncheckedOutput),
             is_guessed.then_some(ProcessWarning::GuessedEncoding),
             self.has_left_descendants.then_some(ProcessWarning::KilledDescendants),
         ];
