@@ -5,10 +5,11 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
+use super::Site;
 use super::machine::Machine;
 use crate::harness::engine::Engine;
 use crate::harness::node::binary;
-use crate::harness::services::SERVICE_BOUND;
+use crate::harness::services::{SERVICE_BOUND, process};
 use crate::harness::tool::words;
 use crate::harness::wait::until;
 
@@ -201,4 +202,22 @@ async fn global_process_does_not_begin_without_its_folder() {
     let waits =
         |service: &Value| service["replicas"].to_string().contains("the volume `data` had data, and is missing");
     site.admin.until_service("agent", "waiting", waits).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn second_writer_behind_a_link_gets_a_warning() {
+    let site = Site::start("linked-writer", 1).await;
+    let root = tempfile::tempdir().unwrap();
+    fs::create_dir(root.path().join("real")).unwrap();
+    std::os::unix::fs::symlink("real", root.path().join("link")).unwrap();
+    let writer =
+        |folder: &str| process("one", &json!({ "volumes": [format!("{}/{folder}:data", root.path().display())] }));
+
+    for (folder, has_warning) in [("real", false), ("link", true)] {
+        let file = json!({ "services": { "db": writer("real"), "copy": writer(folder) } });
+        let output = site.admin.deploy_with(&file, &[]).await;
+
+        assert_eq!(output.code, Some(0), "{output:#?}");
+        assert_eq!(output.stderr.contains("default/db can also write"), has_warning, "{output:#?}");
+    }
 }

@@ -193,6 +193,7 @@ impl Sight<'_> {
             warnings.push(format!("{failed:.0} % of its requests fail."));
         }
         warnings.extend(self.rejected_secrets(service));
+        warnings.extend(self.state.hidden_writers(service, self.world));
         warnings
     }
 

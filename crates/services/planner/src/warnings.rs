@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use fleet_service_spec::host::Health;
+use fleet_core::NodeId;
+use fleet_service_spec::host::{Health, Location};
 use fleet_service_spec::{Declared, SECOND_WRITER, Source, Spec};
 
 use crate::placement::is_excluded;
@@ -50,7 +51,9 @@ impl State {
                 let is_writer = |replica: &&Replica| {
                     !matches!(replica.health, Health::Exited | Health::Failed)
                         && world.nodes.get(&replica.node).is_some_and(|node| !is_excluded(spec, node))
-                        && written(&self.spec(other, replica.version)).into_iter().any(|theirs| is_same(theirs, source))
+                        && written(&self.spec(other, replica.version))
+                            .into_iter()
+                            .any(|theirs| overlaps(theirs, source))
                 };
                 let Some(writer) = other.replicas.iter().find(is_writer) else { continue };
 
@@ -69,6 +72,45 @@ impl State {
                         world.name(writer.node)
                     ));
                 }
+            }
+        }
+        warnings.sort_unstable();
+        warnings.dedup();
+        warnings
+    }
+
+    /// The warnings about other services that write to the storage of `service` in a way that no plan can see.
+    #[must_use]
+    pub fn hidden_writers(&self, service: &Service, world: &World) -> Vec<String> {
+        let own_locations = locations(service, world);
+        let mut warnings = Vec::new();
+        if own_locations.is_empty() {
+            return warnings;
+        }
+
+        for other in self.services.values().filter(|other| other.name != service.name) {
+            let is_neighbor = other.name.namespace() == service.name.namespace();
+            for (node, theirs) in locations(other, world) {
+                let is_hidden = |(own_node, own): &&(NodeId, &Location)| {
+                    let is_reachable = own.is_remote == theirs.is_remote && (own.is_remote || *own_node == node);
+                    let is_comparable = *own_node == node && (is_neighbor || matches!(own.source, Source::Path(_)));
+                    let is_declared = is_comparable && overlaps(&own.source, &theirs.source);
+                    is_reachable && !is_declared && is_nested(&own.path, &theirs.path)
+                };
+                let Some((_, own)) = own_locations.iter().find(is_hidden) else { continue };
+
+                // Its name may be outside the scope of the caller.
+                let writer = if is_neighbor {
+                    format!("The service {}", other.name)
+                } else {
+                    "A service of another namespace".to_owned()
+                };
+                warnings.push(format!(
+                    "{writer} can also write to {} through a link, a mount or a network share, and {SECOND_WRITER}. \
+                     Choose another folder, or mount it with `:ro`. If sharing is safe and this service has no other state, \
+                     set `x-fleet.stateless`.",
+                    own.source
+                ));
             }
         }
         warnings.sort_unstable();
@@ -96,10 +138,25 @@ fn written(spec: &Spec) -> Vec<&Source> {
     volumes.chain(spec.data_folders()).map(|mount| &mount.source).collect()
 }
 
-/// Whether two sources are equal, apart from the spelling of a path.
-fn is_same(one: &Source, other: &Source) -> bool {
+/// The locations that the replicas of `service` write to, each with its node.
+fn locations<'a>(service: &Service, world: &'a World) -> Vec<(NodeId, &'a Location)> {
+    let mut found = Vec::new();
+    for replica in &service.replicas {
+        let Some(status) = world.status(replica) else { continue };
+        found.extend(status.locations.iter().map(|location| (replica.node, location)));
+    }
+    found
+}
+
+/// Whether two paths are equal, or one is inside the other.
+fn is_nested(one: &str, other: &str) -> bool {
+    Path::new(one).starts_with(other) || Path::new(other).starts_with(one)
+}
+
+/// Whether the names of two sources show that they have files in common.
+fn overlaps(one: &Source, other: &Source) -> bool {
     match (one, other) {
-        (Source::Path(one), Source::Path(other)) => Path::new(one) == Path::new(other),
+        (Source::Path(one), Source::Path(other)) => is_nested(one, other),
         _ => one == other,
     }
 }

@@ -29,6 +29,8 @@ mod folder;
 mod images;
 #[cfg(unix)]
 mod launch;
+#[cfg(unix)]
+mod locations;
 pub mod logs;
 #[cfg(unix)]
 mod peers;

@@ -20,7 +20,7 @@ use crate::launch::{Launch, Names};
 use crate::ports::Ports;
 use crate::storage::Volumes;
 use crate::vitals::{backoff, check_of};
-use crate::{folder, logs, volumes};
+use crate::{folder, locations, logs, volumes};
 use output::Output;
 use run::Run;
 
@@ -198,7 +198,11 @@ impl Runner {
             Err(reason) => End::Failed(Failure { reason, ..Failure::default() }),
         };
         self.address = None;
-        self.update(|status| (status.process_id, status.open_port) = (None, None));
+        self.update(|status| {
+            status.process_id = None;
+            status.open_port = None;
+            status.locations.clear();
+        });
         end
     }
 
@@ -283,6 +287,10 @@ impl Runner {
         if image.is_none() {
             volumes::record_use(&self.context, &order)?;
         }
+        let written =
+            locations::find(&order.spec).map_err(|error| format!("its folders cannot be located: {error}"))?;
+        self.update(|status| status.locations = written);
+
         let container = start.container.clone();
         let process =
             self.context.supervisor.start(start).await.map_err(|error| format!("it cannot be started: {error}"))?;

@@ -8,7 +8,7 @@ use fleet_core::{BootInstant, NodeId, SiteName, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::routes::{Balancing, Routes};
-use crate::{ImageIdentity, ReplicaId, ServiceName, Spec};
+use crate::{ImageIdentity, ReplicaId, ServiceName, Source, Spec};
 
 /// Everything that a host must run. It stops what is missing here.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -202,9 +202,23 @@ pub struct ReplicaStatus {
     pub image: Option<ImageIdentity>,
     /// A port of its node at which its process accepts connections from the network.
     pub open_port: Option<u16>,
+    /// The real locations of the storage that it can write to, while it runs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub locations: Vec<Location>,
     /// The port on loopback for each port of its container. Only its host needs them.
     #[serde(skip)]
     pub inner_ports: BTreeMap<u16, u16>,
+}
+
+/// The real location of a mount. Two mounts have files in common if the path of one begins with that of the other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Location {
+    /// The source of the mount, as its version names it.
+    pub source: Source,
+    /// A path without links. It begins at the root of the node, with a device, or with a network share.
+    pub path: String,
+    /// Whether it is on a network share, so that the path means the same on all nodes.
+    pub is_remote: bool,
 }
 
 /// The health of a replica.

@@ -1,10 +1,13 @@
 //! The warnings of a plan about second writers, repeated runs and secrets.
 
-use fleet_service_spec::host::Health;
+use std::sync::Arc;
+
+use fleet_planner::NodeReport;
+use fleet_service_spec::host::{Health, Location, ReplicaStatus};
 use fleet_service_spec::{Canary, Declared, Mount, SECOND_WRITER, SecretUse, Source};
 
 use crate::rollouts::running;
-use crate::site::{Site, name, service};
+use crate::site::{Site, name, node, service};
 
 fn details(site: &mut Site, declared: Declared) -> String {
     site.deploy(&[declared]).expect("it is accepted")[0].details.join("\n")
@@ -96,6 +99,8 @@ fn writer_in_another_namespace_is_reported_without_its_name() {
 
     for (first, second, has_warning) in [
         (Source::Path("/srv/db".into()), Source::Path("/srv/db/".into()), true),
+        (Source::Path("/srv/db".into()), Source::Path("/srv".into()), true),
+        (Source::Path("/srv".into()), Source::Path("/srv/db".into()), true),
         (Source::Path("/srv/db".into()), Source::Path("/srv/db2".into()), false),
         (Source::Volume("data".into()), Source::Volume("data".into()), false),
     ] {
@@ -119,5 +124,29 @@ fn plan_says_that_a_reboot_resets_limited_attempts() {
         let said = details(&mut Site::new(1), declared);
 
         assert_eq!(said.contains("resets the count"), has_warning, "{said}");
+    }
+}
+
+#[test]
+fn writer_on_another_node_counts_only_on_a_share() {
+    for is_remote in [true, false] {
+        let mut site = running(&service("db", "one", 1));
+        let original = site.get("db").clone();
+        for (number, whole_name) in [(0, "db"), (1, "payroll/db")] {
+            let mut writer = original.clone();
+            writer.name = name(whole_name);
+            writer.replicas[0].node = node(number);
+
+            let location = Location { source: Source::Path("/mnt/db".into()), path: "disk/db".into(), is_remote };
+            let status = ReplicaStatus { locations: vec![location], ..ReplicaStatus::default() };
+            let report = NodeReport { replicas: [(writer.replicas[0].id, status)].into(), ..NodeReport::default() };
+            site.world.nodes.entry(node(number)).or_default().report = Some(Arc::new(report));
+            site.state.services.insert(name(whole_name), writer);
+        }
+
+        let said = site.state.hidden_writers(&site.state.services[&name("db")], &site.world).concat();
+
+        assert_eq!(said.contains(SECOND_WRITER), is_remote, "{said}");
+        assert!(!said.contains("payroll"), "{said}");
     }
 }
