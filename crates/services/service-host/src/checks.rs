@@ -114,6 +114,8 @@ pub(crate) struct Findings {
     pub(crate) container: Option<(i32, Option<IpAddr>)>,
     /// A port of a process that accepts connections from the network.
     pub(crate) open_port: Option<u16>,
+    /// A UDP port on which a container listens, although the port is not published.
+    pub(crate) unpublished_udp_port: Option<u16>,
 }
 
 /// See [`Findings::container`]. The client of the engine runs long before its container does.

@@ -50,6 +50,8 @@ mod serving;
 #[cfg(unix)]
 mod storage;
 #[cfg(unix)]
+mod udp;
+#[cfg(unix)]
 mod unit;
 #[cfg(unix)]
 mod vitals;

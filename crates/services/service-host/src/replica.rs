@@ -201,6 +201,7 @@ impl Runner {
         self.update(|status| {
             status.process_id = None;
             status.open_port = None;
+            status.unpublished_udp_port = None;
             status.locations.clear();
         });
         end

@@ -202,6 +202,9 @@ pub struct ReplicaStatus {
     pub image: Option<ImageIdentity>,
     /// A port of its node at which its process accepts connections from the network.
     pub open_port: Option<u16>,
+    /// The lowest UDP port on which its container listens, although the port is not published.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unpublished_udp_port: Option<u16>,
     /// The real locations of the storage that it can write to, while it runs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub locations: Vec<Location>,

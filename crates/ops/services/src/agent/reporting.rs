@@ -92,6 +92,12 @@ fn about_replicas(service: &Service, report: &Report, traits: Traits, state: &St
     if let Some(reason) = &report.outside_unit {
         warnings.push(format!("will kill its replicas at a shutdown, because {reason}"));
     }
+    if let Some(port) = statuses.clone().find_map(|(_, status)| status.unpublished_udp_port) {
+        warnings.push(format!(
+            "has a replica that listens on UDP port {port}, but UDP to the name of a service is dropped; publish \
+             `{port}:{port}/udp` and send to the node, or turn that listener off"
+        ));
+    }
     if let Some((id, port)) = statuses.find_map(|(id, status)| Some((id, status.open_port?))) {
         warnings.push(format!(
             "leaves port {port} of replica {} open to the network; let the process listen on `$FLEET_LISTEN`, or restart it if it \

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use super::{Duty, End, Runner, TEXT_BYTES_MAX};
 use crate::checks::{self, Findings, Trial};
 use crate::launch::Names;
+use crate::udp;
 use crate::vitals::{Verdict, Vitals};
 
 /// A replica that has been healthy for this time has no failures any more.
@@ -123,7 +124,9 @@ impl Run {
             pause = pause.min(WATCHED_PAUSE).min(if left.is_zero() { WATCHED_PAUSE } else { left });
             self.watch = if left <= pause { Watch::Ending } else { Watch::Running };
         }
-        let unknown = self.container.clone().filter(|_| runner.status.lock().process_id.is_none());
+        let known_process = runner.status.lock().process_id;
+        let unknown = self.container.clone().filter(|_| known_process.is_none());
+        let spec = Arc::clone(&self.order.spec);
         let timeout = Duration::from_millis(self.check.timeout_ms);
         let is_new_process = self.container.is_none() && self.healthy_since.is_none();
         let ports: Vec<u16> = runner.ports.numbers.values().copied().filter(|_| is_new_process).collect();
@@ -141,12 +144,19 @@ impl Run {
             if result.is_ok() {
                 findings.open_port = checks::open_port(&context.settings.host, &ports).await;
             }
+            let process_id = known_process.or(findings.container.map(|(id, _)| id));
+            if let Some((process_id, container)) = process_id.zip(spec.container()) {
+                findings.unpublished_udp_port = udp::unpublished_port(process_id, &container.options).await;
+            }
             (result, findings)
         })
     }
 
     fn note(&self, findings: Findings, runner: &mut Runner) {
-        runner.update(|status| status.open_port = status.open_port.or(findings.open_port));
+        runner.update(|status| {
+            status.open_port = status.open_port.or(findings.open_port);
+            status.unpublished_udp_port = findings.unpublished_udp_port;
+        });
         if let Some((process_id, address)) = findings.container {
             runner.address = address;
             runner.update(|status| status.process_id = Some(process_id));
