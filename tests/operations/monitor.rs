@@ -120,6 +120,24 @@ async fn figures_survive_the_leader_and_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn report_has_all_jobs_of_a_burst_after_a_kill() {
+    let mut cluster = Cluster::start("monitor-burst", 1, 16).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    operator.must(&["workflow", "deploy", "docs/examples/queue-invoice.yaml"]).await;
+    operator.until_accepted(&["queue", "create", "invoices", "--workflow", "examples/queue-invoice"]).await;
+
+    let examples = include_str!("../../docs/examples/queue-invoices.jsonl");
+    let file = cluster.root().join("invoices.jsonl");
+    std::fs::write(&file, examples.repeat(350)).expect("the file can be written");
+    operator.must(&["queue", "add", "invoices", "--data", &format!("@{}", file.display())]).await;
+    until_reported(&operator, 1_050, 0).await;
+
+    cluster.nodes[0].kill();
+    cluster.start_node(0);
+    until_reported(&operator, 1_050, 0).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn streams_and_metrics_follow_events_and_approvals() {
     let cluster = Cluster::start("monitor-streams", 1, 4).await;
     let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));

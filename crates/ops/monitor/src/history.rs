@@ -23,7 +23,7 @@ pub const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// Stored hours. The limit is a number and not an age, so that a wrong clock deletes no history.
 pub(crate) const HOURS_MAX: usize = 100 * 24;
-/// Ended jobs that a node reads at its start, because its minutes were lost.
+/// Ended jobs that a node reads at its start even if they are stored, because its minutes were lost.
 pub(crate) const JOBS_RECOVERED_MAX: usize = 1_000;
 /// The running time for which minutes stay in memory.
 const KEPT_MS: u64 = 3 * HOUR_MS;
@@ -84,6 +84,13 @@ impl Minutes {
     /// The minute that has the time `at`.
     pub fn at(&mut self, at: Timestamp) -> &mut Tally {
         self.0.entry(at.0 - at.0 % MINUTE_MS).or_default()
+    }
+
+    /// Adds each minute of `other`.
+    pub(crate) fn merge(&mut self, other: &Self) {
+        for (minute_ms, tally) in &other.0 {
+            self.0.entry(*minute_ms).or_default().add(tally);
+        }
     }
 
     /// Deletes old minutes, and those from before a correction of the clock.

@@ -2,18 +2,20 @@
 //!
 //! All nodes with a copy keep the minutes. Only the leader increases counters, so their sum over all nodes is correct.
 
+mod ends;
+
 use std::collections::HashSet;
 use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::{Clock, Error, JobId, Timestamp, site_clock};
 use fleet_replication::fsm::Event;
-use fleet_site_access::read_failed;
+use fleet_site_access::{blocking, read_failed};
 use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::{ApprovalVerdict, Content, Counters, Job, JobSpec, JobState};
 use fleet_store::state::listing::{self, Filter, Listed};
 use fleet_store::state::tables::EVENTS;
-use fleet_store::state::{approvals, children, jobs, queues};
+use fleet_store::state::{approvals, children, jobs, queues, runs};
 use fleet_store::{StateRead, StateReader};
 use metrics::{counter, gauge, histogram};
 use serde_json::Value;
@@ -38,12 +40,24 @@ pub(crate) struct Observer {
     schedules_rest_until: Instant,
     /// Whether the node has been without a copy since it last counted a job.
     has_missed_jobs: bool,
+    /// The position of the last mark that the minutes include.
+    last_mark: u64,
+    may_have_new_marks: bool,
 }
 
 impl Observer {
     pub(crate) fn new(monitor: Monitor) -> Self {
         let (recovered, counters, next_tick) = Default::default();
-        Self { monitor, recovered, counters, next_tick, schedules_rest_until: Instant::now(), has_missed_jobs: false }
+        Self {
+            monitor,
+            recovered,
+            counters,
+            next_tick,
+            schedules_rest_until: Instant::now(),
+            has_missed_jobs: false,
+            last_mark: 0,
+            may_have_new_marks: false,
+        }
     }
 
     /// Observes until the group ends.
@@ -54,7 +68,8 @@ impl Observer {
         samples.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut result = self.recover();
         loop {
-            if let Err(error) = result {
+            let counted = self.count_marks().await;
+            if let Err(error) = result.and(counted) {
                 tracing::debug!(error = %chain(&error), "the history misses an observation");
             }
             result = tokio::select! {
@@ -62,7 +77,7 @@ impl Observer {
                 entry = applied.recv() => match entry {
                     Ok(entry) => self.count(&entry.events),
                     Err(RecvError::Lagged(missed)) => {
-                        tracing::warn!(missed, "the history misses the jobs of some log entries");
+                        tracing::warn!(missed, "the metrics miss the jobs of some log entries");
                         Ok(())
                     }
                     Err(RecvError::Closed) => return,
@@ -77,12 +92,14 @@ impl Observer {
             return Ok(());
         }
 
+        self.last_mark = 0;
+        self.may_have_new_marks = true;
         let state = self.monitor.site.reader()?;
         let page = listing::list(&state, &ended_jobs(), None, JOBS_RECOVERED_MAX).map_err(read_failed)?;
         for (id, listed, spec) in page.jobs {
             if let Listed::Here(job) = listed {
                 let is_test = children::belongs_to_test_run(&state, id, &spec).map_err(read_failed)?;
-                self.tally(&job, Some(&spec), is_test);
+                ends::tally(&mut self.monitor.minutes(), &job, Some(&spec), is_test);
                 self.recovered.insert(id);
             }
         }
@@ -99,6 +116,7 @@ impl Observer {
 
         let applied = site.group().applied_index();
         if self.counters.1 != applied {
+            self.may_have_new_marks = true;
             self.counters = (jobs::site(&site.reader()?).map_err(read_failed)?.counters, applied);
         }
         let began = Instant::now();
@@ -155,7 +173,7 @@ impl Observer {
         }
         let state = self.monitor.site.reader()?;
         let result = counted.try_for_each(|event| match event {
-            Event::JobChanged { job, to, .. } if to.is_ended() => self.count_end(&state, *job, leads),
+            Event::JobChanged { job, from, to, .. } if to.is_ended() => self.count_end(&state, *job, *from, leads),
             Event::JobChanged { job, .. } => count_start(&state, *job),
             Event::EventKept { place } => count_event(&state, *place),
             _ => Ok(()),
@@ -163,12 +181,25 @@ impl Observer {
         result.map_err(read_failed)
     }
 
-    fn count_end(&mut self, state: &StateReader, id: JobId, leads: bool) -> Result<(), fleet_store::Error> {
+    fn count_end(
+        &mut self,
+        state: &StateReader,
+        id: JobId,
+        from: Option<JobState>,
+        leads: bool,
+    ) -> Result<(), fleet_store::Error> {
+        self.may_have_new_marks = true;
+        // A site has no marks before command version 18. A job that ends at its creation never has one.
+        let has_mark = from.is_some() && (self.last_mark > 0 || runs::last(state)? > 0);
+        if has_mark && !leads {
+            return Ok(());
+        }
+
         let Some(job) = jobs::job(state, id)?.filter(|job| job.state.is_ended()) else { return Ok(()) };
         let spec = jobs::spec(state, id)?;
         let is_test = spec.as_ref().map_or(Ok(false), |spec| children::belongs_to_test_run(state, id, spec))?;
-        if !self.recovered.remove(&id) {
-            self.tally(&job, spec.as_ref(), is_test);
+        if !has_mark && !self.recovered.remove(&id) {
+            ends::tally(&mut self.monitor.minutes(), &job, spec.as_ref(), is_test);
         }
         if leads && !is_test {
             counter!("casare_jobs_completed_total", "status" => job.state.as_str()).increment(1);
@@ -182,20 +213,28 @@ impl Observer {
         Ok(())
     }
 
-    fn tally(&self, job: &Job, spec: Option<&JobSpec>, is_test: bool) {
-        let workflow = &spec.map(workflow_of).unwrap_or_default();
-        let now = site_clock().now();
-        let at = job.ended_at.map_or(now, |end| end.min(now));
-        let mut minutes = self.monitor.minutes();
-        let tally = minutes.at(at);
-        if !is_test {
-            tally.count_job(job.state, workflow, duration_ms(job));
-            tally.count_for_namespace(job.state, workflow);
+    /// Adds the jobs of the new marks to the minutes. It adds all at once, so that no partial minute is stored.
+    async fn count_marks(&mut self) -> Result<(), Error> {
+        if !self.may_have_new_marks || self.has_missed_jobs || !self.monitor.site.group().has_copy() {
+            return Ok(());
         }
-        if job.state != JobState::Cancelled && !workflow.is_empty() {
-            let workflow = if is_test { "test runs" } else { workflow };
-            tally.workflows.count(workflow, job.state != JobState::Completed, duration_ms(job).unwrap_or(0), at.0);
+
+        let state = self.monitor.site.reader()?;
+        let last_mark = runs::last(&state).map_err(read_failed)?;
+        if last_mark > self.last_mark {
+            let positions = (self.last_mark + 1)..(last_mark + 1);
+            let ended = if last_mark - self.last_mark <= ends::MARKS_PER_READ as u64 {
+                ends::read(&state, positions, &self.recovered)?
+            } else {
+                let recovered = self.recovered.clone();
+                blocking("count the ended jobs", move || ends::read(&state, positions, &recovered)).await?
+            };
+            self.monitor.minutes().merge(&ended);
+            self.recovered.clear();
         }
+        self.last_mark = last_mark;
+        self.may_have_new_marks = false;
+        Ok(())
     }
 }
 
