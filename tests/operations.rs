@@ -5,6 +5,7 @@ pub(crate) mod backup;
 pub(crate) mod connections;
 mod credentials;
 mod diagnostics;
+mod folder_edits;
 pub(crate) mod folders;
 mod functions;
 mod logs;

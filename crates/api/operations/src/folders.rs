@@ -16,6 +16,7 @@ mod declarations;
 mod execution;
 mod export;
 mod fields;
+mod overlap;
 mod plan;
 mod previews;
 mod reading;

@@ -74,6 +74,7 @@ impl StateService {
     pub(crate) async fn store_variable(&self, asked: v1::PutVariableRequest) -> Result<v1::Variable, Error> {
         check_variable(&asked.namespace, &asked.name, asked.value.as_deref())?;
         let key = format!("{}/{}", asked.namespace, asked.name);
+        let edit = self.site.edits().begin(&format!("variable/{key}"));
         let known = documents::get::<Variable>(&self.site.current_reader().await?, &key)?;
         let mut changes = Changes::default();
 
@@ -94,6 +95,7 @@ impl StateService {
         let created_ms = known.as_ref().map_or_else(|| site_clock().now().0, |known| known.created_ms);
         changes.put(&key, known.as_ref(), &Variable { json, created_ms })?;
         changes.commit(&self.site, "set a variable").await?;
+        edit.succeed();
         Ok(message(&documents::get(&self.site.reader()?, &key)?.ok_or_else(|| missing(&key))?))
     }
 

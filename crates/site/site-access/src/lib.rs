@@ -9,6 +9,7 @@ mod catalog;
 pub mod cipher;
 pub mod custody;
 pub mod documents;
+pub mod edits;
 pub mod ending;
 pub mod endpoints;
 pub mod forward;

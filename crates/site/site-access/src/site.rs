@@ -19,6 +19,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use uuid::Uuid;
 
 use crate::Peers;
+use crate::edits::Edits;
 
 /// The deadline of a proposal. After it, the outcome is unknown.
 const PROPOSAL_DEADLINE: Duration = Duration::from_secs(5);
@@ -33,13 +34,22 @@ pub struct Site {
     peers: Peers,
     name: Arc<str>,
     removing: Arc<Mutex<()>>,
+    edits: Arc<Edits>,
     roster: Arc<parking_lot::Mutex<Remembered<Arc<Roster>>>>,
 }
 
 impl Site {
     /// The site called `name`.
     pub fn new(group: Group, store: Store, peers: Peers, name: &str) -> Self {
-        Self { group, store, peers, name: name.into(), removing: Arc::default(), roster: Arc::default() }
+        Self {
+            group,
+            store,
+            peers,
+            name: name.into(),
+            removing: Arc::default(),
+            edits: Arc::default(),
+            roster: Arc::default(),
+        }
     }
 
     /// The group.
@@ -60,6 +70,11 @@ impl Site {
     /// The addresses of the site's nodes, and channels to them.
     pub fn peers(&self) -> &Peers {
         &self.peers
+    }
+
+    /// The counts of the requests that set variables, queues, schedules and triggers.
+    pub fn edits(&self) -> &Edits {
+        &self.edits
     }
 
     /// The lock for checking whether a node may be removed, until the removal is committed.

@@ -25,9 +25,21 @@ impl Document for Ownership {
 }
 
 impl FleetService {
-    pub(super) async fn list_ownerships_here(self, page: String) -> Result<v1::ListOwnershipsResponse, Error> {
+    pub(super) async fn list_ownerships_here(
+        self,
+        request: v1::ListOwnershipsRequest,
+    ) -> Result<v1::ListOwnershipsResponse, Error> {
+        let v1::ListOwnershipsRequest { page, edits_of } = request;
+        let reader = self.site.current_reader().await?;
+        if !edits_of.is_empty() {
+            let term = self.site.group().serving_term();
+            let term = term.ok_or_else(|| Error::new(ErrorKind::Unavailable, "count edits: the leader has changed"))?;
+            let edits = Some(self.site.edits().counts(&edits_of, term));
+            return Ok(v1::ListOwnershipsResponse { edits, ..Default::default() });
+        }
+
         let after = Some(page.as_str()).filter(|page| !page.is_empty());
-        let stored = documents::list::<Ownership>(&self.site.current_reader().await?, after, PAGE_ITEMS)?;
+        let stored = documents::list::<Ownership>(&reader, after, PAGE_ITEMS)?;
         let next = stored.get(PAGE_ITEMS - 1).map(|last| last.name.clone()).unwrap_or_default();
 
         let message = |one: Stored<Ownership>| v1::Ownership {
@@ -35,7 +47,7 @@ impl FleetService {
             object: one.name,
             folder: one.value.folder,
         };
-        Ok(v1::ListOwnershipsResponse { ownerships: stored.into_iter().map(message).collect(), next })
+        Ok(v1::ListOwnershipsResponse { ownerships: stored.into_iter().map(message).collect(), next, edits: None })
     }
 
     pub(super) async fn put_ownership_here(self, asked: v1::Ownership) -> Result<v1::Ownership, Error> {

@@ -50,6 +50,7 @@ impl FleetService {
 
     pub(super) async fn put_queue_here(self, request: v1::PutQueueRequest) -> Result<v1::Queue, Error> {
         let v1::PutQueueRequest { name, rules: asked, clear, create } = request;
+        let edit = self.site.edits().begin(&format!("queue/{name}"));
         let reader = self.site.current_reader().await?;
         let known = if create {
             rules::check_name(&name)?;
@@ -89,6 +90,7 @@ impl FleetService {
             ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
             _ => error,
         })?;
+        edit.succeed();
 
         let reader = self.site.reader()?;
         let all = schedules::list(&reader, None, limits::SCHEDULES_MAX as usize).map_err(read_failed)?;

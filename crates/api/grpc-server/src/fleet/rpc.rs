@@ -83,7 +83,7 @@ impl Fleet for FleetService {
         list_triggers(ListTriggersRequest) -> ListTriggersResponse = |here, r| here.list_triggers_here(r);
         preview_object(PreviewObjectRequest) -> ObjectPreview = |here, r| Box::pin(here.preview_without_secret(r));
         preview_object_with_secret(PreviewObjectRequest) -> ObjectPreview = |here, r| Box::pin(here.preview_here(r));
-        list_ownerships(ListOwnershipsRequest) -> ListOwnershipsResponse = |here, r| here.list_ownerships_here(r.page);
+        list_ownerships(ListOwnershipsRequest) -> ListOwnershipsResponse = |here, r| here.list_ownerships_here(r);
         list_approvals(ListApprovalsRequest) -> ListApprovalsResponse = |here, r| here.list_approvals_here(r);
         claim_job(ClaimJobRequest) -> ClaimJobResponse = |here, r| here.claim_here(r);
         control_lease(ControlLeaseRequest) -> Lease = |here, r| here.control_lease_here(r);

@@ -148,7 +148,7 @@ impl FleetService {
         let here = self.clone();
         let mut request = Request::new(request);
         self.name_sender(&mut request);
-        let answered = answer(&self.site, request, |r| here.put_schedule_here(r), FleetClient::put_schedule).await;
+        let answered = answer(&self.site, request, |r| here.put_schedule_of_client(r), FleetClient::put_schedule).await;
         answered.map(Response::into_inner).map_err(|status| error_of(&status))
     }
 

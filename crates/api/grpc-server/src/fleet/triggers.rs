@@ -27,10 +27,13 @@ use super::schedules::WorkflowSchedule;
 impl FleetService {
     pub(super) async fn put_trigger_here(self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {
         let operation = format!("set trigger `{}`", request.name);
-        self.put_trigger(request).await.map_err(|mut error| {
+        let edit = self.site.edits().begin(&format!("trigger/{}", request.name));
+        let trigger = self.put_trigger(request).await.map_err(|mut error| {
             error.message = format!("{operation}: {}", error.message);
             error
-        })
+        })?;
+        edit.succeed();
+        Ok(trigger)
     }
 
     async fn put_trigger(&self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {

@@ -79,6 +79,12 @@ impl Call {
     /// All ownerships in the scope, in one page. The name of a next page could be that of a foreign object.
     pub(super) async fn list_ownerships(&self) -> Answer {
         let mut request: v1::ListOwnershipsRequest = self.request()?;
+        if !request.edits_of.is_empty() {
+            self.ownership(&v1::Ownership { object: request.edits_of.clone(), ..Default::default() }).await?;
+            let counted: v1::ListOwnershipsResponse = self.read(Method::FleetListOwnerships, request).await?;
+            return Ok(good(&counted.encode_to_vec()));
+        }
+
         let mut visible = v1::ListOwnershipsResponse::default();
         loop {
             let page: v1::ListOwnershipsResponse = self.read(Method::FleetListOwnerships, request).await?;
@@ -93,7 +99,7 @@ impl Call {
             if page.next.is_empty() {
                 return Ok(good(&visible.encode_to_vec()));
             }
-            request = v1::ListOwnershipsRequest { page: page.next };
+            request = v1::ListOwnershipsRequest { page: page.next, edits_of: String::new() };
         }
     }
 }

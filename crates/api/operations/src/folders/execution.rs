@@ -15,7 +15,7 @@ use super::plan::{Plan, SitePlan};
 use super::previews::Desired;
 use super::reading::{Present, find};
 use super::rewrites::{Rewrites, edit_conflict};
-use super::{arrival, fields, located, writing};
+use super::{arrival, fields, located, overlap, writing};
 use crate::calls::Calls;
 use crate::views::folder::{ObjectAction, ObjectId, ObjectKind, SiteProgress};
 
@@ -149,6 +149,7 @@ impl Run<'_> {
         }
 
         let id = &step.change.object;
+        let counts = Box::pin(overlap::counts(calls, id)).await?;
         let present = find(calls, id).await?;
         // An earlier step has created the schedule of its workflow or trigger.
         let is_expected = |present: &Present| match step.created_ms {
@@ -163,6 +164,7 @@ impl Run<'_> {
         let Some(desired) = &step.desired else {
             if present.is_some() {
                 writing::delete(calls, id).await?;
+                Box::pin(overlap::check(calls, id, &counts, 0)).await?;
             }
             return put_ownership(calls, id, "", 0).await;
         };
@@ -173,11 +175,14 @@ impl Run<'_> {
             put_ownership(calls, id, "", 0).await?;
         }
 
-        Box::pin(self.write(calls, id, desired, present)).await?;
+        let own_edits = Box::pin(self.write(calls, id, desired, present)).await?;
 
         let stored = find(calls, id).await?.ok_or_else(|| Error::new(ErrorKind::Conflict, "it no longer exists"))?;
         if is_new {
             put_ownership(calls, id, self.folder, stored.created_ms).await?;
+        }
+        if own_edits > 0 {
+            Box::pin(overlap::check(calls, id, &counts, own_edits)).await?;
         }
         match fields::differences(&stored.fields, &desired.fields).first() {
             Some(change) => {
@@ -202,14 +207,16 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Returns the number of its requests that have set the object.
     async fn write(
         &self,
         calls: &Calls,
         id: &ObjectId,
         desired: &Desired,
         mut present: Option<Present>,
-    ) -> Result<(), Error> {
-        if present.is_none() && desired.origin == Origin::Deployment {
+    ) -> Result<u64, Error> {
+        let deploys = present.is_none() && desired.origin == Origin::Deployment;
+        if deploys {
             if let Some(problem) = writing::deploy(self.home, &desired.file).await? {
                 return Err(Error::new(ErrorKind::FailedPrecondition, problem));
             }
@@ -217,9 +224,10 @@ impl Run<'_> {
         }
         if desired.hidden_changes.is_empty() && present.as_ref().is_some_and(|present| present.fields == desired.fields)
         {
-            return Ok(());
+            return Ok(u64::from(deploys));
         }
-        Box::pin(writing::put(calls, id, desired, present.as_ref())).await
+        Box::pin(writing::put(calls, id, desired, present.as_ref())).await?;
+        Ok(u64::from(deploys) + 1)
     }
 }
 

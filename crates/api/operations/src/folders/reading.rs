@@ -109,7 +109,8 @@ pub(super) async fn ownerships(calls: &Calls) -> Result<BTreeMap<ObjectId, v1::O
     let mut all = BTreeMap::new();
     let mut page = String::new();
     loop {
-        let found = calls.fleet(FleetClient::list_ownerships, v1::ListOwnershipsRequest { page }).await?;
+        let request = v1::ListOwnershipsRequest { page, edits_of: String::new() };
+        let found = calls.fleet(FleetClient::list_ownerships, request).await?;
         all.extend(found.ownerships.into_iter().filter_map(|one| Some((ObjectId::from_key(&one.object)?, one))));
         if found.next.is_empty() {
             return Ok(all);

@@ -4,10 +4,12 @@
 //! a later edit from the changes of the deployment.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::pb::v1;
 
 use super::comparison::Step;
 use super::declarations::Origin;
-use super::fields::{self, Fields};
+use super::fields::{self, Fields, WORKFLOW};
+use super::overlap;
 use super::plan::SitePlan;
 use super::reading::find;
 use crate::calls::Calls;
@@ -22,6 +24,8 @@ struct WatchedSchedule {
     change: ObjectChange,
     /// Its settings in the plan, or after the last deployment of its workflow. `None` if it did not exist.
     known: Option<Fields>,
+    /// Its edits before the last check.
+    counts: v1::EditCounts,
 }
 
 impl Rewrites {
@@ -32,6 +36,7 @@ impl Rewrites {
                 calls: site.calls.clone(),
                 change: step.change.clone(),
                 known: step.seen.clone(),
+                counts: v1::EditCounts::default(),
             }));
         }
         Self(schedules)
@@ -43,22 +48,28 @@ impl Rewrites {
     }
 
     /// Fails if a deployment of `workflow` would erase an edit.
-    pub(super) async fn check(&self, workflow: &str) -> Result<(), Error> {
-        for schedule in &self.0 {
-            if schedule.change.object.name == without_version(workflow)
-                && let Some(present) = find(&schedule.calls, &schedule.change.object).await?
-            {
+    pub(super) async fn check(&mut self, workflow: &str) -> Result<(), Error> {
+        for schedule in &mut self.0 {
+            if schedule.change.object.name != without_version(workflow) {
+                continue;
+            }
+            schedule.counts = overlap::counts(&schedule.calls, &schedule.change.object).await?;
+            if let Some(present) = find(&schedule.calls, &schedule.change.object).await? {
                 check_unedited(&schedule.change.place(), schedule.known.as_ref(), &present.fields)?;
             }
         }
         Ok(())
     }
 
-    /// Reads what the deployment of `workflow` has made of its schedules.
+    /// Reads what the deployment of `workflow` has made of its schedules. Fails if they were edited since the check.
     pub(super) async fn read_again(&mut self, workflow: &str) -> Result<(), Error> {
         for schedule in &mut self.0 {
             if schedule.change.object.name == without_version(workflow) {
                 schedule.known = find(&schedule.calls, &schedule.change.object).await?.map(|present| present.fields);
+                let is_rewritten =
+                    schedule.known.as_ref().and_then(|known| fields::text(known, WORKFLOW)) == Some(workflow);
+                overlap::check(&schedule.calls, &schedule.change.object, &schedule.counts, u64::from(is_rewritten))
+                    .await?;
             }
         }
         Ok(())

@@ -59,7 +59,14 @@ impl FleetService {
                 }
             }
         }
-        self.put_schedule_here(request).await
+
+        let edit = self.site.edits().begin(&format!("schedule/{}", request.name));
+        let response = Box::pin(self.clone().put_schedule_here(request)).await?;
+        // The removal by a deployment sets nothing.
+        if response.schedule.is_some() {
+            edit.succeed();
+        }
+        Ok(response)
     }
 
     /// Refuses a workflow `file` whose own `schedule` would make every job fail.
