@@ -192,7 +192,7 @@ async fn volume_gets_its_driver_and_keeps_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn global_process_does_not_begin_without_its_folder() {
-    let site = super::Site::start("global-volume", 1).await;
+    let site = Site::start("global-volume", 1).await;
     let agent = json!({ "command": "exec sleep 600", "volumes": ["data:data"], "deploy": { "mode": "global", "update_config": quickly() } });
     let file = json!({ "services": { "agent": agent }, "volumes": { "data": {} } });
     site.admin.deploy_with(&file, &words("-o json")).await.json(0);
