@@ -8,6 +8,7 @@ use fleet_core::Error;
 use fleet_operations::folders::{Application, Plan};
 use fleet_operations::{Calls, Transport};
 use fleet_protocol::methods::Method;
+use fleet_protocol::tls::{ALPN_CLIENT, ClientTls, Trust};
 use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 use tonic::body::Body;
@@ -17,6 +18,7 @@ use tonic::transport::Channel;
 
 use super::state::ready_operator;
 use crate::harness::cluster::Cluster;
+use crate::harness::raw;
 use crate::harness::tool::{Operator, words};
 
 /// A connection that runs the command `edit` just before it passes on a call of `write`.
@@ -78,7 +80,7 @@ async fn apply(calls: &Calls, folder: Value) -> Result<(), Error> {
 async fn edit_just_before_the_write_is_reported() {
     let cluster = Cluster::start("folder-edits", 1, 4).await;
     let operator = ready_operator(&cluster).await;
-    let channel = Channel::from_shared(format!("http://{}", cluster.nodes[0].endpoint())).unwrap().connect_lazy();
+    let channel = raw::channel(&ClientTls::new(Trust::Shown), ALPN_CLIENT, &cluster.nodes[0].endpoint()).await.unwrap();
     let undisturbed = Calls::through(cluster.client());
     apply(&undisturbed, folder(1)).await.unwrap();
 
