@@ -86,6 +86,40 @@ test('a handler that has responded and waits for a plain promise is named', asyn
   assert.equal(await warnings('r0 due', (job) => (void answer(job, 'r0'), due(job))), '');
 });
 
+test('a concurrent handler that waits for a plain promise is named', async () => {
+  for (const prepare of [nothing, (job: Job) => job.step('work', nothing)]) {
+    const serving = (gate: Promise<unknown>) => (job: Job) => {
+      const handle = async (request: JobRequest): Promise<unknown> => [
+        request.respond(),
+        await prepare(job),
+        await gate,
+      ];
+      void serve(job, (request) => void handle(request));
+      return due(job);
+    };
+    assert.match(await warnings('r0 work due', serving(new Promise(nothing))), /^.*cuts off the handler of `r0`.*\n$/);
+    assert.equal(await warnings('r0 work due', serving(Promise.resolve())), '');
+  }
+});
+
+test('an idle worker, a nested receiver and a raced condition are no handlers', async () => {
+  const body: Body = (job) => {
+    let wake: (value?: unknown) => void = nothing;
+    const woken = async (): Promise<unknown> => await new Promise((resolve) => (wake = resolve));
+    const never = async (): Promise<unknown> => await new Promise(nothing);
+    const inner = async (name: string): Promise<void> => await answer(job, name);
+    const outer = async (name: string): Promise<void> => await inner(name);
+    void (async () => {
+      for (let number = 0; ; number++) wake([await outer(`r${number}`), await Promise.race([never(), null])]);
+    })();
+    void (async () => {
+      for (;;) await woken();
+    })();
+    return due(job);
+  };
+  for (const order of ['r0 due', 'r0 r1 due']) assert.equal(await warnings(order, body), '');
+});
+
 test('a step that is cut off without its compensation is named', async () => {
   const body: Body = (job) => job.saga((saga) => (saga.undo('pay', nothing), due(job, job.step('pay', nothing))));
   assert.match(await warnings('due', body), /^.*cancels step `pay` without its compensation.*\n$/);

@@ -55,6 +55,8 @@ export class Branches {
     if (request.kind === 'listen') this.moments.watch();
     const wrapper = this.moments.newest;
     const promise = create();
+    this.moments.noteStep();
+    if (request.requests) this.moments.noteHandlers();
     const life = this.moments.lifeOf(promise);
     this.#steps.set(request.name, { request, begun: this.#now, isOpen: true, life });
     // A time limit is often written as `new Promise((_, reject) => job.sleep(…).then(reject))`.
@@ -94,6 +96,7 @@ export class Branches {
   /** Notes that the function has returned or thrown. */
   noteEnd(): void {
     this.#end ??= this.#now;
+    this.moments.noteHandlers();
   }
 
   /** Calls `run`, which is `Promise.race` or `Promise.any`, and observes `values`. */
@@ -135,7 +138,7 @@ export class Branches {
     return open.filter(isCutOff).map(({ request }) => request);
   }
 
-  /** The receivers whose branches wait for a plain promise. One that listens again may only have woken a worker. */
+  /** The receivers whose handlers wait for a plain promise. A worker that waits for more work is no handler. */
   stalledReceivers(): Request[] {
     const waiting = [...this.moments.pendingReactions].filter(({ parent }) => parent && !parent.ended);
     if (waiting.length === 0) return [];
@@ -143,8 +146,10 @@ export class Branches {
     const steps = new Set([...this.#steps.values()].map(({ life }) => life));
     const live = causes([this.#end ?? this.#now, ...this.#openSteps().map(({ begun }) => begun)]);
     const continued = new Set([...live].map(({ message }) => message));
+    const isOfHandler = ({ born, strand, mayAwaitStep }: Life): boolean =>
+      !continued.has(born?.message) || (strand?.startsHandlers === true && !mayAwaitStep);
     const stalled = waiting.filter(
-      (life) => !continued.has(life.born?.message) && ![...awaitedBy([life])].some((other) => steps.has(other)),
+      (life) => isOfHandler(life) && ![...awaitedBy([life])].some((one) => steps.has(one)),
     );
     return [...new Set(stalled.flatMap(({ born }) => born?.message?.listener ?? []))];
   }
@@ -176,6 +181,7 @@ export class Branches {
   #observe(promise: Promise<unknown>, race: Race, canFailureWin: boolean): void {
     const life = this.moments.lifeOf(promise);
     race.members.push(life);
+    this.moments.noteRacing(life);
     const entrant: Entrant = { race, hasWon: false };
     if (!this.#entrants.get(life)?.isSettled) this.#entrants.set(life, entrant);
     const settle = (canWin: boolean) => (): void => {

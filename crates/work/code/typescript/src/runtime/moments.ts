@@ -25,9 +25,20 @@ export interface Moment {
   message?: Message;
 }
 
+/** The code that one callback has started after a request, with all its later callbacks. */
+interface Strand {
+  /** Whether it receives requests or ends the workflow. Otherwise it may be a worker that a request has woken. */
+  startsHandlers?: boolean;
+}
+
 /** What is known of a promise. It keeps neither the promise nor its value in memory. */
 export interface Life {
   born?: Moment;
+  /** Its position among the promises of the run. */
+  serial?: number;
+  strand?: Strand;
+  /** Whether its parent may belong to an `async` function that has requested a step. */
+  mayAwaitStep?: boolean;
   ended?: Moment;
   /** When code last began to wait for it, other than in a race. */
   used?: Moment;
@@ -62,6 +73,9 @@ export class Moments {
   /** The promise for which the engine is calling the `then` of another one. */
   #adopter: Life | undefined;
   #newest: Life | undefined;
+  #serial = 0;
+  #serialOfStep = 0;
+  #strand: Strand | undefined;
   #stop: (() => void) | undefined;
 
   beginTurn(): void {
@@ -86,6 +100,22 @@ export class Moments {
   /** The promise that the running code has created last. */
   get newest(): Life | undefined {
     return this.#newest;
+  }
+
+  /** Notes that the newest promise is that of a step. */
+  noteStep(): void {
+    this.#serialOfStep = this.#serial;
+  }
+
+  /** Notes that the functions which the running code has started count as handlers. */
+  noteHandlers(): void {
+    if (this.#strand) this.#strand.startsHandlers = true;
+  }
+
+  /** Notes that a race may leave the waits of its new `member` behind. */
+  noteRacing({ born, serial = Infinity }: Life): void {
+    if (born !== this.now) return;
+    for (const life of this.pendingReactions) if ((life.serial ?? 0) >= serial) life.strand = {};
   }
 
   /** Notes that the running code depends on `moment`. */
@@ -117,7 +147,7 @@ export class Moments {
   #noteBirth(promise: object, parentPromise: object | undefined): void {
     if (scopes.getStore()?.branches?.moments !== this) return;
     const parent = parentPromise && this.lifeOf(parentPromise);
-    this.#newest = { born: this.now, parent, awaits: parent && [parent] };
+    this.#newest = { born: this.now, serial: ++this.#serial, strand: this.#strand, parent, awaits: parent && [parent] };
     this.#lives.set(promise, this.#newest);
     if (parent && this.#adopter) {
       this.#adopter.awaits = [parent];
@@ -126,6 +156,7 @@ export class Moments {
     if (!parent || this.isEnteringRace) return;
 
     if (this.now.message?.listener.requests) this.pendingReactions.add(this.#newest);
+    this.#newest.mayAwaitStep = parent.born === this.now && (parent.serial ?? 0) <= this.#serialOfStep;
     parent.used = this.now;
     this.join(parent.ended);
   }
@@ -133,6 +164,7 @@ export class Moments {
   /** The engine runs either a reaction to the end of the parent, or the `then` of a promise that `life` adopts. */
   #noteCallback(life: Life | undefined): void {
     this.#newest = undefined;
+    this.#strand = life?.strand ?? (this.now.message?.listener.requests ? {} : undefined);
     this.#adopter = life?.parent?.ended ? undefined : life;
     if (!life) return;
 
