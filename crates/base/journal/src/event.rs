@@ -27,6 +27,8 @@ pub enum ProcessWarning {
     KilledDescendants,
     /// The output seems to show a secret in a form that was not masked.
     ShownSecret,
+    /// The output is not UTF-8, and a secret has too little ASCII to be recognized in every code page.
+    UncheckedOutput,
     /// A text in the result was replaced, because a secret has the same text.
     MaskedResult,
     /// An integer in a response has lost digits.

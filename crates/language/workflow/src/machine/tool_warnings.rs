@@ -87,6 +87,10 @@ impl From<ProcessWarning> for ToolWarning {
                 "incomplete",
                 "masking seems to have missed a wrapped, shortened or garbled secret; stop printing it, and change it",
             ),
+            ProcessWarning::UncheckedOutput => (
+                "unconfirmed",
+                "the output is not UTF-8, so masking may miss a secret outside ASCII; make the program write UTF-8",
+            ),
             ProcessWarning::MaskedResult => (
                 "incomplete",
                 "the result has *** in place of a secret; if that was ordinary text, choose a secret that is no word",
