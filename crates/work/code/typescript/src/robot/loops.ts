@@ -30,6 +30,24 @@ export function findSharedVariables(code: string): SharedVariable[] {
   });
 }
 
+/** The names that the function `code` may take from outside, with their members: `a.b[c]` is `['a', '.b', 'c']`. */
+export function freePaths(code: string): string[][] {
+  const words = tokenize(code).map(({ text }) => text);
+  // The code has no types, so a colon after a bracket follows no parameter list.
+  const withoutColons = words.map((word, at) => (word === ':' && words[at - 1] === ')' ? '?' : word));
+  const own = localNames(withoutColons, ['let', 'const', 'var']);
+  const membersAt = (at: number): string[] => {
+    if (words[at] === '?' && words[at + 1] === '.') return membersAt(at + 1);
+    if (words[at] === '.') return [`.${words[at + 1]}`, ...membersAt(at + 2)];
+    if (words[at] !== '[' || words[at + 2] !== ']' || own.has(words[at + 1])) return [];
+    return [words[at + 1].replace(/^\d/, '.$&'), ...membersAt(at + 3)];
+  };
+  return words.flatMap((word, at) => {
+    const isKey = words[at + 1] === ':' && ['{', ','].includes(words[at - 1]);
+    return isVariable(words, at) && !isKey && !own.has(word) ? [[word, ...membersAt(at + 1)]] : [];
+  });
+}
+
 function sharedIn(loop: string[]): string[] {
   const outside: string[] = [];
   const used = new Set<string>();
