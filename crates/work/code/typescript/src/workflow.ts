@@ -90,6 +90,7 @@ export const defined: AnyWorkflow[] = [];
 
 /** The schemas of those whose input a library parses. */
 const standardSchemas = new WeakMap<AnyWorkflow, StandardSchema>();
+const schemasOfRuns = new WeakMap<object, StandardSchema>();
 
 /** Defines the workflow `namespace/name`. The type of its input follows from the schema `input`. */
 export function workflow<const S extends Schema | StandardSchema, O>(
@@ -154,6 +155,8 @@ function parsingWorkflow(
   const definition = workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) => {
     const parsed = await read(given, owner);
     noteParsing({ given, parsed });
+    const run = scopes.getStore()?.owner;
+    if (run) schemasOfRuns.set(run, schema);
     const returned = await body(job, parsed as never);
     if (returned instanceof Successor) {
       checkParsedOnce({ given, parsed }, { given: returned.input, parsed: await read(returned.input, 'the new job') });
@@ -164,7 +167,7 @@ function parsingWorkflow(
   return definition;
 }
 
-/** Warns if the child job of `step` would transform a parsed value again. Only this program's schemas are known. */
+/** Warns if the child job of `step` would transform a parsed value again. An unknown child may share the schema. */
 export function checkChildInput(
   step: string,
   child: { workflow: string; version?: string; input: unknown },
@@ -172,16 +175,18 @@ export function checkChildInput(
 ): void {
   const versions = defined.filter(({ name }) => name === child.workflow);
   const known = versions.findLast(({ version }) => version === (child.version ?? version));
-  const schema = known && standardSchemas.get(known);
+  const owner = scopes.getStore()?.owner;
+  const schema = known ? standardSchemas.get(known) : owner && schemasOfRuns.get(owner);
   if (!schema) return;
 
-  const receiver = `the child job of step \`${step}\``;
+  const condition = known ? '' : `if \`${child.workflow}\` declares the same schema, `;
+  const receiver = `${condition}the child job of step \`${step}\``;
   const values = transformedValues();
   const read = (given: unknown): Promise<unknown> => parse(schema, structuredClone(given), receiver);
   const check = async (): Promise<void> => {
     const given = toJson(child.input, `the input of ${receiver}`);
     const input = { given, parsed: await read(given) };
-    if (!warnIfParsedTwice(receiver, input, values)) await warnIfDrifting(receiver, input, rawInput, read);
+    if (!warnIfParsedTwice(receiver, input, values) && known) await warnIfDrifting(receiver, input, rawInput, read);
   };
   // The request or the child job itself fails for a wrong input, or for a schema that breaks the rules of a workflow.
   scopes.exit(() => void check().catch(() => {}));

@@ -170,6 +170,7 @@ test('a child job or task that transforms a parsed value again is named', async 
   const receivers: ((job: Job, value: unknown) => Promise<unknown>)[] = [
     (job, value) => due(job, job.child('a', child, value)),
     (job, value) => job.detach('a', 't/child', value),
+    (job, value) => job.detach('a', 't/elsewhere', value),
     (job, value) => job.step('a', task('a', { input }, nothing), { input: value }),
   ];
   for (const pass of receivers) {
