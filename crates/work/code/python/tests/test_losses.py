@@ -2,7 +2,7 @@
 
 import gzip
 
-from robot import ProcessTest
+from robot import SDK, ProcessTest
 
 LIBRARY = """
 import asyncio, threading
@@ -89,6 +89,14 @@ class LossTest(ProcessTest):
                 process.advance()
                 process.advance(process.run("book"))
                 self.assertEqual(str(process.logs).count("warning:"), count, (timer, flush, end))
+
+    def test_exit_hook_of_the_program_gets_a_warning(self) -> None:
+        for line, count in [("atexit.register(print)", 1), ("# atexit.register(print)", 0)]:
+            main = self.folder / "main.py"
+            main.write_text(f"import atexit\n{line}\n")
+            process = self.process()
+            process.ask("pack", sdk=SDK, path=str(main))
+            self.assertEqual(str(process.logs).count("main.py has an exit hook"), count, line)
 
     def test_exit_hooks_run_but_cannot_keep_the_process(self) -> None:
         process = self.started("""

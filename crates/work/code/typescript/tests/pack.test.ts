@@ -151,3 +151,14 @@ test('a loop that changes a variable before its steps start gets a warning', (t)
     assert.equal(warningsOf(loop), '', loop);
   }
 });
+
+test('an exit hook of the program gets a warning', async (t) => {
+  for (const [code, count] of [
+    ["process.once('beforeExit', flush);", 1],
+    ["child.on('exit', flush); // process.on('exit', flush)", 0],
+  ] as const) {
+    const robot = new Process(t);
+    await robot.pack(join(folderWith({ 'main.js': code }), 'main.js'));
+    assert.equal(robot.logs.filter(({ text }) => text.includes('main.js has an exit hook')).length, count, code);
+  }
+});

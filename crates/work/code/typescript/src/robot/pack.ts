@@ -12,8 +12,10 @@ import { compile, MODULE, PACKAGE_NAME, PROJECT_MARK, type Strip } from './load.
 import { findSharedVariables } from './loops.ts';
 import { asksForProject, lockedFiles, type Manifest, parseManifest, warnAboutLostSettings } from './manifest.ts';
 import { candidates, localTarget, sourceOf } from './resolution.ts';
+import { tokenize } from './tokens.ts';
 import { hasExactCase, storedName } from './windows.ts';
 
+const EXIT_HOOK = /^\.(on|once|addListener|prependListener)\(['"`](exit|beforeExit)['"`]$/;
 const IS_WINDOWS = process.platform === 'win32';
 /** The CommonJS that `tsc` writes, which no robot can load. */
 const COMMON_JS = /^Object.defineProperty\(exports, "__esModule"/m;
@@ -32,8 +34,16 @@ export function pack(path: string, strip: Strip): Packed {
       const advice = 'copy it to a `const` inside the loop, or pass it as `input`';
       warn(`all steps of this loop see only the last value of \`${name}\`; ${advice} (${file}:${line})`);
     }
+    if (hasExitHook(code)) {
+      warn(`${file} has an exit hook, which may be cut off or never run; do its work in a step, and remove it`);
+    }
   }
   return packed;
+}
+
+function hasExitHook(code: string): boolean {
+  const words = tokenize(code).map(({ text }) => text);
+  return words.some((word, at) => word === 'process' && EXIT_HOOK.test(words.slice(at + 1, at + 5).join('')));
 }
 
 function packProgram(path: string, strip: Strip): Packed {
