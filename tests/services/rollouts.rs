@@ -228,16 +228,3 @@ async fn version_that_passes_its_check_but_fails_requests_is_rolled_back() {
     let (_, service) = send(site.cluster.nodes[0].http_port, "GET", path, &[("authorization", &key)], "").await;
     assert_eq!(service["outcome"], json!({ "status": "rolled_back", "failure": failed["failure"] }));
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn secret_with_the_same_value_is_not_changed() {
-    let site = Site::start("same-secret", 1).await;
-    let mut times = Vec::new();
-    for value in ["first", "first", "second"] {
-        assert_eq!(site.admin.run_with(&words("secret set key"), value.as_bytes()).await.code, Some(0));
-        times.push(site.admin.json(&words("secret list")).await["secrets"][0]["changedAt"].clone());
-    }
-
-    assert_eq!(times[0], times[1], "services restart when this time changes");
-    assert_ne!(times[1], times[2]);
-}

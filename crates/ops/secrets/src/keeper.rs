@@ -63,17 +63,6 @@ impl SecretKeeper {
             return Err(Error::new(ErrorKind::FailedPrecondition, message)
                 .with_next_step("Delete unused ones with `fleetctl secret delete`."));
         }
-
-        // A write would restart the services that use the secret, and repeat their finished work.
-        if let Some(secret) = &known {
-            let namespaces = rules::namespaces(request.namespaces.clone(), Some(secret.namespaces.as_slice()))?;
-            // A value that cannot be decrypted is replaced.
-            let has_value = self.decrypt(&state, secret).is_ok_and(|value| value == request.value);
-            if has_value && namespaces == secret.namespaces {
-                drop(state);
-                return self.describe(&request.name).await;
-            }
-        }
         self.store(state, known, request).await
     }
 
@@ -99,11 +88,7 @@ impl SecretKeeper {
         let mut changes = Changes::default();
         changes.put(&name, known.as_ref(), &Secret { namespaces, created_ms, encrypted })?;
         changes.commit(&self.site, "store a secret").await?;
-        self.describe(&name).await
-    }
-
-    async fn describe(&self, name: &str) -> Result<v1::SecretInfo, Error> {
-        let mut stored = self.info(&existing(&self.site.reader()?, name)?, &self.robots()?);
+        let mut stored = self.info(&existing(&self.site.reader()?, &name)?, &self.robots()?);
         self.ask_robots(std::slice::from_mut(&mut stored)).await?;
         Ok(stored)
     }
