@@ -7,6 +7,11 @@ use std::cmp::Reverse;
 
 use crate::pb::v1;
 
+/// The finding of a report whose totals may lack jobs.
+pub const JOB_COUNTS: &str = "job counts";
+/// The finding of a report whose figures by workflow lack jobs.
+pub const WORKFLOW_FIGURES: &str = "workflow figures";
+
 /// How a check has ended, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {

@@ -6,6 +6,7 @@ use fleet_operations::views::job::Job;
 use fleet_operations::views::report::ReportPeriod;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{Report, time_ms};
+use fleet_protocol::check::JOB_COUNTS;
 use maud::{Markup, html};
 
 use super::jobs::address;
@@ -21,6 +22,12 @@ const RESULTS: [(&str, &str); 3] = [("completed", "completed"), ("faulted", "fai
 /// The stored counts of jobs for a `daily` or `weekly` report, if the visitor may read them.
 pub(super) async fn counts(visit: &Visit, kind: &str) -> Option<Report> {
     Box::pin(visit.glance(REPORT, Kind { kind: kind.to_owned(), jobs_only: true })).await
+}
+
+/// A hint if the totals of `report` may lack jobs.
+pub(super) fn gap(report: &Report) -> Markup {
+    let found = report.findings.iter().find(|finding| finding.name == JOB_COUNTS);
+    html! { @if let Some(finding) = found { p.hint { (text::capital(&finding.detail)) "." } } }
 }
 
 /// `12 completed, 1 failed`.

@@ -64,7 +64,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                 @if latest.is_some() {
                     section.sheet {
                         h2 { "Jobs in the last 24 hours" }
-                        @if let Some(counts) = &counts { (activity::over_time(&visit, counts)) }
+                        @if let Some(counts) = &counts { (activity::over_time(&visit, counts)) (activity::gap(counts)) }
                         @if let Some(failed) = &failed { (failures_today(&visit, failed, counts.as_ref().and_then(|counts| time_ms(&counts.total.from)))) }
                     }
                 }

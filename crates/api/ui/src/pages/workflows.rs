@@ -111,8 +111,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                 (Some(if job.state == JobState::Completed { "completed" } else { "failed" }), job.ended_at.clone());
         }
     }
-    let uncounted = week.map_or(0, |week| {
-        let counted: u64 = week.workflows.iter().map(|figures| figures.completed + figures.failed).sum();
+    let uncounted = week.as_ref().map_or(0, |week| {
+        // The total has no test runs, whose entry has no namespace.
+        let recorded = week.workflows.iter().filter(|figures| figures.workflow.contains('/'));
+        let counted: u64 = recorded.map(|figures| figures.completed + figures.failed).sum();
         (week.total.completed + week.total.failed).saturating_sub(counted)
     });
     let columns = columns(&visit);
@@ -129,6 +131,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             (table.render(&rows))
             @if rows.iter().any(|row| row.title.is_none()) { p.hint { "Some titles are not read yet." } }
             @if uncounted > 0 { p.hint { "The figures lack " (text::count(uncounted, "job")) " whose workflow was not recorded." } }
+            @if let Some(week) = &week { (activity::gap(week)) }
         }
         @if rows.is_empty() && visit.may(&SUBMIT) { (parts::sheet("Try an example", first_run::examples(&visit))) }
         (playbooks::sheet(&visit, |name| rows.iter().any(|row| row.name == name)))

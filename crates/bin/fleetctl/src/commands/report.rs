@@ -3,6 +3,7 @@
 use clap::{Args, ValueEnum};
 use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, percent};
 use fleet_operations::{Nothing, monitor, views};
+use fleet_protocol::check::{JOB_COUNTS, WORKFLOW_FIGURES};
 
 use crate::error::Failure;
 use crate::render::{self, minute};
@@ -93,7 +94,8 @@ fn team_text(report: &Report) -> String {
     let workflows = report.workflows.iter().map(|row| {
         vec![row.workflow.clone(), row.completed.to_string(), row.failed.to_string(), duration(row.average_ms)]
     });
-    paragraphs([render::list(&rows), table_if_any(&WORKFLOWS, workflows)])
+    let gaps = report.findings.iter().filter(|finding| matches!(finding.name.as_str(), JOB_COUNTS | WORKFLOW_FIGURES));
+    paragraphs([render::list(&rows), table_if_any(&WORKFLOWS, workflows), findings(gaps)])
 }
 
 fn text(report: &Report) -> String {

@@ -2,9 +2,11 @@
 
 use fleet_checks::report::findings;
 use fleet_core::{Error, ErrorKind, Timestamp};
-use fleet_protocol::check::messages;
+use fleet_protocol::check::{Check, JOB_COUNTS, WORKFLOW_FIGURES, messages};
 use fleet_protocol::pb::v1;
 
+use super::tally::NAMESPACES_MAX;
+use super::workflows::RECORDED_MAX;
 use super::{DAY_MS, HOUR_MS, Hour, Tally};
 
 /// The history that a forecast needs.
@@ -56,7 +58,7 @@ pub fn of(kind: Kind, site: &str, hours: &[Hour], nodes: &[v1::NodeHealth], now:
     measured.sort_by(|(one, _), (other, _)| other.total_cmp(one));
     let disks: Vec<_> = measured.into_iter().map(|(_, node)| forecast(node, &hours, now)).collect();
     let total = all.period(from_ms);
-    let findings = messages(findings(&total, &disks, nodes));
+    let findings = findings(&total, &disks, nodes);
     v1::SiteReport {
         kind: name.to_owned(),
         site: site.to_owned(),
@@ -68,10 +70,27 @@ pub fn of(kind: Kind, site: &str, hours: &[Hour], nodes: &[v1::NodeHealth], now:
         periods: starts.map(|from_ms| sum(from_ms, step_ms).period(from_ms)).collect(),
         failures: all.failures(),
         disks,
-        findings,
+        findings: messages(findings.into_iter().chain(gaps(&hours))),
         workflows: super::workflows::Workflows::sum(hours.iter().map(|hour| &hour.tally.workflows)),
         namespaces: Vec::new(),
     }
+}
+
+/// The findings about jobs for which the `hours` had no room. They do not degrade the site.
+fn gaps(hours: &[&Hour]) -> Vec<Check> {
+    let next_step = "Run `fleetctl job list --workflow NAME` for all jobs of a workflow.";
+    let mut gaps = Vec::new();
+    if hours.iter().any(|hour| hour.tally.may_lack_jobs) {
+        let detail =
+            format!("the counts may lack jobs, because a site records only {NAMESPACES_MAX} namespaces per hour");
+        gaps.push(Check::warn(JOB_COUNTS, detail, next_step));
+    }
+    if hours.iter().any(|hour| hour.tally.lacks_workflows()) {
+        let detail =
+            format!("the figures by workflow lack jobs, because a site records only {RECORDED_MAX} workflows per hour");
+        gaps.push(Check::warn(WORKFLOW_FIGURES, detail, next_step));
+    }
+    gaps
 }
 
 /// The trend is a straight line through all measurements (least squares), so that one cleanup does not hide it.
@@ -92,5 +111,40 @@ fn forecast(node: &v1::NodeHealth, hours: &[&Hour], now: Timestamp) -> v1::DiskF
         free_bytes: node.disk_free_bytes,
         growth_bytes_per_day: growth,
         days_until_full: growth.and_then(|growth| node.disk_free_bytes.checked_div(growth.try_into().ok()?)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_store::record::JobState;
+
+    use super::*;
+
+    /// One job for each of the `workflows`, which are spread over the `namespaces`.
+    fn tally_of(workflows: usize, namespaces: usize) -> Tally {
+        let mut tally = Tally::default();
+        for number in 0..workflows {
+            let workflow = format!("team-{}/flow-{number}", number % namespaces);
+            tally.count_job(JobState::Completed, &workflow, None);
+            tally.count_for_namespace(JobState::Completed, &workflow);
+            tally.workflows.count(&workflow, false, 0, 0);
+        }
+        tally
+    }
+
+    #[test]
+    fn report_says_when_an_hour_had_no_room() {
+        for (tally, expected) in [
+            (tally_of(200, 200), vec![]),
+            (tally_of(200, 200).within(&["team-0".to_owned()]), vec![]),
+            (tally_of(201, 201), vec![WORKFLOW_FIGURES]),
+            (tally_of(201, 2).within(&["team-0".to_owned()]), vec![WORKFLOW_FIGURES]),
+            (tally_of(201, 2).within(&["team-1".to_owned()]), vec![]),
+            (tally_of(201, 201).within(&["team-200".to_owned()]), vec![JOB_COUNTS]),
+        ] {
+            let report = of(KINDS[0], "plant", &[Hour { tally, ..Hour::empty(DAY_MS) }], &[], Timestamp(DAY_MS));
+            let names: Vec<&str> = report.findings.iter().map(|finding| finding.name.as_str()).collect();
+            assert_eq!((names, report.status.as_str()), (expected, "healthy"));
+        }
     }
 }

@@ -13,7 +13,7 @@ use crate::machine::{percent, tenths};
 /// Workflows whose failures a tally names.
 const FAILING_WORKFLOWS_MAX: usize = 20;
 /// Namespaces whose jobs a tally counts, so that an hour fits into a document.
-const NAMESPACES_MAX: usize = 200;
+pub(super) const NAMESPACES_MAX: usize = 200;
 
 /// The load of the site at one time, or a sum of such samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,6 +64,12 @@ pub struct Tally {
     load: Load,
     queued_max: u64,
     slots_busy_max: u64,
+    /// Whether it is a part of a tally that had no room for another workflow.
+    #[serde(skip)]
+    had_full_workflows: bool,
+    /// Whether it is a part of a tally that had no room for some namespaces.
+    #[serde(skip)]
+    pub(super) may_lack_jobs: bool,
 }
 
 impl Tally {
@@ -151,11 +157,28 @@ impl Tally {
     /// The part that is known to belong to `namespaces`.
     #[must_use]
     pub fn within(mut self, namespaces: &[String]) -> Self {
+        let had_full_workflows = self.workflows.is_full();
+        let recorded: u64 = self.namespaces.values().flatten().sum();
+        let may_lack_jobs = self.namespaces.len() >= NAMESPACES_MAX && recorded < self.ended();
+
         self.workflows.keep(namespaces);
         self.namespaces.retain(|namespace, _| namespaces.contains(namespace));
         let [completed, failed, cancelled] =
             [0, 1, 2].map(|at| self.namespaces.values().map(|counts| counts[at]).sum());
-        Self { completed, failed, cancelled, workflows: self.workflows, ..Self::default() }
+        Self {
+            completed,
+            failed,
+            cancelled,
+            workflows: self.workflows,
+            had_full_workflows,
+            may_lack_jobs,
+            ..Self::default()
+        }
+    }
+
+    /// Whether it counts jobs for whose workflows there was no room.
+    pub(super) fn lacks_workflows(&self) -> bool {
+        (self.had_full_workflows || self.workflows.is_full()) && self.workflows.jobs() < self.completed + self.failed
     }
 
     /// Number of ended jobs.

@@ -6,7 +6,7 @@ use fleet_protocol::pb::v1;
 use serde::{Deserialize, Serialize};
 
 /// Workflows of a minute or an hour. Further ones are not recorded, so that an hour fits into a document.
-const RECORDED_MAX: usize = 200;
+pub(super) const RECORDED_MAX: usize = 200;
 
 /// The figures of one workflow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +61,17 @@ impl Workflows {
     /// Whether it has no jobs.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Whether it has no room for another workflow.
+    pub(super) fn is_full(&self) -> bool {
+        self.0.len() >= RECORDED_MAX
+    }
+
+    /// The number of its jobs, without the test runs, whose entry has no namespace.
+    pub(super) fn jobs(&self) -> u64 {
+        let workflows = self.0.iter().filter(|(name, _)| name.contains('/'));
+        workflows.map(|(_, figures)| figures.completed + figures.failed).sum()
     }
 
     /// The sum of `periods`, with all their workflows.
