@@ -53,8 +53,8 @@ fn read_job(state: &StateReader, id: JobId, minutes: &mut Minutes) -> Result<(),
 /// Adds `job` to the minute of its end.
 pub(super) fn tally(minutes: &mut Minutes, job: &Job, spec: Option<&JobSpec>, is_test: bool) {
     let workflow = &spec.map(workflow_of).unwrap_or_default();
-    let now = site_clock().now();
-    let at = job.ended_at.map_or(now, |end| end.min(now));
+    // Even if the end lies ahead of the clock. In the current minute, each restart would count the job again.
+    let at = job.ended_at.unwrap_or_else(|| site_clock().now());
     let tally = minutes.at(at);
     if !is_test {
         tally.count_job(job.state, workflow, duration_ms(job));
@@ -63,5 +63,21 @@ pub(super) fn tally(minutes: &mut Minutes, job: &Job, spec: Option<&JobSpec>, is
     if job.state != JobState::Cancelled && !workflow.is_empty() {
         let workflow = if is_test { "test runs" } else { workflow };
         tally.workflows.count(workflow, job.state != JobState::Completed, duration_ms(job).unwrap_or(0), at.0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::DAY_MS;
+
+    #[test]
+    fn job_ahead_of_the_clock_stays_in_its_own_hour() {
+        let end = Timestamp(100_000 * DAY_MS);
+        let job = Job { state: JobState::Completed, ended_at: Some(end), ..Job::queued(1, 0, end) };
+        let mut minutes = Minutes::default();
+
+        tally(&mut minutes, &job, None, false);
+        assert_eq!(minutes.hours(), [end.0]);
     }
 }
