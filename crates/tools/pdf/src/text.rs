@@ -11,6 +11,7 @@ mod covers;
 mod font;
 mod matrix;
 mod paths;
+mod shapes;
 mod state;
 
 use std::collections::BTreeSet;
@@ -52,10 +53,6 @@ impl<'a> Reader<'a> {
         let (page, catalog) = (Node::with_id(self.document, page), Node::catalog(self.document));
         let mut canvas = Canvas::new(&mut self.fonts, catalog);
         canvas.draw_page(page)?;
-        // The backgrounds of fields often cover the dots or hints below them, so only the page's own shapes count.
-        if !covers::hiding_text(&canvas.covers, &canvas.glyphs, &[]).is_empty() {
-            canvas.doubts.insert("a filled shape hides some of it from a person");
-        }
         let bounds = ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle());
         if canvas.has_text_below_image(bounds.unwrap_or(covers::EVERYWHERE)) {
             canvas.doubts.insert("an image hides some of it from a person");
@@ -65,7 +62,16 @@ impl<'a> Reader<'a> {
         let unseen = canvas.take_unseen();
         // The borders of fields are not lines of a table.
         let strokes = std::mem::take(&mut canvas.paths.strokes);
+
+        canvas.possible_covers.clear();
         annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
+        if !covers::hiding_text(&canvas.covers, &canvas.glyphs, &[]).is_empty() {
+            canvas.doubts.insert("a filled shape hides some of it from a person");
+        }
+        if canvas.may_have_covered_text() {
+            canvas.doubts.insert("a stamp lies over some of it, so a person may not see it");
+        }
+
         let Canvas { mut glyphs, mut doubts, .. } = canvas;
         if let Some([left, bottom, right, top]) = bounds {
             glyphs.retain(|Glyph { x, y, size, .. }| {

@@ -5,6 +5,7 @@
 
 use super::UNKNOWN;
 use super::content::Canvas;
+use super::covers;
 use super::font::clean;
 use super::matrix::Matrix;
 use super::state::State;
@@ -24,6 +25,7 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> R
         if !is_shown(annotation, &canvas.layers) {
             continue;
         }
+        canvas.can_hide_text = covers::can_hide_text(annotation);
         let (value, count) = (value(annotation), canvas.glyphs.len());
         // A script formats the value, so only the picture shows what a person sees.
         let is_formatted = annotation.inherited("AA").get("F").exists() && !form.get("NeedAppearances").is_true();

@@ -11,6 +11,7 @@ use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
+use super::shapes::{Brush, Outline};
 use super::state::State;
 use crate::layers::Layers;
 use crate::layout::Glyph;
@@ -22,7 +23,9 @@ use crate::unreadable::Unreadable::{self, Damaged};
 const GLYPHS_MAX: usize = 1_000_000;
 /// Most operators on a page, including those of each use of a form.
 const OPERATIONS_MAX: usize = 20_000_000;
-/// Most filled rectangles that are compared with the text. A page with more is a drawing.
+/// A thinner shape hides no letter, in points.
+const COVER_WIDTH_MIN: f64 = 2.0;
+/// Most shapes that are compared with the text. A page with more is a drawing.
 const COVERS_MAX: usize = 20_000;
 /// Most saved states, and most open spans of marked content.
 const STACK_MAX: usize = 100_000;
@@ -38,13 +41,16 @@ pub(super) struct Canvas<'a> {
     /// The reasons for which they may be wrong.
     pub(super) doubts: BTreeSet<&'static str>,
     pub(super) paths: Paths,
+    outline: Outline,
     pub(super) covers: Vec<Cover>,
+    /// Whether the shapes and images that follow count as covers.
+    pub(super) can_hide_text: bool,
     /// The places of the images and of the shapes that are not white.
     painted: Vec<Rectangle>,
     images: Vec<Rectangle>,
     opaque_images: Vec<Cover>,
     /// The images and masked shapes that are not faint.
-    possible_covers: Vec<Cover>,
+    pub(super) possible_covers: Vec<Cover>,
     transparent: Vec<Glyph>,
     clipped: Vec<Glyph>,
     fonts: &'a mut Fonts,
@@ -86,7 +92,9 @@ impl<'a> Canvas<'a> {
             glyphs: Vec::new(),
             doubts: BTreeSet::new(),
             paths: Paths::default(),
+            outline: Outline::default(),
             covers: Vec::new(),
+            can_hide_text: true,
             painted: Vec::new(),
             images: Vec::new(),
             opaque_images: Vec::new(),
@@ -122,7 +130,7 @@ impl<'a> Canvas<'a> {
         covers::are_patches(&covers::hiding_text(&self.opaque_images, &self.glyphs, &self.transparent), page)
     }
 
-    /// Whether an image or a masked shape lies over text that is not transparent. It must come before [`Self::take_unseen`].
+    /// Whether an image or a masked shape lies over text. Transparent text counts only after [`Self::take_unseen`].
     pub(super) fn may_have_covered_text(&self) -> bool {
         !covers::hiding_text(&self.possible_covers, &self.glyphs, &self.transparent).is_empty()
     }
@@ -197,6 +205,7 @@ impl<'a> Canvas<'a> {
         let resource = |kind: &str, name: &[u8]| resources.get(kind).get(name);
         scope.state.apply(operator, operands).ok_or(MALFORMED)?;
         self.follow_paint(operator, operands, scope);
+        self.outline.apply(operator, operands, scope.state.transformation);
         self.paths.apply(operator, operands, scope.state.transformation);
         match (operator, operands) {
             ("q", _) => scope.saved.push(scope.state.clone()),
@@ -257,6 +266,9 @@ impl<'a> Canvas<'a> {
     /// Notes what an operator paints. It must come before the operator ends the path.
     fn follow_paint(&mut self, operator: &str, operands: &[Object], scope: &mut Scope<'_>) {
         scope.state.paint.apply(operator, operands, || self.paths.rectangle());
+        if matches!(operator, "W" | "W*") {
+            scope.state.paint.confine(self.outline.extent(0.0));
+        }
 
         let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
         let is_image = |name: &[u8]| scope.resources.get("XObject").get(name).get("Subtype").name() == b"Image";
@@ -274,19 +286,48 @@ impl<'a> Canvas<'a> {
         self.painted.extend(painted);
         self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
 
-        if is_filling && self.covers.len() < COVERS_MAX && scope.is_shown() {
-            let place = self.paths.rectangle().and_then(|rectangle| scope.state.paint.hidden_by(rectangle));
-            self.covers.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
+        if is_filling && scope.is_shown() {
+            let brush = if operator.ends_with('*') { Brush::EvenOddFill } else { Brush::NonzeroFill };
+            self.note_shape(brush, self.outline.extent(0.0), scope);
             if scope.state.paint.has_mask() {
-                self.note_possible_cover(self.paths.extent(), scope);
+                self.note_possible_cover(self.outline.extent(0.0), scope);
+            }
+        }
+
+        if matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*") && scope.is_shown() {
+            let width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
+            if width >= COVER_WIDTH_MIN {
+                self.note_shape(Brush::Stroke { width }, self.outline.extent(width / 2.0), scope);
             }
         }
     }
 
+    fn note_shape(&mut self, brush: Brush, extent: Option<Rectangle>, scope: &Scope<'_>) {
+        if !self.can_hide_text || self.glyphs.is_empty() {
+            return;
+        }
+        if self.outline.is_full() || self.covers.len() >= COVERS_MAX {
+            self.doubts.insert("it lies among too many shapes to check whether they hide it");
+            return;
+        }
+
+        let Some(place) = extent.and_then(|extent| scope.state.paint.hidden_by_brush(brush, extent)) else { return };
+        let [left, bottom, right, top] = place;
+        if (right - left).min(top - bottom) >= COVER_WIDTH_MIN {
+            let is_box = !matches!(brush, Brush::Stroke { .. }) && self.paths.rectangle().is_some();
+            let shape = (!is_box).then(|| self.outline.shape(brush));
+            self.covers.push(Cover { place, shape, glyph_count: self.glyphs.len() });
+        }
+    }
+
     fn note_possible_cover(&mut self, extent: Option<Rectangle>, scope: &Scope<'_>) {
-        if self.possible_covers.len() < COVERS_MAX {
+        if self.can_hide_text && self.possible_covers.len() < COVERS_MAX {
             let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
-            self.possible_covers.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
+            self.possible_covers.extend(place.map(|place| Cover {
+                place,
+                shape: None,
+                glyph_count: self.glyphs.len(),
+            }));
         }
     }
 
@@ -297,7 +338,7 @@ impl<'a> Canvas<'a> {
         }
         if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
             let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
-            self.opaque_images.extend(place.map(|place| Cover { place, glyph_count: self.glyphs.len() }));
+            self.opaque_images.extend(place.map(|place| Cover { place, shape: None, glyph_count: self.glyphs.len() }));
         }
     }
 

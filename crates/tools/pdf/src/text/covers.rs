@@ -1,6 +1,6 @@
 //! Notices text that a person does not see, as when someone has corrected or blacked out a value.
 //!
-//! Only plain cases count: one opaque rectangle or image, drawn later, that contains the whole glyph, white text on bare paper,
+//! Only plain cases count: one opaque shape or image, drawn later, that contains the whole glyph, white text on bare paper,
 //! transparent text that touches no image, and text outside a clipping rectangle. Other images and masks may hide text, depending
 //! on pixels that are not read.
 
@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 
 use lopdf::Object;
 
+use super::shapes::{Brush, Shape};
 use crate::layout::Glyph;
 use crate::node::{Node, number};
 
@@ -30,7 +31,11 @@ pub(super) const EVERYWHERE: Rectangle = [f64::MIN, f64::MIN, f64::MAX, f64::MAX
 pub(super) struct Paint {
     /// The place outside of which nothing is drawn. `None` if that is no rectangle.
     clip: Option<Rectangle>,
+    /// A rectangle around that place, whatever its form.
+    clip_extent: Rectangle,
     opacity: f64,
+    stroke_opacity: f64,
+    pub(super) line_width: f64,
     /// The lowest opacity with which an enclosing group is drawn.
     group_opacity: f64,
     is_in_masked_group: bool,
@@ -44,16 +49,21 @@ pub(super) struct Paint {
     omits_text: bool,
 }
 
-/// A filled rectangle or an image, and the number of glyphs that were drawn before it.
+/// A shape or an image, and the number of glyphs that were drawn before it.
 pub(super) struct Cover {
     pub(super) place: Rectangle,
+    /// `None` if it takes the whole place.
+    pub(super) shape: Option<Shape>,
     pub(super) glyph_count: usize,
 }
 
 impl Paint {
     pub(super) const OPAQUE: Self = Self {
         clip: Some(EVERYWHERE),
+        clip_extent: EVERYWHERE,
         opacity: 1.0,
+        stroke_opacity: 1.0,
+        line_width: 1.0,
         group_opacity: 1.0,
         is_in_masked_group: false,
         is_blended: false,
@@ -73,6 +83,7 @@ impl Paint {
                 let all_are = |value: f64| operands.iter().all(|operand| number(operand) == Some(value));
                 self.is_white = matches!(operator, "g" | "rg") && all_are(1.0) || operator == "k" && all_are(0.0);
             }
+            "w" => self.line_width = operands.last().and_then(number).unwrap_or(self.line_width),
             "cs" => self.is_white = false,
             "Tr" => {
                 let mode = operands.first().and_then(number);
@@ -88,6 +99,8 @@ impl Paint {
         if let Some(opacity) = settings.get("ca").number() {
             self.opacity = opacity;
         }
+        self.stroke_opacity = settings.get("CA").number().unwrap_or(self.stroke_opacity);
+        self.line_width = settings.get("LW").number().unwrap_or(self.line_width);
         if settings.get("BM").exists() {
             self.is_blended = !matches!(settings.get("BM").name(), b"Normal" | b"Compatible");
         }
@@ -99,6 +112,21 @@ impl Paint {
     /// Enters a form with this box. If the form as a whole lets something through, nothing in it hides text.
     pub(super) fn enter_form(&mut self, bounds: Option<Rectangle>) {
         self.clip = bounds.and_then(|bounds| self.hidden_by(bounds));
+        self.confine(bounds);
+    }
+
+    /// Notes that nothing is drawn outside `extent`.
+    pub(super) fn confine(&mut self, extent: Option<Rectangle>) {
+        self.clip_extent = intersection(self.clip_extent, extent.unwrap_or(EVERYWHERE));
+    }
+
+    /// The part of `extent` in which `brush` hides what it paints over.
+    pub(super) fn hidden_by_brush(&self, brush: Brush, extent: Rectangle) -> Option<Rectangle> {
+        let is_dense = match brush {
+            Brush::Stroke { .. } => self.stroke_opacity >= HIDING_OPACITY_MIN,
+            Brush::NonzeroFill | Brush::EvenOddFill => self.opacity >= HIDING_OPACITY_MIN && !self.is_pattern,
+        };
+        self.clip.filter(|_| is_dense && !self.is_blended && !self.is_masked).map(|clip| intersection(clip, extent))
     }
 
     /// Enters a form that is drawn as a whole, so its own settings cannot undo the current opacity and mask.
@@ -114,7 +142,7 @@ impl Paint {
     /// The largest place that painting within `extent` may hide.
     pub(super) fn possibly_hidden_by(&self, extent: Rectangle) -> Option<Rectangle> {
         let can_hide = self.opacity.min(self.group_opacity) >= HIDING_OPACITY_MIN;
-        can_hide.then(|| intersection(self.clip.unwrap_or(EVERYWHERE), extent))
+        can_hide.then(|| intersection(self.clip_extent, extent))
     }
 
     pub(super) fn has_transparent_text(&self) -> bool {
@@ -164,6 +192,13 @@ fn intersection(one: Rectangle, other: Rectangle) -> Rectangle {
     [one[0].max(other[0]), one[1].max(other[1]), one[2].min(other[2]), one[3].min(other[3])]
 }
 
+/// Whether the picture of `annotation` counts as a cover. The background of a field often covers only dots or a hint.
+pub(super) fn can_hide_text(annotation: Node<'_>) -> bool {
+    let is_field = annotation.get("Subtype").name() == b"Widget" || annotation.inherited("FT").exists();
+    let is_dense = annotation.get("CA").number().is_none_or(|opacity| opacity >= HIDING_OPACITY_MIN);
+    is_dense && !is_field && annotation.get("Subtype").name() != b"Highlight"
+}
+
 /// Whether nothing shows through `image`.
 pub(super) fn is_opaque(image: Node<'_>) -> bool {
     let is_stencil = image.get("ImageMask").or(image.get("IM")).is_true();
@@ -188,10 +223,10 @@ pub(super) fn hiding_text(covers: &[Cover], glyphs: &[Glyph], ignored: &[Glyph])
     last_drawn.retain(|(_, glyph)| glyph.text.contains(char::is_alphanumeric) && skipped.insert(identity(glyph)));
     last_drawn.sort_by(|(_, one), (_, other)| one.y.total_cmp(&other.y));
 
-    let hiding = covers.iter().filter(|Cover { place, glyph_count }| {
+    let hiding = covers.iter().filter(|Cover { place, shape, glyph_count }| {
         let lowest = last_drawn.partition_point(|(_, glyph)| glyph.y < place[1]);
         let mut level = last_drawn[lowest..].iter().take_while(|(_, glyph)| glyph.y <= place[3]);
-        level.any(|(index, glyph)| index < glyph_count && contains(*place, glyph))
+        level.any(|(index, glyph)| index < glyph_count && contains(*place, shape.as_ref(), glyph))
     });
     hiding.map(|cover| cover.place).collect()
 }
@@ -219,9 +254,12 @@ fn identity(glyph: &Glyph) -> (&str, i64, i64) {
     (&*glyph.text, glyph.x.round() as i64, glyph.y.round() as i64)
 }
 
-fn contains([left, bottom, right, top]: Rectangle, glyph: &Glyph) -> bool {
+fn contains([left, bottom, right, top]: Rectangle, shape: Option<&Shape>, glyph: &Glyph) -> bool {
     let (sine, cosine) = glyph.angle.sin_cos();
     let height = LETTER_HEIGHT_EM * glyph.size;
     let far_corner = (glyph.x + glyph.width * cosine - height * sine, glyph.y + glyph.width * sine + height * cosine);
-    [(glyph.x, glyph.y), far_corner].iter().all(|(x, y)| (left..=right).contains(x) && (bottom..=top).contains(y))
+    let center = (glyph.x.midpoint(far_corner.0), glyph.y.midpoint(far_corner.1));
+    let points = [(glyph.x, glyph.y), center, far_corner];
+    points.iter().all(|(x, y)| (left..=right).contains(x) && (bottom..=top).contains(y))
+        && shape.is_none_or(|shape| points.iter().all(|point| shape.paints(*point)))
 }

@@ -31,6 +31,12 @@ impl Matrix {
         (x + self.0[4], y + self.0[5])
     }
 
+    /// The factor by which lengths grow, as the geometric mean of both axes.
+    pub(crate) fn mean_scale(self) -> f64 {
+        let [a, b, c, d, ..] = self.0;
+        (a * d - b * c).abs().sqrt()
+    }
+
     /// Transforms a distance, on which a translation has no effect.
     pub(crate) fn vector(self, x: f64, y: f64) -> (f64, f64) {
         let [a, b, c, d, ..] = self.0;

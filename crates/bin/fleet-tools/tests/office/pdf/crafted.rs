@@ -462,6 +462,38 @@ fn text_below_an_opaque_box_has_a_warning() {
 }
 
 #[test]
+fn text_below_a_curve_or_a_marker_has_a_warning() {
+    let file = |shape: &str| {
+        let mut file = File::new(&format!("BT /F 10 Tf 50 700 Td (900) Tj ET {shape}"));
+        file.resources.set("ExtGState", dictionary! {"Half" => dictionary! {"CA" => 0.5}});
+        file
+    };
+
+    for shape in [
+        "40 703 m 40 723 80 723 80 703 c 80 683 40 683 40 703 c f",
+        "12 w 45 702 m 85 704 l S",
+        "45 695 40 20 re 45 595 40 20 re f",
+    ] {
+        assert_eq!(file(shape).doubtful_text("a filled shape hides"), "900", "{shape}");
+    }
+    for shape in ["3 w 45 695 40 20 re S", "/Half gs 12 w 45 702 m 85 704 l S", "0 0 m 595 0 l 595 842 l f"] {
+        assert_eq!(file(shape).text(), "900", "{shape}");
+    }
+}
+
+#[test]
+fn text_below_a_drawn_annotation_has_a_warning() {
+    let file = |subtype: &str| {
+        let mut file = File::new("BT /F 10 Tf 110 700 Td (900) Tj ET");
+        let picture = file.stream(dictionary! {"BBox" => numbers(&[0, 0, 100, 14])}, "12 w 0 7 m 100 7 l S");
+        annotated(file, dictionary! {"Subtype" => subtype, "AP" => dictionary! {"N" => picture}})
+    };
+
+    assert_eq!(file("Ink").doubtful_text("a filled shape hides"), "900");
+    assert_eq!(file("Highlight").text(), "900");
+}
+
+#[test]
 fn white_text_on_bare_paper_has_a_warning() {
     let white = "1 g BT /F 10 Tf 50 700 Td (900) Tj ET";
     assert_eq!(File::new(white).doubtful_text("white on white"), "900");
@@ -521,6 +553,7 @@ fn text_below_an_image_or_a_mask_has_a_warning() {
     for content in [
         format!("{patch} {text}"),
         format!("3 Tr {text} {patch}"),
+        format!("{text} 0 0 m 20 0 l 20 20 l W n 595 0 0 842 0 0 cm /Opaque Do"),
         format!("{text} 40 0 0 20 45 600 cm /Stamp Do"),
         format!("{text} /Faint gs 595 0 0 842 0 0 cm /Opaque Do"),
     ] {
