@@ -13,6 +13,7 @@ use fleet_core::Digest;
 use fleet_core::upload::Upload;
 use fleet_tool_api::{Warning, WarningKind};
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
+use fleet_workflow::dsl::tools::STANDARD_SERVERS;
 use fleet_workflow::machine::effect::{Effect, Redacted};
 use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::machine::message::MessageStep;
@@ -63,11 +64,19 @@ pub(crate) fn unsaved_by(effect: &Effect) -> Option<Warning> {
     writes_reference(&request.server, request.arguments.public()).then(|| WarningKind::Incomplete.warning(text))
 }
 
-/// Whether the body of a request or of a broker message has the reference of an upload, which its receiver cannot read.
+/// Whether a request, a broker message or a call of another program has the reference of an upload, which its receiver cannot read.
 pub(crate) fn sends_reference(effect: &Effect) -> bool {
     match effect.without_secrets() {
         Effect::Http(request) => request.body.public().as_ref().is_some_and(has_reference),
         Effect::Grpc(request) => has_reference(request.arguments.public()),
+        Effect::Mcp(request) => request.parameters.public().as_ref().is_some_and(has_reference),
+        Effect::A2a(request) => request.parameters.public().as_ref().is_some_and(has_reference),
+        Effect::Tool(request) => {
+            let server = request.server.as_str();
+            let is_built_in = server == FUNCTIONS_SERVER || STANDARD_SERVERS.contains(&server);
+            let arguments = request.arguments.public();
+            (request.transport.is_some() || !is_built_in) && has_unattached(arguments, arguments)
+        }
         Effect::Message(request) => match &request.step {
             MessageStep::Send { payload, .. } => payload.public().as_ref().is_some_and(has_reference),
             MessageStep::Receive { .. } | MessageStep::Acknowledge { .. } => false,
@@ -100,6 +109,16 @@ fn writes_reference(server: &str, arguments: &Value) -> bool {
     }
 }
 
+/// Whether any text in `value` has the reference of an upload that the call with these `arguments` does not carry.
+fn has_unattached(value: &Value, arguments: &Value) -> bool {
+    match value {
+        Value::String(text) => mentions_unattached(text, arguments),
+        Value::Array(items) => items.iter().any(|item| has_unattached(item, arguments)),
+        Value::Object(members) => members.values().any(|member| has_unattached(member, arguments)),
+        _ => false,
+    }
+}
+
 /// Whether `text` has the reference of an upload that the message with these `arguments` does not carry.
 fn mentions_unattached(text: &str, arguments: &Value) -> bool {
     let attached = paths_in(arguments).filter(|path| Upload::parse(path).is_some());
@@ -126,6 +145,11 @@ fn has_reference(value: &Value) -> bool {
 /// The first reference in `text`. Its name may include the words that follow it.
 fn mentioned_in(text: &str) -> Option<Upload> {
     const REFERENCE_BYTES_MAX: usize = 256;
+
+    // This is much faster than the search below, and every text of every request comes here.
+    if !text.contains("upload:") {
+        return None;
+    }
 
     text.match_indices("upload:").find_map(|(start, _)| {
         let rest = &text[start..];
@@ -250,6 +274,7 @@ fn remove_recorded(record: &fs::DirEntry, files: &LocalFiles) -> io::Result<()> 
 #[cfg(test)]
 mod tests {
     use fleet_core::JobId;
+    use fleet_workflow::machine::effect::tool::ToolRequest;
     use serde_json::json;
 
     use super::*;
@@ -276,6 +301,30 @@ mod tests {
         assert!(writes_reference("slack", &json!({"text": reference})));
         assert!(writes_reference("email", &json!({"text": reference, "attachments": "a.txt"})));
         assert!(!writes_reference("email", &json!({"text": reference, "attachments": [reference]})));
+    }
+
+    #[test]
+    fn own_connector_gets_content_only_through_a_path() {
+        let upload = Upload { job: JobId::generate(), digest: Digest::of(b"a"), size: 1, name: "a.txt".to_owned() };
+        let reference = upload.to_string();
+        for (server, arguments, expected) in [
+            ("crm", json!({"fields": {"scan": reference}}), true),
+            ("crm", json!({"path": reference, "note": reference}), false),
+            (FUNCTIONS_SERVER, json!({"value": reference}), false),
+        ] {
+            let request = ToolRequest {
+                server: server.to_owned(),
+                transport: None,
+                tool: "add".to_owned(),
+                arguments: arguments.into(),
+                session: None,
+                idle_ms: 0,
+                total_ms: 0,
+                is_stateless: true,
+                files: Default::default(),
+            };
+            assert_eq!(sends_reference(&Effect::Tool(Box::new(request))), expected, "{server}");
+        }
     }
 
     #[tokio::test]

@@ -31,6 +31,7 @@ impl Effects {
                 Err(stop) => return stop.report(),
             };
 
+        let has_unsent = warning.is_none() && sends_reference(effect);
         let mut effect = effect.clone();
         copies.iter().for_each(|copy| copy.insert_into(&mut effect));
         let mut report = Box::pin(self.open_and_run(context, &effect)).await;
@@ -46,7 +47,7 @@ impl Effects {
         {
             warning.add_to(result);
         }
-        if matches!(report.outcome, Ok(Outcome::Ok(_))) && sends_reference(&effect) {
+        if matches!(report.outcome, Ok(Outcome::Ok(_))) && has_unsent {
             report.warnings.push(ProcessWarning::UnsentUpload);
         }
         report
