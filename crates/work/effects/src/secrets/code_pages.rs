@@ -85,6 +85,12 @@ pub(super) fn is_unrecognizable(secret: &str) -> bool {
     !secret.is_ascii() && !is_telling(&outline(secret.as_bytes()))
 }
 
+/// Whether `output` is not UTF-8, apart from a character that was cut at either end.
+pub(super) fn is_in_code_page(output: &[u8]) -> bool {
+    let cut_count = output.iter().take(3).take_while(|byte| matches!(**byte, 0x80..=0xBF)).count();
+    std::str::from_utf8(&output[cut_count..]).is_err_and(|error| error.error_len().is_some())
+}
+
 /// `bytes` with one gap for each run outside ASCII.
 fn outline(bytes: &[u8]) -> Vec<u8> {
     let mut outline: Vec<u8> = bytes.iter().map(|byte| GAP.min(*byte)).collect();

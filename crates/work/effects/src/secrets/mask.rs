@@ -226,7 +226,9 @@ impl Mask {
     /// It also warns of a secret that the output shows in an unknown code page.
     pub(crate) fn add_notice(&self, report: &mut EffectReport) {
         self.warn_of_shown(report, code_pages::shows_any);
-        if [&report.stdout, &report.stderr].iter().any(|output| std::str::from_utf8(output).is_err()) {
+        if self.has_unrecognizable
+            && [&report.stdout, &report.stderr].iter().any(|output| code_pages::is_in_code_page(output))
+        {
             self.warn_of_code_page(report);
         }
         if !self.take_replacement() {
@@ -458,6 +460,7 @@ mod tests {
         for (secret, output, warning) in [
             ("пароль", in_code_page_855, UNCHECKED_WARNING),
             ("пароль", "привет".as_bytes(), ""),
+            ("пароль", &"привет".as_bytes()[1..11], ""),
             ("GeheimÖl77", in_code_page_855, ""),
             ("hunter2", in_code_page_855, ""),
         ] {
