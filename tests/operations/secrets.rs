@@ -106,6 +106,9 @@ async fn secret_is_stored_scoped_rotated_and_deleted() {
     cluster.start_node(0);
     cluster.wait_until_serving(0).await;
     assert_eq!(used(&operator, "other", "crm").await.as_deref(), Ok(r#"{"USER":"ADA"}"#));
+    for (value, warns) in [("пароль", true), (r#"{"user": "Иван", "password": "GeheimÖl77"}"#, false)] {
+        assert_eq!(set(&operator, &["db"], value).await.stderr.contains("rare code page"), warns, "{value}");
+    }
     operator.must(&["secret", "delete", "db"]).await;
     assert_fails(used(&operator, "shop", "db").await, "has no secret `db`");
     std::fs::write(cluster.root().join("secrets/crm"), "from a file\n").expect("the directory is writable");

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SystemClock, Timestamp};
-use fleet_effects::AllowedSecrets;
+use fleet_effects::{AllowedSecrets, masking_warning};
 use fleet_protocol::pb::v1;
 use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
@@ -90,6 +90,7 @@ impl SecretKeeper {
         changes.commit(&self.site, "store a secret").await?;
         let mut stored = self.info(&existing(&self.site.reader()?, &name)?, &self.robots()?);
         self.ask_robots(std::slice::from_mut(&mut stored)).await?;
+        stored.change_warnings.extend(masking_warning(&name, &value));
         Ok(stored)
     }
 

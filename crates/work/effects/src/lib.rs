@@ -55,5 +55,5 @@ pub use http::tls::node_tls_settings;
 pub use platform::{Account, Limits, enter_subgroup, limits_leave_unit};
 pub use process::{OutputReceiver, ProcessRun, engine_variables, program_of, supervised};
 pub use secret_guard::SecretGuard;
-pub use secrets::{AllowedSecrets, SecretFiles, SecretProvider, SecretService, SecretVariables};
+pub use secrets::{AllowedSecrets, SecretFiles, SecretProvider, SecretService, SecretVariables, masking_warning};
 pub use tools::InstalledTools;

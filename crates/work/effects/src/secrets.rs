@@ -21,7 +21,7 @@ use fleet_core::{Error, JobId};
 use fleet_workflow::SECRET_WORD;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::ErrorObject;
-use fleet_workflow::machine::secret::SecretEffect;
+use fleet_workflow::machine::secret::{SecretEffect, confidential_parts};
 use fleet_workflow::text;
 use futures_util::future::BoxFuture;
 pub(crate) use mask::Mask;
@@ -31,6 +31,20 @@ pub(crate) use stream::MaskedStream;
 
 /// Largest secret, bytes.
 const SECRET_BYTES_MAX: u64 = 64 * 1024;
+
+/// The warning for the secret `name` if its `text` could appear unnoticed in a rare code page.
+pub fn masking_warning(name: &str, text: &str) -> Option<String> {
+    let object = serde_json::from_str(text).ok().filter(Value::is_object);
+    let secrets = Map::from_iter([(name.to_owned(), object.unwrap_or_else(|| Value::from(text)))]);
+    let parts = confidential_parts(&Value::Object(secrets), &[vec![name.to_owned()]]);
+
+    parts.iter().filter_map(Value::as_str).any(code_pages::is_unrecognizable).then(|| {
+        format!(
+            "masking can miss `{name}` in output that uses a rare code page; give each of its values at least 8 ASCII \
+             letters or digits, or make programs write UTF-8"
+        )
+    })
+}
 
 /// A source of secrets on this machine.
 pub trait SecretProvider: fmt::Debug + Send + Sync {
