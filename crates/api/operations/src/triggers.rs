@@ -2,7 +2,7 @@
 
 use crate::views::trigger::Delivery;
 use crate::views::{Trigger, Triggers};
-use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
+use fleet_core::limits::{TRIGGER_STABLE_MS, WEBHOOK_BODY_BYTES_MAX};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -117,7 +117,7 @@ impl Settings {
     pub const METHOD: &str = "POST";
     pub const DELIVERY_HEADER: &str = "X-Delivery-Id";
     pub const PATTERN: &str = "*";
-    pub const STABLE_MS: u64 = 2_000;
+    pub const STABLE_MS: u64 = TRIGGER_STABLE_MS;
     pub const FOLDER: &str = "INBOX";
     pub const CHECK_EVERY_MS: u64 = 30_000;
     pub const POLL_EVERY_MS: u64 = 300_000;

@@ -32,7 +32,7 @@ use tonic::{Request, Response};
 
 pub use door::Webhooks;
 pub use firing::{own_schedule, own_strategy};
-pub use obstacle::shown_error;
+pub use obstacle::{WARNING_MARK, shown_error, shown_warning};
 
 /// The time that a request waits for a leader.
 const LEADER_WAIT_MAX: Duration = Duration::from_secs(5);

@@ -1,16 +1,27 @@
-//! Decides whether the state of its schedule keeps a trigger from starting jobs. Pure.
+//! Decides which problems a trigger shows, such as a schedule that keeps it from starting jobs. Pure.
 
 use fleet_core::Timestamp;
-use fleet_store::record::{Schedule, Timing, Trigger};
+use fleet_store::record::{Schedule, Timing, Trigger, TriggerSource};
 
 use crate::firing::{passes_body, starts_directly};
+
+/// Follows the robot's name in the recorded error of a file trigger if that is only a warning.
+pub const WARNING_MARK: &str = "warning: ";
+
+/// The warning that a robot has recorded in place of an error.
+#[must_use]
+pub fn shown_warning(trigger: &Trigger) -> Option<String> {
+    let (robot, text) = trigger.stats.error.split_once(": ")?;
+    let warning = text.strip_prefix(WARNING_MARK)?;
+    matches!(trigger.source, TriggerSource::Files(_)).then(|| format!("on {robot}, {warning}"))
+}
 
 /// The problems of the trigger `name` with its own `schedule`, followed by its last error. Empty if it has neither.
 #[must_use]
 pub fn shown_error(name: &str, trigger: &Trigger, schedule: Option<&Schedule>, now: Timestamp) -> String {
-    let last = &trigger.stats.error;
+    let last = if shown_warning(trigger).is_some() { "" } else { trigger.stats.error.as_str() };
     match obstacle(name, trigger, schedule, now) {
-        None => last.clone(),
+        None => last.to_owned(),
         Some(obstacle) if last.is_empty() => obstacle,
         Some(obstacle) => format!("{obstacle}. Last attempt: {last}"),
     }

@@ -217,6 +217,8 @@ pub const SCHEDULES_MAX: u64 = 10_000;
 pub const TRIGGERS_MAX: u64 = 1_000;
 /// Most files in a directory that a trigger watches, and most reported files of each robot.
 pub const TRIGGER_FILES_MAX: usize = 10_000;
+/// The default time for which a file must stay the same before its trigger fires, milliseconds.
+pub const TRIGGER_STABLE_MS: u64 = 2_000;
 /// Largest body of a request to a webhook, bytes.
 pub const WEBHOOK_BODY_BYTES_MAX: usize = MIB;
 /// Most requests to webhooks that each HTTP port of a node processes at the same time; further ones are refused. Callers with and

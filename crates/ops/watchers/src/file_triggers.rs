@@ -13,16 +13,17 @@ use std::time::Duration;
 
 use fleet_contracts::cloud::{Attributes, FileData};
 use fleet_core::error::chain;
-use fleet_core::{Clock, Digest, Error, NodeId, SystemClock, Timestamp};
+use fleet_core::{BootInstant, Clock, Digest, Error, NodeId, SystemClock, Timestamp};
 use fleet_effects::ReservedFolders;
 use fleet_membership::Membership;
 use fleet_os::disk::Writers;
 use fleet_protocol::pb::v1;
 use fleet_replication::Remembered;
+use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::{Site, next_beat, read_failed};
 use fleet_store::record::{FileWatch, SeenFile, Trigger, TriggerSource};
-use fleet_store::state::triggers;
-use fleet_triggers::{Hooks, report_about};
+use fleet_store::state::{jobs, triggers};
+use fleet_triggers::{Hooks, WARNING_MARK, report_about, shown_warning};
 use fleet_workflow::platform::Platform;
 use futures_util::future::join_all;
 use serde_json::json;
@@ -141,6 +142,7 @@ impl Watcher {
         // After a change of the tags, this robot forgets its files.
         let listed = if is_meant { directory.list(watch, &self.reserved).await } else { Ok(Listing::default()) };
         let prefix = format!("{}: ", self.node_name);
+        let has_warning = shown_warning(trigger).is_some();
         let error = match listed {
             // An empty listing instead would report the files of a shared directory as removed.
             Err(_) if self.is_left_to_others(watch)? => None,
@@ -155,7 +157,8 @@ impl Watcher {
                 };
                 // This doubt must not replace the error of another robot.
                 let is_free = trigger.stats.error.is_empty() || trigger.stats.error.starts_with(&prefix);
-                let unsettled = directory.memory.unsettled(watch, now.1).filter(|_| is_free);
+                let unsettled = directory.memory.unsettled(watch, now.1).filter(|_| is_free || has_warning);
+                let warning = self.warning(&directory.memory, watch, now.1)?.filter(|_| is_free);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
                 self.report(&about, trigger, &new, &removed)
                     .await
@@ -163,13 +166,15 @@ impl Watcher {
                     .or(listing.problem)
                     .or(still_open)
                     .or(unsettled)
+                    .or(warning)
             }
             Err(error) => Some(error),
         };
+        let is_warning = error.as_ref().is_some_and(|text| text.starts_with(WARNING_MARK));
         let error = error.map(|error| format!("{prefix}{error}"));
         let is_recorded = match &error {
-            // Each event clears the error, also if another file still has its problem.
-            Some(_) => directory.error == error && !trigger.stats.error.is_empty(),
+            // Each event clears the error, also if another file still has its problem. A warning may then take its place.
+            Some(_) => directory.error == error && !trigger.stats.error.is_empty() && is_warning == has_warning,
             None => !trigger.stats.error.starts_with(&prefix),
         };
         if !is_recorded {
@@ -182,6 +187,13 @@ impl Watcher {
         }
         directory.error = error;
         Ok(())
+    }
+
+    /// The warning about remote writers. It waits for the upgrade of all nodes, because older ones would show it as an error.
+    fn warning(&self, memory: &FileMemory, watch: &FileWatch, now: BootInstant) -> Result<Option<String>, Error> {
+        let Some(risk) = memory.remote_risk(watch, now) else { return Ok(None) };
+        let gate = jobs::site(&self.site.reader()?).map_err(read_failed)?.gate;
+        Ok((gate >= TIME_VERSION).then(|| format!("{WARNING_MARK}{risk}")))
     }
 
     /// Whether the directory belongs to the other operating system, and a responding node of that system watches it.

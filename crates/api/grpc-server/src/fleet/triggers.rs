@@ -18,7 +18,7 @@ use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Trigger, TriggerSource};
 use fleet_store::state::{schedules, triggers};
-use fleet_triggers::{deliveries, own_schedule, own_strategy, shown_error};
+use fleet_triggers::{deliveries, own_schedule, own_strategy, shown_error, shown_warning};
 use uuid::Uuid;
 
 use super::FleetService;
@@ -189,6 +189,7 @@ impl FleetService {
             fired: trigger.stats.fired,
             last_ms: trigger.stats.last_at.map_or(0, |last| last.0),
             error: shown_error(name, trigger, schedule.as_ref(), site_clock().now()),
+            warning: shown_warning(trigger).unwrap_or_default(),
             principal: schedule.as_ref().map(|schedule| schedule.plan.spec.principal_name()).unwrap_or_default(),
             workflow: schedule.map(|schedule| schedule.plan.spec.workflow.to_string()).unwrap_or_default(),
             site: self.site.name().to_owned(),

@@ -50,6 +50,9 @@ pub struct Trigger {
     pub fired: u64,
     pub last_at: Option<String>,
     pub error: Option<String>,
+    /// A risk of its setup, although nothing has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     pub created_at: Option<String>,
     pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade, or without a workflow.
@@ -252,6 +255,7 @@ impl From<&v1::Trigger> for Trigger {
             fired: trigger.fired,
             last_at: time(trigger.last_ms),
             error: text(&trigger.error),
+            warning: text(&trigger.warning),
             created_at: time(trigger.created_ms),
             changed_at: time(trigger.changed_ms),
             deliveries: None,

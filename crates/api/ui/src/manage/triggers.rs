@@ -138,6 +138,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         @if let Some(error) = &trigger.error {
             (notice::fault(html! { "The last attempt failed" }, text::message(&text::capital(error)), html! {}))
         }
+        (notice::warnings(trigger.warning.as_slice()))
         div.columns {
             div.stack { (source) @if trigger.workflow.is_some() { (latest_jobs(&visit, "schedule", name).await) } }
             (parts::sheet("Events", events(&visit, &trigger)))

@@ -132,6 +132,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::List { site } => {
             let all = session.run(triggers::LIST, site.as_deref(), Nothing {}).await?;
+            all.triggers.iter().for_each(say_warning);
             return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.triggers.iter().map(row)))?);
         }
         Command::Get(which) => {
@@ -289,6 +290,12 @@ fn source(trigger: &Trigger) -> String {
     }
 }
 
+fn say_warning(trigger: &Trigger) {
+    if let Some(warning) = &trigger.warning {
+        render::say(&format!("warning: {}: {warning}", trigger.name));
+    }
+}
+
 fn state(trigger: &Trigger) -> &'static str {
     if trigger.enabled { "enabled" } else { "disabled" }
 }
@@ -365,6 +372,7 @@ fn details(trigger: &Trigger) -> String {
             trigger.last_result.as_ref().zip(trigger.last_job_id.as_ref()).map(|(state, job)| format!("{job} {state}")),
         ),
         ("last error", trigger.error.clone()),
+        ("warning", trigger.warning.clone()),
     ]);
     let rows = rows.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
     render::list(&rows.collect::<Vec<_>>())

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
+use fleet_core::limits::TRIGGER_STABLE_MS;
 use fleet_core::{BootInstant, Digest, Timestamp};
 use fleet_store::record::{FileWatch, SeenFile};
 
@@ -47,6 +48,8 @@ pub(super) struct FileMemory {
     early: BTreeMap<String, SeenFile>,
     /// The last file that has grown in a remote folder without a known writer, and when.
     remote: Option<(String, BootInstant)>,
+    /// Whether a file in a remote folder has become stable.
+    has_remote_event: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -78,6 +81,10 @@ fn has_resumed(watch: &FileWatch, reported: SeenFile, current: SeenFile) -> bool
     current.bytes > reported.bytes && Duration::from_millis(pause_ms) < WRITER_PAUSE_MAX
 }
 
+fn is_remote(listing: &Listing, path: &str) -> bool {
+    Path::new(path).parent().is_some_and(|folder| listing.remote.contains(folder))
+}
+
 impl FileMemory {
     /// The problem with a file that never becomes stable, or that only seemed to be.
     pub(super) fn unsettled(&self, watch: &FileWatch, now: BootInstant) -> Option<String> {
@@ -94,17 +101,25 @@ impl FileMemory {
             ));
         }
 
-        let Some((path, _)) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN) else {
-            let (path, _) = self.remote.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN)?;
-            return Some(format!(
-                "{path} was written under its final name on a network or FUSE file system, where a pause longer than \
-                 `--stable` starts the job with only a part; let the writer rename the finished file"
-            ));
-        };
+        let (path, _) = self.grown.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN)?;
         let advice = "unless you intend that, raise `--stable`, or let the writer rename the finished file";
         Some(format!(
             "{path} has grown after its event and may fire again, so the first job may have read only a part; {advice}"
         ))
+    }
+
+    /// The risk that a writer on another machine pauses. Nothing is known to have gone wrong.
+    pub(super) fn remote_risk(&self, watch: &FileWatch, now: BootInstant) -> Option<String> {
+        let risk = "a network or FUSE file system, where a writer's pause longer than `--stable` starts the job with only a part";
+        if let Some((path, _)) = self.remote.as_ref().filter(|(_, at)| now.saturating_since(*at) < DOUBT_SHOWN) {
+            return Some(format!(
+                "{path} was written under its final name on {risk}; let the writer rename the finished file"
+            ));
+        }
+
+        let advice = "set `--stable` above the longest pause, or to `1s` if all writers rename their finished files";
+        (self.has_remote_event && watch.stable_ms == TRIGGER_STABLE_MS)
+            .then(|| format!("the files are on {risk}; {advice}"))
     }
 
     /// Holds back the `new` files until a listing has found them closed. Returns the problem if one stays open.
@@ -156,10 +171,9 @@ impl FileMemory {
         });
 
         for (path, waiting) in &self.waiting {
-            let is_remote = Path::new(path).parent().is_some_and(|folder| listing.remote.contains(folder));
             let has_grown = listing.files.get(path).is_some_and(|file| file.bytes > waiting.file.bytes);
             let is_same = listing.identities.get(path) == waiting.identity.as_ref();
-            if is_remote && has_grown && is_same && !waiting.was_open {
+            if is_remote(listing, path) && has_grown && is_same && !waiting.was_open {
                 self.remote = Some((path.clone(), now));
             }
         }
@@ -232,6 +246,9 @@ impl FileMemory {
                 new.push(NewFile { path: path.clone(), file: *file, found_at: waiting.found_at });
             }
         }
+        self.has_remote_event &= !listing.remote.is_empty();
+        self.has_remote_event |= new.iter().any(|file| is_remote(listing, &file.path));
+
         let gone = reported.keys().filter(|digest| !self.present.contains_key(*digest));
         self.missing = gone.map(|digest| (*digest, self.missing.get(digest).copied().unwrap_or(now))).collect();
         let removed = self
@@ -295,6 +312,10 @@ mod tests {
             (new.len(), removed.len())
         }
 
+        fn risk(&self, second: u64) -> String {
+            self.memory.remote_risk(&self.watch, BootInstant(Duration::from_secs(second))).unwrap_or_default()
+        }
+
         fn problem(&self, second: u64) -> String {
             self.memory.unsettled(&self.watch, BootInstant(Duration::from_secs(second))).unwrap_or_default()
         }
@@ -353,7 +374,25 @@ mod tests {
     }
 
     #[test]
-    fn unknown_writer_on_a_share_is_a_problem() {
+    fn event_on_a_share_is_a_risk_until_a_stable_time_is_chosen() {
+        for (share, warns) in [("/in", true), ("/out", false)] {
+            let mut directory = Directory::new(false);
+            directory.listing.remote.insert(share.into());
+            directory.look(0, Some((1, 1)));
+            assert_eq!(directory.risk(0), "");
+
+            assert_eq!(directory.look(2, Some((1, 1))), (1, 0));
+            directory.look(3, None);
+            assert_eq!(directory.risk(3).contains("set `--stable`"), warns);
+            assert_eq!(directory.problem(3), "");
+
+            directory.watch.stable_ms = 1_000;
+            assert_eq!(directory.risk(3), "");
+        }
+    }
+
+    #[test]
+    fn unknown_writer_on_a_share_is_a_risk() {
         for (share, open, inode, warns) in [
             ("/in", "/in/b", 7, true),
             ("/out", "/in/b", 7, false),
@@ -368,7 +407,8 @@ mod tests {
 
             directory.listing.identities.insert("/in/a".to_owned(), (inode, None));
             directory.look(1, Some((2, 2)));
-            assert_eq!(directory.problem(1).contains("final name"), warns, "{share} {open} {inode}");
+            assert_eq!(directory.problem(1), "");
+            assert_eq!(directory.risk(1).contains("final name"), warns, "{share} {open} {inode}");
         }
     }
 
