@@ -1,4 +1,4 @@
-//! Finds the real locations of a replica's storage behind links, bind mounts and network shares.
+//! Finds the real locations of a replica's storage behind links, bind mounts and network shares. Blocking.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

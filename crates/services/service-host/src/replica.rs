@@ -275,6 +275,12 @@ impl Runner {
 
     async fn start(&mut self, image: Option<Image>) -> Result<Option<Run>, String> {
         let Some((order, names)) = self.duty.borrow_and_update().clone() else { return Ok(None) };
+        // This is the first access to its folders, so a share that hangs blocks neither the host nor a stop.
+        let spec = Arc::clone(&order.spec);
+        let locating = tokio::task::spawn_blocking(move || locations::find(&spec));
+        let Some(located) = unless_stopped(&self.duty, locating).await else { return Ok(None) };
+        let located = located.unwrap_or_else(|error| Err(error.into()));
+
         if let Some(image) = &image {
             let paths = volumes::anonymous_paths(&order.spec, image);
             self.anonymous =
@@ -288,8 +294,8 @@ impl Runner {
         if image.is_none() {
             volumes::record_use(&self.context, &order)?;
         }
-        let written =
-            locations::find(&order.spec).map_err(|error| format!("its folders cannot be located: {error}"))?;
+        // The preparation has a better error for a missing folder.
+        let written = located.map_err(|error| format!("its folders cannot be located: {error}"))?;
         self.update(|status| status.locations = written);
 
         let container = start.container.clone();
