@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::machine::Machine;
+use crate::harness::engine::IMAGE;
 use crate::harness::node::binary;
 use crate::harness::services::SERVICE_BOUND;
 use crate::harness::tool::{text, words};
@@ -79,4 +80,24 @@ async fn check_that_times_out_is_ended() {
     .await;
     let processes = run("ps -o args");
     assert!(processes.matches("sleep 777").count() <= 1, "{processes}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn unpublished_udp_listener_gets_a_warning() {
+    let machine = Machine::start("udp-listener", binary("fleetd")).await;
+    // This is the only UDP server in Debian's BusyBox. The container has no network.
+    let server = json!({
+        "image": IMAGE,
+        "command": ["sh", "-c", "echo interface lo >/settings; exec /bin/busybox udhcpd -f /settings"],
+        "cap_add": ["NET_RAW"],
+        "stop_signal": "SIGKILL",
+        "deploy": { "update_config": { "monitor": "0s" } },
+    });
+    machine.admin.deploy("server", &server).await;
+
+    machine
+        .admin
+        .until_service("server", "warned about", |service| service["warnings"].to_string().contains("UDP port 67,"))
+        .await;
 }

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-/// From this port on, the kernel gives ports to clients.
+/// From this port on, the kernel gives ports to clients by default.
 const FIRST_CLIENT_PORT: u16 = 32_768;
 /// Clients of HTTP/3 fall back to TCP. SSDP and multicast DNS are not sent to a name.
 const HARMLESS_PORTS: [u16; 3] = [443, 1_900, 5_353];
@@ -21,8 +21,12 @@ pub(crate) async fn unpublished_port(process_id: i32, options: &[String]) -> Opt
 
 fn lowest_unpublished(sockets: &str, options: &[String]) -> Option<u16> {
     let is_published = |port: u16| options.iter().any(|option| option.ends_with(&format!(":{port}/udp")));
+    let client_range = options.iter().find_map(|option| option.strip_prefix("--sysctl=net.ipv4.ip_local_port_range="));
+    let first_client_port: u16 =
+        client_range.and_then(|range| range.split_whitespace().next()?.parse().ok()).unwrap_or(FIRST_CLIENT_PORT);
+
     let ports = sockets.lines().filter_map(listening_port);
-    ports.filter(|port| *port < FIRST_CLIENT_PORT && !HARMLESS_PORTS.contains(port) && !is_published(*port)).min()
+    ports.filter(|port| *port < first_client_port && !HARMLESS_PORTS.contains(port) && !is_published(*port)).min()
 }
 
 /// The port in a `line` of the kernel's table, unless its socket is connected or on loopback.
@@ -65,5 +69,8 @@ mod tests {
         ] {
             assert_eq!(lowest_unpublished(line, &options), expected, "{case}");
         }
+
+        let wide_range = ["--sysctl=net.ipv4.ip_local_port_range=1024 65000".to_owned()];
+        assert_eq!(lowest_unpublished("1: 00000000:1FBD 00000000:0000 07", &wide_range), None);
     }
 }

@@ -94,8 +94,8 @@ fn about_replicas(service: &Service, report: &Report, traits: Traits, state: &St
     }
     if let Some(port) = statuses.clone().find_map(|(_, status)| status.unpublished_udp_port) {
         warnings.push(format!(
-            "has a replica that listens on UDP port {port}, but UDP to the name of a service is dropped; publish \
-             `{port}:{port}/udp` and send to the node, or turn that listener off"
+            "has a replica that listens on UDP port {port}, but UDP to the name of a service is dropped; if it has senders, \
+             publish `{port}:{port}/udp` to the network and send to the node; otherwise turn that listener off"
         ));
     }
     if let Some((id, port)) = statuses.find_map(|(id, status)| Some((id, status.open_port?))) {
