@@ -265,7 +265,7 @@ impl<'a> Canvas<'a> {
 
     /// Notes what an operator paints. It must come before the operator ends the path.
     fn follow_paint(&mut self, operator: &str, operands: &[Object], scope: &mut Scope<'_>) {
-        scope.state.paint.apply(operator, operands, || self.paths.rectangle());
+        scope.state.paint.apply(operator, operands, || self.paths.rectangle().or_else(|| self.outline.rounded_box()));
         if matches!(operator, "W" | "W*") {
             scope.state.paint.confine(self.outline.extent(0.0));
         }

@@ -74,7 +74,7 @@ impl Paint {
         omits_text: false,
     };
 
-    /// Applies an operator. `path` is the current path, if that is one rectangle.
+    /// Applies an operator. `path` is the current path, if that is one rectangle, which may have rounded corners.
     pub(super) fn apply(&mut self, operator: &str, operands: &[Object], path: impl FnOnce() -> Option<Rectangle>) {
         match operator {
             "W" | "W*" => self.clip = self.clip.zip(path()).map(|(clip, path)| intersection(clip, path)),

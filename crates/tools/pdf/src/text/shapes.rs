@@ -9,6 +9,8 @@ use super::state::numbers;
 const LINES_PER_CURVE: u8 = 4;
 /// Most lines in all paths of a page.
 const LINES_MAX: usize = 1_000_000;
+/// A path that encloses this share of its extent counts as a box.
+const BOX_SHARE_MIN: f64 = 0.9;
 
 type Point = (f64, f64);
 
@@ -73,6 +75,15 @@ impl Outline {
     pub(super) fn extent(&self, margin: f64) -> Option<Rectangle> {
         let [left, bottom, right, top] = covers::around(self.parts.iter().flatten().copied())?;
         Some([left - margin, bottom - margin, right + margin, top + margin])
+    }
+
+    /// The extent of the path, if it has one part that leaves out little more than the corners.
+    pub(super) fn rounded_box(&self) -> Option<Rectangle> {
+        let [part] = &self.parts[..] else { return None };
+        let extent = self.extent(0.0)?;
+        let [left, bottom, right, top] = extent;
+        let signed_area: f64 = part.windows(2).map(|ends| cross_product(part[0], ends[0], ends[1]) / 2.0).sum();
+        (signed_area.abs() > BOX_SHARE_MIN * (right - left) * (top - bottom)).then_some(extent)
     }
 
     pub(super) fn shape(&self, brush: Brush) -> Shape {

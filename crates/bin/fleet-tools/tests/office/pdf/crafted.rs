@@ -473,10 +473,16 @@ fn text_below_a_curve_or_a_marker_has_a_warning() {
         "40 703 m 40 723 80 723 80 703 c 80 683 40 683 40 703 c f",
         "12 w 45 702 m 85 704 l S",
         "45 695 40 20 re 45 595 40 20 re f",
+        "45 695 m 85 695 l 85 710 l 85 713 83 715 80 715 c 45 715 l h W n 45 695 40 20 re f",
     ] {
         assert_eq!(file(shape).doubtful_text("a filled shape hides"), "900", "{shape}");
     }
-    for shape in ["3 w 45 695 40 20 re S", "/Half gs 12 w 45 702 m 85 704 l S", "0 0 m 595 0 l 595 842 l f"] {
+    for shape in [
+        "3 w 45 695 40 20 re S",
+        "/Half gs 12 w 45 702 m 85 704 l S",
+        "0 0 m 595 0 l 595 842 l f",
+        "0 0 m 595 0 l 595 842 l W n 45 695 40 20 re f",
+    ] {
         assert_eq!(file(shape).text(), "900", "{shape}");
     }
 }
