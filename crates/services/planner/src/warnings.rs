@@ -68,7 +68,7 @@ impl State {
                     // Its name may be outside the scope of the caller.
                     warnings.push(format!(
                         "{SECOND_WRITER}: a service of another namespace writes to {source} on node {}; \
-                         unless they can share it, choose another folder or mount it with `:ro`",
+                         unless they can share it, choose another folder or, in a container, mount it with `:ro`",
                         world.name(writer.node)
                     ));
                 }
@@ -107,8 +107,8 @@ impl State {
                 };
                 warnings.push(format!(
                     "{writer} can also write to {} through a link, a mount or a network share, and {SECOND_WRITER}. \
-                     Choose another folder, or mount it with `:ro`. If sharing is safe and this service has no other state, \
-                     set `x-fleet.stateless`.",
+                     Choose another folder or, in a container, mount it with `:ro`. If sharing is safe and this service has \
+                     no other state, set `x-fleet.stateless`.",
                     own.source
                 ));
             }

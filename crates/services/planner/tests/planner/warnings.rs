@@ -147,6 +147,7 @@ fn writer_on_another_node_counts_only_on_a_share() {
         let said = site.state.hidden_writers(&site.state.services[&name("db")], &site.world).concat();
 
         assert_eq!(said.contains(SECOND_WRITER), is_remote, "{said}");
+        assert_eq!(said.contains("in a container, mount it with `:ro`"), is_remote, "{said}");
         assert!(!said.contains("payroll"), "{said}");
     }
 }
