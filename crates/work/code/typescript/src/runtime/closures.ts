@@ -13,8 +13,9 @@ const ITEMS_MAX = 100;
 /** Reading a closure is slow. So a function is trusted after so many steps without a change, while it runs alone. */
 const LONE_CHECKS_MAX = 20;
 const GROUP = 'fleet-closures';
+const UNINITIALIZED = Symbol('uninitialized');
 
-const { isModuleNamespaceObject, isProxy } = process.getBuiltinModule('node:util').types;
+const { isDate, isMap, isModuleNamespaceObject, isProxy, isSet } = process.getBuiltinModule('node:util').types;
 
 /** A copy of the variables of one block, function or module. */
 interface Variables {
@@ -43,6 +44,8 @@ interface Watched {
 }
 
 const sources = new Map<string, Source>();
+/** The first keys of large objects, because listing them takes as long as listing all. */
+const firstKeys = new WeakMap<object, string[]>();
 /** Passes values to and from the inspector. */
 const exchange: { value?: unknown } = {};
 let session: Session | undefined;
@@ -56,6 +59,7 @@ export class Closures {
   readonly #ended = new Set<string>();
   readonly #reportedPlaces = new Set<string>();
   #turn = 0;
+  #hasFailed = false;
 
   beginTurn(results: { name: string }[]): void {
     this.#turn++;
@@ -71,7 +75,7 @@ export class Closures {
     this.#open.add(name);
     if (this.#open.size === 1 && sourceOf(body).unchangedSteps >= LONE_CHECKS_MAX) return;
 
-    const watched = { body, turn: this.#turn, readings: read(body) };
+    const watched = { body, turn: this.#turn, readings: this.#read(body) };
     this.#watched.set(name, watched);
     this.#new.push(watched);
   }
@@ -79,7 +83,7 @@ export class Closures {
   /** No step runs during a turn, so the workflow function has made all changes until now. */
   endTurn(): void {
     for (const watched of this.#new.splice(0)) {
-      watched.changed = changes(watched)[0]?.name;
+      watched.changed = this.#changes(watched)[0]?.name;
       sourceOf(watched.body).unchangedSteps += watched.changed ? -Infinity : 1;
     }
   }
@@ -88,13 +92,35 @@ export class Closures {
   check({ name, at }: Request): void {
     const watched = this.#watched.get(name);
     if (!watched || this.#reportedPlaces.has(at)) return;
-    if (watched.turn < this.#turn) watched.changed ??= changes(watched).find(({ isOfModule }) => !isOfModule)?.name;
+    if (watched.turn < this.#turn) {
+      watched.changed ??= this.#changes(watched).find(({ isOfModule }) => !isOfModule)?.name;
+    }
     if (!watched.changed) return;
 
     this.#reportedPlaces.add(at);
     warn(
       `step \`${name}\` uses \`${watched.changed}\`, which has changed since job.step(); pass it as \`input\` (${at})`,
     );
+  }
+
+  #changes({ body, readings }: Watched): Reading[] {
+    if (readings.size === 0) return [];
+
+    return [...this.#read(body)].flatMap(([key, reading]) => {
+      const { values } = readings.get(key) ?? reading;
+      return values.every((value, index) => Object.is(value, reading.values[index])) ? [] : [reading];
+    });
+  }
+
+  /** A failure of this check must not reach the workflow. */
+  #read(body: object): Map<string, Reading> {
+    try {
+      return read(body);
+    } catch {
+      if (!this.#hasFailed) warn("Fleet cannot check whether a step's variables change; pass them as `input`");
+      this.#hasFailed = true;
+      return new Map();
+    }
   }
 }
 
@@ -105,45 +131,49 @@ function sourceOf(body: object): Source {
   return source;
 }
 
-function changes({ body, readings }: Watched): Reading[] {
-  if (readings.size === 0) return [];
-
-  return [...read(body)].flatMap(([key, reading]) => {
-    const { values } = readings.get(key) ?? reading;
-    return values.every((value, index) => Object.is(value, reading.values[index])) ? [] : [reading];
-  });
-}
-
 /** Reads the variables of `body`, and of the inner functions that it uses. */
 function read(body: object): Map<string, Reading> {
   const readings = new Map<string, Reading>();
-  const functions = new Set([body]);
-  let position = 0;
-  for (const current of functions) {
+  const routes = new Map([[body, '']]);
+  for (const [current, route] of routes) {
     const { paths } = sourceOf(current);
     const blocks = paths.length > 0 ? variablesOf(current) : [];
     const blockOf = (name: string): Variables | undefined => blocks.find(({ object }) => Object.hasOwn(object, name));
     for (const [name, ...members] of paths) {
-      position++;
       const block = blockOf(name);
       // A function that only appends to a list does not depend on its items.
       if (!block || members.at(-1) === '.push') continue;
 
-      const keys = members.map((member) => (member[0] === '.' ? member.slice(1) : blockOf(member)?.object[member]));
-      const value = memberAt(block.object[name], keys);
+      const keys = members.map((member) => (member[0] === '.' ? member.slice(1) : valueIn(blockOf(member), member)));
+      const variable = valueIn(block, name);
+      if (variable === UNINITIALIZED || keys.includes(UNINITIALIZED)) continue;
+
+      const value = memberAt(variable, keys);
       const isOfModule = block.description.startsWith('Module');
-      if (typeof value === 'function' && !isOfModule) functions.add(value);
+      const path = [route, name, ...members].join(' ');
+      if (typeof value === 'function' && !isOfModule && !routes.has(value)) routes.set(value, `${path}()`);
       if (typeof value === 'function' && isOfModule) continue;
-      readings.set(`${position} ${name}`, { name, isOfModule, values: flatten(value) });
+      readings.set(path, { name, isOfModule, values: flatten(value) });
     }
   }
   return readings;
+}
+
+/** A variable has no value until its declaration has run, which may follow the step's request. */
+function valueIn(block: Variables | undefined, name: string): unknown {
+  try {
+    return block?.object[name];
+  } catch (error) {
+    if (error instanceof ReferenceError) return UNINITIALIZED;
+    throw error;
+  }
 }
 
 /** Follows `keys` as far as they name data. It runs no getter. */
 function memberAt(value: unknown, [key, ...rest]: unknown[]): unknown {
   if (!isReadable(value) || (typeof key !== 'string' && typeof key !== 'number')) return value;
   const member = Object.getOwnPropertyDescriptor(value, key);
+  if (!member && isPlain(value) && !(key in value)) return undefined;
   return member && 'value' in member ? memberAt(member.value, rest) : value;
 }
 
@@ -161,19 +191,31 @@ function flatten(root: unknown): unknown[] {
   return values.length < VALUES_MAX ? values : values.filter((value) => !isReadable(value));
 }
 
+/** It runs no getter or iterator of the program, because those may change the value. */
 function partsOf(value: unknown): unknown[] | undefined {
   if (!isReadable(value)) return undefined;
-  if (value instanceof Date) return [value.getTime()];
-  if (value instanceof URL || value instanceof URLSearchParams) return [String(value)];
-  if (Array.isArray(value) || value instanceof Map || value instanceof Set) {
-    const parts: unknown[] = [Array.isArray(value) ? value.length : value.size];
-    for (const item of value) if (parts.push(item) > ITEMS_MAX) break;
-    return parts;
-  }
-  if (![Object.prototype, null].includes(Object.getPrototypeOf(value))) return undefined;
+  if (isDate(value)) return [Date.prototype.getTime.call(value)];
+  if (isMap(value)) return [Reflect.get(Map.prototype, 'size', value), ...firstOf(Map.prototype.entries.call(value))];
+  if (isSet(value)) return [Reflect.get(Set.prototype, 'size', value), ...firstOf(Set.prototype.values.call(value))];
+  if ([URL.prototype, URLSearchParams.prototype].includes(Object.getPrototypeOf(value))) return [String(value)];
 
-  const keys = Object.keys(value).slice(0, ITEMS_MAX);
-  return keys.flatMap((key) => [key, Object.getOwnPropertyDescriptor(value, key)?.value]);
+  const dataAt = (key: PropertyKey): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
+  if (Array.isArray(value)) return [value.length, ...firstOf(Array.prototype.keys.call(value)).map(dataAt)];
+  if (!isPlain(value)) return undefined;
+
+  const keys = firstKeys.get(value) ?? Object.keys(value);
+  if (keys.length > VALUES_MAX) firstKeys.set(value, firstOf(keys));
+  return firstOf(keys).flatMap((key) => [key, dataAt(key)]);
+}
+
+function firstOf<T>(items: Iterable<T>): T[] {
+  const first: T[] = [];
+  for (const item of items) if (first.push(item) === ITEMS_MAX) break;
+  return first;
+}
+
+function isPlain(value: object): boolean {
+  return [Object.prototype, null].includes(Object.getPrototypeOf(value));
 }
 
 function isReadable(value: unknown): value is object {
