@@ -66,3 +66,23 @@ fn recording_replays_ten_times_on_a_changing_form() {
         assert_eq!(user.saved(), form(&password));
     }
 }
+
+#[test]
+#[ignore = "needs Xvfb, openbox, xdotool and chromium"]
+fn recording_replays_with_a_token_in_its_address() {
+    let page =
+        "<form method=post action=/save><input type=hidden name=token><button data-mark=save>Save</button></form>
+<script>document.forms[0].token.value = new URLSearchParams(location.search).get('token');</script>";
+    let mut user = User::new(&[("form", page)]);
+    user.record(&binary("fleetd").with_file_name("fleet-tools"), "form?token=first%26token");
+    user.click("save");
+    assert_eq!(user.saved(), ["token=first&token"]);
+    user.until_shown("Wait for the page /save");
+    let workflow = user.finish(|user, _| user.press("ctrl+shift+w"));
+
+    let mut command = user.command(&binary("fleetctl"));
+    command.args(["run", "recording.yaml"]).env("FLEET_SECRET_RECORDING_TOKEN_URL_ENCODED", "second%26token");
+    let output = command.output().expect("it starts");
+    assert!(output.status.success(), "{output:?}\n{workflow}");
+    assert_eq!(user.saved(), ["token=second&token"]);
+}

@@ -83,9 +83,10 @@ impl Writer<'_> {
         }
     }
 
+    /// An expression cannot encode a secret, so its form for a URL is a secret of its own.
     fn reference(&mut self, index: usize, is_encoded: bool) -> String {
-        let name = self.secrets.name(index, self.name);
-        let reference = format!("${{ $secrets[\"{name}\"]{} }}", if is_encoded { " | @uri" } else { "" });
+        let name = self.secrets.name(index, self.name) + if is_encoded { "-url-encoded" } else { "" };
+        let reference = format!("${{ $secrets[\"{name}\"] }}");
         self.used.insert(name);
         reference
     }
