@@ -123,6 +123,7 @@ async fn examples_of_the_manual_start_jobs() {
     assert_eq!(output_of(&cluster.client(), &job).await, json!({ "name": "a.csv", "bytes": 110 }));
     let trigger = operator.json(&["trigger", "get", "inbox"]).await;
     assert_eq!((&trigger["fired"], &trigger["error"]), (&json!(1), &Value::Null));
+    assert!(cluster.nodes.iter().any(|node| node.log().contains("a file trigger has a problem")));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -185,6 +185,10 @@ impl Watcher {
                 return Ok(());
             }
         }
+        // The next event or a restart can clear the trigger's status, but the log keeps the problem.
+        if let Some(problem) = error.as_ref().filter(|_| directory.error != error) {
+            tracing::warn!(trigger = name, problem, "a file trigger has a problem");
+        }
         directory.error = error;
         Ok(())
     }
