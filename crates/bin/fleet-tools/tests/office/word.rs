@@ -206,6 +206,14 @@ fn read_accepts_changes_and_keeps_columns_in_place() {
 }
 
 #[test]
+fn read_warns_about_omitted_symbols_and_equations() {
+    for (run, warns) in [("<r><sym/></r>", true), ("<oMath/>", true), ("<del><r><sym/></r></del>", false)] {
+        let content = Template::new(&format!("<p>{run}</p>")).server.call("read", json!({"path": "in.docx"}));
+        assert_eq!(content["warnings"].is_array(), warns, "{run}");
+    }
+}
+
+#[test]
 #[ignore = "slow: needs python-docx and LibreOffice"]
 fn other_programs_read_a_filled_invoice() {
     let office = LibreOffice::new();

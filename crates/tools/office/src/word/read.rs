@@ -2,6 +2,7 @@
 
 use fleet_tables::CELLS_MAX;
 use fleet_tables::book::damaged;
+use fleet_tool_server::{WarningKind, with_warnings};
 use serde_json::{Value, json};
 
 use super::document::Document;
@@ -10,6 +11,7 @@ use crate::ooxml::xml::Element;
 /// Word allows 63.
 const COLUMNS_MAX: usize = 1000;
 const WRONG_COLUMNS: &str = "a table has a wrong number of columns";
+const OMITTED: &str = "equations or symbols from special fonts are left out; type them as ordinary text";
 /// Formats, removed text, phonetic guides, equations, and the copy of a drawing for older programs.
 const SKIPPED: [&str; 7] = ["pPr", "rPr", "del", "moveFrom", "rt", "oMath", "Fallback"];
 
@@ -23,12 +25,16 @@ struct Reader {
 
 pub(super) fn content(document: &Document) -> Result<Value, String> {
     let (source, mut reader) = (document.read(&document.main)?, Reader::default());
-    let text = reader.text(&Element::parse(&source)?)?;
-    let texts = |kinds: &[&str]| {
+    let (text, mut is_incomplete) = {
+        let body = Element::parse(&source)?;
+        (reader.text(&body)?, has_omitted_text(&body))
+    };
+    let mut texts = |kinds: &[&str]| {
         let mut texts = Vec::new();
         for part in document.parts(kinds)? {
             let source = document.read(&part)?;
             let root = Element::parse(&source)?;
+            is_incomplete |= has_omitted_text(&root);
             let items = if root.name().ends_with("notes") { &root.children[..] } else { std::slice::from_ref(&root) };
             for item in items {
                 texts.push(Reader::default().text(item)?.trim().to_owned());
@@ -39,7 +45,12 @@ pub(super) fn content(document: &Document) -> Result<Value, String> {
     };
     let (headers, footers) = (texts(&["header"])?, texts(&["footer"])?);
     let notes = [texts(&["footnotes"])?, texts(&["endnotes"])?].concat();
-    Ok(json!({"text": text, "tables": reader.tables, "headers": headers, "footers": footers, "notes": notes}))
+    let result = json!({"text": text, "tables": reader.tables, "headers": headers, "footers": footers, "notes": notes});
+    Ok(with_warnings(result, is_incomplete.then(|| WarningKind::Incomplete.warning(OMITTED))))
+}
+
+fn has_omitted_text(parent: &Element) -> bool {
+    parent.children.iter().any(|child| matches!(child.name(), "sym" | "oMath")) || shown(parent).any(has_omitted_text)
 }
 
 impl Reader {
