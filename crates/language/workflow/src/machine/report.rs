@@ -150,6 +150,9 @@ pub(super) struct Report {
     /// How its input was out of order, in any of its runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) disorder: Option<Disorder>,
+    /// The number of messages for which its filter has failed, in all its runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) filter_failures: Option<u64>,
 }
 
 const GAP: &str = "it may have missed an event: the site had deleted some of its type before this task could read them";
@@ -173,6 +176,7 @@ impl Report {
             child_warning: self.child_warning.take(),
             rounded: self.rounded,
             disorder: self.disorder,
+            filter_failures: self.filter_failures,
             ..Self::default()
         };
     }
@@ -237,6 +241,9 @@ impl Report {
             self.disorder.map(|disorder| disorder.describe().to_owned()),
             self.warned.as_ref().map(|warned| warned.describe(self.runs)),
             self.rounded.map(Rounded::describe),
+            self.filter_failures.map(|count| {
+                format!("it has dropped {count} of the messages because `filter` failed; let it return true or false")
+            }),
         ];
         warnings.into_iter().flatten().reduce(|first, second| format!("{first}; {second}"))
     }

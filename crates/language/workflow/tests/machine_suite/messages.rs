@@ -111,6 +111,8 @@ fn messages_are_received_in_batches() {
         let run = run_tasks(&subscription(consume), &json!({}), web);
         assert_eq!(steps(&run), expected_steps, "{consume}");
         assert_eq!(Value::Array(numbers(&run)), expected, "{consume}");
+        let warning = run.machine.tasks().into_iter().find_map(|task| task.warning).unwrap_or_default();
+        assert_eq!(warning.contains("`filter` failed"), consume.contains(".payload.n.x"), "{consume}");
     }
 }
 

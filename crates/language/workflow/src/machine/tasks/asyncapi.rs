@@ -317,8 +317,12 @@ impl Machine {
             }
             // As with events, a message does not match if the filter fails, so a message from an external system cannot
             // fail the job.
-            let fits = |filter| self.evaluate_on(id, filter, &message).is_ok_and(|value| value.is_truthy());
-            if receive.filter.as_ref().is_none_or(fits) {
+            let fits = |filter| self.evaluate_on(id, filter, &message).map(|value| value.is_truthy());
+            let Ok(is_match) = receive.filter.as_ref().map_or(Ok(true), fits) else {
+                self.report(id, |report| *report.filter_failures.get_or_insert(0) += 1);
+                continue;
+            };
+            if is_match {
                 has_any = true;
                 self.listening_mut(id)?.items.push(message);
             }
