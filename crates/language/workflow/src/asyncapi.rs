@@ -141,6 +141,16 @@ pub struct Channel {
 }
 
 impl Channel {
+    /// Whether the server is known to keep messages while a subscriber is disconnected.
+    pub(crate) fn keeps_messages(&self) -> bool {
+        match self.protocol {
+            Protocol::JetStream | Protocol::Kafka => true,
+            Protocol::Amqp => self.exchange.is_none(),
+            Protocol::Mqtt => !self.bindings.clean_session,
+            Protocol::Http | Protocol::Nats | Protocol::WebSocket => false,
+        }
+    }
+
     /// The same channel, with JetStream.
     pub(crate) fn with_jetstream(self) -> Result<Self, String> {
         match self.protocol {

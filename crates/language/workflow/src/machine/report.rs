@@ -153,6 +153,27 @@ pub(super) struct Report {
     /// The number of messages for which its filter has failed, in all its runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) filter_failures: Option<u64>,
+    /// A source of its input that can lose data unnoticed, in any of its runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) lossy_source: Option<LossySource>,
+}
+
+/// A source whose losses the receiver cannot detect.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) enum LossySource {
+    Subscription,
+}
+
+impl LossySource {
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Subscription => {
+                "this subscription has no lasting queue, so it can miss messages while the job is parked, changes \
+                 robots, reconnects or spends over a minute in `foreach`; use JetStream, Kafka, an AMQP queue, or MQTT \
+                 without `cleanSession`"
+            }
+        }
+    }
 }
 
 const GAP: &str = "it may have missed an event: the site had deleted some of its type before this task could read them";
@@ -177,6 +198,7 @@ impl Report {
             rounded: self.rounded,
             disorder: self.disorder,
             filter_failures: self.filter_failures,
+            lossy_source: self.lossy_source,
             ..Self::default()
         };
     }
@@ -241,6 +263,7 @@ impl Report {
             self.disorder.map(|disorder| disorder.describe().to_owned()),
             self.warned.as_ref().map(|warned| warned.describe(self.runs)),
             self.rounded.map(Rounded::describe),
+            self.lossy_source.map(|source| source.describe().to_owned()),
             self.filter_failures.map(|count| {
                 format!("it has dropped {count} of the messages because `filter` failed; let it return true or false")
             }),

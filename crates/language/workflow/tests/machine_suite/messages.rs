@@ -175,3 +175,19 @@ fn unsupported_protocols_are_refused() {
     assert_eq!(fleet_workflow::needs(&parsed.workflow), ["http", "http:h", "kafka"]);
     assert_eq!(compile(&source).interpreter(), 5, "older ones do not know it");
 }
+
+#[test]
+fn subscription_without_a_queue_warns() {
+    let receive = "subscription: {consume: {amount: 1}}";
+    for (server, action, warns) in [
+        ("bus", receive, true),
+        ("socket", receive, true),
+        ("broker", receive, false),
+        ("bus", "message: {payload: {n: 1}}", false),
+    ] {
+        let run =
+            run_tasks(&call(&format!("channel: readings, server: {{name: {server}}}, {action}")), &json!({}), web);
+        let warning = run.machine.tasks().into_iter().find_map(|task| task.warning).unwrap_or_default();
+        assert_eq!(warning.contains("can miss messages"), warns, "{server}, {action}");
+    }
+}

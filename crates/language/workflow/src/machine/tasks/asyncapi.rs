@@ -16,6 +16,7 @@ use super::super::effect::{Effect, HttpOutput, HttpRequest, Redacted, ResourcePa
 use super::super::event::ErrorObject;
 use super::super::message::{MessageRequest, MessageStep};
 use super::super::plan::{Builder, Delay, optional};
+use super::super::report::LossySource;
 use super::super::state::{ActivationId, Listening, Purpose, Running, Subscription, SubscriptionPhase};
 use super::super::variables::Stage;
 use super::super::{Machine, fault};
@@ -177,6 +178,10 @@ impl Machine {
             channel = channel.with_jetstream().map_err(fault::configuration)?;
         }
         let Action::Receive(receive) = &plan.action else { return self.send_message(id, plan, &channel) };
+        if !channel.keeps_messages() {
+            self.report(id, |report| report.lossy_source = Some(LossySource::Subscription));
+        }
+
         let due_ms = receive.during.as_ref().map(|during| self.due_ms(id, during)).transpose()?;
         let subscription = Subscription { channel, due_ms, steps: 0, phase: SubscriptionPhase::Receiving };
         let listening = Listening { subscription: Some(subscription), ..Listening::default() };
