@@ -118,8 +118,11 @@ impl Events {
             let upto = |read| Progress { group, epoch: answer.epoch, read: EventPlace(read) };
             let known = subscription.progress.map(|progress| (progress.group, progress.epoch));
             if known != Some((group, answer.epoch)) {
-                // Events from before the subscription, or of a former group, are not copied.
-                return self.taken(&site, subscription, upto(answer.last), &[]).await.map(drop);
+                if known.is_some() {
+                    tracing::warn!(%site, "another site was recovered or replaced, so some of its events may be missing");
+                }
+                let read = starting_position(subscription.progress, group, answer.last);
+                return self.taken(&site, subscription, upto(read), &[]).await.map(drop);
             }
             let mut events = answer.events.as_slice();
             while let Some(count) = first_part(events) {
@@ -162,6 +165,12 @@ impl Events {
     }
 }
 
+/// The position in a new epoch of `group`, whose events end at `last`. Events from before the subscription, or of a former
+/// group, are not copied. A recovery keeps the places of the surviving events, so the unread ones are still copied.
+fn starting_position(known: Option<Progress>, group: GroupId, last: u64) -> u64 {
+    known.filter(|progress| progress.group == group).map_or(last, |progress| progress.read.0.min(last))
+}
+
 /// The origin that another site names. A kind of a later release counts as the fleet, whose events the fewest jobs receive.
 fn origin_of(v1::EventOrigin { kind, name, namespace }: v1::EventOrigin) -> EventOrigin {
     EventOrigin { kind: OriginKind::from_word(&kind).unwrap_or(OriginKind::Fleet), name, namespace }
@@ -186,6 +195,16 @@ fn first_part(events: &[v1::KeptEvent]) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unread_events_are_copied_after_a_recovery() {
+        let group = GroupId::from_bytes([1; 16]);
+        let known = Some(Progress { group, epoch: 1, read: EventPlace(7) });
+        assert_eq!(starting_position(known, group, 9), 7);
+        assert_eq!(starting_position(known, group, 5), 5, "the recovery has lost events");
+        assert_eq!(starting_position(known, GroupId::from_bytes([2; 16]), 9), 9);
+        assert_eq!(starting_position(None, group, 9), 9);
+    }
 
     #[test]
     fn position_is_stored_at_intervals_without_new_events() {

@@ -122,6 +122,12 @@ async fn recover(session: &Session, request: Recover) -> Result<(), Failure> {
 }
 
 fn show_recovery(session: &Session, response: &Recovery) -> Result<(), Error> {
+    if response.recovered {
+        render::say(
+            "warning: any site that subscribes to this site's events can miss those from the failure until it \
+             reconnects. Compare `fleetctl event list` on both sites, and publish the missing events there.",
+        );
+    }
     render::data(session.format, response, || recovery(response))
 }
 
