@@ -143,6 +143,9 @@ async fn task_events_of_all_robots_are_listed() {
     assert!(jobs.iter().any(|job| event["subject"] == json!(job)), "{event}");
     assert_eq!((&event["data"]["task"], &event["data"]["error"]["title"]), (&json!("/do/1/r"), &json!("broken")));
 
+    let listed = operator.run(&["event", "list", "--tasks"]).await;
+    assert!(listed.stderr.contains("task events can be missing"), "{listed:?}");
+
     let ends = [("/do/0/w", "completed"), ("/do/1/r", "created"), ("/do/1/r", "started"), ("/do/1/r", "faulted")];
     let ends = ends.map(|(task, word)| format!("{task} io.serverlessworkflow.task.{word}.v1"));
     for job in &jobs {

@@ -142,6 +142,12 @@ impl Machine {
         {
             reports[*first].rounded = Some(rounding::Rounded::Input);
         }
+        // A schedule passes its events as the input.
+        if let Some(first) = workflow.order.first()
+            && input.as_array().is_some_and(|events| events.iter().any(lifecycle::is_task_event))
+        {
+            reports[*first].lossy_source = Some(report::LossySource::TaskEvents);
+        }
 
         let state = State { raw_input: Val::from(input), root, reports, ..State::default() };
         Self {

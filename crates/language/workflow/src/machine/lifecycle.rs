@@ -26,6 +26,11 @@ pub(super) struct Note {
     error: Option<ErrorObject>,
 }
 
+/// Whether `event` is a lifecycle event of a task.
+pub(super) fn is_task_event(event: &Value) -> bool {
+    event["type"].as_str().and_then(TaskMilestone::of_type).is_some()
+}
+
 impl Machine {
     /// Starts or stops recording changes of tasks. Nothing is recorded for a job that may itself receive task events:
     /// two such jobs would trigger each other endlessly.

@@ -162,11 +162,15 @@ pub(super) struct Report {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) enum LossySource {
     Subscription,
+    TaskEvents,
 }
 
 impl LossySource {
     fn describe(self) -> &'static str {
         match self {
+            Self::TaskEvents => {
+                "task events can be missing under load or after a crash; rely on events about jobs, or on `emit`"
+            }
             Self::Subscription => {
                 "this subscription has no lasting queue, so it can miss messages while the job is parked, changes \
                  robots, reconnects or spends over a minute in `foreach`; use JetStream, Kafka, an AMQP queue, or MQTT \

@@ -103,3 +103,19 @@ fn jobs_that_listen_for_task_events_emit_none() {
         assert_eq!(!events[0].is_empty(), is_told, "{to}");
     }
 }
+
+#[test]
+fn jobs_that_rely_on_task_events_warn() {
+    let about_tasks = TaskMilestone::Faulted.type_name();
+    for (awaited, started_by, warns) in
+        [(about_tasks.as_str(), "paid", true), ("paid", about_tasks.as_str(), true), ("paid", "paid", false)]
+    {
+        let task = json!({"listen": {"to": {"one": {"with": {"type": awaited}}}}});
+        let compiled = compile(&workflow(&format!("- l: {task}")));
+        let mut machine = Machine::start(compiled, context(), &json!([{"type": started_by}]));
+        machine.apply(&Event::started(1));
+
+        let warning = machine.tasks().into_iter().find_map(|task| task.warning).unwrap_or_default();
+        assert_eq!(warning.contains("task events can be missing"), warns, "{awaited}, {started_by}");
+    }
+}

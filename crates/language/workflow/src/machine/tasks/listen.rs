@@ -15,8 +15,9 @@ use super::super::TaskMilestone;
 use super::super::command::EffectPath;
 use super::super::event::ErrorObject;
 use super::super::filter::{self, Filter, Keys};
+use super::super::lifecycle::is_task_event;
 use super::super::plan::{BlockId, Builder, Shape};
-use super::super::report::TaskState;
+use super::super::report::{LossySource, TaskState};
 use super::super::state::{Activation, ActivationId, Listening, Running, Sequence};
 use super::super::variables::Stage;
 use super::super::{Listener, Machine, fault};
@@ -160,6 +161,9 @@ impl Machine {
         if self.receives_requests(self.activation(id)?) {
             self.listening_mut(id)?.read = BEFORE_REQUESTS;
         }
+        if plan.types().is_some_and(|types| types.iter().any(|name| TaskMilestone::of_type(name).is_some())) {
+            self.report(id, |report| report.lossy_source = Some(LossySource::TaskEvents));
+        }
         if plan.to.wants_all && plan.to.filters.is_empty() {
             self.finish(id, Val::from_items([]));
         } else {
@@ -273,6 +277,9 @@ impl Machine {
         self.note_receiver(id, position);
         self.warn_of_rounded_value(id, &json);
         self.check_event_order(id, position);
+        if is_task_event(&json) {
+            self.report(id, |report| report.lossy_source = Some(LossySource::TaskEvents));
+        }
         if let Err(error) = self.consume(id, choice, &event) {
             self.fault(id, error);
         }
