@@ -9,7 +9,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::delivery::Fault;
-use crate::notice::Notice;
+use crate::limits::OUTBOX_MAX;
+use crate::notice::{Kind, Notice, Severity};
+
+/// The subject of the warning about dropped notifications.
+const OVERFLOW_KEY: &str = "fleet-receiver-overflow";
 
 /// The delay after the first failure. It doubles with each further one.
 const RETRY_DELAY_MIN: Duration = Duration::from_secs(1);
@@ -162,5 +166,39 @@ impl Change {
             Self::Finish | Self::Drop => None,
             Self::Reach(reached) => Some(Notice { reached: reached.clone(), ..notice }),
         }
+    }
+}
+
+/// The changes that make room for new notifications.
+#[derive(Debug, Default, PartialEq)]
+pub struct Overflow {
+    /// The positions of the waiting notifications to drop.
+    pub dropped: Vec<usize>,
+    /// Tells the receiver about the loss, unless such a warning already waits. It goes last, because under a lasting overload
+    /// the receiver would otherwise get only warnings.
+    pub warning: Option<Notice>,
+}
+
+impl Overflow {
+    /// Makes room for `new` among `waiting`, which has the oldest notification first. A waiting warning always stays.
+    pub fn of(waiting: &[&Notice], new: &[&Notice]) -> Self {
+        let excess = (waiting.len() + new.len()).saturating_sub(OUTBOX_MAX);
+        let Some(cause) = new.first().filter(|_| excess > 0) else { return Self::default() };
+
+        let warning = waiting.iter().all(|notice| notice.key != OVERFLOW_KEY).then(|| overflow_warning(cause));
+        let ordinary = (0..waiting.len()).filter(|position| waiting[*position].key != OVERFLOW_KEY);
+        Self { dropped: ordinary.take(excess + usize::from(warning.is_some())).collect(), warning }
+    }
+}
+
+fn overflow_warning(cause: &Notice) -> Notice {
+    let title = "Some messages for this receiver were dropped".to_owned();
+    Notice {
+        key: OVERFLOW_KEY.to_owned(),
+        text: format!(
+            "More than {OUTBOX_MAX} messages were waiting, so Fleet dropped the oldest. Check the current alerts, \
+             incidents, approvals and failed jobs."
+        ),
+        ..Notice::new(format!("overflow-{}", cause.id), Kind::Message, Severity::Warning, title, cause.at)
     }
 }

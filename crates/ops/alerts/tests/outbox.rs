@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fleet_alerts::delivery::Fault;
 use fleet_alerts::notice::{Kind, Notice, Severity};
-use fleet_alerts::outbox::{Change, Next, Outbox};
+use fleet_alerts::outbox::{Change, Next, Outbox, Overflow};
 use fleet_core::Timestamp;
 
 const DOWN: Fault = Fault::Receiver { retry_after: Duration::ZERO };
@@ -130,4 +130,18 @@ fn postponed_recipient_gets_no_alert_after_its_resolution() {
     let mut queue = Queue::of("a-firing a-resolved");
     let recovers = |notice: &Notice| postpones(notice).filter(|_| notice.id == "a-firing");
     assert_eq!(queue.round(recovers), ("a-firing a-resolved".to_owned(), Next::Idle));
+}
+
+#[test]
+fn overflow_adds_one_warning_and_never_drops_it() {
+    let notice = Queue::of("a").waiting.remove(0);
+    let mut waiting = vec![&notice; 499];
+    assert_eq!(Overflow::of(&waiting, &[&notice]), Overflow::default());
+
+    waiting.push(&notice);
+    let first = Overflow::of(&waiting, &[&notice]);
+    assert_eq!(first.dropped, [0, 1]);
+
+    waiting[0] = first.warning.as_ref().expect("the receiver is told");
+    assert_eq!(Overflow::of(&waiting, &[&notice]), Overflow { dropped: vec![1], warning: None });
 }

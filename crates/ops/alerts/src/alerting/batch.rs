@@ -10,6 +10,7 @@ use super::Alerting;
 use crate::incident::{Finding, Incident, after_finding, name_of};
 use crate::limits::{INCIDENTS_MAX, OUTBOX_MAX};
 use crate::notice::Notice;
+use crate::outbox::Overflow;
 
 /// One command. No other writer of this node runs while it exists.
 pub(crate) struct Batch<'a> {
@@ -89,20 +90,22 @@ impl Batch<'_> {
                 continue;
             }
             let waiting = waiting_for(&state, &receiver.name, OUTBOX_MAX)?;
-            for oldest in waiting.iter().take((waiting.len() + new.len()).saturating_sub(OUTBOX_MAX)) {
+            let overflow = Overflow::of(&waiting.iter().map(|stored| &stored.value).collect::<Vec<_>>(), &new);
+            for oldest in overflow.dropped.iter().map(|position| &waiting[*position]) {
                 changes.delete(oldest);
-                dropped.push(receiver.name.clone());
+                dropped.push((receiver.name.clone(), oldest.value.title.clone()));
             }
             // Numbers keep the order, whatever the clock does.
             let last = waiting.last().and_then(|last| last.name.rsplit('/').next()?.parse::<u64>().ok());
-            for (number, notice) in (last.map_or(0, |last| last + 1)..).zip(new) {
+            for (number, notice) in (last.map_or(0, |last| last + 1)..).zip(new.into_iter().chain(&overflow.warning)) {
                 changes.put(&format!("{}/{number:016}", receiver.name), None, notice)?;
             }
             notified.push(receiver.name.clone());
         }
         drop(state);
         changes.commit(&alerting.site, operation).await?;
-        for receiver in dropped {
+        for (receiver, title) in dropped {
+            tracing::warn!(receiver, title, "notification dropped, because too many are waiting");
             counter!("fleet_notifications_total", "receiver" => receiver, "result" => "dropped").increment(1);
         }
         if !notified.is_empty() {

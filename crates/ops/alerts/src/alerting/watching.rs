@@ -74,8 +74,14 @@ impl Alerting {
         memory.reports_no_leader = transition.status == Status::Firing;
         for receiver in settings.receivers.iter().filter(|receiver| receiver.wants(&notice)) {
             let waiting = memory.unlogged.entry(receiver.name.clone()).or_default();
-            if waiting.len() == OUTBOX_MAX {
-                waiting.pop_front();
+            if waiting.len() == OUTBOX_MAX
+                && let Some(oldest) = waiting.pop_front()
+            {
+                tracing::warn!(
+                    receiver = receiver.name,
+                    title = oldest.title,
+                    "notification dropped, because too many are waiting"
+                );
             }
             waiting.push_back(notice.clone());
         }
