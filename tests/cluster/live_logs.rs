@@ -127,6 +127,26 @@ async fn followed_output_continues_after_a_lost_node() {
     assert_eq!(view["unanswered"], json!([name]), "the copy may lack its last lines");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: kills a node"]
+async fn lost_robot_without_a_copy_is_reported() {
+    let mut cluster = Cluster::start("live-logs-no-copy", 3, 2).await;
+    let file = cluster.root().join("go");
+    let script = format!("until [ -e '{}' ]; do sleep 0.05; done", file.display());
+    let silent = workflows::document("silent", &json!([{ "it": { "run": { "shell": { "command": script } } } }]));
+    let client = cluster.client();
+    let job = submit(&client, silent).await;
+    let lost = cluster.index_of(&until_assigned(&client, &job).await);
+    until_state(&client, &job, "running").await;
+
+    cluster.nodes[lost].kill();
+    std::fs::write(&file, "").expect("a file can be written");
+    let client = cluster.client_of(&cluster.up());
+    until_state(&client, &job, "completed").await;
+
+    assert_eq!(read(&client, &job).await.expect("the site responds").unanswered, ["a lost robot"]);
+}
+
 async fn read(client: &FleetConnection, job: &str) -> Result<v1::GetLiveLogsResponse, String> {
     let request = v1::GetLiveLogsRequest { job: job.to_owned(), from: None };
     client.get_live_logs(request).await.map_err(|error| error.to_string())

@@ -13,7 +13,8 @@ use fleet_job_runtime::job_logs::{NodeOutput, decode, encode};
 use fleet_membership::Membership;
 use fleet_protocol::pb::{peer, v1};
 use fleet_protocol::status::error_of;
-use fleet_site_access::{Purpose, Site, blocking};
+use fleet_site_access::{Purpose, Site, blocking, read_failed};
+use fleet_store::state::members;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use prost::Message;
 use tonic::Request;
@@ -33,6 +34,8 @@ const ASKED_AT_ONCE_MAX: usize = 16;
 const PAGE_BYTES: usize = 128 * 1024;
 /// Most nodes that keep copies in a site with one voter.
 const KEEPERS_MAX: usize = 5;
+/// Stands for the name of a lost robot that has left no copy. A job records only its last node.
+const UNKNOWN_ROBOT: &str = "a lost robot";
 
 /// Reads and stores live output. A cheap handle.
 #[derive(Clone)]
@@ -66,6 +69,7 @@ impl ProcessOutput {
         job: JobId,
         holder: Option<NodeId>,
         is_completed: bool,
+        lost_robots: u32,
         from: &[v1::NodeLogPosition],
         response: v1::GetLiveLogsResponse,
     ) -> Result<v1::GetLiveLogsResponse, Error> {
@@ -82,8 +86,16 @@ impl ProcessOutput {
 
         let merged = merge(answers, after);
         let names = Contents::new(self.site.clone()).names()?;
-        let unanswered =
+        let mut unanswered: Vec<String> =
             merged.unanswered(holder, is_completed, &responded).into_iter().map(|node| names.of(node)).collect();
+        if lost_robots > 0 && holder.is_some() && unanswered.is_empty() && !merged.has_more {
+            // Any node may have been that robot, also a removed one.
+            let candidates = members::nodes(&self.site.reader()?).map_err(read_failed)?;
+            if candidates.iter().any(|node| !responded.contains(&node.id)) {
+                unanswered.push(UNKNOWN_ROBOT.to_owned());
+            }
+        }
+
         let live = merged.parts.into_iter().map(|(node, part)| v1::LogChunk {
             at_ms: part.at_ms(),
             task: part.path,

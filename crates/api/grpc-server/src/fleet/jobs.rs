@@ -168,7 +168,11 @@ impl FleetService {
         };
         let is_completed = job.state == JobState::Completed;
         // Clients must know all records first, to skip live output that they have already.
-        if has_more { Ok(response) } else { self.output.read(id, job.node, is_completed, &nodes, response).await }
+        if has_more {
+            Ok(response)
+        } else {
+            self.output.read(id, job.node, is_completed, job.lost, &nodes, response).await
+        }
     }
 
     /// A page of a job's files, from the site that has the job.
