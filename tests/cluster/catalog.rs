@@ -226,3 +226,23 @@ async fn name_means_the_first_version_for_a_repeat_and_never_a_deleted_one() {
     assert_eq!(answer(&["--idempotency-key", "first"]).await, 1);
     assert_eq!(operator.run(&words("submit shop/count")).await.code, Some(3));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deployment_warns_if_no_other_node_confirms_it() {
+    let mut cluster = Cluster::start("catalog-copy", 3, 2).await;
+    let file = cluster.root().join("count.yaml");
+    let arguments = ["workflow", "deploy", file.to_str().expect("the path is UTF-8")];
+    let operator = operator_at(&cluster, 0);
+    std::fs::write(&file, workflow("1.0.0", 1)).expect("a file can be written");
+    until("a deployment without a warning", SPREAD_BOUND, || async {
+        let printed = format!("{:?}", operator.run(&arguments).await);
+        if printed.contains("no other node") { Err(printed) } else { Ok(()) }
+    })
+    .await;
+
+    cluster.nodes[1].kill();
+    cluster.nodes[2].kill();
+    std::fs::write(&file, workflow("2.0.0", 2)).expect("a file can be written");
+    let printed = format!("{:?}", operator.run(&arguments).await);
+    assert!(printed.contains("Warning: no other node has confirmed a copy"), "{printed}");
+}

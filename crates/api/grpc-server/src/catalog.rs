@@ -90,7 +90,8 @@ impl CatalogService {
         }
         let deployed = self.catalog.deploy(files).await?;
         // The leader resolves names, so it needs the new versions before the next request of the caller.
-        self.fleet.workflows.freshness().attempt().await;
+        let has_copy = self.fleet.workflows.freshness().spread().await;
+        let copy_unconfirmed = !has_copy && self.site.nodes()?.len() > 1;
         let rows = self.catalog.workflows(None);
         let names: Vec<WorkflowName> = deployed.iter().map(|one| one.name.clone()).collect();
         let pinned = self.fleet.pinned_schedules(&rows, &names)?;
@@ -109,6 +110,7 @@ impl CatalogService {
                 pinned_schedules,
                 declared_start,
                 history: Some(history),
+                copy_unconfirmed,
             });
         }
         Ok(v1::DeployResponse { workflows })

@@ -19,6 +19,10 @@ use super::handle::Catalog;
 const VALID_FOR: Duration = Duration::from_millis(250);
 /// How long a request that also works without a leader waits for the comparison.
 const OPTIONAL_WAIT_MAX: Duration = Duration::from_secs(2);
+/// Most nodes beside the witnesses that are asked to confirm a copy.
+const FURTHER_NODES_MAX: usize = 2;
+/// Most comparisons with one node to confirm a copy. A concurrent change can make one end with a difference.
+const CONFIRMATIONS_MAX: usize = 5;
 
 /// The nodes whose replicas count.
 pub trait CatalogWitnesses: CatalogPeers {
@@ -108,6 +112,39 @@ impl Freshness {
         if !matches!(tokio::time::timeout(OPTIONAL_WAIT_MAX, self.require()).await, Ok(Ok(()))) {
             tracing::debug!("the catalog is used without a comparison");
         }
+    }
+
+    /// Like [`Self::attempt`], after a change. Returns whether another node has confirmed that it has the same entries.
+    pub async fn spread(&self) -> bool {
+        let deadline = Instant::now() + OPTIONAL_WAIT_MAX;
+        self.attempt().await;
+
+        // The only voter of a site has no witnesses.
+        let mut nodes = self.peers.witnesses().unwrap_or_default();
+        nodes.extend(self.peers.notified().into_iter().take(FURTHER_NODES_MAX));
+        nodes.sort_unstable();
+        nodes.dedup();
+        let mut confirmations: FuturesUnordered<_> = nodes.into_iter().map(|node| self.confirms(node)).collect();
+        while let Ok(Some(is_confirmed)) = tokio::time::timeout_at(deadline, confirmations.next()).await {
+            if is_confirmed {
+                return true;
+            }
+        }
+        false
+    }
+
+    async fn confirms(&self, node: NodeId) -> bool {
+        for _ in 0..CONFIRMATIONS_MAX {
+            match sync(&self.catalog, SyncPolicy::SITE, move |message| self.peers.ask(node, message)).await {
+                Ok(true) => return true,
+                Ok(false) => {}
+                Err(error) => {
+                    tracing::debug!(%node, %error, "catalog comparison failed");
+                    break;
+                }
+            }
+        }
+        false
     }
 }
 

@@ -103,7 +103,7 @@ pub struct DeployedWorkflow {
     /// Why its `start` is not applied. The workflow is deployed nevertheless, and deploying it again repeats the attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_error: Option<String>,
-    /// Sentences about triggers and schedules of earlier deployments that may still start jobs. Absent if there are none.
+    /// Sentences about an unconfirmed copy, or earlier triggers and schedules that may still start jobs. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
@@ -156,6 +156,12 @@ impl fmt::Display for StartChange {
     }
 }
 
+impl DeployedWorkflow {
+    /// The warning that only one node may have the workflow.
+    pub const COPY_UNCONFIRMED: &str = "no other node has confirmed a copy of the workflow, so it may be lost with this \
+        node's disk; run `fleetctl doctor`, and deploy it again when another node responds";
+}
+
 impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
     fn from(deployed: &v1::DeployedWorkflow) -> Self {
         Self {
@@ -167,7 +173,7 @@ impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
             pinned_schedules: deployed.pinned_schedules.clone(),
             start: Vec::new(),
             start_error: None,
-            warnings: Vec::new(),
+            warnings: deployed.copy_unconfirmed.then(|| Self::COPY_UNCONFIRMED.to_owned()).into_iter().collect(),
         }
     }
 }

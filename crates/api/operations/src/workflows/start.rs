@@ -309,7 +309,7 @@ pub(super) async fn apply(
     let release =
         Release { workflow: &message.workflow, is_new: message.is_new, start: wanted.as_ref(), history: &history };
     let earlier = Box::pin(release.earlier(calls)).await?;
-    deployed.warnings.clone_from(&earlier.warnings);
+    deployed.warnings.extend_from_slice(&earlier.warnings);
 
     match &wanted {
         Some(queue) if queue.is_queue() => deployed.start.push(queue.put_queue(calls, &message.workflow).await?),
