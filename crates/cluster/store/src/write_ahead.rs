@@ -119,13 +119,6 @@ impl WriteAhead {
             None => Vec::new(),
         };
 
-        if damage.is_none() && has_unreadable_tail(&content, &whole) {
-            tracing::warn!(
-                "unreadable data after the last write-ahead record is ignored; a crash can leave such data, but a faulty \
-                 disk may have lost the last second of changes, so check the disk"
-            );
-        }
-
         let operation = "recover the log";
         let transaction = database.begin_write().map_err(|error| Error::database(operation, error))?;
         let mut copies = Rows::default();
@@ -275,16 +268,6 @@ fn records<'a>(content: &'a [u8], round: &[u8]) -> Records<'a> {
         None
     };
     Records { whole, damage }
-}
-
-/// Whether the block after the `whole` records is neither unused nor the start of a record of an earlier round. It may be a
-/// torn write, the rest of an earlier record, or a destroyed one.
-fn has_unreadable_tail(content: &[u8], whole: &[&[u8]]) -> bool {
-    let end = BLOCK_BYTES + whole.iter().copied().map(record_bytes).sum::<usize>();
-    let Some(block) = content.get(end..end + BLOCK_BYTES) else { return false };
-    let is_unused = is_zeroes(block) || block.iter().all(|byte| *byte == FILLER);
-    let named_round = &block[DIGEST_BYTES..][..size_of::<Round>()];
-    !is_unused && half(&content[end..], named_round).is_none()
 }
 
 #[cfg(test)]

@@ -60,19 +60,6 @@ fn torn_write_loses_only_its_own_record() {
 }
 
 #[test]
-fn garbled_last_record_is_noticed() {
-    let is_noticed = |content: &[u8]| has_unreadable_tail(content, &read(content, &ROUND).unwrap());
-    let (_, mut content) = file();
-    assert!(!is_noticed(&content), "a record of an earlier round follows");
-
-    content[STARTS[2]..].fill(9);
-    assert!(is_noticed(&content));
-
-    content[STARTS[2]..].fill(FILLER);
-    assert!(!is_noticed(&content));
-}
-
-#[test]
 fn flipped_bit_loses_no_record() {
     let (rows, content) = file();
     for position in (0..content.len()).filter(|position| position % 2_048 < 100 || position % 97 == 0) {
