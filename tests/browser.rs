@@ -88,7 +88,7 @@ async fn operator_reruns_approves_reschedules_and_drains() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs chromium, node and playwright-core"]
+#[ignore = "slow: fills in many forms; needs chromium, node and playwright-core"]
 async fn newcomer_builds_a_workflow_with_forms_alone() {
     run_on_fleet("authoring", 1, json!({})).await;
 }

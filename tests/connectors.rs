@@ -40,7 +40,7 @@ pub(crate) fn run_isolated(folder: &str, modules: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs root, Python and the types of the services"]
+#[ignore = "slow: runs many operations; needs root, Python and the types of the services"]
 fn chat_requests_fit_the_published_types() {
     run_isolated("tests/connectors", &["test_chats"]);
 }
@@ -52,7 +52,7 @@ fn unexpected_responses_fail_or_warn() {
 }
 
 #[test]
-#[ignore = "needs root, Python and Google's discovery documents"]
+#[ignore = "slow: runs many operations; needs root, Python and Google's discovery documents"]
 fn sheets_requests_fit_the_discovery_document() {
     run_isolated("tests/connectors", &["test_sheets"]);
 }

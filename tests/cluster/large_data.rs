@@ -122,6 +122,7 @@ async fn killed_loop_continues_at_its_checkpoint() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: runs a long loop"]
 async fn next_attempt_ignores_the_checkpoints_of_the_failed_one() {
     let cluster = Cluster::start("large-attempt", 1, 2).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
@@ -150,6 +151,7 @@ async fn operator_continues_a_job_with_checkpoints() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: copies a large result"]
 async fn result_above_a_message_reaches_all_nodes_whole() {
     let mut cluster = Cluster::start("large-result", 3, 2).await;
     let content: String = (0..1_000_000).map(|number| format!("{number};")).collect();

@@ -94,7 +94,7 @@ async fn failures_are_explained_and_continued(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 22"]
     failures_are_explained_and_continued
 }
 

@@ -168,7 +168,7 @@ async fn kill_repeats_only_running_steps(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: kills nodes; needs Python 3.11 and Node.js 22"]
     kill_repeats_only_running_steps
 }
 

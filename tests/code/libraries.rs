@@ -132,6 +132,6 @@ async fn code_runs_in_its_image(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs root and podman"]
+    #[ignore = "slow: starts containers; needs root and podman"]
     code_runs_in_its_image
 }

@@ -50,7 +50,7 @@ fn check_package(format: &str, builder: &str) {
 }
 
 #[test]
-#[ignore = "needs root and dpkg-deb"]
+#[ignore = "slow: builds a package; needs root and dpkg-deb"]
 fn deb_installs_a_node_and_keeps_its_data() {
     check_package("deb", "dpkg-deb");
 }

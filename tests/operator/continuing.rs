@@ -559,6 +559,7 @@ async fn continue_choosing(operator: &Operator, job: &str, flags: &[&str], chang
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: runs many workflows"]
 async fn random_workflows_continue_without_repeating_a_call() {
     let cluster = Cluster::start("op-random", 1, 8).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

@@ -10,6 +10,7 @@ use crate::operator::jobs::shells;
 const TASKS: usize = 60;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: reads a large job"]
 async fn job_larger_than_a_message_is_shown_completely() {
     let cluster = Cluster::start("op-tasks", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

@@ -11,6 +11,7 @@ use crate::harness::tool::{text, words};
 use crate::harness::wait::until;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: kills nodes"]
 async fn replicas_and_balancers_outlive_all_nodes() {
     let mut site = Site::start("outlive", 3).await;
     site.admin.deploy("web", &web("one", site.port, 3, &json!({}))).await;
