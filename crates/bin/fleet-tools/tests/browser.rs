@@ -42,12 +42,7 @@ pub(crate) fn program_in(folder: &Path) -> Command {
 
 /// The ids of the processes whose arguments name `folder`. All processes of a browser name its profile.
 pub(crate) fn processes_in(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir("/proc").expect("this is Linux").flatten();
-    let own = entries.filter(|entry| {
-        let arguments = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
-        String::from_utf8_lossy(&arguments).contains(&*folder.to_string_lossy())
-    });
-    own.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
+    crate::client::processes_with(&folder.to_string_lossy())
 }
 
 impl Browser {

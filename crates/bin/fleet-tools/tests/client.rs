@@ -58,6 +58,16 @@ pub(crate) fn eventually<T>(mut probe: impl FnMut() -> Result<T, String>) -> T {
     }
 }
 
+/// The ids of the processes whose arguments contain `text`.
+pub(crate) fn processes_with(text: &str) -> Vec<String> {
+    let entries = std::fs::read_dir("/proc").expect("this is Linux").flatten();
+    let own = entries.filter(|entry| {
+        let arguments = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
+        String::from_utf8_lossy(&arguments).contains(text)
+    });
+    own.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
+}
+
 impl Client {
     /// Starts a server.
     pub(crate) fn start(server: &str) -> Self {

@@ -2,6 +2,7 @@
 //!
 //! A relay passes some requests and then cuts the connection. For the server, that is a robot that was killed.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -10,12 +11,13 @@ use std::thread;
 use serde_json::json;
 
 use super::{Partner, content, names};
+use crate::client::{eventually, processes_with};
 use crate::office::with;
 
 /// Most uploads in one test.
 const ROUNDS_MAX: usize = 200;
 
-/// Passes `count` requests. It returns when the server has handled them and closed the connection.
+/// Passes `count` requests. It returns when the server has closed the connection.
 fn relay(listener: &TcpListener, port: u16, count: usize) -> io::Result<()> {
     let (robot, server) = (listener.accept()?.0, TcpStream::connect(("127.0.0.1", port))?);
     robot.set_nodelay(true)?;
@@ -38,6 +40,17 @@ fn relay(listener: &TcpListener, port: u16, count: usize) -> io::Result<()> {
     })
 }
 
+/// The ids of the processes in which OpenSSH serves SFTP.
+fn sftp_processes() -> BTreeSet<String> {
+    processes_with("@internal-sftp").into_iter().collect()
+}
+
+/// Waits for the end of those that are not among the `earlier` ones. They handle requests even after their connection's end.
+fn wait_for_sftp_processes(earlier: &BTreeSet<String>) {
+    let started = &sftp_processes() - earlier;
+    eventually(|| if sftp_processes().is_disjoint(&started) { Ok(()) } else { Err(format!("{started:?} still run")) });
+}
+
 /// With `has_receipts`, the partner takes the file away whenever it sees it.
 pub(super) fn check_interrupted_uploads(partner: &mut Partner, has_receipts: bool) {
     let bytes = content(70_000);
@@ -54,10 +67,14 @@ pub(super) fn check_interrupted_uploads(partner: &mut Partner, has_receipts: boo
         let (folder, target) = (partner.remote(&folder), format!("{folder}/a.xml"));
         let upload = json!({"from": "a.xml", "to": target, "receiptFolder": has_receipts.then_some("sent")});
         let (port, arguments) = (partner.port, with(&with(&partner.login, upload.clone()), json!({"server": server})));
+
+        let earlier = sftp_processes();
         let first = thread::scope(|scope| {
             scope.spawn(|| relay(&listener, port, count).expect("the server is there"));
             partner.robot.outcome("upload", arguments)
         });
+        wait_for_sftp_processes(&earlier);
+
         let delivered = fs::read(folder.join("a.xml")).ok();
         assert!(delivered.as_ref().is_none_or(|found| *found == bytes), "incomplete after {count} requests");
         partial += names(&folder).len() - usize::from(delivered.is_some());
