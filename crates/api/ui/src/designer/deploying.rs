@@ -90,13 +90,7 @@ fn report(
             (warning("The start is unchanged", "Only the latest release sets it. Deploy a higher version."))
         }
         @if let Some(error) = &result.schedule_error { (warning("The schedule is unchanged", error)) }
-        @for reason in &result.warnings {
-            @if reason == DeployedWorkflow::COPY_UNCONFIRMED {
-                (warning("Only one node may have this version", reason))
-            } @else {
-                (warning("An earlier deployment may still start jobs", reason))
-            }
-        }
+        @for reason in &result.warnings { (warning("Check this deployment", reason)) }
         @for (name, update) in updates {
             @if let Err(error) = update { (warning(&format!("{name} keeps its version"), &error.message)) }
         }
