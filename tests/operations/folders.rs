@@ -339,3 +339,17 @@ async fn many_sites_stop_at_a_failure_and_name_the_absent() {
     assert!(output.stderr.contains("not reached: plant-a"), "{output:#?}");
     assert_eq!(operator.must(&words("variable get shop a --site plant-b")).await, "1\n");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn apply_warns_if_no_other_node_confirms_a_workflow() {
+    let mut cluster = Cluster::start("folder-copy", 2, 2).await;
+    let shop = Checkout::new(&cluster, &ready_operator(&cluster).await, "shop");
+    shop.write("fleet.yaml", "name: shop\n");
+    shop.write("order.yaml", &order("1.0.0", ""));
+    cluster.nodes[1].kill();
+
+    let output = shop.run("--yes").await;
+    let warning = "shop/order:1.0.0: no other node has confirmed a copy";
+    assert!(output.stderr.contains(warning), "{output:#?}");
+    assert!(text(&output.json(0)["warnings"][0]).contains(warning), "{output:#?}");
+}

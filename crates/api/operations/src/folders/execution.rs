@@ -42,6 +42,7 @@ impl Plan {
                 deployed,
                 new: self.new_workflows(),
                 rewrites: Rewrites::of(&self.sites),
+                warnings: &mut self.warnings,
             };
 
             for site in &mut self.sites {
@@ -99,6 +100,7 @@ struct Run<'a> {
     /// The workflows that this run deploys, with their files.
     new: Vec<(ObjectId, Vec<u8>)>,
     rewrites: Rewrites,
+    warnings: &'a mut Vec<String>,
 }
 
 impl Run<'_> {
@@ -137,7 +139,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn take(&self, calls: &Calls, step: &Step) -> Result<(), Error> {
+    async fn take(&mut self, calls: &Calls, step: &Step) -> Result<(), Error> {
         // This can take long, so it comes before the object is read and checked.
         if let Some(desired) = &step.desired
             && self.deployed.contains(&desired.file)
@@ -209,7 +211,7 @@ impl Run<'_> {
 
     /// Returns the number of its requests that have set the object.
     async fn write(
-        &self,
+        &mut self,
         calls: &Calls,
         id: &ObjectId,
         desired: &Desired,
@@ -217,7 +219,7 @@ impl Run<'_> {
     ) -> Result<u64, Error> {
         let deploys = present.is_none() && desired.origin == Origin::Deployment;
         if deploys {
-            if let Some(problem) = writing::deploy(self.home, &desired.file).await? {
+            if let Some(problem) = writing::deploy(self.home, &desired.file, self.warnings).await? {
                 return Err(Error::new(ErrorKind::FailedPrecondition, problem));
             }
             present = find(calls, id).await?;
@@ -226,7 +228,7 @@ impl Run<'_> {
         {
             return Ok(u64::from(deploys));
         }
-        Box::pin(writing::put(calls, id, desired, present.as_ref())).await?;
+        Box::pin(writing::put(calls, id, desired, present.as_ref(), self.warnings)).await?;
         Ok(u64::from(deploys) + 1)
     }
 }

@@ -36,7 +36,7 @@ pub struct Plan {
     pub(super) calls: Calls,
     pub(super) sites: Vec<SitePlan>,
     unused_secrets: Vec<String>,
-    warnings: Vec<String>,
+    pub(super) warnings: Vec<String>,
 }
 
 /// The turn of one site. The first site also deploys the workflows, and the last one deletes those that have left the folder.

@@ -9,15 +9,19 @@ use super::fields;
 use super::previews::Desired;
 use super::reading::{Present, which_variable, which_workflow};
 use crate::calls::Calls;
+use crate::views::DeployedWorkflow;
 use crate::views::folder::{ObjectId, ObjectKind};
 use crate::workflows::Source;
 use crate::{parse, queues, schedules, triggers, variables, workflows};
 
 /// Deploys `file` without its `start`, which has a step of its own. Returns the problem with its schedule, if there is one.
-pub(super) async fn deploy(calls: &Calls, file: &[u8]) -> Result<Option<String>, Error> {
+pub(super) async fn deploy(calls: &Calls, file: &[u8], warnings: &mut Vec<String>) -> Result<Option<String>, Error> {
     let response = calls
         .fleet_once(CatalogClient::deploy, v1::DeployRequest { files: vec![file.to_vec()], applies_starts: true })
         .await?;
+
+    let unconfirmed = response.workflows.iter().filter(|one| one.copy_unconfirmed);
+    warnings.extend(unconfirmed.map(|one| format!("{}: {}", one.workflow, DeployedWorkflow::COPY_UNCONFIRMED)));
     Ok(response.workflows.into_iter().map(|one| one.schedule_error).find(|problem| !problem.is_empty()))
 }
 
@@ -26,6 +30,7 @@ pub(super) async fn put(
     id: &ObjectId,
     desired: &Desired,
     present: Option<&Present>,
+    warnings: &mut Vec<String>,
 ) -> Result<(), Error> {
     let mut input = desired.fields.clone();
     let mut clear = Vec::new();
@@ -45,14 +50,16 @@ pub(super) async fn put(
     let source = Source { bytes: Some(desired.file.clone()), ..Source::default() };
     match (id.kind, present) {
         // A schedule in the file has a step of its own, which tries again and reports a problem.
-        (ObjectKind::Workflow, _) => match deploy(&calls, &desired.file).await?.filter(|_| !desired.has_schedule) {
-            None => Ok(()),
-            Some(problem) => Err(Error::new(
-                ErrorKind::FailedPrecondition,
-                format!("the schedule of its earlier version remains: {problem}"),
-            )
-            .with_next_step("Delete it with `fleetctl schedule delete`.")),
-        },
+        (ObjectKind::Workflow, _) => {
+            match deploy(&calls, &desired.file, warnings).await?.filter(|_| !desired.has_schedule) {
+                None => Ok(()),
+                Some(problem) => Err(Error::new(
+                    ErrorKind::FailedPrecondition,
+                    format!("the schedule of its earlier version remains: {problem}"),
+                )
+                .with_next_step("Delete it with `fleetctl schedule delete`.")),
+            }
+        }
         (ObjectKind::Variable, _) => {
             let new = variables::NewValue { which: which_variable(&name), value: input["value"].clone() };
             variables::SET.call(calls, new).await.map(drop)

@@ -179,7 +179,7 @@ pub struct FolderReport {
     pub changes: Vec<ObjectChange>,
     /// The names of the given secrets that belong to no trigger in the plan.
     pub unused_secrets: Vec<String>,
-    /// Reasons why the plan may be incomplete.
+    /// Reasons why the plan may be incomplete, or a change may be lost.
     pub warnings: Vec<String>,
     /// Identifies the plan.
     pub fingerprint: String,

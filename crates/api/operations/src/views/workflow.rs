@@ -158,7 +158,7 @@ impl fmt::Display for StartChange {
 
 impl DeployedWorkflow {
     /// The warning that only one node may have the workflow.
-    const COPY_UNCONFIRMED: &str = "no other node has confirmed a copy of the workflow, so it may be lost with this \
+    pub(crate) const COPY_UNCONFIRMED: &str = "no other node has confirmed a copy of the workflow, so it may be lost with this \
         node's disk; run `fleetctl doctor`, and deploy it again when another node responds";
 }
 

@@ -74,7 +74,10 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     interruption::advise("Run the same command again to make the remaining changes.".to_owned())?;
     let executed = progress::during("applying the folder", plan.execute()).await;
 
-    render::data(session.format, &plan.report(), String::new)?;
+    let mut report = plan.report();
+    render::data(session.format, &report, String::new)?;
+    report.warnings.retain(|warning| !planned.warnings.contains(warning));
+    render::warn(&report.warnings);
     executed?;
     render::say(if count == 0 { "Nothing to change." } else { "Made all changes." });
     Ok(())

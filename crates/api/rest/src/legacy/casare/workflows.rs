@@ -56,9 +56,11 @@ pub(in crate::legacy) async fn submit(request: Request) -> Reply {
         }
     }
     let deployed = request.run(workflows::DEPLOY, json!({ "files": [file] })).await?;
+    let of_cron = if let Start::Cron(cron) = start { warnings(cron) } else { Vec::new() };
+    let warnings: Vec<&String> =
+        of_cron.iter().chain(deployed.workflows.iter().flat_map(|one| &one.warnings)).collect();
     let deployed = deployed.workflows.first().map_or("", |deployed| &deployed.workflow);
     let mut input = json!({ "workflow": deployed, "priority": priority });
-    let warnings = if let Start::Cron(cron) = start { warnings(cron) } else { Vec::new() };
     let (job, schedule, message) = match start {
         Start::Never => (None, None, "The workflow is deployed."),
         Start::Now => (
