@@ -238,8 +238,10 @@ fn free_subnet() -> u8 {
     let first = std::process::id();
     (0..255)
         .filter_map(|step| u8::try_from((first + step) % 255).ok())
+        // Containers reach services at addresses in 198.19.0.0/20.
+        .filter(|third| *third >= 16)
         .find(|third| !taken.contains(&format!(" 198.18.{third}.")))
-        .expect("fewer than 255 networks are up")
+        .expect("a subnet is free")
 }
 
 /// The complete table for `nft -f`; it replaces the previous one atomically.
