@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{HELLO, Visitor, start};
 use crate::harness::cluster::Cluster;
 use crate::harness::recorder::Recorder;
-use crate::harness::tool::{admin, send, text, until_api, words};
+use crate::harness::tool::{Operator, admin, send, text, until_api, words};
 
 const NOTIFY: &str = "Notify me when this fails";
 
@@ -100,4 +100,23 @@ async fn user_with_an_email_address_changes_the_password() {
     let audit = operator.must(&words("audit list -o json")).await;
     assert!(audit.contains("user.password") && audit.contains(&format!("user {name}")), "{audit}");
     assert!(!audit.contains(second) && !cluster.nodes[0].all_logs().contains(second));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn installing_a_playbook_warns_about_what_is_missing() {
+    let mut cluster = Cluster::start("op-page-playbook", 2, 2).await;
+    let visitor = Visitor { port: cluster.nodes[0].http_port, cookie: String::new() };
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    operator.until_accepted(&words("workflow deploy docs/examples/hello.yaml")).await;
+    until_api(visitor.port).await;
+    let install = async |name: &str| {
+        visitor.post(&format!("/ui/do/playbook_install?playbook=fleet%2F{name}"), std::iter::empty()).await
+    };
+
+    let (status, page) = install("daily-report").await;
+    assert_eq!(status, 303, "{page}");
+
+    cluster.nodes[1].kill();
+    let (status, page) = install("backup").await;
+    assert!(status == 200 && page.contains("other node has confirmed a copy"), "{status} {page}");
 }

@@ -24,7 +24,7 @@ use crate::visit::{SITE, Visit};
 use crate::{manage, pages};
 
 pub(crate) use self::asking::back;
-pub(crate) use self::running::{Current, Open, Outcome, Reads, Runs, Show};
+pub(crate) use self::running::{Current, Decide, Open, Outcome, Reads, Runs, Show};
 
 /// The parameter with the page to return to.
 pub(crate) const BACK: &str = "back";
@@ -36,7 +36,7 @@ pub(crate) const COUNTED: &str = "counted";
 pub(crate) struct Action {
     /// The last segment of its address.
     pub(crate) id: &'static str,
-    /// Its operation, or that inside [`Open`] or [`Show`].
+    /// Its operation, or that inside [`Open`], [`Show`] or [`Decide`].
     pub(crate) runs: &'static dyn Runs,
     /// The text of its buttons, such as `Pause`.
     pub(crate) label: &'static str,

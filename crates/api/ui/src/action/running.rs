@@ -40,6 +40,9 @@ pub(crate) struct Show<Input, Output>(
     pub(crate) fn(&Visit, &Output, &Filled) -> Markup,
 );
 
+/// Runs an operation whose output decides what follows, such as a warning that no other page has.
+pub(crate) struct Decide<Input, Output>(pub(crate) Operation<Input, Output>, pub(crate) fn(&Visit, &Output) -> Outcome);
+
 impl<Input: DeserializeOwned + Send, Output: 'static> Runs for Operation<Input, Output> {
     fn declaration(&self) -> &Declaration {
         self
@@ -68,6 +71,16 @@ impl<Input: DeserializeOwned + Send, Output: 'static> Runs for Show<Input, Outpu
     fn run<'a>(&'a self, visit: &'a Visit, input: Map<String, Value>, filled: &'a Filled) -> Running<'a, Outcome> {
         let show = move |output| Outcome::Shown(self.1(visit, &output, filled));
         Box::pin(async move { visit.submit(self.0, input).await.map(show) })
+    }
+}
+
+impl<Input: DeserializeOwned + Send, Output: 'static> Runs for Decide<Input, Output> {
+    fn declaration(&self) -> &Declaration {
+        &self.0
+    }
+
+    fn run<'a>(&'a self, visit: &'a Visit, input: Map<String, Value>, _: &'a Filled) -> Running<'a, Outcome> {
+        Box::pin(async move { visit.submit(self.0, input).await.map(|output| self.1(visit, &output)) })
     }
 }
 

@@ -1,12 +1,13 @@
 //! The playbooks that come with Fleet, as cards on the page of workflows.
 
+use fleet_operations::views::workflow::DeployedWorkflows;
 use fleet_operations::{nodes, workflows};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use super::workflow;
-use crate::action::{Action, Look};
-use crate::parts;
+use crate::action::{Action, Decide, Look, Outcome};
+use crate::parts::{self, notice};
 use crate::visit::Visit;
 
 /// Workflow, description and file.
@@ -45,7 +46,7 @@ const INSTALL: Action = Action {
     prepare: file,
     ..Action::new(
         "playbook_install",
-        &workflows::DEPLOY,
+        &Decide(workflows::DEPLOY, return_or_warn),
         ["Install", "Install the playbook", "The playbook is installed"],
     )
 };
@@ -57,6 +58,18 @@ fn file(input: &mut Map<String, Value>) {
     if let Some([.., file]) = PLAYBOOKS.iter().find(|[other, ..]| name == *other) {
         input.insert("files".to_owned(), json!([file]));
     }
+}
+
+/// Returns to the cards, unless a part of the deployment is missing.
+fn return_or_warn(_: &Visit, deployed: &DeployedWorkflows) -> Outcome {
+    let mut warnings: Vec<String> = Vec::new();
+    for playbook in &deployed.workflows {
+        let errors = playbook.schedule_error.iter().chain(&playbook.start_error);
+        warnings.extend(errors.map(|error| format!("it may not start by itself: {error}")));
+        warnings.extend_from_slice(&playbook.warnings);
+    }
+
+    if warnings.is_empty() { Outcome::Back } else { Outcome::Shown(notice::warnings(&warnings)) }
 }
 
 /// The cards, for visitors who operate the fleet.

@@ -1,29 +1,30 @@
 //! The top of a job's page: why it failed or waits, and the buttons for the next step.
 
-use fleet_core::Error;
 use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
 use fleet_operations::views::job::{Job, SubmittedJob, Task};
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::views::time_ms;
-use fleet_operations::{Declaration, jobs, retries, unread_requests, workflows};
+use fleet_operations::{jobs, retries, unread_requests, workflows};
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::ErrorObject;
-use futures_util::future::BoxFuture;
 use maud::{Markup, html};
 use serde::Deserialize;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::retry::{self, BEGINNING, FAILED_TASK};
 use super::{Shown, files};
-use crate::action::{Action, Look, Outcome, Reversal, Runs};
+use crate::action::{Action, Decide, Look, Outcome, Reversal};
 use crate::address::Address;
-use crate::parts::form::Filled;
 use crate::parts::{code, notice, state, text, time};
 use crate::visit::Visit;
 
 pub(super) const RETRY: Action = Action {
     fixable: &["from"],
-    ..Action::new("job_retry", &RunAgain, ["Run again", "Run the job again", "The job runs again"])
+    ..Action::new(
+        "job_retry",
+        &Decide(retries::RETRY, open_or_warn),
+        ["Run again", "Run the job again", "The job runs again"],
+    )
 };
 const CANCEL: Action = Action {
     reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
@@ -48,27 +49,11 @@ const TRY_NOW: Action =
     Action::new("job_try_now", &jobs::RESUME, ["Try now", "Try the job now", "The job is tried now"]);
 pub(crate) const ACTIONS: [Action; 7] = [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, PAUSE, RESUME, RECALL];
 
-/// Retries a job and opens the new one, unless there are warnings to read first.
-struct RunAgain;
-
-impl Runs for RunAgain {
-    fn declaration(&self) -> &Declaration {
-        &retries::RETRY.declaration
-    }
-
-    fn run<'a>(
-        &'a self,
-        visit: &'a Visit,
-        input: Map<String, Value>,
-        _: &'a Filled,
-    ) -> BoxFuture<'a, Result<Outcome, Error>> {
-        Box::pin(async move {
-            let new = visit.submit(retries::RETRY, input).await?;
-            Ok(match new.warnings.is_empty() {
-                true => Outcome::Opened(address_of_new(visit, &new)),
-                false => Outcome::Shown(warnings_of_new(visit, &new)),
-            })
-        })
+/// Opens the `new` job, unless there are warnings to read first.
+fn open_or_warn(visit: &Visit, new: &SubmittedJob) -> Outcome {
+    match new.warnings.is_empty() {
+        true => Outcome::Opened(address_of_new(visit, new)),
+        false => Outcome::Shown(warnings_of_new(visit, new)),
     }
 }
 
