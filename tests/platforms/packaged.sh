@@ -9,6 +9,12 @@ mkdir -p "$folder"
 package=$(deploy/package --guided always --out "$folder" tar)
 tar -xzf "$package" -C "$folder" --strip-components 1
 
+step 'the programs have no symbols'
+for program in fleetd fleetctl fleet-tools; do
+  sections=$(readelf --sections "$folder/$program")
+  check test "$(grep -cF .symtab <<<"$sections")" = 0
+done
+
 step 'the system tests'
 export FLEET_TEST_FLEETD=$folder/fleetd FLEET_TEST_FLEETCTL=$folder/fleetctl FLEET_TEST_FLEET_TOOLS=$folder/fleet-tools
 check cargo test --locked --test system -- --skip releases:: --skip when_the_clock_jumps
