@@ -21,5 +21,6 @@ check cargo test --locked --test system -- --skip releases:: --skip when_the_clo
 echo 'Not run: the data of releases, and a clock that jumps, because a static program ignores LD_PRELOAD.'
 
 step 'all scenarios of the language'
-FLEET_TEST_SIZE=ci check cargo test --locked --test system conformance::
+FLEET_TEST_SIZE=ci check cargo test --locked --test system conformance:: -- --include-ignored --skip official_kit --skip scripts_pass
+echo 'Not run: the official kit and the scenarios with scripts, which need further software.'
 conclude
