@@ -14,8 +14,7 @@ done
 
 step 'build the programs'
 build_programs
-strip_programs target/debug "$root/test/programs"
-cp -r Cargo.toml deploy "$root/test/"
+add_image_sources
 
 boot
 for name in build_images start_cluster install_chart change_chart delete_pods; do
