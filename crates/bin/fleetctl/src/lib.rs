@@ -21,8 +21,12 @@ mod session;
 mod table;
 
 use std::process::ExitCode;
+use std::time::Duration;
 
-use crate::cli::Cli;
+use crate::cli::{Cli, Command};
+
+/// The longest wait for abandoned work after a command. Nothing can cancel a lookup whose name server is silent.
+const EXIT_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Runs the command line and returns its exit code.
 pub fn run() -> ExitCode {
@@ -38,8 +42,16 @@ pub fn run() -> ExitCode {
         Ok(runtime) => runtime,
         Err(source) => return error::report(&error::internal("start the runtime", source).into()),
     };
-    match runtime.block_on(commands::dispatch(cli)) {
+
+    let runs_a_job = matches!(cli.command, Command::Run(_));
+    let code = match runtime.block_on(commands::dispatch(cli)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => error::report(&failure),
+    };
+
+    // A cancelled task of a job may still be writing a file. Dropping the runtime waits for that.
+    if !runs_a_job {
+        runtime.shutdown_timeout(EXIT_WAIT_MAX);
     }
+    code
 }

@@ -218,6 +218,20 @@ fn environment_sets_endpoints_and_credential() {
 }
 
 #[test]
+#[ignore = "needs root"]
+fn command_ends_although_a_name_lookup_hangs() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    // Every lookup waits for ever at this pipe.
+    let script = r#"mkfifo hosts; mount --bind hosts /etc/hosts; timeout 120 "$0" status --endpoint gone.test:7000"#;
+    let mut isolated = Command::new("unshare");
+    isolated.args(["--mount", "--net", "sh", "-ec", script, env!("CARGO_BIN_EXE_fleetctl")]);
+
+    let output = isolated.current_dir(&folder).env("HOME", folder.path()).output().expect("it runs");
+    assert_eq!(code(&output), 4, "{}", stderr(&output));
+    assert!(stderr(&output).contains("timed out"), "{}", stderr(&output));
+}
+
+#[test]
 fn every_example_is_valid() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/examples");
     let files: Vec<String> = std::fs::read_dir(directory)
