@@ -135,6 +135,14 @@ async fn only_a_valid_token_admits_a_node() {
     let second = test.cluster.prepare_node(Some(used.token.clone()));
     test.cluster.start_node(second);
     test.cluster.wait_until_serving(second).await;
+    // A node serves before it has its copy, which then changes its entry in the list.
+    wait::until("the second node to have its copy", JOB_BOUND, || async {
+        match test.members().await.as_slice() {
+            [_, second] if !second.without_copy => Ok(()),
+            members => Err(format!("{members:?}")),
+        }
+    })
+    .await;
     test.refuses(Some(&used.token), 5, "is used up", make_another).await;
 
     let name = std::mem::replace(&mut test.cluster.nodes[test.joiner].name, "node-1".to_owned());
