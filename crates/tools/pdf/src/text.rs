@@ -11,6 +11,7 @@ mod covers;
 mod font;
 mod matrix;
 mod paths;
+mod scribbles;
 mod shapes;
 mod state;
 
@@ -57,14 +58,17 @@ impl<'a> Reader<'a> {
         if canvas.has_text_below_image(bounds.unwrap_or(covers::EVERYWHERE)) {
             canvas.doubts.insert("an image hides some of it from a person");
         } else if canvas.may_have_covered_text() {
-            canvas.doubts.insert("an image or a mask lies over some of it, so a person may not see it");
+            canvas.doubts.insert("an image or a shape lies over some of it, so a person may not see it");
         }
+        let about_printed_lines = canvas.take_doubt_about_lines();
         let unseen = canvas.take_unseen();
         // The borders of fields are not lines of a table.
         let strokes = std::mem::take(&mut canvas.paths.strokes);
 
         canvas.possible_covers.clear();
-        annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
+        annotations::draw(&mut canvas, page, catalog)?;
+        let about_drawn_lines = canvas.take_doubt_about_lines();
+        canvas.doubts.extend(about_printed_lines.or(about_drawn_lines));
         if !covers::hiding_text(&canvas.covers, &canvas.glyphs, &[]).is_empty() {
             canvas.doubts.insert("a filled shape hides some of it from a person");
         }

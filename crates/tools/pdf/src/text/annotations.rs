@@ -5,9 +5,10 @@
 
 use super::UNKNOWN;
 use super::content::Canvas;
-use super::covers;
+use super::covers::{self, Cover};
 use super::font::clean;
 use super::matrix::Matrix;
+use super::shapes::Clips;
 use super::state::State;
 use crate::layout::Glyph;
 use crate::node::Node;
@@ -17,15 +18,21 @@ use crate::widget::{Kind, MULTILINE, is_checked, is_push_button, is_shown, kind,
 /// The size that a value has in the layout if its field is high enough.
 const FONT_SIZE: f64 = 10.0;
 
-/// `form` has the settings for all fields of the file.
-pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> Result<(), Unreadable> {
+pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -> Result<(), Unreadable> {
+    let form = catalog.get("AcroForm");
+    let resources = form.get("DR").or(page.inherited("Resources"));
     let printed = Printed::new(&canvas.glyphs, page);
     for annotation in page.get("Annots").items() {
         let Some(rectangle) = annotation.get("Rect").rectangle() else { continue };
         if !is_shown(annotation, &canvas.layers) {
             continue;
         }
-        canvas.can_hide_text = covers::can_hide_text(annotation);
+        let is_field = annotation.get("Subtype").name() == b"Widget" || annotation.inherited("FT").exists();
+        if is_field && hides_printed_text(Canvas::new(canvas.fonts, catalog), annotation, &printed, resources)? {
+            canvas.doubts.insert("a form field lies over some of it, so a person may not see it");
+        }
+
+        canvas.can_hide_text = !is_field && covers::can_hide_text(annotation);
         let (value, count) = (value(annotation), canvas.glyphs.len());
         // A script formats the value, so only the picture shows what a person sees.
         let is_formatted = annotation.inherited("AA").get("F").exists() && !form.get("NeedAppearances").is_true();
@@ -33,7 +40,7 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> R
         let note = is_note.then(|| annotation.get("Contents").text()).flatten();
         let mut fallback = value.as_deref().or(note.as_deref());
         if value.is_none() || is_formatted {
-            match draw_picture(canvas, annotation, rectangle, form.get("DR").or(page.inherited("Resources"))) {
+            match draw_picture(canvas, annotation, rectangle, resources) {
                 Ok(()) if canvas.glyphs[count..].iter().any(|glyph| !glyph.is_space()) => {
                     let text: String = canvas.glyphs[count..].iter().map(|glyph| &*glyph.text).collect();
                     if !printed.has(&text, rectangle) {
@@ -53,6 +60,38 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> R
     Ok(())
 }
 
+/// Whether `field` may hide printed text other than its own. It is drawn on the empty `canvas`, apart from the page, because its
+/// picture may be outdated.
+fn hides_printed_text(
+    mut canvas: Canvas<'_>,
+    field: Node<'_>,
+    printed: &Printed,
+    resources: Node<'_>,
+) -> Result<bool, Unreadable> {
+    let Some(rectangle) = field.get("Rect").rectangle() else { return Ok(false) };
+    let below: Vec<Glyph> = printed.within(rectangle).cloned().collect();
+    // The box below a check box is often a letter of a font with symbols.
+    let is_box = matches!(kind(field), Some(Kind::CheckBox | Kind::Radio));
+    if below.is_empty() || is_box || value(field).is_some_and(|value| printed.has(&value, rectangle)) {
+        return Ok(false);
+    }
+
+    canvas.glyphs.clone_from(&below);
+    match draw_picture(&mut canvas, field, rectangle, resources) {
+        // A viewer also draws only the intact part of a picture.
+        Ok(()) | Err(Unreadable::Damaged(_)) => {}
+        Err(other) => return Err(other),
+    }
+    let shown: String = canvas.glyphs[below.len()..].iter().map(|glyph| &*glyph.text).collect();
+
+    let mut covers = canvas.covers;
+    covers.append(&mut canvas.possible_covers);
+    if field.get("MK").get("BG").items().any(|part| part.number().is_some()) {
+        covers.push(Cover { place: rectangle, shape: None, clips: Clips::default(), glyph_count: below.len() });
+    }
+    Ok(!printed.has(&shown, rectangle) && !covers::hiding_text(&covers, &below, &[]).is_empty())
+}
+
 /// The glyphs of the page itself, from bottom to top. Some programs print a value there and also keep its field.
 struct Printed(Vec<Glyph>);
 
@@ -63,10 +102,15 @@ impl Printed {
         Self(glyphs)
     }
 
+    fn within(&self, [left, bottom, right, top]: [f64; 4]) -> impl Iterator<Item = &Glyph> {
+        let above = &self.0[self.0.partition_point(|glyph| glyph.y < bottom)..];
+        let band = above.iter().take_while(move |glyph| glyph.y < top);
+        band.filter(move |glyph| (left..right).contains(&(glyph.x + glyph.width / 2.0)))
+    }
+
     /// Whether the rectangle holds exactly this text, apart from spaces and a line to write on.
-    fn has(&self, text: &str, [left, bottom, right, top]: [f64; 4]) -> bool {
-        let band = self.0[self.0.partition_point(|glyph| glyph.y < bottom)..].iter().take_while(|glyph| glyph.y < top);
-        let mut within: Vec<_> = band.filter(|glyph| (left..right).contains(&(glyph.x + glyph.width / 2.0))).collect();
+    fn has(&self, text: &str, rectangle: [f64; 4]) -> bool {
+        let mut within: Vec<_> = self.within(rectangle).collect();
         within.sort_by(|a, b| b.y.total_cmp(&a.y).then(a.x.total_cmp(&b.x)));
         let counts = |character: &char| !character.is_whitespace() && *character != '_';
         !within.is_empty()

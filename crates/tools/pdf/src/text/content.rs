@@ -11,7 +11,8 @@ use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
-use super::shapes::{Brush, Outline};
+use super::scribbles;
+use super::shapes::{Brush, Outline, Shape, ends_path};
 use super::state::State;
 use crate::layers::Layers;
 use crate::layout::Glyph;
@@ -23,10 +24,13 @@ use crate::unreadable::Unreadable::{self, Damaged};
 const GLYPHS_MAX: usize = 1_000_000;
 /// Most operators on a page, including those of each use of a form.
 const OPERATIONS_MAX: usize = 20_000_000;
-/// A thinner shape hides no letter, in points.
+/// A thinner shape hides no letter by itself, in points.
 const COVER_WIDTH_MIN: f64 = 2.0;
 /// Most shapes that are compared with the text. A page with more is a drawing.
 const COVERS_MAX: usize = 20_000;
+/// The same for thin lines.
+const THIN_COVERS_MAX: usize = 200_000;
+const TOO_MANY_SHAPES: &str = "it lies among too many shapes to check whether they hide it";
 /// Most saved states, and most open spans of marked content.
 const STACK_MAX: usize = 100_000;
 /// The parser stops silently at a syntax error. It reaches this appended operator only if there is none.
@@ -49,11 +53,12 @@ pub(super) struct Canvas<'a> {
     painted: Vec<Rectangle>,
     images: Vec<Rectangle>,
     opaque_images: Vec<Cover>,
-    /// The images and masked shapes that are not faint.
+    /// The images, gradients, and masked, patterned or irregularly clipped shapes that are not faint.
     pub(super) possible_covers: Vec<Cover>,
+    thin_covers: Vec<Cover>,
     transparent: Vec<Glyph>,
     clipped: Vec<Glyph>,
-    fonts: &'a mut Fonts,
+    pub(super) fonts: &'a mut Fonts,
     pub(super) layers: Layers,
     operation_count: usize,
     depth: usize,
@@ -66,11 +71,17 @@ struct Scope<'a> {
     saved: Vec<State>,
     spans: Vec<Span>,
     is_within_text: bool,
+    /// How the current path clips once it has ended.
+    clipping: Option<Brush>,
 }
 
 impl Scope<'_> {
     fn is_shown(&self) -> bool {
         self.spans.iter().all(|span| span.replacement.is_none())
+    }
+
+    fn cover(&self, place: Rectangle, shape: Option<Shape>, glyph_count: usize) -> Cover {
+        Cover { place, shape, clips: self.state.clips.clone(), glyph_count }
     }
 
     fn image_corners(&self) -> [(f64, f64); 4] {
@@ -99,6 +110,7 @@ impl<'a> Canvas<'a> {
             images: Vec::new(),
             opaque_images: Vec::new(),
             possible_covers: Vec::new(),
+            thin_covers: Vec::new(),
             transparent: Vec::new(),
             clipped: Vec::new(),
             fonts,
@@ -130,9 +142,17 @@ impl<'a> Canvas<'a> {
         covers::are_patches(&covers::hiding_text(&self.opaque_images, &self.glyphs, &self.transparent), page)
     }
 
-    /// Whether an image or a masked shape lies over text. Transparent text counts only after [`Self::take_unseen`].
+    /// Whether a possible cover lies over text. Transparent text counts only after [`Self::take_unseen`].
     pub(super) fn may_have_covered_text(&self) -> bool {
         !covers::hiding_text(&self.possible_covers, &self.glyphs, &self.transparent).is_empty()
+    }
+
+    /// The doubt about the thin lines so far, if they hide text together. It must come before [`Self::take_unseen`].
+    pub(super) fn take_doubt_about_lines(&mut self) -> Option<&'static str> {
+        match scribbles::hide_text(&std::mem::take(&mut self.thin_covers), &self.glyphs, &self.transparent) {
+            Some(are_hiding) => are_hiding.then_some("many thin lines hide some of it from a person"),
+            None => Some(TOO_MANY_SHAPES),
+        }
     }
 
     /// The clipped, masked and transparent glyphs so far, except those of a scan, whose image may be drawn before or after them.
@@ -180,7 +200,8 @@ impl<'a> Canvas<'a> {
     }
 
     fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
-        let mut scope = Scope { resources, state, saved: Vec::new(), spans: Vec::new(), is_within_text: false };
+        let mut scope =
+            Scope { resources, state, saved: Vec::new(), spans: Vec::new(), is_within_text: false, clipping: None };
         content.extend(format!("\n{END}").bytes());
         for operation in Content::decode_iter(&content) {
             let operation = operation.map_err(|_| MALFORMED)?;
@@ -268,6 +289,7 @@ impl<'a> Canvas<'a> {
         scope.state.paint.apply(operator, operands, || self.paths.rectangle().or_else(|| self.outline.rounded_box()));
         if matches!(operator, "W" | "W*") {
             scope.state.paint.confine(self.outline.extent(0.0));
+            scope.clipping = self.paths.rectangle().is_none().then(|| Brush::filling(operator));
         }
 
         let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
@@ -286,48 +308,72 @@ impl<'a> Canvas<'a> {
         self.painted.extend(painted);
         self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
 
-        if is_filling && scope.is_shown() {
-            let brush = if operator.ends_with('*') { Brush::EvenOddFill } else { Brush::NonzeroFill };
-            self.note_shape(brush, self.outline.extent(0.0), scope);
-            if scope.state.paint.has_mask() {
+        let is_painting = ends_path(operator) || operator == "sh";
+        if is_painting && self.can_hide_text && !self.glyphs.is_empty() && scope.is_shown() {
+            if is_filling {
+                self.note_shape(Brush::filling(operator), scope);
+            }
+            if is_filling && scope.state.paint.has_mask() {
                 self.note_possible_cover(self.outline.extent(0.0), scope);
+            }
+            if matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*") {
+                let width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
+                self.note_shape(Brush::Stroke { width }, scope);
+            }
+            if operator == "sh" {
+                let place = scope.state.paint.possibly_hidden_by_brush(Brush::NonzeroFill, covers::EVERYWHERE);
+                self.note_possible_cover(place, scope);
             }
         }
 
-        if matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*") && scope.is_shown() {
-            let width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
-            if width >= COVER_WIDTH_MIN {
-                self.note_shape(Brush::Stroke { width }, self.outline.extent(width / 2.0), scope);
-            }
+        if let Some(brush) = scope.clipping.take_if(|_| ends_path(operator)) {
+            scope.state.clips.add(self.outline.shape(brush));
         }
     }
 
-    fn note_shape(&mut self, brush: Brush, extent: Option<Rectangle>, scope: &Scope<'_>) {
-        if !self.can_hide_text || self.glyphs.is_empty() {
-            return;
-        }
-        if self.outline.is_full() || self.covers.len() >= COVERS_MAX {
-            self.doubts.insert("it lies among too many shapes to check whether they hide it");
+    /// Notes the current path as a cover.
+    fn note_shape(&mut self, brush: Brush, scope: &Scope<'_>) {
+        if self.outline.is_full() || self.covers.len() >= COVERS_MAX || self.thin_covers.len() >= THIN_COVERS_MAX {
+            self.doubts.insert(TOO_MANY_SHAPES);
             return;
         }
 
-        let Some(place) = extent.and_then(|extent| scope.state.paint.hidden_by_brush(brush, extent)) else { return };
+        let stroke_width = if let Brush::Stroke { width } = brush { Some(width) } else { None };
+        let Some(extent) = self.outline.extent(stroke_width.unwrap_or(0.0) / 2.0) else { return };
+        let hidden = scope.state.paint.hidden_by_brush(brush, extent);
+        let Some(place) = hidden.or_else(|| scope.state.paint.possibly_hidden_by_brush(brush, extent)) else { return };
+
+        let glyph_count = self.glyphs.len();
+        if let Some(width) = stroke_width.filter(|width| *width < COVER_WIDTH_MIN) {
+            let line = |(extent, line)| scope.cover(covers::intersection(place, extent), Some(line), glyph_count);
+            self.thin_covers.extend(self.outline.strokes(width).take(THIN_COVERS_MAX).map(line));
+            return;
+        }
+
+        let is_box = stroke_width.is_none() && self.paths.rectangle().is_some();
+        let cover = scope.cover(place, (!is_box).then(|| self.outline.shape(brush)), glyph_count);
         let [left, bottom, right, top] = place;
-        if (right - left).min(top - bottom) >= COVER_WIDTH_MIN {
-            let is_box = !matches!(brush, Brush::Stroke { .. }) && self.paths.rectangle().is_some();
-            let shape = (!is_box).then(|| self.outline.shape(brush));
-            self.covers.push(Cover { place, shape, glyph_count: self.glyphs.len() });
+        if (right - left).min(top - bottom) < COVER_WIDTH_MIN {
+            self.thin_covers.push(cover);
+        } else if hidden.is_some() {
+            self.covers.push(cover);
+        } else {
+            self.add_possible_cover(cover);
         }
     }
 
     fn note_possible_cover(&mut self, extent: Option<Rectangle>, scope: &Scope<'_>) {
-        if self.can_hide_text && self.possible_covers.len() < COVERS_MAX {
-            let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
-            self.possible_covers.extend(place.map(|place| Cover {
-                place,
-                shape: None,
-                glyph_count: self.glyphs.len(),
-            }));
+        let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
+        if let Some(place) = place.filter(|_| self.can_hide_text && !self.glyphs.is_empty()) {
+            self.add_possible_cover(scope.cover(place, None, self.glyphs.len()));
+        }
+    }
+
+    fn add_possible_cover(&mut self, cover: Cover) {
+        if self.possible_covers.len() < COVERS_MAX {
+            self.possible_covers.push(cover);
+        } else {
+            self.doubts.insert(TOO_MANY_SHAPES);
         }
     }
 
@@ -338,7 +384,7 @@ impl<'a> Canvas<'a> {
         }
         if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
             let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
-            self.opaque_images.extend(place.map(|place| Cover { place, shape: None, glyph_count: self.glyphs.len() }));
+            self.opaque_images.extend(place.map(|place| scope.cover(place, None, self.glyphs.len())));
         }
     }
 

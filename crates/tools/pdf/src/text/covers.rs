@@ -1,14 +1,15 @@
 //! Notices text that a person does not see, as when someone has corrected or blacked out a value.
 //!
-//! Only plain cases count: one opaque shape or image, drawn later, that contains the whole glyph, white text on bare paper,
-//! transparent text that touches no image, and text outside a clipping rectangle. Other images and masks may hide text, depending
-//! on pixels that are not read.
+//! The plain cases are an opaque shape or image, drawn later, that contains the whole glyph, white text on bare paper,
+//! transparent text that touches no image, and text outside a clipping rectangle. Other images, masks, patterns and gradients may
+//! hide text, depending on colors that are not read. [`super::scribbles`] looks for thin lines that hide text together.
 
 use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 
 use lopdf::Object;
 
-use super::shapes::{Brush, Shape};
+use super::shapes::{Brush, Clips, Point, Shape};
 use crate::layout::Glyph;
 use crate::node::{Node, number};
 
@@ -39,6 +40,9 @@ pub(super) struct Paint {
     /// The lowest opacity with which an enclosing group is drawn.
     group_opacity: f64,
     is_in_masked_group: bool,
+    is_in_blended_group: bool,
+    /// Whether only the glyphs of some text are painted, as for a title with a gradient.
+    is_clipped_by_text: bool,
     is_blended: bool,
     is_masked: bool,
     is_pattern: bool,
@@ -54,7 +58,18 @@ pub(super) struct Cover {
     pub(super) place: Rectangle,
     /// `None` if it takes the whole place.
     pub(super) shape: Option<Shape>,
+    pub(super) clips: Clips,
     pub(super) glyph_count: usize,
+}
+
+impl Cover {
+    /// Whether it paints all of the `points`.
+    pub(super) fn paints(&self, points: &[Point]) -> bool {
+        let [left, bottom, right, top] = self.place;
+        points.iter().all(|(x, y)| (left..=right).contains(x) && (bottom..=top).contains(y))
+            && self.shape.as_ref().is_none_or(|shape| points.iter().all(|point| shape.paints(*point)))
+            && points.iter().all(|point| self.clips.allow(*point))
+    }
 }
 
 impl Paint {
@@ -66,6 +81,8 @@ impl Paint {
         line_width: 1.0,
         group_opacity: 1.0,
         is_in_masked_group: false,
+        is_in_blended_group: false,
+        is_clipped_by_text: false,
         is_blended: false,
         is_masked: false,
         is_pattern: false,
@@ -89,6 +106,7 @@ impl Paint {
                 let mode = operands.first().and_then(number);
                 self.fills_text = mode == Some(0.0);
                 self.omits_text = mode == Some(3.0);
+                self.is_clipped_by_text |= mode >= Some(4.0);
             }
             _ => {}
         }
@@ -129,10 +147,19 @@ impl Paint {
         self.clip.filter(|_| is_dense && !self.is_blended && !self.is_masked).map(|clip| intersection(clip, extent))
     }
 
+    /// The part of `extent` in which `brush` may hide what it paints over, also with a pattern or within any clipping path.
+    pub(super) fn possibly_hidden_by_brush(&self, brush: Brush, extent: Rectangle) -> Option<Rectangle> {
+        let opacity = if matches!(brush, Brush::Stroke { .. }) { self.stroke_opacity } else { self.opacity };
+        let is_dense = opacity.min(self.group_opacity) >= HIDING_OPACITY_MIN;
+        let shows_through = self.is_blended || self.is_in_blended_group || self.is_clipped_by_text;
+        (is_dense && !shows_through).then(|| intersection(self.clip_extent, extent))
+    }
+
     /// Enters a form that is drawn as a whole, so its own settings cannot undo the current opacity and mask.
     pub(super) fn enter_group(&mut self) {
         self.group_opacity = self.group_opacity.min(self.opacity);
         self.is_in_masked_group = self.has_mask();
+        self.is_in_blended_group |= self.is_blended;
     }
 
     pub(super) fn has_mask(&self) -> bool {
@@ -188,15 +215,18 @@ pub(super) fn is_on_paper(glyph: &Glyph, painted: &[Rectangle]) -> bool {
     glyph.text.contains(char::is_alphanumeric) && !painted.iter().rev().any(touches)
 }
 
-fn intersection(one: Rectangle, other: Rectangle) -> Rectangle {
+pub(super) fn widened([left, bottom, right, top]: Rectangle, margin: f64) -> Rectangle {
+    [left - margin, bottom - margin, right + margin, top + margin]
+}
+
+pub(super) fn intersection(one: Rectangle, other: Rectangle) -> Rectangle {
     [one[0].max(other[0]), one[1].max(other[1]), one[2].min(other[2]), one[3].min(other[3])]
 }
 
-/// Whether the picture of `annotation` counts as a cover. The background of a field often covers only dots or a hint.
+/// Whether the picture of `annotation` counts as a cover.
 pub(super) fn can_hide_text(annotation: Node<'_>) -> bool {
-    let is_field = annotation.get("Subtype").name() == b"Widget" || annotation.inherited("FT").exists();
     let is_dense = annotation.get("CA").number().is_none_or(|opacity| opacity >= HIDING_OPACITY_MIN);
-    is_dense && !is_field && annotation.get("Subtype").name() != b"Highlight"
+    is_dense && annotation.get("Subtype").name() != b"Highlight"
 }
 
 /// Whether nothing shows through `image`.
@@ -218,17 +248,26 @@ pub(super) fn hiding_text(covers: &[Cover], glyphs: &[Glyph], ignored: &[Glyph])
         return Vec::new();
     }
 
+    let exposed = last_drawn(glyphs, ignored);
+    let hiding = covers.iter().filter(|cover| {
+        let mut level = between(&exposed, cover.place[1], cover.place[3]).map(|position| exposed[position]);
+        level.any(|(index, glyph)| index < cover.glyph_count && cover.paints(&diagonal(glyph)))
+    });
+    hiding.map(|cover| cover.place).collect()
+}
+
+/// The letters and digits that are neither `ignored` nor drawn again in the same place, from bottom to top, with their indexes.
+pub(super) fn last_drawn<'a>(glyphs: &'a [Glyph], ignored: &[Glyph]) -> Vec<(usize, &'a Glyph)> {
     let mut skipped: HashSet<_> = ignored.iter().map(identity).collect();
     let mut last_drawn: Vec<(usize, &Glyph)> = glyphs.iter().enumerate().rev().collect();
     last_drawn.retain(|(_, glyph)| glyph.text.contains(char::is_alphanumeric) && skipped.insert(identity(glyph)));
     last_drawn.sort_by(|(_, one), (_, other)| one.y.total_cmp(&other.y));
+    last_drawn
+}
 
-    let hiding = covers.iter().filter(|Cover { place, shape, glyph_count }| {
-        let lowest = last_drawn.partition_point(|(_, glyph)| glyph.y < place[1]);
-        let mut level = last_drawn[lowest..].iter().take_while(|(_, glyph)| glyph.y <= place[3]);
-        level.any(|(index, glyph)| index < glyph_count && contains(*place, shape.as_ref(), glyph))
-    });
-    hiding.map(|cover| cover.place).collect()
+/// The positions of the glyphs from `bottom` to `top` in a result of [`last_drawn`].
+pub(super) fn between(glyphs: &[(usize, &Glyph)], bottom: f64, top: f64) -> Range<usize> {
+    glyphs.partition_point(|(_, glyph)| glyph.y < bottom)..glyphs.partition_point(|(_, glyph)| glyph.y <= top)
 }
 
 /// Whether `glyphs` include one of the `unseen` ones that is not also drawn visibly in the same place.
@@ -254,12 +293,14 @@ fn identity(glyph: &Glyph) -> (&str, i64, i64) {
     (&*glyph.text, glyph.x.round() as i64, glyph.y.round() as i64)
 }
 
-fn contains([left, bottom, right, top]: Rectangle, shape: Option<&Shape>, glyph: &Glyph) -> bool {
+fn diagonal(glyph: &Glyph) -> [Point; 3] {
+    [0.0, 0.5, 1.0].map(|share| point_in(glyph, share, share))
+}
+
+/// The point of `glyph` at these shares of its width and of the height of a small letter.
+pub(super) fn point_in(glyph: &Glyph, along: f64, up: f64) -> Point {
     let (sine, cosine) = glyph.angle.sin_cos();
-    let height = LETTER_HEIGHT_EM * glyph.size;
-    let far_corner = (glyph.x + glyph.width * cosine - height * sine, glyph.y + glyph.width * sine + height * cosine);
-    let center = (glyph.x.midpoint(far_corner.0), glyph.y.midpoint(far_corner.1));
-    let points = [(glyph.x, glyph.y), center, far_corner];
-    points.iter().all(|(x, y)| (left..=right).contains(x) && (bottom..=top).contains(y))
-        && shape.is_none_or(|shape| points.iter().all(|point| shape.paints(*point)))
+    let length = along * glyph.width;
+    let height = up * LETTER_HEIGHT_EM * glyph.size;
+    (glyph.x + length * cosine - height * sine, glyph.y + length * sine + height * cosine)
 }

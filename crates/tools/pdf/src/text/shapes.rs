@@ -1,5 +1,7 @@
 //! Decides whether a path of any form paints a point. Curves are followed as short straight lines.
 
+use std::rc::Rc;
+
 use lopdf::Object;
 
 use super::covers::{self, Rectangle};
@@ -11,8 +13,10 @@ const LINES_PER_CURVE: u8 = 4;
 const LINES_MAX: usize = 1_000_000;
 /// A path that encloses this share of its extent counts as a box.
 const BOX_SHARE_MIN: f64 = 0.9;
+/// Most clipping paths that are followed at once. Without the earlier ones, a cover can only seem larger.
+const CLIPS_MAX: usize = 8;
 
-type Point = (f64, f64);
+pub(super) type Point = (f64, f64);
 
 /// The path that is not yet painted, in the coordinates of the page.
 #[derive(Default)]
@@ -36,6 +40,33 @@ pub(super) struct Shape {
     brush: Brush,
 }
 
+/// The paths outside of which nothing is drawn.
+#[derive(Clone, Default)]
+pub(super) struct Clips(Rc<[Rc<Shape>]>);
+
+impl Clips {
+    pub(super) fn add(&mut self, clip: Shape) {
+        let kept = self.0.iter().take(CLIPS_MAX - 1).cloned();
+        self.0 = std::iter::once(Rc::new(clip)).chain(kept).collect();
+    }
+
+    pub(super) fn allow(&self, point: Point) -> bool {
+        self.0.iter().all(|clip| clip.paints(point))
+    }
+}
+
+/// Whether `operator` paints or discards the current path.
+pub(super) fn ends_path(operator: &str) -> bool {
+    matches!(operator, "S" | "s" | "f" | "F" | "f*" | "B" | "B*" | "b" | "b*" | "n")
+}
+
+impl Brush {
+    /// The brush of an operator that fills or clips.
+    pub(super) fn filling(operator: &str) -> Self {
+        if operator.ends_with('*') { Self::EvenOddFill } else { Self::NonzeroFill }
+    }
+}
+
 impl Outline {
     pub(super) fn apply(&mut self, operator: &str, operands: &[Object], to_page: Matrix) {
         let point = |x: f64, y: f64| to_page.point(x, y);
@@ -50,7 +81,7 @@ impl Outline {
                 vec![point(x, y), point(x + width, y), point(x + width, y + height), point(x, y + height), point(x, y)]
             }),
             "h" => self.parts.last().and_then(|part| part.first()).map(|start| vec![*start]),
-            "S" | "s" | "f" | "F" | "f*" | "B" | "B*" | "b" | "b*" | "n" => {
+            _ if ends_path(operator) => {
                 self.parts.clear();
                 None
             }
@@ -73,8 +104,7 @@ impl Outline {
 
     /// The smallest rectangle around the path, widened by `margin` on each side.
     pub(super) fn extent(&self, margin: f64) -> Option<Rectangle> {
-        let [left, bottom, right, top] = covers::around(self.parts.iter().flatten().copied())?;
-        Some([left - margin, bottom - margin, right + margin, top + margin])
+        covers::around(self.parts.iter().flatten().copied()).map(|extent| covers::widened(extent, margin))
     }
 
     /// The extent of the path, if it has one part that leaves out little more than the corners.
@@ -88,6 +118,14 @@ impl Outline {
 
     pub(super) fn shape(&self, brush: Brush) -> Shape {
         Shape { parts: self.parts.clone(), brush }
+    }
+
+    /// Each line of the path as a stroke of its own, with its extent.
+    pub(super) fn strokes(&self, width: f64) -> impl Iterator<Item = (Rectangle, Shape)> {
+        self.parts.iter().flat_map(|part| part.windows(2)).filter_map(move |ends| {
+            let extent = covers::widened(covers::around(ends.iter().copied())?, width / 2.0);
+            Some((extent, Shape { parts: vec![ends.to_vec()], brush: Brush::Stroke { width } }))
+        })
     }
 }
 

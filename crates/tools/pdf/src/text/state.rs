@@ -7,6 +7,7 @@ use lopdf::Object;
 use super::covers::Paint;
 use super::font::{Character, Font};
 use super::matrix::Matrix;
+use super::shapes::Clips;
 use crate::layout::Glyph;
 use crate::node::number;
 
@@ -17,6 +18,8 @@ pub(super) struct State {
     pub(super) font: Option<Rc<Font>>,
     pub(super) font_size: f64,
     pub(super) paint: Paint,
+    /// The clipping paths that are no rectangles.
+    pub(super) clips: Clips,
     /// The position of the next glyph, and the start of its line.
     cursor: Matrix,
     line: Matrix,
@@ -34,6 +37,7 @@ impl State {
             font: None,
             font_size: 0.0,
             paint: Paint::OPAQUE,
+            clips: Clips::default(),
             cursor: Matrix::default(),
             line: Matrix::default(),
             character_spacing: 0.0,

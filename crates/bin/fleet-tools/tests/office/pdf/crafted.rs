@@ -1,5 +1,7 @@
 //! `text` with small files, each of which has one peculiarity of real ones.
 
+mod covers;
+
 use std::fs;
 
 use lopdf::{Dictionary, Document, Object, Stream, dictionary, text_string};
@@ -438,131 +440,5 @@ fn flaws_that_lose_no_text_pass() {
         let data = [&[0x78, 1, is_last, length, 0, !length, 0xff][..], TOTAL.as_bytes(), end].concat();
         let file = File { content: Stream::new(dictionary! {"Filter" => "FlateDecode"}, data), ..File::new("") };
         assert_eq!(file.text(), "Total");
-    }
-}
-
-#[test]
-fn text_below_an_opaque_box_has_a_warning() {
-    let old = "BT /F 10 Tf 50 700 Td (900) Tj ET";
-    let cover = "1 g 45 695 40 20 re f 0 g";
-    assert_eq!(File::new(&format!("{old} {cover}")).doubtful_text("a filled shape hides"), "900");
-
-    for content in [
-        format!("{cover} {old}"),
-        format!("{old} {cover} {old}"),
-        format!("{old} q /Half gs {cover} Q"),
-        format!("{old} q 0 0 20 20 re W n {cover} Q"),
-        format!("{old} 45 702 40 1 re f"),
-        format!("{old} 45 695 40 20 re 47 697 36 16 re f*"),
-    ] {
-        let mut file = File::new(&content);
-        file.resources.set("ExtGState", dictionary! {"Half" => dictionary! {"ca" => 0.5}});
-        assert_eq!(file.text(), "900", "{content}");
-    }
-}
-
-#[test]
-fn text_below_a_curve_or_a_marker_has_a_warning() {
-    let file = |shape: &str| {
-        let mut file = File::new(&format!("BT /F 10 Tf 50 700 Td (900) Tj ET {shape}"));
-        file.resources.set("ExtGState", dictionary! {"Half" => dictionary! {"CA" => 0.5}});
-        file
-    };
-
-    for shape in [
-        "40 703 m 40 723 80 723 80 703 c 80 683 40 683 40 703 c f",
-        "12 w 45 702 m 85 704 l S",
-        "45 695 40 20 re 45 595 40 20 re f",
-        "45 695 m 85 695 l 85 710 l 85 713 83 715 80 715 c 45 715 l h W n 45 695 40 20 re f",
-    ] {
-        assert_eq!(file(shape).doubtful_text("a filled shape hides"), "900", "{shape}");
-    }
-    for shape in [
-        "3 w 45 695 40 20 re S",
-        "/Half gs 12 w 45 702 m 85 704 l S",
-        "0 0 m 595 0 l 595 842 l f",
-        "0 0 m 595 0 l 595 842 l W n 45 695 40 20 re f",
-    ] {
-        assert_eq!(file(shape).text(), "900", "{shape}");
-    }
-}
-
-#[test]
-fn text_below_a_drawn_annotation_has_a_warning() {
-    let file = |subtype: &str| {
-        let mut file = File::new("BT /F 10 Tf 110 700 Td (900) Tj ET");
-        let picture = file.stream(dictionary! {"BBox" => numbers(&[0, 0, 100, 14])}, "12 w 0 7 m 100 7 l S");
-        annotated(file, dictionary! {"Subtype" => subtype, "AP" => dictionary! {"N" => picture}})
-    };
-
-    assert_eq!(file("Ink").doubtful_text("a filled shape hides"), "900");
-    assert_eq!(file("Highlight").text(), "900");
-}
-
-#[test]
-fn white_text_on_bare_paper_has_a_warning() {
-    let white = "1 g BT /F 10 Tf 50 700 Td (900) Tj ET";
-    assert_eq!(File::new(white).doubtful_text("white on white"), "900");
-    assert_eq!(File::new(&format!("0 g 45 695 40 20 re f {white}")).text(), "900");
-}
-
-#[test]
-fn transparent_or_clipped_text_has_a_warning_except_on_a_scan() {
-    let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
-    let scan = "q 595 0 0 842 0 0 cm /Scan Do Q";
-    let file = |content: &str| {
-        let mut file = File::new(content);
-        let image = file.stream(dictionary! {"Subtype" => "Image"}, "0");
-        file.resources.set("XObject", dictionary! {"Scan" => image});
-        file.resources.set("ExtGState", dictionary! {"Clear" => dictionary! {"ca" => 0}});
-        file
-    };
-
-    for hiding in ["3 Tr", "/Clear gs", "0 0 20 20 re W n"] {
-        assert_eq!(file(&format!("{hiding} {text}")).doubtful_text("transparent or clipped"), "900");
-        assert_eq!(file(&format!("q {hiding} {text} Q {text}")).text(), "900");
-    }
-    for content in [
-        format!("{scan} 3 Tr {text}"),
-        format!("3 Tr {text} {scan}"),
-        format!("/Clear gs 1 Tr {text}"),
-        format!("45 695 40 20 re W n {text}"),
-    ] {
-        assert_eq!(file(&content).text(), "900", "{content}");
-    }
-}
-
-#[test]
-fn text_below_an_image_or_a_mask_has_a_warning() {
-    let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
-    let patch = "q 40 0 0 20 45 695 cm /Opaque Do Q";
-    let file = |content: &str| {
-        let mut file = File::new(content);
-        let opaque = file.stream(dictionary! {"Subtype" => "Image"}, "0");
-        let stamp = file.stream(dictionary! {"Subtype" => "Image", "ImageMask" => true}, "0");
-        file.resources.set("XObject", dictionary! {"Opaque" => opaque, "Stamp" => stamp});
-        let masked = dictionary! {"SMask" => dictionary! {"S" => "Luminosity"}};
-        file.resources.set("ExtGState", dictionary! {"Faint" => dictionary! {"ca" => 0.3}, "Masked" => masked});
-        file
-    };
-
-    assert_eq!(file(&format!("{text} {patch}")).doubtful_text("an image hides"), "900");
-    assert_eq!(file(&format!("/Masked gs {text}")).doubtful_text("transparent or clipped"), "900");
-    for cover in [
-        "40 0 0 20 45 695 cm /Stamp Do",
-        "40 2 -1 20 45 695 cm /Opaque Do",
-        "595 0 0 842 0 0 cm /Opaque Do",
-        "/Masked gs 45 695 40 20 re f",
-    ] {
-        assert_eq!(file(&format!("{text} {cover}")).doubtful_text("lies over"), "900", "{cover}");
-    }
-    for content in [
-        format!("{patch} {text}"),
-        format!("3 Tr {text} {patch}"),
-        format!("{text} 0 0 m 20 0 l 20 20 l W n 595 0 0 842 0 0 cm /Opaque Do"),
-        format!("{text} 40 0 0 20 45 600 cm /Stamp Do"),
-        format!("{text} /Faint gs 595 0 0 842 0 0 cm /Opaque Do"),
-    ] {
-        assert_eq!(file(&content).text(), "900", "{content}");
     }
 }
