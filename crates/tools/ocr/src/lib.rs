@@ -129,6 +129,7 @@ fn read(arguments: Read) -> Result<(Vec<Page>, Value), Failure> {
                  with 300 dpi, set `languages`, omit it in `pages`, or lower `minConfidence`"
             )));
         }
+        warnings.extend(page.doubt(threshold));
         pages.push(page);
     }
     if without_text.len() == pages.len() {

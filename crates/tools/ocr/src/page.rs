@@ -4,6 +4,7 @@
 //! and ordered like those of a PDF file.
 
 use fleet_pdf::{Bounds, Glyph, median, text_of_words};
+use fleet_tool_server::{Warning, WarningKind};
 use serde_json::Value;
 
 use super::hocr::{Line, Recognized};
@@ -12,6 +13,8 @@ use super::hocr::{Line, Recognized};
 const SPECKS_MAX: usize = 4;
 /// A shorter line does not show the skew of its page.
 const SKEW_LENGTH_EM: f64 = 5.0;
+/// Most uncertain words that a warning quotes.
+const QUOTED_WORDS_MAX: usize = 5;
 
 pub(super) struct Page {
     pub(super) number: u32,
@@ -99,6 +102,23 @@ impl Page {
         confidence(self.words.iter())
     }
 
+    /// The warning about the words that were recognized with less confidence than `threshold`.
+    pub(super) fn doubt(&self, threshold: f64) -> Option<Warning> {
+        let uncertain: Vec<&Placed> =
+            self.words.iter().filter(|word| word.confidence < threshold && word.letter_count() > 0).collect();
+        if uncertain.is_empty() {
+            return None;
+        }
+
+        let quoted: Vec<String> =
+            uncertain.iter().take(QUOTED_WORDS_MAX).map(|word| format!("`{:.40}`", word.glyph.text)).collect();
+        let others = uncertain.len() - quoted.len();
+        let rest = if others > 0 { format!(" and {others} more") } else { String::new() };
+        let place = format!("page {}", self.number);
+        let text = format!("{place} has words that may be misread: {}{rest}; check them", quoted.join(", "));
+        Some(WarningKind::Ambiguous.warning(text).at(place))
+    }
+
     /// Empties a page whose few letters are probably dust.
     pub(super) fn drop_specks(&mut self, threshold: f64) {
         let count: usize = self.words.iter().map(Placed::letter_count).sum();
@@ -149,5 +169,29 @@ mod tests {
         let words = vec![word("Tax", 126, 251, 25, 0), word("*", 191, 251, 9, 0), word("$7.30", 1543, 249, 30, 1)];
         let recognized = Recognized { width: 1800.0, height: 600.0, lines: vec![line(), line()], words };
         assert_eq!(Page::new(1, &recognized, 1.0).text(), "Tax * $7.30");
+    }
+
+    #[test]
+    fn only_uncertain_letters_and_digits_have_a_warning() {
+        let warning = |confidences: &[(&str, f64)]| {
+            let word = |(text, confidence): &(&str, f64)| Word {
+                text: (*text).to_owned(),
+                left: 0,
+                top: 0,
+                width: 30,
+                height: 30,
+                line: 0,
+                confidence: *confidence,
+            };
+            let lines = vec![Line { angle: 0, slope: Some(0.0), size: 30.0 }];
+            let recognized =
+                Recognized { width: 99.0, height: 99.0, lines, words: confidences.iter().map(word).collect() };
+            Page::new(2, &recognized, 1.0).doubt(70.0).map(|warning| warning.text)
+        };
+
+        assert_eq!(warning(&[("Total", 70.0), ("|", 5.0)]), None);
+        let expected = "page 2 has words that may be misread: `4l8.00`; check them";
+        assert_eq!(warning(&[("Total", 95.0), ("4l8.00", 69.0)]).as_deref(), Some(expected));
+        assert!(warning(&[("a", 1.0); 7]).unwrap().contains("`a` and 2 more"));
     }
 }

@@ -85,6 +85,18 @@ fn illegible_and_damaged_scans_are_refused() {
 }
 
 #[test]
+#[ignore = "needs tesseract and Pillow"]
+fn smudged_amount_on_a_legible_page_has_a_warning() {
+    let (_folder, mut ocr) = scans();
+    assert_eq!(ocr.call("text", json!({"path": "upright.png"})).get("warnings"), None);
+    for tool in ["text", "words"] {
+        let result = ocr.call(tool, json!({"path": "smudged.png"}));
+        let warning = &result["warningDetails"][0];
+        assert_eq!(json!([warning["kind"], warning["place"]]), json!(["ambiguous", "page 1"]), "{result}");
+    }
+}
+
+#[test]
 #[ignore = "needs tesseract, pdftoppm and reportlab"]
 fn short_columns_and_single_digits_are_not_lost() {
     let folder = TempDir::new().unwrap();

@@ -42,6 +42,9 @@ exif[ORIENTATION] = 6
 invoice.rotate(90, expand=True).save("photo.jpg", exif=exif, quality=90)
 ImageOps.mirror(invoice).save("mirrored.png")
 invoice.filter(ImageFilter.GaussianBlur(7)).save("blurred.png")
+smudged = invoice.copy()
+ImageDraw.Draw(smudged).line((1300, 452, 1420, 430), fill=0, width=7)
+smudged.save("smudged.png")
 page([["Total due", "", "418.00"]]).rotate(180).save("short.png")
 # Pillow keeps the settings of one format in an image, and then fails to write it in another.
 dusty.copy().save("dusty.png")
