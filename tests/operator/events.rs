@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;
-use crate::harness::tool::{Operator, keys, text};
+use crate::harness::tool::{Operator, keys, send, text, until_api};
 use crate::harness::wait::until;
 use crate::harness::{raw, workflows};
 use crate::operator::jobs::until_state;
@@ -145,6 +145,14 @@ async fn task_events_of_all_robots_are_listed() {
 
     let listed = operator.run(&["event", "list", "--tasks"]).await;
     assert!(listed.stderr.contains("task events can be missing"), "{listed:?}");
+    let port = cluster.nodes[0].http_port;
+    until_api(port).await;
+    for (query, has_warning) in
+        [("", true), ("?type=io.serverlessworkflow.task.retried.v1", true), ("?type=paid", false)]
+    {
+        let (status, page) = send(port, "GET", &format!("/api/v1/events{query}"), &[], "").await;
+        assert_eq!((status, page.get("warnings").is_some()), (200, has_warning), "{query}: {page}");
+    }
 
     let ends = [("/do/0/w", "completed"), ("/do/1/r", "created"), ("/do/1/r", "started"), ("/do/1/r", "faulted")];
     let ends = ends.map(|(task, word)| format!("{task} io.serverlessworkflow.task.{word}.v1"));

@@ -27,6 +27,8 @@ const PAGE_DEFAULT: u32 = 50;
 const BYTES_OVER_LINK_MAX: usize = 64 * 1024;
 /// The time after which the request for events about jobs is renewed in the log. So frequent lists cause few writes.
 const RENEWED_EVERY: Duration = Duration::from_secs(60 * 60);
+const INCOMPLETE_TASK_EVENTS: &str =
+    "task events can be missing under load or after a crash; rely on events about jobs, or on `fleetctl job get`";
 
 impl Events {
     pub(crate) async fn list(
@@ -46,7 +48,8 @@ impl Events {
         if types.iter().any(|name| Milestone::of_type(name).is_some()) {
             self.attend(&AUDIENCE, Action::Attend, "stores events about jobs").await?;
         }
-        if types.iter().any(|name| TaskMilestone::of_type(name).is_some()) {
+        let wants_tasks = types.iter().any(|name| TaskMilestone::of_type(name).is_some());
+        if wants_tasks {
             self.attend(&TASK_AUDIENCE, Action::AttendTasks, "stores events about tasks").await?;
         }
         let reader = self.site.current_reader().await?;
@@ -55,6 +58,8 @@ impl Events {
         let kept = events::after(&reader, types, request.after, limit).map_err(read_failed)?;
         let origins: Result<Vec<_>, _> = kept.iter().map(|(place, _)| events::origin(&reader, *place)).collect();
         drop(reader);
+        let is_about_tasks =
+            wants_tasks || kept.iter().any(|(_, event)| TaskMilestone::of_type(&event.type_name).is_some());
         let is_whole = kept.len() < limit;
         let bytes_max = if request.own { BYTES_OVER_LINK_MAX } else { PAGE_BYTES_MAX };
         let (mut found, mut next, mut bytes) = (Vec::with_capacity(kept.len()), request.after, 0);
@@ -63,20 +68,21 @@ impl Events {
             let event = shown(place, event.at, origin, &contents.read(event.content).await?)?;
             bytes += event.encoded_len();
             if bytes > bytes_max && !found.is_empty() {
-                return Ok(self.page(found, next, last));
+                return Ok(self.page(found, next, last, is_about_tasks));
             }
             next = place;
             if !request.own || event.site.is_empty() {
                 found.push(event);
             }
         }
-        Ok(self.page(found, if is_whole { last.max(next) } else { next }, last))
+        Ok(self.page(found, if is_whole { last.max(next) } else { next }, last, is_about_tasks))
     }
 
-    fn page(&self, events: Vec<v1::KeptEvent>, next: u64, last: u64) -> v1::ListEventsResponse {
+    fn page(&self, events: Vec<v1::KeptEvent>, next: u64, last: u64, is_about_tasks: bool) -> v1::ListEventsResponse {
         let group = self.site.group();
         let (group_id, epoch) = (group.id().as_bytes().to_vec(), group.status().borrow().epoch);
-        v1::ListEventsResponse { events, next, last, group_id, epoch }
+        let warnings = Vec::from_iter(is_about_tasks.then(|| INCOMPLETE_TASK_EVENTS.to_owned()));
+        v1::ListEventsResponse { events, next, last, group_id, epoch, warnings }
     }
 
     /// Makes the site store the events of `audience`, by proposing `action`. `can` describes a program that knows this

@@ -52,11 +52,18 @@ pub struct Events {
     /// The place of the site's latest event.
     #[serde(skip)]
     pub last: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl From<&v1::ListEventsResponse> for Events {
     fn from(response: &v1::ListEventsResponse) -> Self {
-        Self { events: all(&response.events), next: response.next, last: response.last }
+        Self {
+            events: all(&response.events),
+            next: response.next,
+            last: response.last,
+            warnings: response.warnings.clone(),
+        }
     }
 }
 

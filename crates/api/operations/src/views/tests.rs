@@ -118,6 +118,7 @@ fn events() -> String {
         last: 9,
         group_id: id(5),
         epoch: 1,
+        warnings: Vec::new(),
     };
     let subscriptions =
         v1::ListSubscriptionsResponse { subscriptions: vec![samples::subscription(), v1::Subscription::default()] };

@@ -133,11 +133,8 @@ fn subscriptions(session: &Session, all: &Subscriptions) -> Result<(), Failure> 
 }
 
 async fn list(session: &Session, page: Page) -> Result<(), Failure> {
-    let wants_tasks = page.types.iter().any(|name| TaskMilestone::of_type(name).is_some());
     let response = session.run(events::LIST, None, page).await?;
-    if wants_tasks {
-        render::say("warning: task events can be missing under load or after a crash. Rely on `--jobs` or `job get`.");
-    }
+    render::warn(&response.warnings);
     render::data(session.format, &response, || {
         let rows = response.events.iter().map(|kept| {
             let event = &kept.event;
