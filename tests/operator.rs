@@ -2,6 +2,7 @@
 //! scripts, so the tests check each of them.
 
 mod api;
+mod audit;
 mod batches;
 mod browser;
 mod clients;

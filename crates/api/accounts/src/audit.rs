@@ -1,23 +1,22 @@
 //! The audit log: nodes send entries about their callers to the leader, which stores them in the site's log. Each entry has
 //! the hash of all earlier ones.
 //!
-//! A change is acknowledged after its entry was stored, or after two seconds: without a leader, entries wait on the node. They
-//! are lost if the node ends before the site has a leader again.
+//! A change is acknowledged after its entry was stored, or after two seconds: without a leader, entries wait on the node's disk.
 
+mod backlog;
 mod copies;
+mod counted;
+mod sending;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::encoding::Format;
-use fleet_core::error::chain;
 use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SystemClock, Timestamp};
-use fleet_protocol::client::until_led;
-use fleet_protocol::pb::{peer, v1};
-use fleet_protocol::status::error_of;
+use fleet_protocol::pb::v1;
 use fleet_replication::command::{ACCESS_VERSION, AccessCommand, Action};
-use fleet_site_access::{Purpose, Site, read_failed};
+use fleet_site_access::{Site, read_failed};
 use fleet_store::record::AuditEntry;
 use fleet_store::state::{access, jobs};
 use fleet_trust::audit::AuditLog;
@@ -26,11 +25,11 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::MissedTickBehavior;
 
 use fleet_protocol::pages::limits::page_items;
 
 pub use copies::verify;
+use counted::Counted;
 
 /// The format of batches between nodes.
 const FORMAT: Format = Format::extensible("entries of the audit log", 1);
@@ -40,14 +39,6 @@ const WAITING_MAX: usize = 4_096;
 const BATCH_MAX: usize = 64;
 /// How long a caller waits until its entry is stored.
 const STORED_WITHIN: Duration = Duration::from_secs(2);
-/// Interval at which counted calls are stored.
-const COUNTED_EVERY: Duration = Duration::from_secs(1);
-/// Kinds of counted calls per interval.
-const COUNTED_MAX: usize = 1_000;
-/// How long a batch is repeated before the next attempt is logged.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// The pause after such an attempt.
-const PAUSE: Duration = Duration::from_secs(1);
 /// The action of notes about the use of a key. They travel like entries, but the leader stores them with the key.
 const KEY_USE: &str = "key.use";
 /// Interval at which a node reports the use of a key.
@@ -58,14 +49,11 @@ const PAGE_DEFAULT: u32 = 100;
 /// An entry, and who waits for it.
 struct Note(AuditEntry, Option<oneshot::Sender<()>>);
 
-/// The parts by which counted calls are equal: caller, source, action, object and outcome.
-type Equal = [String; 5];
-
 /// Receives the entries of this node. A cheap handle.
 #[derive(Clone)]
 pub struct Auditor {
     notes: mpsc::Sender<Note>,
-    counted: Arc<Mutex<BTreeMap<Equal, AuditEntry>>>,
+    counted: Counted,
     /// The keys whose use was reported, with the time for the next report.
     used: Arc<Mutex<BTreeMap<String, Timestamp>>>,
 }
@@ -74,27 +62,15 @@ impl Auditor {
     /// Starts to send entries about the callers of this node. The task ends with the last handle.
     pub fn start(site: Site) -> Self {
         let (notes, received) = mpsc::channel(WAITING_MAX);
-        let counted = Arc::default();
-        tokio::spawn(run(site, received, Arc::clone(&counted)));
+        let counted = Counted::default();
+        tokio::spawn(sending::run(site, received, counted.clone()));
         Self { notes, counted, used: Arc::default() }
     }
 }
 
 impl AuditLog for Auditor {
-    fn count(&self, mut entry: AuditEntry) {
-        let mut counted = self.counted.lock();
-        // Calls about many objects must not displace those of other callers.
-        if counted.len() >= COUNTED_MAX / 2 {
-            entry.object.clear();
-        }
-
-        let equal = [&entry.caller, &entry.source, &entry.action, &entry.object, &entry.outcome].map(String::clone);
-        let has_room = counted.len() < COUNTED_MAX;
-        match counted.get_mut(&equal) {
-            Some(known) => known.count += 1,
-            None if has_room => drop(counted.insert(equal, entry)),
-            None => lost(1),
-        }
+    fn count(&self, entry: AuditEntry) {
+        self.counted.add(entry);
     }
 
     fn key_used(&self, serial: &str) {
@@ -113,7 +89,7 @@ impl AuditLog for Auditor {
         copy_to_file(&entry);
         let (stored, told) = oneshot::channel();
         if self.notes.try_send(Note(entry, Some(stored))).is_err() {
-            lost(1);
+            self.counted.note_gap(1);
             return std::future::ready(()).boxed();
         }
         // An error means that the node is stopping.
@@ -125,72 +101,6 @@ impl AuditLog for Auditor {
 fn copy_to_file(entry: &AuditEntry) {
     let AuditEntry { caller, source, action, object, outcome, count, .. } = entry;
     tracing::info!(target: "fleet_audit", caller, source, object, outcome, count, "{action}");
-}
-
-fn lost(entries: u64) {
-    metrics::counter!("fleet_audit_entries_lost_total").increment(entries);
-}
-
-async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Arc<Mutex<BTreeMap<Equal, AuditEntry>>>) {
-    let take = || std::mem::take(&mut *counted.lock()).into_values();
-    let start = rand::random();
-    let mut batch = 0;
-    let mut waiting: Vec<Note> = Vec::new();
-    let mut tick = tokio::time::interval(COUNTED_EVERY);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        let has_ended = tokio::select! {
-            count = notes.recv_many(&mut waiting, BATCH_MAX) => count == 0,
-            _ = tick.tick() => {
-                waiting.extend(take().inspect(copy_to_file).map(|entry| Note(entry, None)));
-                false
-            }
-        };
-        if has_ended {
-            return lost(take().map(|entry| u64::from(entry.count)).sum());
-        }
-        while !waiting.is_empty() {
-            let some: Vec<Note> = waiting.drain(..waiting.len().min(BATCH_MAX)).collect();
-            let (entries, told): (Vec<_>, Vec<_>) = some.into_iter().map(|Note(entry, told)| (entry, told)).unzip();
-            batch += 1;
-            deliver(&site, (start, batch), &entries).await;
-            for told in told.into_iter().flatten() {
-                // The caller may have stopped waiting.
-                let _gone = told.send(());
-            }
-        }
-    }
-}
-
-/// Sends a batch until the leader has stored it, or this node stops.
-async fn deliver(site: &Site, batch: (u64, u64), entries: &[AuditEntry]) {
-    loop {
-        match until_led(PATIENCE, || send(site, batch, entries)).await {
-            Ok(()) => return,
-            Err(error) if error.kind.is_retryable() && !site.group().status().borrow().is_stopped() => {
-                tracing::warn!(error = %chain(&error), "entries of the audit log wait for the leader");
-                tokio::time::sleep(PAUSE).await;
-            }
-            Err(error) => {
-                tracing::warn!(error = %chain(&error), entries = entries.len(), "entries of the audit log are lost");
-                return lost(entries.len() as u64);
-            }
-        }
-    }
-}
-
-async fn send(site: &Site, (start, number): (u64, u64), entries: &[AuditEntry]) -> Result<(), Error> {
-    let node = site.group().node();
-    if site.group().serving_term().is_some() {
-        return keep(site, node, (start, number), entries.to_vec()).await;
-    }
-    let no_leader = || Error::new(ErrorKind::Unavailable, format!("site {} has no leader", site.name()));
-    let leader = site.other_leader().ok_or_else(no_leader)?;
-    let entries = FORMAT.encode(entries)?;
-    let mut request = tonic::Request::new(peer::AuditBatch { batch: number, entries, start });
-    request.set_timeout(STORED_WITHIN);
-    let sent = site.peers().client(leader, Purpose::Forward)?.keep_audit(request).await;
-    sent.map(drop).map_err(|status| error_of(&status))
 }
 
 /// Stores a batch of entries of `node`, on the leader. Until all nodes know the audit log, they are dropped.

@@ -1,0 +1,124 @@
+//! Sends the entries of this node to the leader, and saves those that have to wait.
+
+use std::time::Duration;
+
+use fleet_core::error::chain;
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::client::until_led;
+use fleet_protocol::pb::peer;
+use fleet_protocol::status::error_of;
+use fleet_site_access::{Purpose, Site, read_failed};
+use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, MissedTickBehavior};
+
+use super::backlog::{Backlog, Batch};
+use super::counted::Counted;
+use super::{BATCH_MAX, FORMAT, Note, STORED_WITHIN, copy_to_file, keep};
+
+/// The row of the node's store that has the saved backlog.
+const ROW: &str = "audit-backlog";
+/// Interval at which counted calls are stored.
+const COUNTED_EVERY: Duration = Duration::from_secs(1);
+/// How long a batch is repeated before the next attempt is logged.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The pause after such an attempt.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Sends the `notes` and the `counted` calls, until the channel is closed.
+pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Counted) {
+    let mut backlog = restore(&site, &counted);
+    let mut delivery: Option<BoxFuture<'_, ()>> = None;
+    let mut received: Vec<Note> = Vec::new();
+    let mut tick = tokio::time::interval(COUNTED_EVERY);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
+    loop {
+        if delivery.is_none() {
+            delivery = backlog.close_first().map(|batch| deliver(&site, batch, &counted).boxed());
+        }
+        let next_save = OptionFuture::from(backlog.next_save().map(tokio::time::sleep_until));
+        tokio::select! {
+            Some(()) = OptionFuture::from(delivery.as_mut()) => {
+                delivery = None;
+                if backlog.remove_first() {
+                    save(&site, &mut backlog).await;
+                }
+            }
+            Some(()) = next_save => save(&site, &mut backlog).await,
+            count = notes.recv_many(&mut received, BATCH_MAX) => {
+                if count == 0 {
+                    return;
+                }
+                for note in received.drain(..) {
+                    if backlog.has_room() { backlog.add(note, Instant::now()) } else { counted.lose(&note.0) }
+                }
+            }
+            // Without room, they go on counting.
+            _ = tick.tick(), if backlog.has_room() => {
+                for entry in counted.take() {
+                    copy_to_file(&entry);
+                    backlog.add(Note(entry, None), Instant::now());
+                }
+            }
+        }
+    }
+}
+
+fn restore(site: &Site, counted: &Counted) -> Backlog {
+    let start: u64 = rand::random();
+    let saved = site.store().meta(ROW).map_err(read_failed);
+    let restored = saved.and_then(|saved| saved.map(|saved| Backlog::restored(start, &saved)).transpose());
+    match restored {
+        Ok(backlog) => backlog.unwrap_or_else(|| Backlog::new(start)),
+        Err(error) => {
+            tracing::warn!(error = %chain(&error), "the waiting entries of the audit log cannot be read");
+            counted.note_gap(1);
+            Backlog::new(start)
+        }
+    }
+}
+
+async fn save(site: &Site, backlog: &mut Backlog) {
+    let saving = async {
+        let bytes = backlog.bytes_to_save(Instant::now())?;
+        let written = site.store().put_meta(ROW, bytes).await;
+        written.map_err(|source| Error::new(ErrorKind::Unavailable, "write to the store").with_source(source))
+    };
+    if let Err(error) = saving.await {
+        tracing::warn!(error = %chain(&error), "the waiting entries of the audit log are only in memory");
+    }
+}
+
+/// Sends `batch` until the leader has stored or refused it. If this node stops, the batch waits for its next start.
+async fn deliver(site: &Site, batch: Batch, counted: &Counted) {
+    loop {
+        match until_led(PATIENCE, || send(site, &batch)).await {
+            Ok(()) => return,
+            Err(_) if site.group().status().borrow().is_stopped() => std::future::pending().await,
+            Err(error) if error.kind.is_retryable() => {
+                tracing::warn!(error = %chain(&error), "entries of the audit log wait for the leader");
+                tokio::time::sleep(PAUSE).await;
+            }
+            Err(error) => {
+                let entries = batch.entries.len();
+                tracing::warn!(error = %chain(&error), entries, "entries of the audit log are lost");
+                return batch.entries.iter().for_each(|entry| counted.lose(entry));
+            }
+        }
+    }
+}
+
+async fn send(site: &Site, Batch { start, number, entries }: &Batch) -> Result<(), Error> {
+    let node = site.group().node();
+    if site.group().serving_term().is_some() {
+        return keep(site, node, (*start, *number), entries.clone()).await;
+    }
+    let no_leader = || Error::new(ErrorKind::Unavailable, format!("site {} has no leader", site.name()));
+    let leader = site.other_leader().ok_or_else(no_leader)?;
+    let entries = FORMAT.encode(entries)?;
+    let mut request = tonic::Request::new(peer::AuditBatch { batch: *number, entries, start: *start });
+    request.set_timeout(STORED_WITHIN);
+    let sent = site.peers().client(leader, Purpose::Forward)?.keep_audit(request).await;
+    sent.map(drop).map_err(|status| error_of(&status))
+}
