@@ -1,6 +1,7 @@
 //! The history of a site: recent minutes in the memory of every node, and one document per hour. Pure.
 //!
 //! Invariant: a minute is added to its hour once. The document says how far it reaches, so a new leader continues there.
+//! It also says which ends of jobs were known then, because a later one can fall into a stored minute if the clock is set back.
 
 pub mod report;
 mod tally;
@@ -50,6 +51,9 @@ pub struct Hour {
     pub tally: Tally,
     /// Used bytes of the fullest disks at `until_ms`, by node.
     pub disks: BTreeMap<String, u64>,
+    /// Its minutes include the marks up to this position. `None` if an earlier release has stored it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_mark: Option<u64>,
 }
 
 impl Document for Hour {
@@ -67,6 +71,11 @@ impl Hour {
         Timestamp(from_ms).to_string()
     }
 
+    /// Whether it has the minute of `at`, but not the job whose end at that time has the mark `position`.
+    pub(crate) fn has_missed(&self, position: u64, at: Timestamp) -> bool {
+        at.0 < self.until_ms && self.last_mark.is_some_and(|last_mark| last_mark < position)
+    }
+
     fn add(&mut self, minute_ms: u64, tally: &Tally) {
         if self.until_ms == 0 {
             self.first_ms = minute_ms;
@@ -76,34 +85,45 @@ impl Hour {
     }
 }
 
-/// The recent minutes, by their start.
+/// The recent minutes.
 #[derive(Clone, Debug, Default)]
-pub struct Minutes(BTreeMap<u64, Tally>);
+pub struct Minutes {
+    by_start: BTreeMap<u64, Tally>,
+    /// They include the marks up to this position. `None` until the marks were read.
+    pub(crate) last_mark: Option<u64>,
+}
 
 impl Minutes {
     /// The minute that has the time `at`.
     pub fn at(&mut self, at: Timestamp) -> &mut Tally {
-        self.0.entry(at.0 - at.0 % MINUTE_MS).or_default()
+        self.by_start.entry(at.0 - at.0 % MINUTE_MS).or_default()
     }
 
     /// Adds each minute of `other`.
     pub(crate) fn merge(&mut self, other: &Self) {
-        for (minute_ms, tally) in &other.0 {
-            self.0.entry(*minute_ms).or_default().add(tally);
+        for (minute_ms, tally) in &other.by_start {
+            self.by_start.entry(*minute_ms).or_default().add(tally);
         }
+    }
+
+    /// The sum of all minutes.
+    pub(crate) fn sum(&self) -> Tally {
+        let mut sum = Tally::default();
+        self.by_start.values().for_each(|tally| sum.add(tally));
+        sum
     }
 
     /// Deletes old minutes, and those from before a correction of the clock.
     ///
     /// The time in which the node was off or asleep does not count, because it could store nothing then.
     pub fn forget_old(&mut self, now: Timestamp) {
-        let mut running = self.0.range(..=now.0).rev().filter(|(_, tally)| tally.has_samples());
+        let mut running = self.by_start.range(..=now.0).rev().filter(|(_, tally)| tally.has_samples());
         let oldest_ms = running.nth((KEPT_MS / MINUTE_MS) as usize).map_or(0, |(minute_ms, _)| *minute_ms);
-        let mut with_jobs = self.0.range(..=now.0).rev().filter(|(_, tally)| tally.has_jobs());
+        let mut with_jobs = self.by_start.range(..=now.0).rev().filter(|(_, tally)| tally.has_jobs());
         let oldest_with_jobs_ms = with_jobs.nth(KEPT_WITH_JOBS - 1).map_or(0, |(minute_ms, _)| *minute_ms);
 
         let possible = now.0.saturating_sub(AGE_MAX_MS)..=now.0.saturating_add(KEPT_MS);
-        self.0.retain(|minute_ms, tally| {
+        self.by_start.retain(|minute_ms, tally| {
             let has_latest_jobs = tally.has_jobs() && *minute_ms >= oldest_with_jobs_ms;
             possible.contains(minute_ms) && (*minute_ms >= oldest_ms || has_latest_jobs)
         });
@@ -113,13 +133,13 @@ impl Minutes {
     pub fn latest(&self, count: u64, now: Timestamp) -> (Tally, f64) {
         let from_ms = (now.0 - now.0 % MINUTE_MS).saturating_sub(count * MINUTE_MS);
         let mut sum = Tally::default();
-        self.0.range(from_ms..=now.0).for_each(|(_, tally)| sum.add(tally));
+        self.by_start.range(from_ms..=now.0).for_each(|(_, tally)| sum.add(tally));
         (sum, (now.0 - from_ms) as f64 / MINUTE_MS as f64)
     }
 
     /// The starts of the hours that have minutes, oldest first.
     pub fn hours(&self) -> Vec<u64> {
-        let mut hours: Vec<u64> = self.0.keys().map(|minute_ms| minute_ms - minute_ms % HOUR_MS).collect();
+        let mut hours: Vec<u64> = self.by_start.keys().map(|minute_ms| minute_ms - minute_ms % HOUR_MS).collect();
         hours.dedup();
         hours
     }
@@ -142,14 +162,14 @@ impl Minutes {
             || jobs >= JOBS_RECOVERED_MAX as u64 / 2
             || (!lacking.is_empty() && is_settled(stored.from_ms + HOUR_MS));
         is_due.then(|| {
-            let mut next = stored.clone();
+            let mut next = Hour { last_mark: self.last_mark, ..stored.clone() };
             lacking.into_iter().for_each(|(minute_ms, tally)| next.add(minute_ms, tally));
             next
         })
     }
 
     fn lacking(&self, stored: &Hour) -> Vec<(u64, &Tally)> {
-        let minutes = self.0.range(stored.from_ms..stored.from_ms + HOUR_MS);
+        let minutes = self.by_start.range(stored.from_ms..stored.from_ms + HOUR_MS);
         minutes.map(|(minute_ms, tally)| (*minute_ms, tally)).filter(|(at_ms, _)| *at_ms >= stored.until_ms).collect()
     }
 }

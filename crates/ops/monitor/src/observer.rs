@@ -2,7 +2,7 @@
 //!
 //! All nodes with a copy keep the minutes. Only the leader increases counters, so their sum over all nodes is correct.
 
-mod ends;
+pub(crate) mod ends;
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -40,8 +40,6 @@ pub(crate) struct Observer {
     schedules_rest_until: Instant,
     /// Whether the node has been without a copy since it last counted a job.
     has_missed_jobs: bool,
-    /// The position of the last mark that the minutes include.
-    last_mark: u64,
     may_have_new_marks: bool,
 }
 
@@ -55,7 +53,6 @@ impl Observer {
             next_tick,
             schedules_rest_until: Instant::now(),
             has_missed_jobs: false,
-            last_mark: 0,
             may_have_new_marks: false,
         }
     }
@@ -92,7 +89,6 @@ impl Observer {
             return Ok(());
         }
 
-        self.last_mark = 0;
         self.may_have_new_marks = true;
         let state = self.monitor.site.reader()?;
         let page = listing::list(&state, &ended_jobs(), None, JOBS_RECOVERED_MAX).map_err(read_failed)?;
@@ -190,7 +186,7 @@ impl Observer {
     ) -> Result<(), fleet_store::Error> {
         self.may_have_new_marks = true;
         // A site has no marks before command version 18. A job that ends at its creation never has one.
-        let has_mark = from.is_some() && (self.last_mark > 0 || runs::last(state)? > 0);
+        let has_mark = from.is_some() && (self.last_mark() > 0 || runs::last(state)? > 0);
         if has_mark && !leads {
             return Ok(());
         }
@@ -213,6 +209,11 @@ impl Observer {
         Ok(())
     }
 
+    /// The position of the last mark that the minutes include.
+    fn last_mark(&self) -> u64 {
+        self.monitor.minutes().last_mark.unwrap_or(0)
+    }
+
     /// Adds the jobs of the new marks to the minutes. It adds all at once, so that no partial minute is stored.
     async fn count_marks(&mut self) -> Result<(), Error> {
         if !self.may_have_new_marks || self.has_missed_jobs || !self.monitor.site.group().has_copy() {
@@ -221,18 +222,21 @@ impl Observer {
 
         let state = self.monitor.site.reader()?;
         let last_mark = runs::last(&state).map_err(read_failed)?;
-        if last_mark > self.last_mark {
-            let positions = (self.last_mark + 1)..(last_mark + 1);
-            let ended = if last_mark - self.last_mark <= ends::MARKS_PER_READ as u64 {
-                ends::read(&state, positions, &self.recovered)?
-            } else {
-                let recovered = self.recovered.clone();
-                blocking("count the ended jobs", move || ends::read(&state, positions, &recovered)).await?
-            };
-            self.monitor.minutes().merge(&ended);
+        let counted = self.last_mark();
+        let positions = (counted + 1)..(last_mark + 1);
+        let ended = if last_mark.saturating_sub(counted) <= ends::MARKS_PER_READ as u64 {
+            ends::read(&state, positions, &self.recovered)?
+        } else {
+            let recovered = self.recovered.clone();
+            blocking("count the ended jobs", move || ends::read(&state, positions, &recovered)).await?
+        };
+        if last_mark > counted {
             self.recovered.clear();
         }
-        self.last_mark = last_mark;
+
+        let mut minutes = self.monitor.minutes();
+        minutes.merge(&ended);
+        minutes.last_mark = Some(last_mark);
         self.may_have_new_marks = false;
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 mod health;
 mod journals;
+mod late_jobs;
 mod recording;
 mod risks;
 

@@ -14,7 +14,7 @@ use fleet_store::{StateRead, StateReader};
 use super::{duration_ms, workflow_of};
 use crate::history::{HOUR_MS, Hour, Minutes};
 
-pub(super) const MARKS_PER_READ: usize = 1_000;
+pub(crate) const MARKS_PER_READ: usize = 1_000;
 
 /// The jobs that ended at `positions`, except the `counted` ones. It reads backwards until it reaches the stored history.
 pub(super) fn read(state: &StateReader, mut positions: Range<u64>, counted: &HashSet<JobId>) -> Result<Minutes, Error> {
@@ -42,7 +42,8 @@ fn is_stored(state: &StateReader, at: Timestamp) -> Result<bool, Error> {
     Ok(hour.is_some_and(|hour| at.0 < hour.value.until_ms))
 }
 
-fn read_job(state: &StateReader, id: JobId, minutes: &mut Minutes) -> Result<(), fleet_store::Error> {
+/// Adds the job `id` to the minute of its end, unless it was deleted or ran at another site.
+pub(crate) fn read_job(state: &StateReader, id: JobId, minutes: &mut Minutes) -> Result<(), fleet_store::Error> {
     let Some(job) = jobs::job(state, id)?.filter(|job| job.state.is_ended()) else { return Ok(()) };
     let spec = jobs::spec(state, id)?;
     let is_test = spec.as_ref().map_or(Ok(false), |spec| children::belongs_to_test_run(state, id, spec))?;

@@ -1,13 +1,15 @@
 //! Stores the history on the leader, and reads it on every node.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::{Clock, Error, site_clock};
+use fleet_site_access::blocking;
 use fleet_site_access::documents::{self, Changes, Stored};
 
-use super::Monitor;
+use super::{Monitor, late_jobs};
 use crate::history::{HOUR_MS, HOURS_MAX, Hour};
 
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -30,12 +32,24 @@ impl Monitor {
     }
 
     async fn store_due(&self) -> Result<(), Error> {
-        let starts = self.minutes().hours();
-        for from_ms in starts {
-            let (name, now) = (Hour::name(from_ms), site_clock().now());
+        // All hours are stored from one copy, so that they agree about the marks that they include.
+        let now = site_clock().now();
+        let minutes = Arc::new(self.minutes().clone());
+        let state = self.site.reader()?;
+        let searched = Arc::clone(&minutes);
+        let search = blocking("look for late jobs", move || late_jobs::corrections(&state, &searched));
+        let Some(corrections) = search.await? else { return Ok(()) };
+        for (known, corrected) in corrections {
+            let mut changes = Changes::default();
+            changes.put(&known.name, Some(&known), &corrected)?;
+            changes.commit(&self.site, "add late jobs to the history").await?;
+        }
+
+        for from_ms in minutes.hours() {
+            let name = Hour::name(from_ms);
             let stored: Option<Stored<Hour>> = documents::get(&self.site.reader()?, &name)?;
             let known = stored.as_ref().map_or_else(|| Hour::empty(from_ms), |stored| stored.value.clone());
-            let Some(mut hour) = self.minutes().due(&known, now) else { continue };
+            let Some(mut hour) = minutes.due(&known, now) else { continue };
             // The disks of now say nothing about an hour that is stored late.
             if now.0 < hour.until_ms + HOUR_MS / 4 {
                 hour.disks = self.fullest_disks().await?;

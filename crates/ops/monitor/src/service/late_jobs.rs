@@ -1,0 +1,129 @@
+//! Finds the jobs that belong to minutes that were stored without them.
+//!
+//! That happens if the clock is set back, or if a leader stores minutes before it has counted the jobs of a snapshot. Each leader
+//! adds such jobs before it stores anything else. So the search begins at the highest mark that a recent hour includes.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use fleet_core::Error;
+use fleet_site_access::documents::{self, Stored};
+use fleet_site_access::read_failed;
+use fleet_store::StateReader;
+use fleet_store::record::run::RunStep;
+use fleet_store::state::runs;
+
+use crate::history::{HOUR_MS, Hour, Minutes};
+use crate::observer::ends::{self, MARKS_PER_READ};
+
+/// A stored hour, and its version with the late jobs.
+pub(super) type Correction = (Stored<Hour>, Hour);
+
+/// The hours that lack jobs of the `minutes`. `None` if the minutes are behind the stored hours, and so must not be stored yet.
+pub(super) fn corrections(state: &StateReader, minutes: &Minutes) -> Result<Option<Vec<Correction>>, Error> {
+    let Some(last_mark) = minutes.last_mark else { return Ok(None) };
+    let read = |from_ms: u64| documents::get::<Hour>(state, &Hour::name(from_ms));
+    let mut stored: BTreeMap<u64, Option<Stored<Hour>>> = BTreeMap::new();
+    for from_ms in minutes.hours() {
+        stored.insert(from_ms, read(from_ms)?);
+    }
+
+    // A restored hour may have marks that this state never had.
+    let newest = runs::last(state).map_err(read_failed)?;
+    let stored_marks = stored.values().flatten().filter_map(|hour| hour.last_mark);
+    let mut checked = stored_marks.filter(|mark| *mark <= newest).max().unwrap_or(last_mark);
+    if checked > last_mark {
+        return Ok(None);
+    }
+
+    let mut late: BTreeMap<u64, Minutes> = BTreeMap::new();
+    while checked < last_mark {
+        let marks = runs::after(state, checked, MARKS_PER_READ).map_err(read_failed)?;
+        checked = marks.last().map_or(last_mark, |(position, _)| *position);
+        for (position, mark) in marks.into_iter().filter(|(position, _)| *position <= last_mark) {
+            let from_ms = mark.at.0 - mark.at.0 % HOUR_MS;
+            let hour = match stored.entry(from_ms) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(unknown) => unknown.insert(read(from_ms)?),
+            };
+            if mark.step == RunStep::Ended && hour.as_ref().is_some_and(|hour| hour.has_missed(position, mark.at)) {
+                ends::read_job(state, mark.job, late.entry(from_ms).or_default()).map_err(read_failed)?;
+            }
+        }
+    }
+
+    let correct = |(from_ms, jobs): (u64, Minutes)| {
+        let known = stored.remove(&from_ms)??;
+        let mut corrected = Hour { last_mark: Some(last_mark), ..known.value.clone() };
+        corrected.tally.add(&jobs.sum());
+        Some((known, corrected))
+    };
+    Ok(Some(late.into_iter().filter_map(correct).collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::{GroupId, JobId, Timestamp};
+    use fleet_site_access::documents::Document;
+    use fleet_store::Store;
+    use fleet_store::record::run::RunMark;
+    use fleet_store::record::{DocumentRow, Job, JobState, Payload};
+    use fleet_store::state::tables::{DOCUMENTS, JOBS, RUN_MARKS};
+
+    use super::*;
+    use crate::history::MINUTE_MS;
+
+    /// The jobs of the corrected hour. It was stored up to its minute 15, and the marks from 1 on end jobs in the minutes `ends`.
+    fn corrected_jobs(stored_mark: Option<u64>, ends: &[u64], counted_mark: Option<u64>) -> Option<Vec<u64>> {
+        let hour = Hour { until_ms: HOUR_MS + 15 * MINUTE_MS, last_mark: stored_mark, ..Hour::empty(HOUR_MS) };
+        let row = DocumentRow { value: Payload::from(serde_json::to_vec(&hour).unwrap()), changed_at: Timestamp(0) };
+        let ends: Vec<Timestamp> = ends.iter().map(|minute| Timestamp(HOUR_MS + minute * MINUTE_MS)).collect();
+        let mut minutes = Minutes::default();
+        minutes.at(ends[0]);
+        minutes.last_mark = counted_mark;
+
+        let store = Store::in_memory().unwrap();
+        let group = GroupId::from_bytes([9; 16]);
+        let written = store.apply(group, move |state| {
+            state.put(&DOCUMENTS, &(Hour::KIND.to_owned(), Hour::name(HOUR_MS)), &row)?;
+            for (position, at) in (1_u64..).zip(ends) {
+                let job = JobId::from_bytes(u128::from(position).to_be_bytes());
+                state.put(
+                    &JOBS,
+                    &job,
+                    &Job { state: JobState::Completed, ended_at: Some(at), ..Job::queued(1, 0, at) },
+                )?;
+                state.put(&RUN_MARKS, &position, &RunMark { job, at, step: RunStep::Ended })?;
+            }
+            Ok(())
+        });
+        written.wait().unwrap();
+
+        let corrections = corrections(&store.reader(group).unwrap(), &minutes).unwrap()?;
+        assert!(corrections.iter().all(|(_, hour)| hour.last_mark == counted_mark));
+        Some(corrections.iter().map(|(_, hour)| hour.tally.ended()).collect())
+    }
+
+    #[test]
+    fn only_later_ends_in_stored_minutes_are_added() {
+        assert_eq!(corrected_jobs(Some(2), &[3, 14, 16, 5, 15, 14, 6], Some(6)), Some(vec![2]));
+        assert_eq!(corrected_jobs(Some(2), &[3, 14, 16], Some(3)), Some(vec![]));
+        assert_eq!(corrected_jobs(Some(0), &[3; 2_500], Some(2_400)), Some(vec![2_400]));
+    }
+
+    #[test]
+    fn hour_of_an_earlier_release_counts_no_job_twice() {
+        assert_eq!(corrected_jobs(None, &[3, 14], Some(2)), Some(vec![]));
+    }
+
+    #[test]
+    fn hour_with_unknown_marks_does_not_stop_the_history() {
+        assert_eq!(corrected_jobs(Some(9), &[3, 14], Some(2)), Some(vec![]));
+    }
+
+    #[test]
+    fn minutes_that_are_behind_are_not_stored() {
+        assert_eq!(corrected_jobs(Some(2), &[3, 14], Some(1)), None);
+        assert_eq!(corrected_jobs(Some(2), &[3, 14], None), None);
+    }
+}
