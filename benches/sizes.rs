@@ -35,14 +35,19 @@ const ITEMS_DEFAULT: usize = 100_000;
 /// The size of a response in a loop, and of a piece of a file.
 const PIECE_BYTES: usize = 10_000;
 const SLOTS: u32 = 2;
+/// The loop of the killed robot counts as stuck after this time without a call.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
 const CASES: [&str; 5] = ["JSON", "CSV", "file", "loop", "parallel loop"];
 
-/// The call that gets no response the first time.
-#[derive(Clone)]
-struct Hang {
-    number: Option<usize>,
-    /// How often it has arrived.
+/// The calls of a loop.
+#[derive(Clone, Default)]
+struct Calls {
+    /// The number of the call that gets no response the first time.
+    hanging: Option<usize>,
+    /// How often that call has arrived.
     arrivals: watch::Sender<u32>,
+    /// The number of the latest call.
+    latest: watch::Sender<usize>,
 }
 
 fn note_of(row: usize) -> String {
@@ -57,10 +62,11 @@ async fn rows(extract::Path(count): extract::Path<usize>) -> fleet_fixtures::Jso
     fleet_fixtures::Json((0..count).map(row).collect())
 }
 
-async fn page(State(hang): State<Hang>, extract::Path(number): extract::Path<usize>) -> impl IntoResponse {
-    if hang.number == Some(number) {
-        hang.arrivals.send_modify(|arrivals| *arrivals += 1);
-        if *hang.arrivals.borrow() == 1 {
+async fn page(State(calls): State<Calls>, extract::Path(number): extract::Path<usize>) -> impl IntoResponse {
+    calls.latest.send_replace(number);
+    if calls.hanging == Some(number) {
+        calls.arrivals.send_modify(|arrivals| *arrivals += 1);
+        if *calls.arrivals.borrow() == 1 {
             std::future::pending::<()>().await;
         }
     }
@@ -78,7 +84,7 @@ async fn count_bytes(body: Body) -> fleet_fixtures::Json<usize> {
 }
 
 /// Starts the server of the jobs, and returns its address.
-async fn serve(hang: Hang) -> String {
+async fn serve(calls: Calls) -> String {
     let routes = Router::new()
         .route("/rows/{count}", get(rows))
         .route("/page/{number}", get(page))
@@ -86,7 +92,7 @@ async fn serve(hang: Hang) -> String {
         .route("/upload", put(count_bytes));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
     let address = format!("http://{}", listener.local_addr().expect("it is bound"));
-    tokio::spawn(async { axum::serve(listener, routes.with_state(hang)).await });
+    tokio::spawn(async { axum::serve(listener, routes.with_state(calls)).await });
     address
 }
 
@@ -155,13 +161,33 @@ async fn run(case: &str, items: usize, server: &str) -> (u64, Duration) {
     used
 }
 
+/// Waits for the call `last`, and prints the rate of each tenth of the way. Fails if the loop is stuck.
+async fn follow(calls: &Calls, last: usize) {
+    let mut latest = calls.latest.subscribe();
+    for tenth in 1..=10 {
+        let began = Instant::now();
+        let first = *latest.borrow();
+        while *latest.borrow_and_update() < last * tenth / 10 {
+            let changed = tokio::time::timeout(SILENCE_MAX, latest.changed()).await;
+            assert!(changed.is_ok(), "the loop is stuck after call {}", *latest.borrow());
+        }
+
+        let reached = *latest.borrow();
+        let rate = (reached - first) as f64 / began.elapsed().as_secs_f64();
+        eprintln!("killed robot: call {reached} of {last}, {rate:.0} per second");
+    }
+}
+
 /// Kills the robot of the loop near its end, on three nodes.
 async fn kill_near_the_end(options: &Options, items: usize) {
-    let hang = Hang { number: Some(items - items / 1_000 - 1), arrivals: watch::Sender::new(0) };
-    let (mut arrivals, report) = (hang.arrivals.subscribe(), Report::new(options, 3));
+    let hanging = items - items / 1_000 - 1;
+    let calls = Calls { hanging: Some(hanging), ..Calls::default() };
+    let mut arrivals = calls.arrivals.subscribe();
+    let report = Report::new(options, 3);
     let mut cluster = Cluster::start("bench-sizes", 3, SLOTS).await;
-    let (tasks, right) = work("loop", items, &serve(hang).await, cluster.root());
+    let (tasks, right) = work("loop", items, &serve(calls.clone()).await, cluster.root());
     let job = submit(&cluster.client(), document("sizes", &tasks)).await;
+    follow(&calls, hanging).await;
     arrivals.wait_for(|arrivals| *arrivals == 1).await.expect("the server runs");
     let robot = cluster.index_of(&brief(&cluster, &job, 0).await.node);
     let (killed, mut peak) = (Instant::now(), memory(cluster.nodes[robot].pid()).peak);
@@ -177,7 +203,7 @@ async fn kill_near_the_end(options: &Options, items: usize) {
 
 async fn measure(options: &Options) {
     let items = options.jobs.unwrap_or(ITEMS_DEFAULT).max(10);
-    let server = serve(Hang { number: None, arrivals: watch::Sender::new(0) }).await;
+    let server = serve(Calls::default()).await;
     for case in CASES.into_iter().filter(|case| options.wants_nodes(1) && options.wants(&format!("{case}: "))) {
         let report = Report::new(options, 1);
         let ((_, of_tenth), (peak, time)) = (run(case, items / 10, &server).await, run(case, items, &server).await);
