@@ -3,6 +3,9 @@
 //! They are sent in numbered batches, one at a time, and the leader ignores a repeat of a node's last batch. Entries that have
 //! to wait are also saved on the node's disk, with those numbers. The disk must forget a delivered batch before the next one is
 //! sent. So only the last batch can be repeated after a restart, and each entry is stored once.
+//!
+//! While the first batch is stalled, counted calls go on counting outside, or they would take the room of changes. The disk then
+//! has a copy of their counts.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -30,40 +33,63 @@ pub(super) struct Batch {
     pub(super) entries: Vec<AuditEntry>,
 }
 
+/// What the disk has.
+#[derive(Serialize, Deserialize)]
+struct Saved {
+    batches: Vec<Batch>,
+    counts: Vec<AuditEntry>,
+}
+
 struct WaitingBatch {
     batch: Batch,
     callers: Vec<oneshot::Sender<()>>,
+    /// The time from which it counts as stalled.
+    stalls_at: Instant,
     /// Whether it may have been sent, so that it must not change.
     is_closed: bool,
     /// Whether the disk has it, or its earlier entries.
     is_on_disk: bool,
-    /// The arrival of its oldest entry that the disk lacks.
-    unsaved_since: Option<Instant>,
+    /// The time at which the disk must get the entries that it lacks.
+    save_at: Option<Instant>,
 }
 
 pub(super) struct Backlog {
     start: u64,
     last_number: u64,
     batches: VecDeque<WaitingBatch>,
+    /// The counted calls that the disk has outside the batches.
+    saved_counts: Vec<AuditEntry>,
 }
 
 impl Backlog {
     /// An empty backlog. `start` must differ from that of earlier starts of the node.
     pub(super) fn new(start: u64) -> Self {
-        Self { start, last_number: 0, batches: VecDeque::new() }
+        Self { start, last_number: 0, batches: VecDeque::new(), saved_counts: Vec::new() }
     }
 
-    /// The backlog with the batches that an earlier start has `saved`.
-    pub(super) fn restored(start: u64, saved: &[u8]) -> Result<Self, Error> {
+    /// The backlog that an earlier start has `saved`, and the calls that it had counted.
+    pub(super) fn restored(start: u64, saved: &[u8], now: Instant) -> Result<(Self, Vec<AuditEntry>), Error> {
         let waiting = |batch: Batch| WaitingBatch {
             batch,
             callers: Vec::new(),
+            stalls_at: now,
             is_closed: true,
             is_on_disk: true,
-            unsaved_since: None,
+            save_at: None,
         };
-        let batches = FORMAT.decode::<Vec<Batch>>(saved)?.into_iter().map(waiting).collect();
-        Ok(Self { batches, ..Self::new(start) })
+        let Saved { batches, counts } = FORMAT.decode(saved)?;
+        let batches = batches.into_iter().map(waiting).collect();
+        Ok((Self { batches, saved_counts: counts.clone(), ..Self::new(start) }, counts))
+    }
+
+    /// Whether the leader is slow or absent.
+    pub(super) fn is_stalled(&self, now: Instant) -> bool {
+        self.batches.front().is_some_and(|first| first.stalls_at <= now)
+    }
+
+    /// Whether the disk has exactly these `counts`.
+    pub(super) fn has_saved(&self, counts: &[AuditEntry]) -> bool {
+        self.saved_counts == counts
     }
 
     pub(super) fn has_room(&self) -> bool {
@@ -75,7 +101,7 @@ impl Backlog {
         if let Some(last) = open {
             last.batch.entries.push(entry);
             last.callers.extend(caller);
-            last.unsaved_since.get_or_insert(now);
+            last.save_at.get_or_insert(now + SAVED_AFTER);
             return;
         }
 
@@ -83,10 +109,24 @@ impl Backlog {
         self.batches.push_back(WaitingBatch {
             batch: Batch { start: self.start, number: self.last_number, entries: vec![entry] },
             callers: Vec::from_iter(caller),
+            stalls_at: now + SAVED_AFTER,
             is_closed: false,
             is_on_disk: false,
-            unsaved_since: Some(now),
+            save_at: Some(now + SAVED_AFTER),
         });
+    }
+
+    /// Adds all counted calls. Returns whether the disk has some of them, and must replace these with the batches at once.
+    pub(super) fn add_counts(&mut self, counts: Vec<AuditEntry>, now: Instant) -> bool {
+        for entry in counts {
+            self.add(Note(entry, None), now);
+        }
+
+        let were_saved = !std::mem::take(&mut self.saved_counts).is_empty();
+        if let Some(last) = self.batches.back_mut().filter(|_| were_saved) {
+            last.save_at = Some(now);
+        }
+        were_saved
     }
 
     /// The batch to send. It stays the same until [`Self::remove_first`].
@@ -108,19 +148,24 @@ impl Backlog {
 
     /// The time at which [`Self::bytes_to_save`] has further entries.
     pub(super) fn next_save(&self) -> Option<Instant> {
-        self.batches.iter().filter_map(|waiting| waiting.unsaved_since).min().map(|since| since + SAVED_AFTER)
+        self.batches.iter().filter_map(|waiting| waiting.save_at).min()
     }
 
-    /// What the disk must have from `now` on: all batches if one is due, and otherwise those that it has already.
-    pub(super) fn bytes_to_save(&mut self, now: Instant) -> Result<Vec<u8>, Error> {
+    /// What the disk must have from `now` on: all batches if one is due, and otherwise those that it has already. The `counts`
+    /// are the calls that are not in a batch yet.
+    pub(super) fn bytes_to_save(&mut self, counts: Vec<AuditEntry>, now: Instant) -> Result<Vec<u8>, Error> {
+        if self.is_stalled(now) || !self.saved_counts.is_empty() {
+            self.saved_counts = counts;
+        }
+
         let is_due = self.next_save().is_some_and(|due| due <= now);
-        let mut saved: Vec<&Batch> = Vec::new();
+        let mut batches: Vec<Batch> = Vec::new();
         for waiting in self.batches.iter_mut().filter(|waiting| is_due || waiting.is_on_disk) {
             waiting.is_on_disk = true;
-            waiting.unsaved_since = None;
-            saved.push(&waiting.batch);
+            waiting.save_at = None;
+            batches.push(waiting.batch.clone());
         }
-        Ok(FORMAT.encode(&saved)?)
+        Ok(FORMAT.encode(&Saved { batches, counts: self.saved_counts.clone() })?)
     }
 }
 
@@ -130,6 +175,10 @@ mod tests {
 
     fn note(object: &str) -> Note {
         Note(AuditEntry { object: object.to_owned(), ..AuditEntry::default() }, None)
+    }
+
+    fn restart(saved: &[u8]) -> (Backlog, Vec<AuditEntry>) {
+        Backlog::restored(8, saved, Instant::now()).unwrap()
     }
 
     /// The start, the number and the objects of each batch, in the order of their delivery.
@@ -151,10 +200,10 @@ mod tests {
         backlog.add(note("b"), now);
         backlog.add(note("c"), now + SAVED_AFTER);
         assert_eq!(backlog.next_save(), Some(now + SAVED_AFTER));
-        let saved = backlog.bytes_to_save(now + SAVED_AFTER).unwrap();
+        let saved = backlog.bytes_to_save(Vec::new(), now + SAVED_AFTER).unwrap();
         assert_eq!(backlog.next_save(), None);
 
-        let mut restarted = Backlog::restored(8, &saved).unwrap();
+        let mut restarted = restart(&saved).0;
         restarted.add(note("d"), now);
         assert_eq!(delivered(restarted), [(7, 1, "a".to_owned()), (7, 2, "bc".to_owned()), (8, 1, "d".to_owned())]);
     }
@@ -165,13 +214,32 @@ mod tests {
         let mut backlog = Backlog::new(7);
         backlog.add(note("a"), now);
         backlog.close_first();
-        backlog.bytes_to_save(now + SAVED_AFTER).unwrap();
+        backlog.bytes_to_save(Vec::new(), now + SAVED_AFTER).unwrap();
         backlog.add(note("b"), now + SAVED_AFTER);
 
         assert!(backlog.remove_first());
-        let saved = backlog.bytes_to_save(now + SAVED_AFTER).unwrap();
-        assert_eq!(delivered(Backlog::restored(8, &saved).unwrap()), []);
+        let saved = backlog.bytes_to_save(Vec::new(), now + SAVED_AFTER).unwrap();
+        assert_eq!(delivered(restart(&saved).0), []);
         assert!(!backlog.remove_first());
+    }
+
+    #[test]
+    fn counts_are_on_the_disk_once_until_their_delivery() {
+        let now = Instant::now();
+        let counts = vec![note("counted").0];
+        let mut backlog = Backlog::new(7);
+        backlog.add(note("a"), now);
+        assert_eq!(restart(&backlog.bytes_to_save(counts.clone(), now).unwrap()).1, []);
+
+        let later = now + SAVED_AFTER;
+        assert_eq!(restart(&backlog.bytes_to_save(counts.clone(), later).unwrap()).1, counts);
+        backlog.remove_first();
+        assert_eq!(restart(&backlog.bytes_to_save(counts.clone(), later).unwrap()).1, counts);
+
+        assert!(backlog.add_counts(counts.clone(), later));
+        let (restarted, left) = restart(&backlog.bytes_to_save(counts.clone(), later).unwrap());
+        assert_eq!((delivered(restarted), left), (vec![(7, 2, "counted".to_owned())], vec![]));
+        assert!(!backlog.add_counts(counts, later));
     }
 
     #[test]
@@ -186,8 +254,8 @@ mod tests {
 
     #[test]
     fn saved_bytes_keep_their_format() {
-        let saved = [1, 1, 7, 2, 1, 0, 0, 0, 0, 1, b'a', 0, 0];
-        assert_eq!(delivered(Backlog::restored(8, &saved).unwrap()), [(7, 2, "a".to_owned())]);
-        assert!(Backlog::restored(8, &saved[..5]).is_err());
+        let saved = [1, 1, 7, 2, 1, 0, 0, 0, 0, 1, b'a', 0, 0, 0];
+        assert_eq!(delivered(restart(&saved).0), [(7, 2, "a".to_owned())]);
+        assert!(Backlog::restored(8, &saved[..5], Instant::now()).is_err());
     }
 }

@@ -41,10 +41,12 @@ impl Counted {
         }
     }
 
-    /// Notes that the log will lack `entry`. A lost gap is not noted again, or a leader that refuses all would get no rest.
+    /// Notes that the log will lack `entry`. A gap is counted again instead.
     pub(super) fn lose(&self, entry: &AuditEntry) {
-        if entry.action != GAP && entry.action != KEY_USE {
-            self.note_gap(entry.count);
+        match entry.action.as_str() {
+            GAP => self.add(entry.clone()),
+            KEY_USE => {}
+            _ => self.note_gap(entry.count),
         }
     }
 
@@ -61,8 +63,16 @@ impl Counted {
         });
     }
 
-    pub(super) fn take(&self) -> impl Iterator<Item = AuditEntry> + use<> {
-        std::mem::take(&mut *self.0.lock()).into_values()
+    pub(super) fn has_calls(&self) -> bool {
+        self.0.lock().values().any(|entry| entry.action != GAP)
+    }
+
+    pub(super) fn entries(&self) -> Vec<AuditEntry> {
+        self.0.lock().values().cloned().collect()
+    }
+
+    pub(super) fn take(&self) -> Vec<AuditEntry> {
+        std::mem::take(&mut *self.0.lock()).into_values().collect()
     }
 }
 
@@ -77,9 +87,10 @@ mod tests {
             counted.add(AuditEntry { caller: caller.to_string(), count: 1, ..AuditEntry::default() });
         }
 
-        let (gaps, calls): (Vec<_>, Vec<_>) = counted.take().partition(|entry| entry.action == GAP);
+        let (gaps, calls): (Vec<_>, Vec<_>) = counted.take().into_iter().partition(|entry| entry.action == GAP);
         assert_eq!((calls.len(), gaps.len(), gaps[0].count), (KINDS_MAX, 1, 3));
         counted.lose(&gaps[0]);
-        assert_eq!(counted.take().count(), 0);
+        assert!(!counted.has_calls());
+        assert_eq!(counted.take(), gaps);
     }
 }

@@ -27,8 +27,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Sends the `notes` and the `counted` calls, until the channel is closed.
 pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Counted) {
-    let mut backlog = restore(&site, &counted);
-    let mut delivery: Option<BoxFuture<'_, ()>> = None;
+    let mut backlog = restore(&site, &counted).await;
+    let mut delivery: Option<BoxFuture<'_, bool>> = None;
+    let mut accepts_entries = true;
     let mut received: Vec<Note> = Vec::new();
     let mut tick = tokio::time::interval(COUNTED_EVERY);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -38,14 +39,13 @@ pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Co
             delivery = backlog.close_first().map(|batch| deliver(&site, batch, &counted).boxed());
         }
         let next_save = OptionFuture::from(backlog.next_save().map(tokio::time::sleep_until));
-        tokio::select! {
-            Some(()) = OptionFuture::from(delivery.as_mut()) => {
+        let must_save = tokio::select! {
+            Some(is_stored) = OptionFuture::from(delivery.as_mut()) => {
                 delivery = None;
-                if backlog.remove_first() {
-                    save(&site, &mut backlog).await;
-                }
+                accepts_entries = is_stored;
+                backlog.remove_first()
             }
-            Some(()) = next_save => save(&site, &mut backlog).await,
+            Some(()) = next_save => true,
             count = notes.recv_many(&mut received, BATCH_MAX) => {
                 if count == 0 {
                     return;
@@ -53,48 +53,65 @@ pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Co
                 for note in received.drain(..) {
                     if backlog.has_room() { backlog.add(note, Instant::now()) } else { counted.lose(&note.0) }
                 }
+                false
             }
-            // Without room, they go on counting.
-            _ = tick.tick(), if backlog.has_room() => {
-                for entry in counted.take() {
-                    copy_to_file(&entry);
-                    backlog.add(Note(entry, None), Instant::now());
-                }
-            }
+            // A leader that has refused entries is not asked again only for their gap.
+            _ = tick.tick(), if accepts_entries || counted.has_calls() => pass_on_counts(&counted, &mut backlog),
+        };
+        if must_save {
+            save(&site, &mut backlog, &counted).await;
         }
     }
 }
 
-fn restore(site: &Site, counted: &Counted) -> Backlog {
+/// Moves the `counted` calls into the backlog, unless it is stalled. Returns whether the disk is outdated.
+fn pass_on_counts(counted: &Counted, backlog: &mut Backlog) -> bool {
+    let now = Instant::now();
+    if backlog.is_stalled(now) {
+        return !backlog.has_saved(&counted.entries());
+    }
+
+    let counts = counted.take();
+    counts.iter().for_each(copy_to_file);
+    backlog.add_counts(counts, now)
+}
+
+async fn restore(site: &Site, counted: &Counted) -> Backlog {
     let start: u64 = rand::random();
-    let saved = site.store().meta(ROW).map_err(read_failed);
-    let restored = saved.and_then(|saved| saved.map(|saved| Backlog::restored(start, &saved)).transpose());
-    match restored {
-        Ok(backlog) => backlog.unwrap_or_else(|| Backlog::new(start)),
+    let decode = |saved: Vec<u8>| Backlog::restored(start, &saved, Instant::now());
+    match site.store().meta(ROW).map_err(read_failed).and_then(|saved| saved.map(decode).transpose()) {
+        Ok(None) => Backlog::new(start),
+        Ok(Some((backlog, counts))) => {
+            counts.into_iter().for_each(|entry| counted.add(entry));
+            backlog
+        }
         Err(error) => {
             tracing::warn!(error = %chain(&error), "the waiting entries of the audit log cannot be read");
             counted.note_gap(1);
-            Backlog::new(start)
+            let mut backlog = Backlog::new(start);
+            save(site, &mut backlog, counted).await;
+            backlog
         }
     }
 }
 
-async fn save(site: &Site, backlog: &mut Backlog) {
+async fn save(site: &Site, backlog: &mut Backlog, counted: &Counted) {
     let saving = async {
-        let bytes = backlog.bytes_to_save(Instant::now())?;
+        let bytes = backlog.bytes_to_save(counted.entries(), Instant::now())?;
         let written = site.store().put_meta(ROW, bytes).await;
         written.map_err(|source| Error::new(ErrorKind::Unavailable, "write to the store").with_source(source))
     };
     if let Err(error) = saving.await {
-        tracing::warn!(error = %chain(&error), "the waiting entries of the audit log are only in memory");
+        tracing::warn!(error = %chain(&error), "a restart can lose or repeat the waiting entries of the audit log");
     }
 }
 
-/// Sends `batch` until the leader has stored or refused it. If this node stops, the batch waits for its next start.
-async fn deliver(site: &Site, batch: Batch, counted: &Counted) {
+/// Sends `batch` until the leader has stored or refused it, and returns whether it is stored. If this node stops, the batch
+/// waits for its next start.
+async fn deliver(site: &Site, batch: Batch, counted: &Counted) -> bool {
     loop {
         match until_led(PATIENCE, || send(site, &batch)).await {
-            Ok(()) => return,
+            Ok(()) => return true,
             Err(_) if site.group().status().borrow().is_stopped() => std::future::pending().await,
             Err(error) if error.kind.is_retryable() => {
                 tracing::warn!(error = %chain(&error), "entries of the audit log wait for the leader");
@@ -103,7 +120,8 @@ async fn deliver(site: &Site, batch: Batch, counted: &Counted) {
             Err(error) => {
                 let entries = batch.entries.len();
                 tracing::warn!(error = %chain(&error), entries, "entries of the audit log are lost");
-                return batch.entries.iter().for_each(|entry| counted.lose(entry));
+                batch.entries.iter().for_each(|entry| counted.lose(entry));
+                return false;
             }
         }
     }
