@@ -204,6 +204,12 @@ class ApprovalsAndEvents(FleetTest):
         with self.assertRaisesRegex(JobError, "Approval denied"):
             denied.result()
 
+    def test_reading_task_events_logs_a_warning(self):
+        with self.assertLogs("fleet_workflows.client", "WARNING") as logs:
+            list(self.client.events.read("io.serverlessworkflow.task.cancelled.v1"))
+        self.assertEqual(len(logs.output), 1)
+        self.assertIn("task events can be missing", logs.output[0])
+
     def test_events_are_read_in_pages(self):
         type = f"tests.{unique()}"
         with ThreadPoolExecutor(16) as threads:

@@ -188,6 +188,13 @@ test('approvals are granted and denied', async () => {
   await assert.rejects(denied.result(), /Approval denied/);
 });
 
+test('reading task events emits a warning', async (context) => {
+  const emitted = context.mock.method(process, 'emitWarning', () => undefined);
+  await Array.fromAsync(admin.events.read('io.serverlessworkflow.task.cancelled.v1'));
+  assert.equal(emitted.mock.callCount(), 1);
+  assert.match(String(emitted.mock.calls[0].arguments[0]), /task events can be missing/);
+});
+
 test('events are read in pages', async () => {
   const type = `tests.${unique()}`;
   const published = await Promise.all(range(201).map(async (n) => [(await admin.events.publish(type, n)).place, n]));
