@@ -220,6 +220,8 @@ async fn long_power_off_fires_timers_but_deletes_nothing() {
     // The clock was wrong after all.
     shop.clocks[0].shift(0);
     shop.until_warning(0, "set back by 3").await;
+    let report = shop.operator(0).run(&words("report daily")).await.stdout;
+    assert!(report.contains("the clock was set back"), "{report}");
     shop.until_next_ticks().await;
     assert_eq!(shop.bank.of_step("later").len(), 1);
 }

@@ -54,6 +54,9 @@ pub struct Hour {
     /// Its minutes include the marks up to this position. `None` if an earlier release has stored it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_mark: Option<u64>,
+    /// When it was stored, no hour had missed a mark up to this position.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub checked_mark: Option<u64>,
 }
 
 impl Document for Hour {
@@ -162,7 +165,7 @@ impl Minutes {
             || jobs >= JOBS_RECOVERED_MAX as u64 / 2
             || (!lacking.is_empty() && is_settled(stored.from_ms + HOUR_MS));
         is_due.then(|| {
-            let mut next = Hour { last_mark: self.last_mark, ..stored.clone() };
+            let mut next = Hour { last_mark: self.last_mark, checked_mark: self.last_mark, ..stored.clone() };
             lacking.into_iter().for_each(|(minute_ms, tally)| next.add(minute_ms, tally));
             next
         })

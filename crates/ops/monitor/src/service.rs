@@ -19,7 +19,7 @@ use fleet_protocol::pb::v1::monitor_client::MonitorClient;
 use fleet_protocol::pb::v1::monitor_server;
 use fleet_protocol::status::status_of;
 use fleet_site_access::{Site, blocking, forward, not_found, read_failed};
-use fleet_store::state::{access, jobs};
+use fleet_store::state::{access, jobs, time};
 use futures_util::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
@@ -138,7 +138,13 @@ impl Monitor {
             for hour in hours.iter_mut().filter(|_| !namespaces.is_empty()) {
                 hour.tally = std::mem::take(&mut hour.tally).within(&namespaces);
             }
-            Ok(v1::SiteReport { namespaces, ..report::of(kind, monitor.site.name(), &hours, &nodes, now) })
+            let mut report = report::of(kind, monitor.site.name(), &hours, &nodes, now);
+
+            let timeline = time::timeline(&monitor.site.reader()?).map_err(read_failed)?;
+            let set_back = timeline.and_then(|timeline| timeline.set_back);
+            let finding = set_back.and_then(|set_back| report::wrong_clock(set_back, kind.start_ms(now)));
+            report.findings.extend(messages(finding));
+            Ok(v1::SiteReport { namespaces, ..report })
         })
         .await
     }

@@ -4,6 +4,7 @@ use fleet_checks::report::findings;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_protocol::check::{Check, JOB_COUNTS, WORKFLOW_FIGURES, messages};
 use fleet_protocol::pb::v1;
+use fleet_store::record::SetBack;
 
 use super::tally::NAMESPACES_MAX;
 use super::workflows::RECORDED_MAX;
@@ -93,6 +94,15 @@ fn gaps(hours: &[&Hour]) -> Vec<Check> {
     gaps
 }
 
+/// The finding about a correction of the site's time, if it has happened since `from_ms`. It does not degrade the site.
+pub(crate) fn wrong_clock(SetBack { from, to }: SetBack, from_ms: u64) -> Option<Check> {
+    (to.0 >= from_ms).then(|| {
+        let detail =
+            format!("jobs may be missing or in the wrong period, because the clock was set back from {from} to {to}");
+        Check::warn(JOB_COUNTS, detail, "Run `fleetctl job list` for all jobs.")
+    })
+}
+
 /// The trend is a straight line through all measurements (least squares), so that one cleanup does not hide it.
 fn forecast(node: &v1::NodeHealth, hours: &[&Hour], now: Timestamp) -> v1::DiskForecast {
     let recorded = hours.iter().filter_map(|hour| Some((hour.until_ms, *hour.disks.get(&node.node)?)));
@@ -130,6 +140,12 @@ mod tests {
             tally.workflows.count(&workflow, false, 0, 0);
         }
         tally
+    }
+
+    #[test]
+    fn only_a_correction_within_the_report_is_a_finding() {
+        let set_back = SetBack { from: Timestamp(9 * DAY_MS), to: Timestamp(DAY_MS) };
+        assert!(wrong_clock(set_back, DAY_MS).is_some() && wrong_clock(set_back, DAY_MS + 1).is_none());
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Finds the jobs that belong to minutes that were stored without them.
 //!
 //! That happens if the clock is set back, or if a leader stores minutes before it has counted the jobs of a snapshot. Each leader
-//! adds such jobs before it stores anything else. So the search begins at the highest mark that a recent hour includes.
+//! adds such jobs before it stores anything else. So the search begins at the highest checked mark of the recent hours.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -19,7 +19,8 @@ use crate::observer::ends::{self, MARKS_PER_READ};
 /// A stored hour, and its version with the late jobs.
 pub(super) type Correction = (Stored<Hour>, Hour);
 
-/// The hours that lack jobs of the `minutes`. `None` if the minutes are behind the stored hours, and so must not be stored yet.
+/// The hours that lack jobs of the `minutes`, to be stored in this order.
+/// `None` if the minutes are behind the stored hours, and so must not be stored yet.
 pub(super) fn corrections(state: &StateReader, minutes: &Minutes) -> Result<Option<Vec<Correction>>, Error> {
     let Some(last_mark) = minutes.last_mark else { return Ok(None) };
     let read = |from_ms: u64| documents::get::<Hour>(state, &Hour::name(from_ms));
@@ -28,14 +29,11 @@ pub(super) fn corrections(state: &StateReader, minutes: &Minutes) -> Result<Opti
         stored.insert(from_ms, read(from_ms)?);
     }
 
-    // A restored hour may have marks that this state never had.
-    let newest = runs::last(state).map_err(read_failed)?;
-    let stored_marks = stored.values().flatten().filter_map(|hour| hour.last_mark);
-    let mut checked = stored_marks.filter(|mark| *mark <= newest).max().unwrap_or(last_mark);
-    if checked > last_mark {
+    if stored.values().flatten().any(|hour| hour.last_mark > Some(last_mark)) {
         return Ok(None);
     }
 
+    let mut checked = stored.values().flatten().filter_map(|hour| hour.checked_mark).max().unwrap_or(last_mark);
     let mut late: BTreeMap<u64, Minutes> = BTreeMap::new();
     while checked < last_mark {
         let marks = runs::after(state, checked, MARKS_PER_READ).map_err(read_failed)?;
@@ -58,7 +56,12 @@ pub(super) fn corrections(state: &StateReader, minutes: &Minutes) -> Result<Opti
         corrected.tally.add(&jobs.sum());
         Some((known, corrected))
     };
-    Ok(Some(late.into_iter().filter_map(correct).collect()))
+    let mut corrections: Vec<Correction> = late.into_iter().filter_map(correct).collect();
+    // Each is committed by itself. If one fails, the next search must begin where this one did.
+    if let Some((_, last)) = corrections.last_mut() {
+        last.checked_mark = Some(last_mark);
+    }
+    Ok(Some(corrections))
 }
 
 #[cfg(test)]
@@ -73,10 +76,13 @@ mod tests {
     use super::*;
     use crate::history::MINUTE_MS;
 
-    /// The jobs of the corrected hour. It was stored up to its minute 15, and the marks from 1 on end jobs in the minutes `ends`.
-    fn corrected_jobs(stored_mark: Option<u64>, ends: &[u64], counted_mark: Option<u64>) -> Option<Vec<u64>> {
-        let hour = Hour { until_ms: HOUR_MS + 15 * MINUTE_MS, last_mark: stored_mark, ..Hour::empty(HOUR_MS) };
-        let row = DocumentRow { value: Payload::from(serde_json::to_vec(&hour).unwrap()), changed_at: Timestamp(0) };
+    /// Two hours are stored up to their minute 15. The marks from 1 on end jobs in the minutes `ends`.
+    fn corrected_hours(stored_mark: Option<u64>, ends: &[u64], counted_mark: Option<u64>) -> Option<Vec<Hour>> {
+        let row = move |from_ms: u64| {
+            let until_ms = from_ms + 15 * MINUTE_MS;
+            let hour = Hour { until_ms, last_mark: stored_mark, checked_mark: stored_mark, ..Hour::empty(from_ms) };
+            DocumentRow { value: Payload::from(serde_json::to_vec(&hour).unwrap()), changed_at: Timestamp(0) }
+        };
         let ends: Vec<Timestamp> = ends.iter().map(|minute| Timestamp(HOUR_MS + minute * MINUTE_MS)).collect();
         let mut minutes = Minutes::default();
         minutes.at(ends[0]);
@@ -85,7 +91,9 @@ mod tests {
         let store = Store::in_memory().unwrap();
         let group = GroupId::from_bytes([9; 16]);
         let written = store.apply(group, move |state| {
-            state.put(&DOCUMENTS, &(Hour::KIND.to_owned(), Hour::name(HOUR_MS)), &row)?;
+            for from_ms in [HOUR_MS, 2 * HOUR_MS] {
+                state.put(&DOCUMENTS, &(Hour::KIND.to_owned(), Hour::name(from_ms)), &row(from_ms))?;
+            }
             for (position, at) in (1_u64..).zip(ends) {
                 let job = JobId::from_bytes(u128::from(position).to_be_bytes());
                 state.put(
@@ -100,8 +108,11 @@ mod tests {
         written.wait().unwrap();
 
         let corrections = corrections(&store.reader(group).unwrap(), &minutes).unwrap()?;
-        assert!(corrections.iter().all(|(_, hour)| hour.last_mark == counted_mark));
-        Some(corrections.iter().map(|(_, hour)| hour.tally.ended()).collect())
+        Some(corrections.into_iter().map(|(_, hour)| hour).collect())
+    }
+
+    fn corrected_jobs(stored_mark: Option<u64>, ends: &[u64], counted_mark: Option<u64>) -> Option<Vec<u64>> {
+        Some(corrected_hours(stored_mark, ends, counted_mark)?.iter().map(|hour| hour.tally.ended()).collect())
     }
 
     #[test]
@@ -117,8 +128,10 @@ mod tests {
     }
 
     #[test]
-    fn hour_with_unknown_marks_does_not_stop_the_history() {
-        assert_eq!(corrected_jobs(Some(9), &[3, 14], Some(2)), Some(vec![]));
+    fn only_the_last_correction_ends_the_search() {
+        let hours = corrected_hours(Some(0), &[3, 63, 64], Some(3)).unwrap();
+        let marks: Vec<_> = hours.iter().map(|hour| (hour.tally.ended(), hour.last_mark, hour.checked_mark)).collect();
+        assert_eq!(marks, [(1, Some(3), Some(0)), (2, Some(3), Some(3))]);
     }
 
     #[test]
