@@ -6,9 +6,11 @@
 //! Viewers skip what they cannot read. This module reports it, because a missing line can change an amount.
 
 mod annotations;
+mod backdrops;
 mod content;
 mod covers;
 mod font;
+mod markup;
 mod matrix;
 mod paths;
 mod scribbles;
@@ -76,7 +78,7 @@ impl<'a> Reader<'a> {
             canvas.doubts.insert("a stamp lies over some of it, so a person may not see it");
         }
 
-        let Canvas { mut glyphs, mut doubts, .. } = canvas;
+        let Canvas { mut glyphs, mut doubts, concealed, .. } = canvas;
         if let Some([left, bottom, right, top]) = bounds {
             glyphs.retain(|Glyph { x, y, size, .. }| {
                 (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
@@ -84,6 +86,9 @@ impl<'a> Reader<'a> {
         }
         if covers::include_unseen(&glyphs, &unseen) {
             doubts.insert("some of it is transparent or clipped, so a person may not see it");
+        }
+        if covers::include_unseen(&glyphs, &concealed) {
+            doubts.insert("some of it has the color of its background, so a person cannot see it");
         }
         if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(Page { glyphs, strokes, doubts }) }
     }

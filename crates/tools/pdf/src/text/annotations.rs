@@ -6,7 +6,8 @@
 use super::UNKNOWN;
 use super::content::Canvas;
 use super::covers::{self, Cover};
-use super::font::clean;
+use super::font::{Fonts, clean};
+use super::markup;
 use super::matrix::Matrix;
 use super::shapes::Clips;
 use super::state::State;
@@ -28,7 +29,7 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -
             continue;
         }
         let is_field = annotation.get("Subtype").name() == b"Widget" || annotation.inherited("FT").exists();
-        if is_field && hides_printed_text(Canvas::new(canvas.fonts, catalog), annotation, &printed, resources)? {
+        if is_field && hides_printed_text(annotation, &printed, canvas.fonts, catalog, resources)? {
             canvas.doubts.insert("a form field lies over some of it, so a person may not see it");
         }
 
@@ -60,22 +61,24 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -
     Ok(())
 }
 
-/// Whether `field` may hide printed text other than its own. It is drawn on the empty `canvas`, apart from the page, because its
-/// picture may be outdated.
+/// Whether `field` may hide printed text other than its own. It is drawn apart from the page, because its picture may be outdated.
 fn hides_printed_text(
-    mut canvas: Canvas<'_>,
     field: Node<'_>,
     printed: &Printed,
+    fonts: &mut Fonts,
+    catalog: Node<'_>,
     resources: Node<'_>,
 ) -> Result<bool, Unreadable> {
     let Some(rectangle) = field.get("Rect").rectangle() else { return Ok(false) };
     let below: Vec<Glyph> = printed.within(rectangle).cloned().collect();
     // The box below a check box is often a letter of a font with symbols.
-    let is_box = matches!(kind(field), Some(Kind::CheckBox | Kind::Radio));
+    let is_box = matches!(kind(field), Some(Kind::CheckBox | Kind::Radio))
+        && below.iter().filter(|glyph| !glyph.is_space()).count() == 1;
     if below.is_empty() || is_box || value(field).is_some_and(|value| printed.has(&value, rectangle)) {
         return Ok(false);
     }
 
+    let mut canvas = Canvas::new(fonts, catalog);
     canvas.glyphs.clone_from(&below);
     match draw_picture(&mut canvas, field, rectangle, resources) {
         // A viewer also draws only the intact part of a picture.
@@ -84,12 +87,14 @@ fn hides_printed_text(
     }
     let shown: String = canvas.glyphs[below.len()..].iter().map(|glyph| &*glyph.text).collect();
 
+    let is_scribbled = canvas.take_doubt_about_lines().is_some();
     let mut covers = canvas.covers;
     covers.append(&mut canvas.possible_covers);
-    if field.get("MK").get("BG").items().any(|part| part.number().is_some()) {
+    let is_redrawn = picture(field, rectangle).is_none() || catalog.get("AcroForm").get("NeedAppearances").is_true();
+    if is_redrawn && field.get("MK").get("BG").items().any(|part| part.number().is_some()) {
         covers.push(Cover { place: rectangle, shape: None, clips: Clips::default(), glyph_count: below.len() });
     }
-    Ok(!printed.has(&shown, rectangle) && !covers::hiding_text(&covers, &below, &[]).is_empty())
+    Ok(!printed.has(&shown, rectangle) && (is_scribbled || !covers::hiding_text(&covers, &below, &[]).is_empty()))
 }
 
 /// The glyphs of the page itself, from bottom to top. Some programs print a value there and also keep its field.
@@ -146,8 +151,11 @@ fn draw_picture(
     rectangle: [f64; 4],
     resources: Node<'_>,
 ) -> Result<(), Unreadable> {
-    let Some((picture, fit)) = picture(annotation, rectangle) else { return Ok(()) };
-    canvas.draw_form(picture, resources, State::new(fit))
+    if let Some((picture, fit)) = picture(annotation, rectangle) {
+        return canvas.draw_form(picture, resources, State::new(fit));
+    }
+    let Some(content) = markup::content(annotation, rectangle) else { return Ok(()) };
+    canvas.draw(content.into_bytes(), resources, State::new(Matrix::default()))
 }
 
 /// The stored picture of an annotation, and the transformation with which it fills `rectangle`.

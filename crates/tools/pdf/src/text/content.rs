@@ -1,18 +1,20 @@
-//! Follows the operators of a page and collects the glyphs and lines that they draw. Images and colors are ignored.
+//! Follows the operators of a page and collects the glyphs and lines that they draw. [`hiding`] notes what may hide the glyphs.
 //!
 //! Invisible text counts, because text recognition lays it over a scan. Layers that are switched off do not.
+
+mod hiding;
 
 use std::collections::BTreeSet;
 
 use lopdf::Object;
 use lopdf::content::Content;
 
+use super::backdrops::Backdrops;
 use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
-use super::scribbles;
-use super::shapes::{Brush, Outline, Shape, ends_path};
+use super::shapes::{Brush, Outline};
 use super::state::State;
 use crate::layers::Layers;
 use crate::layout::Glyph;
@@ -24,13 +26,6 @@ use crate::unreadable::Unreadable::{self, Damaged};
 const GLYPHS_MAX: usize = 1_000_000;
 /// Most operators on a page, including those of each use of a form.
 const OPERATIONS_MAX: usize = 20_000_000;
-/// A thinner shape hides no letter by itself, in points.
-const COVER_WIDTH_MIN: f64 = 2.0;
-/// Most shapes that are compared with the text. A page with more is a drawing.
-const COVERS_MAX: usize = 20_000;
-/// The same for thin lines.
-const THIN_COVERS_MAX: usize = 200_000;
-const TOO_MANY_SHAPES: &str = "it lies among too many shapes to check whether they hide it";
 /// Most saved states, and most open spans of marked content.
 const STACK_MAX: usize = 100_000;
 /// The parser stops silently at a syntax error. It reaches this appended operator only if there is none.
@@ -56,6 +51,9 @@ pub(super) struct Canvas<'a> {
     /// The images, gradients, and masked, patterned or irregularly clipped shapes that are not faint.
     pub(super) possible_covers: Vec<Cover>,
     thin_covers: Vec<Cover>,
+    backdrops: Backdrops,
+    /// The glyphs that have the color of their background.
+    pub(super) concealed: Vec<Glyph>,
     transparent: Vec<Glyph>,
     clipped: Vec<Glyph>,
     pub(super) fonts: &'a mut Fonts,
@@ -73,20 +71,6 @@ struct Scope<'a> {
     is_within_text: bool,
     /// How the current path clips once it has ended.
     clipping: Option<Brush>,
-}
-
-impl Scope<'_> {
-    fn is_shown(&self) -> bool {
-        self.spans.iter().all(|span| span.replacement.is_none())
-    }
-
-    fn cover(&self, place: Rectangle, shape: Option<Shape>, glyph_count: usize) -> Cover {
-        Cover { place, shape, clips: self.state.clips.clone(), glyph_count }
-    }
-
-    fn image_corners(&self) -> [(f64, f64); 4] {
-        [(0.0, 0.0), (1.0, 0.0), (1.0, 1.0), (0.0, 1.0)].map(|(x, y)| self.state.transformation.point(x, y))
-    }
 }
 
 /// Marked content.
@@ -111,6 +95,8 @@ impl<'a> Canvas<'a> {
             opaque_images: Vec::new(),
             possible_covers: Vec::new(),
             thin_covers: Vec::new(),
+            backdrops: Backdrops::default(),
+            concealed: Vec::new(),
             transparent: Vec::new(),
             clipped: Vec::new(),
             fonts,
@@ -135,32 +121,6 @@ impl<'a> Canvas<'a> {
             }
         }
         self.draw(content, page.inherited("Resources"), State::new(Matrix::default()))
-    }
-
-    /// Whether an image that is no scan of `page` hides text. It must come before [`Self::take_unseen`].
-    pub(super) fn has_text_below_image(&self, page: Rectangle) -> bool {
-        covers::are_patches(&covers::hiding_text(&self.opaque_images, &self.glyphs, &self.transparent), page)
-    }
-
-    /// Whether a possible cover lies over text. Transparent text counts only after [`Self::take_unseen`].
-    pub(super) fn may_have_covered_text(&self) -> bool {
-        !covers::hiding_text(&self.possible_covers, &self.glyphs, &self.transparent).is_empty()
-    }
-
-    /// The doubt about the thin lines so far, if they hide text together. It must come before [`Self::take_unseen`].
-    pub(super) fn take_doubt_about_lines(&mut self) -> Option<&'static str> {
-        match scribbles::hide_text(&std::mem::take(&mut self.thin_covers), &self.glyphs, &self.transparent) {
-            Some(are_hiding) => are_hiding.then_some("many thin lines hide some of it from a person"),
-            None => Some(TOO_MANY_SHAPES),
-        }
-    }
-
-    /// The clipped, masked and transparent glyphs so far, except those of a scan, whose image may be drawn before or after them.
-    pub(super) fn take_unseen(&mut self) -> Vec<Glyph> {
-        let mut unseen = std::mem::take(&mut self.transparent);
-        unseen.retain(|glyph| covers::is_on_paper(glyph, &self.images));
-        unseen.append(&mut self.clipped);
-        unseen
     }
 
     /// Draws a form, which is reusable content. It uses `resources` if it has none of its own.
@@ -199,7 +159,7 @@ impl<'a> Canvas<'a> {
         Ok(data.bytes)
     }
 
-    fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
+    pub(super) fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
         let mut scope =
             Scope { resources, state, saved: Vec::new(), spans: Vec::new(), is_within_text: false, clipping: None };
         content.extend(format!("\n{END}").bytes());
@@ -284,110 +244,6 @@ impl<'a> Canvas<'a> {
         Ok(())
     }
 
-    /// Notes what an operator paints. It must come before the operator ends the path.
-    fn follow_paint(&mut self, operator: &str, operands: &[Object], scope: &mut Scope<'_>) {
-        scope.state.paint.apply(operator, operands, || self.paths.rectangle().or_else(|| self.outline.rounded_box()));
-        if matches!(operator, "W" | "W*") {
-            scope.state.paint.confine(self.outline.extent(0.0));
-            scope.clipping = self.paths.rectangle().is_none().then(|| Brush::filling(operator));
-        }
-
-        let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
-        let is_image = |name: &[u8]| scope.resources.get("XObject").get(name).get("Subtype").name() == b"Image";
-        let image = || covers::around(scope.image_corners());
-        let painted = match (operator, operands) {
-            _ if self.painted.len() > COVERS_MAX => None,
-            _ if self.painted.len() == COVERS_MAX => Some(covers::EVERYWHERE),
-            ("sh", _) => Some(covers::EVERYWHERE),
-            ("BI", _) => image(),
-            ("Do", [.., Object::Name(name)]) if is_image(name) => image(),
-            ("S" | "s", _) => self.paths.extent(),
-            _ if is_filling && !scope.state.paint.is_white => self.paths.extent(),
-            _ => None,
-        };
-        self.painted.extend(painted);
-        self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
-
-        let is_painting = ends_path(operator) || operator == "sh";
-        if is_painting && self.can_hide_text && !self.glyphs.is_empty() && scope.is_shown() {
-            if is_filling {
-                self.note_shape(Brush::filling(operator), scope);
-            }
-            if is_filling && scope.state.paint.has_mask() {
-                self.note_possible_cover(self.outline.extent(0.0), scope);
-            }
-            if matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*") {
-                let width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
-                self.note_shape(Brush::Stroke { width }, scope);
-            }
-            if operator == "sh" {
-                let place = scope.state.paint.possibly_hidden_by_brush(Brush::NonzeroFill, covers::EVERYWHERE);
-                self.note_possible_cover(place, scope);
-            }
-        }
-
-        if let Some(brush) = scope.clipping.take_if(|_| ends_path(operator)) {
-            scope.state.clips.add(self.outline.shape(brush));
-        }
-    }
-
-    /// Notes the current path as a cover.
-    fn note_shape(&mut self, brush: Brush, scope: &Scope<'_>) {
-        if self.outline.is_full() || self.covers.len() >= COVERS_MAX || self.thin_covers.len() >= THIN_COVERS_MAX {
-            self.doubts.insert(TOO_MANY_SHAPES);
-            return;
-        }
-
-        let stroke_width = if let Brush::Stroke { width } = brush { Some(width) } else { None };
-        let Some(extent) = self.outline.extent(stroke_width.unwrap_or(0.0) / 2.0) else { return };
-        let hidden = scope.state.paint.hidden_by_brush(brush, extent);
-        let Some(place) = hidden.or_else(|| scope.state.paint.possibly_hidden_by_brush(brush, extent)) else { return };
-
-        let glyph_count = self.glyphs.len();
-        if let Some(width) = stroke_width.filter(|width| *width < COVER_WIDTH_MIN) {
-            let line = |(extent, line)| scope.cover(covers::intersection(place, extent), Some(line), glyph_count);
-            self.thin_covers.extend(self.outline.strokes(width).take(THIN_COVERS_MAX).map(line));
-            return;
-        }
-
-        let is_box = stroke_width.is_none() && self.paths.rectangle().is_some();
-        let cover = scope.cover(place, (!is_box).then(|| self.outline.shape(brush)), glyph_count);
-        let [left, bottom, right, top] = place;
-        if (right - left).min(top - bottom) < COVER_WIDTH_MIN {
-            self.thin_covers.push(cover);
-        } else if hidden.is_some() {
-            self.covers.push(cover);
-        } else {
-            self.add_possible_cover(cover);
-        }
-    }
-
-    fn note_possible_cover(&mut self, extent: Option<Rectangle>, scope: &Scope<'_>) {
-        let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
-        if let Some(place) = place.filter(|_| self.can_hide_text && !self.glyphs.is_empty()) {
-            self.add_possible_cover(scope.cover(place, None, self.glyphs.len()));
-        }
-    }
-
-    fn add_possible_cover(&mut self, cover: Cover) {
-        if self.possible_covers.len() < COVERS_MAX {
-            self.possible_covers.push(cover);
-        } else {
-            self.doubts.insert(TOO_MANY_SHAPES);
-        }
-    }
-
-    fn note_image(&mut self, image: Node<'_>, scope: &Scope<'_>) {
-        let is_shown = scope.is_shown() && !self.layers.hides(image.get("OC"));
-        if is_shown {
-            self.note_possible_cover(covers::around(scope.image_corners()), scope);
-        }
-        if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
-            let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
-            self.opaque_images.extend(place.map(|place| scope.cover(place, None, self.glyphs.len())));
-        }
-    }
-
     fn select_font(&mut self, font: Node<'_>, size: Option<f64>, scope: &mut Scope<'_>) -> Result<(), Unreadable> {
         scope.state.font = self.fonts.get(font);
         scope.state.font_size = size.ok_or(MALFORMED)?;
@@ -408,21 +264,13 @@ impl<'a> Canvas<'a> {
             for character in font.characters(codes) {
                 self.doubts.extend(character.doubt);
                 let glyph = scope.state.place(&font, &character);
-                let paint = scope.state.paint;
-                if paint.is_white && paint.fills_text && covers::is_on_paper(&glyph, &self.painted) {
-                    self.doubts.insert("some of it is white on white");
-                }
                 if glyph.size > 0.0 && !glyph.text.is_empty() {
-                    if paint.clips(&glyph) {
-                        self.clipped.push(glyph.clone());
-                    } else if paint.has_transparent_text() {
-                        self.transparent.push(glyph.clone());
-                    } else if paint.has_mask() {
-                        self.clipped.push(glyph.clone());
-                    }
+                    self.note_glyph(&glyph, scope);
                     self.glyphs.push(glyph);
                 }
-                if self.glyphs.len().max(self.clipped.len() + self.transparent.len()) > GLYPHS_MAX {
+                if self.glyphs.len().max(self.clipped.len() + self.transparent.len() + self.concealed.len())
+                    > GLYPHS_MAX
+                {
                     return Err(Unreadable::TooComplex);
                 }
             }

@@ -1,7 +1,7 @@
 //! Notices text that a person does not see, as when someone has corrected or blacked out a value.
 //!
 //! The plain cases are an opaque shape or image, drawn later, that contains the whole glyph, white text on bare paper,
-//! transparent text that touches no image, and text outside a clipping rectangle. Other images, masks, patterns and gradients may
+//! transparent text that touches no image, and text outside a clipping path. Other images, masks, patterns and gradients may
 //! hide text, depending on colors that are not read. [`super::scribbles`] looks for thin lines that hide text together.
 
 use std::collections::{HashMap, HashSet};
@@ -9,6 +9,8 @@ use std::ops::Range;
 
 use lopdf::Object;
 
+use super::backdrops::Color;
+use super::markup;
 use super::shapes::{Brush, Clips, Point, Shape};
 use crate::layout::Glyph;
 use crate::node::{Node, number};
@@ -47,6 +49,8 @@ pub(super) struct Paint {
     is_masked: bool,
     is_pattern: bool,
     pub(super) is_white: bool,
+    /// The color of fills, if it is known.
+    color: Option<Color>,
     /// Whether glyphs are only filled, without an outline.
     pub(super) fills_text: bool,
     /// Whether glyphs are neither filled nor outlined.
@@ -87,6 +91,7 @@ impl Paint {
         is_masked: false,
         is_pattern: false,
         is_white: false,
+        color: Some(Color::BLACK),
         fills_text: true,
         omits_text: false,
     };
@@ -97,11 +102,15 @@ impl Paint {
             "W" | "W*" => self.clip = self.clip.zip(path()).map(|(clip, path)| intersection(clip, path)),
             "g" | "rg" | "k" | "sc" | "scn" => {
                 self.is_pattern = matches!(operands.last(), Some(Object::Name(_)));
+                self.color = Color::selected_by(operator, operands);
                 let all_are = |value: f64| operands.iter().all(|operand| number(operand) == Some(value));
                 self.is_white = matches!(operator, "g" | "rg") && all_are(1.0) || operator == "k" && all_are(0.0);
             }
             "w" => self.line_width = operands.last().and_then(number).unwrap_or(self.line_width),
-            "cs" => self.is_white = false,
+            "cs" => {
+                self.is_white = false;
+                self.color = None;
+            }
             "Tr" => {
                 let mode = operands.first().and_then(number);
                 self.fills_text = mode == Some(0.0);
@@ -151,8 +160,14 @@ impl Paint {
     pub(super) fn possibly_hidden_by_brush(&self, brush: Brush, extent: Rectangle) -> Option<Rectangle> {
         let opacity = if matches!(brush, Brush::Stroke { .. }) { self.stroke_opacity } else { self.opacity };
         let is_dense = opacity.min(self.group_opacity) >= HIDING_OPACITY_MIN;
-        let shows_through = self.is_blended || self.is_in_blended_group || self.is_clipped_by_text;
-        (is_dense && !shows_through).then(|| intersection(self.clip_extent, extent))
+        let is_dark_fill = !matches!(brush, Brush::Stroke { .. }) && self.color.is_some_and(Color::is_dark);
+        let shows_through = (self.is_blended || self.is_in_blended_group) && !is_dark_fill || self.is_clipped_by_text;
+        (is_dense && !shows_through).then(|| self.visible_part(extent))
+    }
+
+    /// The place that a gradient may hide. It does not have the color of fills.
+    pub(super) fn possibly_hidden_by_gradient(&self) -> Option<Rectangle> {
+        Self { color: None, ..*self }.possibly_hidden_by_brush(Brush::NonzeroFill, EVERYWHERE)
     }
 
     /// Enters a form that is drawn as a whole, so its own settings cannot undo the current opacity and mask.
@@ -169,16 +184,28 @@ impl Paint {
     /// The largest place that painting within `extent` may hide.
     pub(super) fn possibly_hidden_by(&self, extent: Rectangle) -> Option<Rectangle> {
         let can_hide = self.opacity.min(self.group_opacity) >= HIDING_OPACITY_MIN;
-        can_hide.then(|| intersection(self.clip_extent, extent))
+        can_hide.then(|| self.visible_part(extent))
+    }
+
+    /// The color that a fill gives its whole place.
+    pub(super) fn plain_color(&self) -> Option<Color> {
+        let is_mixed = self.is_blended || self.is_in_blended_group || self.has_mask() || self.is_clipped_by_text;
+        self.color.filter(|_| !is_mixed && self.opacity.min(self.group_opacity) >= 1.0)
+    }
+
+    /// The part of `extent` in which something is drawn.
+    pub(super) fn visible_part(&self, extent: Rectangle) -> Rectangle {
+        intersection(self.clip_extent, extent)
     }
 
     pub(super) fn has_transparent_text(&self) -> bool {
         self.omits_text || self.fills_text && self.opacity <= 0.0
     }
 
-    /// Whether `glyph` is a letter or a digit that is far outside the place in which anything is drawn.
-    pub(super) fn clips(&self, glyph: &Glyph) -> bool {
-        self.clip.is_some_and(|clip| is_on_paper(glyph, &[clip]))
+    /// Whether `glyph` is a letter or a digit that is far outside the clipping rectangle, or wholly outside other `clips`.
+    pub(super) fn clips(&self, glyph: &Glyph, clips: &Clips) -> bool {
+        let is_cut_out = || !diagonal(glyph).into_iter().any(|point| clips.allow(point));
+        is_on_paper(glyph, &[self.clip_extent]) || glyph.text.contains(char::is_alphanumeric) && is_cut_out()
     }
 
     /// The place that filling `rectangle` hides.
@@ -226,7 +253,7 @@ pub(super) fn intersection(one: Rectangle, other: Rectangle) -> Rectangle {
 /// Whether the picture of `annotation` counts as a cover.
 pub(super) fn can_hide_text(annotation: Node<'_>) -> bool {
     let is_dense = annotation.get("CA").number().is_none_or(|opacity| opacity >= HIDING_OPACITY_MIN);
-    is_dense && annotation.get("Subtype").name() != b"Highlight"
+    is_dense && !markup::is_light_highlight(annotation)
 }
 
 /// Whether nothing shows through `image`.
@@ -293,7 +320,7 @@ fn identity(glyph: &Glyph) -> (&str, i64, i64) {
     (&*glyph.text, glyph.x.round() as i64, glyph.y.round() as i64)
 }
 
-fn diagonal(glyph: &Glyph) -> [Point; 3] {
+pub(super) fn diagonal(glyph: &Glyph) -> [Point; 3] {
     [0.0, 0.5, 1.0].map(|share| point_in(glyph, share, share))
 }
 

@@ -83,7 +83,7 @@ fn transparent_or_clipped_text_has_a_warning_except_on_a_scan() {
         file
     };
 
-    for hiding in ["3 Tr", "/Clear gs", "0 0 20 20 re W n"] {
+    for hiding in ["3 Tr", "/Clear gs", "0 0 20 20 re W n", "0 0 m 595 0 l 595 842 l W n"] {
         assert_eq!(file(&format!("{hiding} {text}")).doubtful_text("transparent or clipped"), "900");
         assert_eq!(file(&format!("q {hiding} {text} Q {text}")).text(), "900");
     }
@@ -144,6 +144,7 @@ fn text_below_a_pattern_or_a_clipped_shape_has_a_warning() {
 
     for cover in [
         "/Pattern cs /P scn 45 695 40 20 re f",
+        "/Marker gs 45 695 40 20 re f",
         "45 695 40 20 re W n /Gradient sh",
         "30 690 m 110 690 l 30 740 l W n /Gradient sh",
         "30 690 m 110 690 l 30 740 l W n 0 0 595 842 re f",
@@ -156,7 +157,9 @@ fn text_below_a_pattern_or_a_clipped_shape_has_a_warning() {
         format!("{text} 0 0 m 595 0 l 595 842 l W n /Gradient sh"),
         format!("{text} 0 0 595 842 re 45 695 40 20 re W* n /Gradient sh"),
         format!("{text} /Faint gs /Gradient sh"),
+        format!("{text} /Marker gs /Gradient sh"),
         format!("{text} /Marker gs /Pattern cs /P scn 45 695 40 20 re f"),
+        format!("{text} /Marker gs 1 1 0 rg 45 695 40 20 re f"),
         format!("7 Tr {text} /Gradient sh"),
     ] {
         assert_eq!(file(&content).text(), "900", "{content}");
@@ -186,16 +189,20 @@ fn text_below_many_thin_lines_has_a_warning() {
     ] {
         assert_eq!(File::new(&content).text(), "900", "{content}");
     }
+    assert_eq!(File::new("BT /F 8 Tf 50 700 Td (ill) Tj ET 1.5 w 52.6 690 m 52.6 720 l S").text(), "ill");
 }
 
 #[test]
 fn text_below_a_form_field_has_a_warning() {
     let file = |printed: &str, picture: &str, look: Dictionary| {
         let mut file = File::new(&format!("BT /F 10 Tf 110 700 Td ({printed}) Tj ET"));
-        let picture = file.stream(dictionary! {"BBox" => numbers(&[0, 0, 100, 14])}, picture);
-        let field = dictionary! {
-            "Subtype" => "Widget", "FT" => "Tx", "V" => text_string("750"), "MK" => look, "AP" => dictionary! {"N" => picture},
-        };
+        let mut field = dictionary! {"Subtype" => "Widget", "FT" => "Tx", "V" => text_string("750"), "MK" => look};
+        if !picture.is_empty() {
+            field.set(
+                "AP",
+                dictionary! {"N" => file.stream(dictionary! {"BBox" => numbers(&[0, 0, 100, 14])}, picture)},
+            );
+        }
         annotated(file, field)
     };
     let white_box = "1 g 0 0 100 14 re f";
@@ -206,7 +213,53 @@ fn text_below_a_form_field_has_a_warning() {
         assert!(text.contains("900") && text.contains("750"), "{text}");
     }
     assert_eq!(file("750", white_box, white_background()).text(), "750");
-    for uncovered in [file("......", white_box, white_background()), file("EUR", "0 0 100 14 re S", dictionary! {})] {
+    for uncovered in [file("......", white_box, white_background()), file("EUR", "0 0 100 14 re S", white_background())]
+    {
         assert!(uncovered.text().to_string().contains("750"));
+    }
+}
+
+#[test]
+fn text_on_its_own_color_has_a_warning() {
+    let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
+    let backdrop = "45 695 40 20 re f";
+
+    for colors in ["", "0 0 0 1 k", "0.8 0.1 0.1 rg", "/RGB cs 0 0 1 sc"] {
+        let file = File::new(&format!("{colors} {backdrop} {text}"));
+        assert_eq!(file.doubtful_text("the color of its background"), "900", "{colors}");
+    }
+    for content in [
+        format!("0.9 g {backdrop} 0 g {text}"),
+        format!("{backdrop} 1 g 46 696 38 18 re f 0 g {text}"),
+        format!("45 695 40 20 re 46 696 38 18 re f* {text}"),
+        format!("{backdrop} /Gradient sh {text}"),
+        format!("{backdrop} {text} 1 g {text}"),
+        format!("/Spot cs 1 scn {backdrop} 1 g {text}"),
+        format!("45 702 40 1 re f {text}"),
+    ] {
+        assert_eq!(File::new(&content).text(), "900", "{content}");
+    }
+}
+
+#[test]
+fn text_below_markup_without_a_picture_has_a_warning() {
+    let file = |markup: Dictionary| annotated(File::new("BT /F 10 Tf 110 700 Td (900) Tj ET"), markup);
+    let ink = |width: i64| {
+        dictionary! {"Subtype" => "Ink", "BS" => dictionary! {"W" => width}, "InkList" => vec![numbers(&[100, 703, 200, 703])]}
+    };
+
+    for markup in [
+        ink(12),
+        dictionary! {"Subtype" => "Square", "IC" => numbers(&[1])},
+        dictionary! {"Subtype" => "Highlight", "C" => numbers(&[0, 0, 0])},
+    ] {
+        assert_eq!(file(markup).doubtful_text("a filled shape hides"), "900");
+    }
+    for markup in [
+        ink(1),
+        dictionary! {"Subtype" => "Square", "C" => numbers(&[0])},
+        dictionary! {"Subtype" => "Highlight", "C" => numbers(&[1, 1, 0])},
+    ] {
+        assert_eq!(file(markup).text(), "900");
     }
 }

@@ -1,0 +1,71 @@
+//! Notices text that has the color of the shape below it, as when someone has blacked out a value with a highlighter. Pure.
+
+use lopdf::Object;
+
+use super::covers::{self, Cover};
+use crate::layout::Glyph;
+use crate::node::number;
+
+/// Colors whose red, green and blue differ less look the same.
+const DIFFERENCE_MIN: f64 = 0.04;
+/// A marker that lets less of each color through leaves no text legible.
+const DARK_MAX: f64 = 0.1;
+/// Most shapes that are compared with the text. A page with more is a drawing.
+const BACKDROPS_MAX: usize = 20_000;
+
+/// Red, green and blue, from 0 to 1.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Color([f64; 3]);
+
+impl Color {
+    pub(super) const BLACK: Self = Self([0.0; 3]);
+
+    /// The color with one part for gray, three for RGB or four for CMYK.
+    pub(super) fn of_parts(parts: impl Iterator<Item = Option<f64>>) -> Option<Self> {
+        match parts.collect::<Option<Vec<f64>>>()?[..] {
+            [gray] => Some(Self([gray; 3])),
+            [red, green, blue] => Some(Self([red, green, blue])),
+            [cyan, magenta, yellow, black] => {
+                Some(Self([cyan, magenta, yellow].map(|ink| 1.0 - (ink + black).min(1.0))))
+            }
+            _ => None,
+        }
+    }
+
+    /// The color that an operator selects for fills. In a named space, one number may also be a tint or an index.
+    pub(super) fn selected_by(operator: &str, operands: &[Object]) -> Option<Self> {
+        Self::of_parts(operands.iter().map(number)).filter(|_| operator == "g" || operands.len() > 1)
+    }
+
+    pub(super) fn is_dark(self) -> bool {
+        self.0.iter().all(|part| *part < DARK_MAX)
+    }
+
+    fn looks_like(self, other: Self) -> bool {
+        self.0.into_iter().zip(other.0).all(|(one, other)| (one - other).abs() < DIFFERENCE_MIN)
+    }
+}
+
+/// What was painted so far, in order, with its color if that is plain and known.
+#[derive(Default)]
+pub(super) struct Backdrops(Vec<(Cover, Option<Color>)>);
+
+impl Backdrops {
+    pub(super) fn add(&mut self, place: Cover, color: Option<Color>) {
+        if self.0.len() < BACKDROPS_MAX {
+            self.0.push((place, color));
+        }
+    }
+
+    /// Whether `glyph` is a letter or a digit that lies wholly on its own `color`.
+    pub(super) fn conceal(&self, glyph: &Glyph, color: Color) -> bool {
+        if self.0.is_empty() || self.0.len() == BACKDROPS_MAX || !glyph.text.contains(char::is_alphanumeric) {
+            return false;
+        }
+
+        let diagonal = covers::diagonal(glyph);
+        let [_, center, _] = diagonal;
+        let uppermost = self.0.iter().rfind(|(place, _)| place.paints(&[center]));
+        uppermost.is_some_and(|(place, own)| own.is_some_and(|own| own.looks_like(color)) && place.paints(&diagonal))
+    }
+}

@@ -1,0 +1,203 @@
+//! Notes the shapes and images that a page paints, and the glyphs that they may hide. [`covers`] has the rules.
+
+use lopdf::Object;
+
+use super::{Canvas, Scope};
+use crate::layout::Glyph;
+use crate::node::Node;
+use crate::text::covers::{self, Cover, Rectangle};
+use crate::text::scribbles;
+use crate::text::shapes::{Brush, Shape, ends_path};
+
+/// A thinner shape hides no letter by itself, in points.
+const COVER_WIDTH_MIN: f64 = 2.0;
+/// Most shapes that are compared with the text. A page with more is a drawing.
+const COVERS_MAX: usize = 20_000;
+/// The same for thin lines.
+const THIN_COVERS_MAX: usize = 200_000;
+const TOO_MANY_SHAPES: &str = "it lies among too many shapes to check whether they hide it";
+
+impl Scope<'_> {
+    fn is_shown(&self) -> bool {
+        self.spans.iter().all(|span| span.replacement.is_none())
+    }
+
+    fn cover(&self, place: Rectangle, shape: Option<Shape>, glyph_count: usize) -> Cover {
+        Cover { place, shape, clips: self.state.clips.clone(), glyph_count }
+    }
+
+    fn image_corners(&self) -> [(f64, f64); 4] {
+        [(0.0, 0.0), (1.0, 0.0), (1.0, 1.0), (0.0, 1.0)].map(|(x, y)| self.state.transformation.point(x, y))
+    }
+}
+
+impl Canvas<'_> {
+    /// Whether an image that is no scan of `page` hides text. It must come before [`Self::take_unseen`].
+    pub(in crate::text) fn has_text_below_image(&self, page: Rectangle) -> bool {
+        covers::are_patches(&covers::hiding_text(&self.opaque_images, &self.glyphs, &self.transparent), page)
+    }
+
+    /// Whether a possible cover lies over text. Transparent text counts only after [`Self::take_unseen`].
+    pub(in crate::text) fn may_have_covered_text(&self) -> bool {
+        !covers::hiding_text(&self.possible_covers, &self.glyphs, &self.transparent).is_empty()
+    }
+
+    /// The doubt about the thin lines so far, if they hide text together. It must come before [`Self::take_unseen`].
+    pub(in crate::text) fn take_doubt_about_lines(&mut self) -> Option<&'static str> {
+        match scribbles::hide_text(&std::mem::take(&mut self.thin_covers), &self.glyphs, &self.transparent) {
+            Some(are_hiding) => are_hiding.then_some("many thin lines hide some of it from a person"),
+            None => Some(TOO_MANY_SHAPES),
+        }
+    }
+
+    /// The clipped, masked and transparent glyphs so far, except those of a scan, whose image may be drawn before or after them.
+    pub(in crate::text) fn take_unseen(&mut self) -> Vec<Glyph> {
+        let mut unseen = std::mem::take(&mut self.transparent);
+        unseen.retain(|glyph| covers::is_on_paper(glyph, &self.images));
+        unseen.append(&mut self.clipped);
+        unseen
+    }
+
+    /// Notes whether `glyph` is invisible when it is drawn.
+    pub(super) fn note_glyph(&mut self, glyph: &Glyph, scope: &Scope<'_>) {
+        let paint = scope.state.paint;
+        let is_white_on_white = paint.is_white && paint.fills_text && covers::is_on_paper(glyph, &self.painted);
+        if is_white_on_white {
+            self.doubts.insert("some of it is white on white");
+        }
+
+        if paint.clips(glyph, &scope.state.clips) {
+            self.clipped.push(glyph.clone());
+        } else if paint.has_transparent_text() {
+            self.transparent.push(glyph.clone());
+        } else if paint.has_mask() {
+            self.clipped.push(glyph.clone());
+        } else if let Some(color) = paint.plain_color().filter(|_| paint.fills_text && !is_white_on_white)
+            && self.backdrops.conceal(glyph, color)
+        {
+            self.concealed.push(glyph.clone());
+        }
+    }
+
+    /// Notes what an operator paints. It must come before the operator ends the path.
+    pub(super) fn follow_paint(&mut self, operator: &str, operands: &[Object], scope: &mut Scope<'_>) {
+        scope.state.paint.apply(operator, operands, || self.paths.rectangle().or_else(|| self.outline.rounded_box()));
+        if matches!(operator, "W" | "W*") {
+            scope.state.paint.confine(self.outline.extent(0.0));
+            scope.clipping = self.paths.rectangle().is_none().then(|| Brush::filling(operator));
+        }
+
+        let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
+        let is_image = |name: &[u8]| scope.resources.get("XObject").get(name).get("Subtype").name() == b"Image";
+        let image = || covers::around(scope.image_corners());
+        let painted = match (operator, operands) {
+            _ if self.painted.len() > COVERS_MAX => None,
+            _ if self.painted.len() == COVERS_MAX => Some(covers::EVERYWHERE),
+            ("sh", _) => Some(covers::EVERYWHERE),
+            ("BI", _) => image(),
+            ("Do", [.., Object::Name(name)]) if is_image(name) => image(),
+            ("S" | "s", _) => self.paths.extent(),
+            _ if is_filling && !scope.state.paint.is_white => self.paths.extent(),
+            _ => None,
+        };
+        self.painted.extend(painted);
+        self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
+
+        self.note_backdrop(operator, painted, is_filling, scope);
+
+        let is_painting = ends_path(operator) || operator == "sh";
+        if is_painting && self.can_hide_text && !self.glyphs.is_empty() && scope.is_shown() {
+            if is_filling {
+                self.note_shape(Brush::filling(operator), scope);
+            }
+            if is_filling && scope.state.paint.has_mask() {
+                self.note_possible_cover(self.outline.extent(0.0), scope);
+            }
+            if matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*") {
+                let width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
+                self.note_shape(Brush::Stroke { width }, scope);
+            }
+            if operator == "sh" {
+                self.note_possible_cover(scope.state.paint.possibly_hidden_by_gradient(), scope);
+            }
+        }
+
+        if let Some(brush) = scope.clipping.take_if(|_| ends_path(operator)) {
+            scope.state.clips.add(self.outline.shape(brush));
+        }
+    }
+
+    /// Notes what later text may stand on. `painted` is the place of an image or a gradient.
+    fn note_backdrop(&mut self, operator: &str, painted: Option<Rectangle>, is_filling: bool, scope: &Scope<'_>) {
+        let paint = &scope.state.paint;
+        if is_filling {
+            let Some(place) = self.outline.extent(0.0).filter(|place| !is_thin(*place) && scope.is_shown()) else {
+                return;
+            };
+            let shape = self.paths.rectangle().is_none().then(|| self.outline.shape(Brush::filling(operator)));
+            self.backdrops.add(scope.cover(paint.visible_part(place), shape, 0), paint.plain_color());
+        } else if let Some(place) = painted.filter(|_| !ends_path(operator)) {
+            self.backdrops.add(scope.cover(paint.visible_part(place), None, 0), None);
+        }
+    }
+
+    /// Notes the current path as a cover.
+    fn note_shape(&mut self, brush: Brush, scope: &Scope<'_>) {
+        if self.outline.is_full() || self.covers.len() >= COVERS_MAX || self.thin_covers.len() >= THIN_COVERS_MAX {
+            self.doubts.insert(TOO_MANY_SHAPES);
+            return;
+        }
+
+        let stroke_width = if let Brush::Stroke { width } = brush { Some(width) } else { None };
+        let Some(extent) = self.outline.extent(stroke_width.unwrap_or(0.0) / 2.0) else { return };
+        let hidden = scope.state.paint.hidden_by_brush(brush, extent);
+        let Some(place) = hidden.or_else(|| scope.state.paint.possibly_hidden_by_brush(brush, extent)) else { return };
+
+        let glyph_count = self.glyphs.len();
+        if let Some(width) = stroke_width.filter(|width| *width < COVER_WIDTH_MIN) {
+            let line = |(extent, line)| scope.cover(covers::intersection(place, extent), Some(line), glyph_count);
+            self.thin_covers.extend(self.outline.strokes(width).take(THIN_COVERS_MAX).map(line));
+            return;
+        }
+
+        let is_box = stroke_width.is_none() && self.paths.rectangle().is_some();
+        let cover = scope.cover(place, (!is_box).then(|| self.outline.shape(brush)), glyph_count);
+        if is_thin(place) {
+            self.thin_covers.push(cover);
+        } else if hidden.is_some() {
+            self.covers.push(cover);
+        } else {
+            self.add_possible_cover(cover);
+        }
+    }
+
+    fn note_possible_cover(&mut self, extent: Option<Rectangle>, scope: &Scope<'_>) {
+        let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
+        if let Some(place) = place.filter(|_| self.can_hide_text && !self.glyphs.is_empty()) {
+            self.add_possible_cover(scope.cover(place, None, self.glyphs.len()));
+        }
+    }
+
+    fn add_possible_cover(&mut self, cover: Cover) {
+        if self.possible_covers.len() < COVERS_MAX {
+            self.possible_covers.push(cover);
+        } else {
+            self.doubts.insert(TOO_MANY_SHAPES);
+        }
+    }
+
+    pub(super) fn note_image(&mut self, image: Node<'_>, scope: &Scope<'_>) {
+        let is_shown = scope.is_shown() && !self.layers.hides(image.get("OC"));
+        if is_shown {
+            self.note_possible_cover(covers::around(scope.image_corners()), scope);
+        }
+        if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
+            let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
+            self.opaque_images.extend(place.map(|place| scope.cover(place, None, self.glyphs.len())));
+        }
+    }
+}
+
+fn is_thin([left, bottom, right, top]: Rectangle) -> bool {
+    (right - left).min(top - bottom) < COVER_WIDTH_MIN
+}
