@@ -2,6 +2,8 @@
 
 /// A word that only a second reading finds, with less confidence, is probably a part of a picture.
 const ADDED_CONFIDENCE_MIN: f64 = 60.0;
+/// The same for a reading that takes everything for text.
+const CLEAR_CONFIDENCE_MIN: f64 = 85.0;
 
 /// A word of an image. Positions are in pixels from the top left corner.
 #[derive(Clone, Debug)]
@@ -47,6 +49,16 @@ impl Word {
 }
 
 impl Recognized {
+    /// Whether most of its lines are upright.
+    pub(super) fn is_upright(&self) -> bool {
+        2 * self.lines.iter().filter(|line| line.angle == 0).count() > self.lines.len()
+    }
+
+    pub(super) fn with_only_clear_numbers(mut self) -> Self {
+        self.words.retain(|word| word.confidence >= CLEAR_CONFIDENCE_MIN && word.text.contains(char::is_numeric));
+        self
+    }
+
     /// Adds the words that a second reading of the image has found in empty places.
     pub(super) fn completed_with(mut self, mut second: Self) -> Self {
         second.words.retain(|word| {

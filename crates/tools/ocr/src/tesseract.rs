@@ -19,6 +19,7 @@ const REPORT_BYTES_MAX: usize = 32 << 20;
 const ORIENTATION_DATA: &str = "osd";
 /// The program's numbers for its ways to find text.
 const PAGE_MODE: &str = "1";
+const BLOCK_MODE: &str = "6";
 const SPARSE_MODE: &str = "11";
 const TURNED_SPARSE_MODE: &str = "12";
 pub(super) const UNKNOWN_FORMAT: &str = "it is not an image in the format PNG, JPEG, TIFF, BMP or WebP";
@@ -86,8 +87,12 @@ pub(super) fn recognize(
         })
     };
     match segmentation {
-        // The first mode overlooks some short columns, and the second some single digits.
-        Segmentation::Page => Ok(read(PAGE_MODE)?.completed_with(read(TURNED_SPARSE_MODE)?)),
+        // The first mode overlooks some short columns, and the second some single digits. The third finds a column of single
+        // digits, but only on an upright page.
+        Segmentation::Page => {
+            let page = read(PAGE_MODE)?.completed_with(read(TURNED_SPARSE_MODE)?);
+            Ok(if page.is_upright() { page.completed_with(read(BLOCK_MODE)?.with_only_clear_numbers()) } else { page })
+        }
         Segmentation::Sparse => read(SPARSE_MODE),
     }
 }

@@ -97,6 +97,14 @@ fn smudged_amount_on_a_legible_page_has_a_warning() {
 }
 
 #[test]
+#[ignore = "needs tesseract and Pillow"]
+fn column_of_single_digits_is_not_lost() {
+    let (_folder, mut ocr) = scans();
+    let text = ocr.call("text", json!({"path": "receipt.png"}))["text"].take();
+    assert_eq!(text, "Item Qty Price\nChair 1 9.00\nDesk 7 80.00\nLamp 0 0.00\nTotal 89.00");
+}
+
+#[test]
 #[ignore = "needs tesseract, pdftoppm and reportlab"]
 fn short_columns_and_single_digits_are_not_lost() {
     let folder = TempDir::new().unwrap();
