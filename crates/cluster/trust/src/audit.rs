@@ -26,6 +26,8 @@ const TEXT_TAG: u8 = 0x0a;
 pub const OK: &str = "ok";
 /// The outcome of a call whose caller has not waited for it.
 const UNKNOWN: &str = "unknown";
+/// The end of an object that was too long, such as a list of many workflows.
+const SHORTENED: &str = "… (shortened)";
 
 /// Receives notes about calls.
 pub trait AuditLog: Send + Sync + 'static {
@@ -162,10 +164,17 @@ where
     };
     let response = inner.call(request).await?;
     if let (Some(entry), Some(Object(object))) = (&mut call.entry, response.extensions().get()) {
-        entry.object = cut(object, OBJECT_NAME_BYTES_MAX).replace(char::is_control, " ");
+        entry.object = shortened(object).replace(char::is_control, " ");
     }
     call.end(outcome(&response)).await;
     Ok(response)
+}
+
+fn shortened(object: &str) -> String {
+    if object.len() <= OBJECT_NAME_BYTES_MAX {
+        return object.to_owned();
+    }
+    format!("{}{SHORTENED}", cut(object, OBJECT_NAME_BYTES_MAX - SHORTENED.len()))
 }
 
 /// `ok`, or the kind of the error.
@@ -221,6 +230,14 @@ mod tests {
         };
         assert_eq!(view(stored), [("job.control".to_owned(), UNKNOWN.to_owned())]);
         assert_eq!(view(counted), [("user.login".to_owned(), UNKNOWN.to_owned())]);
+    }
+
+    #[test]
+    fn long_object_says_that_it_is_shortened() {
+        let longest = "x".repeat(OBJECT_NAME_BYTES_MAX);
+        assert_eq!(shortened(&longest), longest);
+        let list = shortened(&"ä".repeat(OBJECT_NAME_BYTES_MAX));
+        assert!(list.len() <= OBJECT_NAME_BYTES_MAX && list.ends_with("ä… (shortened)"), "{list}");
     }
 
     #[test]
