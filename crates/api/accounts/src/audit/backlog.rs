@@ -4,7 +4,7 @@
 //! to wait are also saved on the node's disk, with those numbers. The disk must forget a delivered batch before the next one is
 //! sent. So only the last batch can be repeated after a restart, and each entry is stored once.
 //!
-//! While the first batch is stalled, counted calls go on counting outside, or they would take the room of changes. The disk then
+//! While a batch has counted calls, further ones go on counting outside, or they would take the room of changes. The disk then
 //! has a copy of their counts.
 
 use std::collections::VecDeque;
@@ -43,8 +43,8 @@ struct Saved {
 struct WaitingBatch {
     batch: Batch,
     callers: Vec<oneshot::Sender<()>>,
-    /// The time from which it counts as stalled.
-    stalls_at: Instant,
+    /// Whether it may have counted calls.
+    has_counts: bool,
     /// Whether it may have been sent, so that it must not change.
     is_closed: bool,
     /// Whether the disk has it, or its earlier entries.
@@ -57,39 +57,38 @@ pub(super) struct Backlog {
     start: u64,
     last_number: u64,
     batches: VecDeque<WaitingBatch>,
-    /// The counted calls that the disk has outside the batches.
-    saved_counts: Vec<AuditEntry>,
+    /// The counted calls that the disk must have outside the batches.
+    held_counts: Vec<AuditEntry>,
 }
 
 impl Backlog {
     /// An empty backlog. `start` must differ from that of earlier starts of the node.
     pub(super) fn new(start: u64) -> Self {
-        Self { start, last_number: 0, batches: VecDeque::new(), saved_counts: Vec::new() }
+        Self { start, last_number: 0, batches: VecDeque::new(), held_counts: Vec::new() }
     }
 
     /// The backlog that an earlier start has `saved`, and the calls that it had counted.
-    pub(super) fn restored(start: u64, saved: &[u8], now: Instant) -> Result<(Self, Vec<AuditEntry>), Error> {
+    pub(super) fn restored(start: u64, saved: &[u8]) -> Result<(Self, Vec<AuditEntry>), Error> {
         let waiting = |batch: Batch| WaitingBatch {
             batch,
             callers: Vec::new(),
-            stalls_at: now,
+            has_counts: true,
             is_closed: true,
             is_on_disk: true,
             save_at: None,
         };
         let Saved { batches, counts } = FORMAT.decode(saved)?;
         let batches = batches.into_iter().map(waiting).collect();
-        Ok((Self { batches, saved_counts: counts.clone(), ..Self::new(start) }, counts))
+        Ok((Self { batches, held_counts: counts.clone(), ..Self::new(start) }, counts))
     }
 
-    /// Whether the leader is slow or absent.
-    pub(super) fn is_stalled(&self, now: Instant) -> bool {
-        self.batches.front().is_some_and(|first| first.stalls_at <= now)
+    pub(super) fn has_counts(&self) -> bool {
+        self.batches.iter().any(|waiting| waiting.has_counts)
     }
 
-    /// Whether the disk has exactly these `counts`.
-    pub(super) fn has_saved(&self, counts: &[AuditEntry]) -> bool {
-        self.saved_counts == counts
+    /// Notes the `counts` that stay outside the batches for now. Returns whether the disk is outdated.
+    pub(super) fn hold_counts(&mut self, counts: Vec<AuditEntry>) -> bool {
+        std::mem::replace(&mut self.held_counts, counts) != self.held_counts
     }
 
     pub(super) fn has_room(&self) -> bool {
@@ -109,7 +108,7 @@ impl Backlog {
         self.batches.push_back(WaitingBatch {
             batch: Batch { start: self.start, number: self.last_number, entries: vec![entry] },
             callers: Vec::from_iter(caller),
-            stalls_at: now + SAVED_AFTER,
+            has_counts: false,
             is_closed: false,
             is_on_disk: false,
             save_at: Some(now + SAVED_AFTER),
@@ -118,15 +117,19 @@ impl Backlog {
 
     /// Adds all counted calls. Returns whether the disk has some of them, and must replace these with the batches at once.
     pub(super) fn add_counts(&mut self, counts: Vec<AuditEntry>, now: Instant) -> bool {
+        if counts.is_empty() {
+            return false;
+        }
+
         for entry in counts {
             self.add(Note(entry, None), now);
         }
-
-        let were_saved = !std::mem::take(&mut self.saved_counts).is_empty();
-        if let Some(last) = self.batches.back_mut().filter(|_| were_saved) {
-            last.save_at = Some(now);
+        let were_held = !std::mem::take(&mut self.held_counts).is_empty();
+        if let Some(last) = self.batches.back_mut() {
+            last.has_counts = true;
+            last.save_at = if were_held { Some(now) } else { last.save_at };
         }
-        were_saved
+        were_held
     }
 
     /// The batch to send. It stays the same until [`Self::remove_first`].
@@ -151,13 +154,8 @@ impl Backlog {
         self.batches.iter().filter_map(|waiting| waiting.save_at).min()
     }
 
-    /// What the disk must have from `now` on: all batches if one is due, and otherwise those that it has already. The `counts`
-    /// are the calls that are not in a batch yet.
-    pub(super) fn bytes_to_save(&mut self, counts: Vec<AuditEntry>, now: Instant) -> Result<Vec<u8>, Error> {
-        if self.is_stalled(now) || !self.saved_counts.is_empty() {
-            self.saved_counts = counts;
-        }
-
+    /// What the disk must have from `now` on: all batches if one is due, and otherwise those that it has already.
+    pub(super) fn bytes_to_save(&mut self, now: Instant) -> Result<Vec<u8>, Error> {
         let is_due = self.next_save().is_some_and(|due| due <= now);
         let mut batches: Vec<Batch> = Vec::new();
         for waiting in self.batches.iter_mut().filter(|waiting| is_due || waiting.is_on_disk) {
@@ -165,7 +163,7 @@ impl Backlog {
             waiting.save_at = None;
             batches.push(waiting.batch.clone());
         }
-        Ok(FORMAT.encode(&Saved { batches, counts: self.saved_counts.clone() })?)
+        Ok(FORMAT.encode(&Saved { batches, counts: self.held_counts.clone() })?)
     }
 }
 
@@ -178,7 +176,7 @@ mod tests {
     }
 
     fn restart(saved: &[u8]) -> (Backlog, Vec<AuditEntry>) {
-        Backlog::restored(8, saved, Instant::now()).unwrap()
+        Backlog::restored(8, saved).unwrap()
     }
 
     /// The start, the number and the objects of each batch, in the order of their delivery.
@@ -200,7 +198,7 @@ mod tests {
         backlog.add(note("b"), now);
         backlog.add(note("c"), now + SAVED_AFTER);
         assert_eq!(backlog.next_save(), Some(now + SAVED_AFTER));
-        let saved = backlog.bytes_to_save(Vec::new(), now + SAVED_AFTER).unwrap();
+        let saved = backlog.bytes_to_save(now + SAVED_AFTER).unwrap();
         assert_eq!(backlog.next_save(), None);
 
         let mut restarted = restart(&saved).0;
@@ -214,11 +212,11 @@ mod tests {
         let mut backlog = Backlog::new(7);
         backlog.add(note("a"), now);
         backlog.close_first();
-        backlog.bytes_to_save(Vec::new(), now + SAVED_AFTER).unwrap();
+        backlog.bytes_to_save(now + SAVED_AFTER).unwrap();
         backlog.add(note("b"), now + SAVED_AFTER);
 
         assert!(backlog.remove_first());
-        let saved = backlog.bytes_to_save(Vec::new(), now + SAVED_AFTER).unwrap();
+        let saved = backlog.bytes_to_save(now + SAVED_AFTER).unwrap();
         assert_eq!(delivered(restart(&saved).0), []);
         assert!(!backlog.remove_first());
     }
@@ -228,18 +226,18 @@ mod tests {
         let now = Instant::now();
         let counts = vec![note("counted").0];
         let mut backlog = Backlog::new(7);
-        backlog.add(note("a"), now);
-        assert_eq!(restart(&backlog.bytes_to_save(counts.clone(), now).unwrap()).1, []);
+        assert!(!backlog.add_counts(vec![note("first").0], now));
+        assert!(backlog.has_counts() && backlog.hold_counts(counts.clone()));
+        assert!(!backlog.hold_counts(counts.clone()), "an idle node writes nothing");
 
-        let later = now + SAVED_AFTER;
-        assert_eq!(restart(&backlog.bytes_to_save(counts.clone(), later).unwrap()).1, counts);
         backlog.remove_first();
-        assert_eq!(restart(&backlog.bytes_to_save(counts.clone(), later).unwrap()).1, counts);
+        assert!(!backlog.has_counts());
+        assert_eq!(restart(&backlog.bytes_to_save(now).unwrap()).1, counts);
 
-        assert!(backlog.add_counts(counts.clone(), later));
-        let (restarted, left) = restart(&backlog.bytes_to_save(counts.clone(), later).unwrap());
+        assert!(backlog.add_counts(counts.clone(), now));
+        let (restarted, left) = restart(&backlog.bytes_to_save(now).unwrap());
         assert_eq!((delivered(restarted), left), (vec![(7, 2, "counted".to_owned())], vec![]));
-        assert!(!backlog.add_counts(counts, later));
+        assert!(!backlog.add_counts(counts, now));
     }
 
     #[test]
@@ -256,6 +254,6 @@ mod tests {
     fn saved_bytes_keep_their_format() {
         let saved = [1, 1, 7, 2, 1, 0, 0, 0, 0, 1, b'a', 0, 0, 0];
         assert_eq!(delivered(restart(&saved).0), [(7, 2, "a".to_owned())]);
-        assert!(Backlog::restored(8, &saved[..5], Instant::now()).is_err());
+        assert!(Backlog::restored(8, &saved[..5]).is_err());
     }
 }

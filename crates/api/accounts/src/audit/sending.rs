@@ -55,30 +55,29 @@ pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Co
                 }
                 false
             }
-            // A leader that has refused entries is not asked again only for their gap.
-            _ = tick.tick(), if accepts_entries || counted.has_calls() => pass_on_counts(&counted, &mut backlog),
+            _ = tick.tick() => pass_on_counts(&counted, &mut backlog, accepts_entries),
         };
         if must_save {
-            save(&site, &mut backlog, &counted).await;
+            save(&site, &mut backlog).await;
         }
     }
 }
 
-/// Moves the `counted` calls into the backlog, unless it is stalled. Returns whether the disk is outdated.
-fn pass_on_counts(counted: &Counted, backlog: &mut Backlog) -> bool {
-    let now = Instant::now();
-    if backlog.is_stalled(now) {
-        return !backlog.has_saved(&counted.entries());
+/// Moves the `counted` calls into the backlog, unless earlier ones still wait. Returns whether the disk is outdated.
+fn pass_on_counts(counted: &Counted, backlog: &mut Backlog, accepts_entries: bool) -> bool {
+    // A leader that has refused entries is not asked again only for their gap.
+    if backlog.has_counts() || !accepts_entries && !counted.has_calls() {
+        return backlog.hold_counts(counted.entries());
     }
 
     let counts = counted.take();
     counts.iter().for_each(copy_to_file);
-    backlog.add_counts(counts, now)
+    backlog.add_counts(counts, Instant::now())
 }
 
 async fn restore(site: &Site, counted: &Counted) -> Backlog {
     let start: u64 = rand::random();
-    let decode = |saved: Vec<u8>| Backlog::restored(start, &saved, Instant::now());
+    let decode = |saved: Vec<u8>| Backlog::restored(start, &saved);
     match site.store().meta(ROW).map_err(read_failed).and_then(|saved| saved.map(decode).transpose()) {
         Ok(None) => Backlog::new(start),
         Ok(Some((backlog, counts))) => {
@@ -89,15 +88,16 @@ async fn restore(site: &Site, counted: &Counted) -> Backlog {
             tracing::warn!(error = %chain(&error), "the waiting entries of the audit log cannot be read");
             counted.note_gap(1);
             let mut backlog = Backlog::new(start);
-            save(site, &mut backlog, counted).await;
+            backlog.hold_counts(counted.entries());
+            save(site, &mut backlog).await;
             backlog
         }
     }
 }
 
-async fn save(site: &Site, backlog: &mut Backlog, counted: &Counted) {
+async fn save(site: &Site, backlog: &mut Backlog) {
     let saving = async {
-        let bytes = backlog.bytes_to_save(counted.entries(), Instant::now())?;
+        let bytes = backlog.bytes_to_save(Instant::now())?;
         let written = site.store().put_meta(ROW, bytes).await;
         written.map_err(|source| Error::new(ErrorKind::Unavailable, "write to the store").with_source(source))
     };
