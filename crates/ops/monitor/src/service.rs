@@ -142,7 +142,7 @@ impl Monitor {
 
             let timeline = time::timeline(&monitor.site.reader()?).map_err(read_failed)?;
             let set_back = timeline.and_then(|timeline| timeline.set_back);
-            let finding = set_back.and_then(|set_back| report::wrong_clock(set_back, kind.start_ms(now)));
+            let finding = set_back.and_then(|set_back| report::wrong_clock(set_back, &(kind.start_ms(now)..=now.0)));
             report.findings.extend(messages(finding));
             Ok(v1::SiteReport { namespaces, ..report })
         })

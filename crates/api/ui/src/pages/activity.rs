@@ -24,10 +24,10 @@ pub(super) async fn counts(visit: &Visit, kind: &str) -> Option<Report> {
     Box::pin(visit.glance(REPORT, Kind { kind: kind.to_owned(), jobs_only: true })).await
 }
 
-/// A hint if the totals of `report` may lack jobs.
+/// Hints if the totals of `report` may lack jobs.
 pub(super) fn gap(report: &Report) -> Markup {
-    let found = report.findings.iter().find(|finding| finding.name == JOB_COUNTS);
-    html! { @if let Some(finding) = found { p.hint { (text::capital(&finding.detail)) "." } } }
+    let found = report.findings.iter().filter(|finding| finding.name == JOB_COUNTS);
+    html! { @for finding in found { p.hint { (text::capital(&finding.detail)) "." } } }
 }
 
 /// `12 completed, 1 failed`.

@@ -1,5 +1,7 @@
 //! Reports from the history: figures by period, a forecast for the disks, and findings. Pure.
 
+use std::ops::RangeInclusive;
+
 use fleet_checks::report::findings;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_protocol::check::{Check, JOB_COUNTS, WORKFLOW_FIGURES, messages};
@@ -94,9 +96,9 @@ fn gaps(hours: &[&Hour]) -> Vec<Check> {
     gaps
 }
 
-/// The finding about a correction of the site's time, if it has happened since `from_ms`. It does not degrade the site.
-pub(crate) fn wrong_clock(SetBack { from, to }: SetBack, from_ms: u64) -> Option<Check> {
-    (to.0 >= from_ms).then(|| {
+/// The finding about a correction of the site's time, if one of its two times is in `period_ms`. It does not degrade the site.
+pub(crate) fn wrong_clock(SetBack { from, to }: SetBack, period_ms: &RangeInclusive<u64>) -> Option<Check> {
+    (period_ms.contains(&to.0) || period_ms.contains(&from.0)).then(|| {
         let detail =
             format!("jobs may be missing or in the wrong period, because the clock was set back from {from} to {to}");
         Check::warn(JOB_COUNTS, detail, "Run `fleetctl job list` for all jobs.")
@@ -145,7 +147,9 @@ mod tests {
     #[test]
     fn only_a_correction_within_the_report_is_a_finding() {
         let set_back = SetBack { from: Timestamp(9 * DAY_MS), to: Timestamp(DAY_MS) };
-        assert!(wrong_clock(set_back, DAY_MS).is_some() && wrong_clock(set_back, DAY_MS + 1).is_none());
+        let days =
+            [1, 2, 8, 9, 10].map(|day| wrong_clock(set_back, &(day * DAY_MS..=day * DAY_MS + HOUR_MS)).is_some());
+        assert_eq!(days, [true, false, false, true, false]);
     }
 
     #[test]
