@@ -1,5 +1,7 @@
 //! Reads hOCR, the HTML in which `tesseract` reports a page. Unlike its other formats, it has the direction of lines.
 
+use std::collections::BTreeMap;
+
 /// A word that only a second reading finds, with less confidence, is probably a part of a picture.
 const ADDED_CONFIDENCE_MIN: f64 = 60.0;
 /// The same for a reading that takes everything for text.
@@ -54,16 +56,42 @@ impl Recognized {
         2 * self.lines.iter().filter(|line| line.angle == 0).count() > self.lines.len()
     }
 
-    pub(super) fn with_only_clear_numbers(mut self) -> Self {
-        self.words.retain(|word| word.confidence >= CLEAR_CONFIDENCE_MIN && word.text.contains(char::is_numeric));
-        self
+    /// Adds the clear numbers of an `upright` reading.
+    ///
+    /// A column of digits can be mistaken for a turned line. The upright words then replace that line. They keep its low
+    /// confidence, because the column may still lack a digit.
+    pub(super) fn with_numbers_of(mut self, mut upright: Self) -> Self {
+        let is_clear_number =
+            |word: &Word| word.confidence >= CLEAR_CONFIDENCE_MIN && word.text.contains(char::is_numeric);
+        let is_on_number =
+            |word: &Word| upright.words.iter().any(|other| is_clear_number(other) && other.overlaps(word));
+        let mut columns: BTreeMap<usize, f64> = BTreeMap::new();
+        for words in self.words.chunk_by(|word, next| word.line == next.line) {
+            let lowest = words.iter().map(|word| word.confidence).fold(f64::MAX, f64::min);
+            if self.lines[words[0].line].angle != 0 && lowest < CLEAR_CONFIDENCE_MIN && words.iter().any(is_on_number) {
+                columns.insert(words[0].line, lowest);
+            }
+        }
+
+        let mistaken: Vec<Word> = self.words.extract_if(.., |word| columns.contains_key(&word.line)).collect();
+        upright.words.retain_mut(|word| {
+            let Some(replaced) = mistaken.iter().find(|turned| turned.overlaps(word)) else {
+                return is_clear_number(word);
+            };
+            word.confidence = word.confidence.min(columns[&replaced.line]);
+            true
+        });
+        self.with_words_of(upright)
     }
 
     /// Adds the words that a second reading of the image has found in empty places.
-    pub(super) fn completed_with(mut self, mut second: Self) -> Self {
-        second.words.retain(|word| {
-            word.confidence >= ADDED_CONFIDENCE_MIN && !self.words.iter().any(|known| known.overlaps(word))
-        });
+    pub(super) fn completed_with(self, mut second: Self) -> Self {
+        second.words.retain(|word| word.confidence >= ADDED_CONFIDENCE_MIN);
+        self.with_words_of(second)
+    }
+
+    fn with_words_of(mut self, mut second: Self) -> Self {
+        second.words.retain(|word| !self.words.iter().any(|known| known.overlaps(word)));
         let first_line = self.lines.len();
         self.words.extend(second.words.into_iter().map(|word| Word { line: first_line + word.line, ..word }));
         self.lines.extend(second.lines);
@@ -106,4 +134,31 @@ pub(super) fn parse(html: &str) -> Option<Recognized> {
 fn property<const COUNT: usize>(tag: &str, name: &str) -> Option<[f64; COUNT]> {
     let numbers = tag.split([';', '\'', '"']).find_map(|part| part.trim().strip_prefix(name)?.strip_prefix(' '))?;
     numbers.split(' ').map(|number| number.parse().ok()).collect::<Option<Vec<_>>>()?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A reading with one word in one line. All words have the same place.
+    fn reading(text: &str, angle: u32, confidence: f64) -> Recognized {
+        let word = Word { text: text.to_owned(), left: 0, top: 0, width: 20, height: 30, line: 0, confidence };
+        Recognized {
+            width: 99.0,
+            height: 99.0,
+            lines: vec![Line { angle, slope: None, size: 30.0 }],
+            words: vec![word],
+        }
+    }
+
+    #[test]
+    fn clear_number_replaces_only_a_doubtful_turned_word() {
+        for (angle, confidence, number_confidence, expected) in
+            [(90, 50.0, 95.0, "7"), (90, 95.0, 95.0, "PON"), (0, 50.0, 95.0, "PON"), (90, 50.0, 70.0, "PON")]
+        {
+            let merged = reading("PON", angle, confidence).with_numbers_of(reading("7", 0, number_confidence));
+            assert_eq!(merged.words.iter().map(|word| word.text.as_str()).collect::<Vec<_>>(), [expected]);
+            assert_eq!(merged.words[0].confidence.total_cmp(&confidence), std::cmp::Ordering::Equal);
+        }
+    }
 }

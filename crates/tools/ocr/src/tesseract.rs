@@ -91,7 +91,7 @@ pub(super) fn recognize(
         // digits, but only on an upright page.
         Segmentation::Page => {
             let page = read(PAGE_MODE)?.completed_with(read(TURNED_SPARSE_MODE)?);
-            Ok(if page.is_upright() { page.completed_with(read(BLOCK_MODE)?.with_only_clear_numbers()) } else { page })
+            Ok(if page.is_upright() { page.with_numbers_of(read(BLOCK_MODE)?) } else { page })
         }
         Segmentation::Sparse => read(SPARSE_MODE),
     }
