@@ -75,7 +75,7 @@ impl<'a> Reader<'a> {
             canvas.doubts.insert("a filled shape hides some of it from a person");
         }
         if canvas.may_have_covered_text() {
-            canvas.doubts.insert("a stamp lies over some of it, so a person may not see it");
+            canvas.doubts.insert("a stamp or a marking lies over some of it, so a person may not see it");
         }
 
         let Canvas { mut glyphs, mut doubts, concealed, .. } = canvas;

@@ -4,10 +4,10 @@ use lopdf::Object;
 
 use super::covers::{self, Cover};
 use crate::layout::Glyph;
-use crate::node::number;
+use crate::node::{Node, number};
 
 /// Colors whose red, green and blue differ less look the same.
-const DIFFERENCE_MIN: f64 = 0.04;
+const DIFFERENCE_MIN: f64 = 0.08;
 /// A marker that lets less of each color through leaves no text legible.
 const DARK_MAX: f64 = 0.1;
 /// Most shapes that are compared with the text. A page with more is a drawing.
@@ -32,9 +32,9 @@ impl Color {
         }
     }
 
-    /// The color that an operator selects for fills. In a named space, one number may also be a tint or an index.
-    pub(super) fn selected_by(operator: &str, operands: &[Object]) -> Option<Self> {
-        Self::of_parts(operands.iter().map(number)).filter(|_| operator == "g" || operands.len() > 1)
+    /// The color that `operands` select. Unless their space `is_gray`, one number is a tint or an index.
+    pub(super) fn selected_by(operands: &[Object], is_gray: bool) -> Option<Self> {
+        Self::of_parts(operands.iter().map(number)).filter(|_| is_gray || operands.len() > 1)
     }
 
     pub(super) fn is_dark(self) -> bool {
@@ -43,6 +43,16 @@ impl Color {
 
     fn looks_like(self, other: Self) -> bool {
         self.0.into_iter().zip(other.0).all(|(one, other)| (one - other).abs() < DIFFERENCE_MIN)
+    }
+}
+
+/// Whether the color space `name` of the `resources` has only shades of gray.
+pub(super) fn is_gray_space(name: &[u8], resources: Node<'_>) -> bool {
+    let mut parts = resources.get("ColorSpace").get(name).items();
+    match parts.next().map_or(name, Node::name) {
+        b"DeviceGray" | b"CalGray" => true,
+        b"ICCBased" => parts.next().is_some_and(|profile| profile.get("N").number() == Some(1.0)),
+        _ => false,
     }
 }
 
@@ -63,7 +73,8 @@ impl Backdrops {
             return false;
         }
 
-        let diagonal = covers::diagonal(glyph);
+        // A highlight may be a little narrower than the glyph, whose ink does not reach its sides.
+        let diagonal = [0.1, 0.5, 0.9].map(|share| covers::point_in(glyph, share, share));
         let [_, center, _] = diagonal;
         let uppermost = self.0.iter().rfind(|(place, _)| place.paints(&[center]));
         uppermost.is_some_and(|(place, own)| own.is_some_and(|own| own.looks_like(color)) && place.paints(&diagonal))

@@ -51,6 +51,8 @@ pub(super) struct Paint {
     pub(super) is_white: bool,
     /// The color of fills, if it is known.
     color: Option<Color>,
+    stroke_color: Option<Color>,
+    pub(super) has_gray_space: bool,
     /// Whether glyphs are only filled, without an outline.
     pub(super) fills_text: bool,
     /// Whether glyphs are neither filled nor outlined.
@@ -69,8 +71,7 @@ pub(super) struct Cover {
 impl Cover {
     /// Whether it paints all of the `points`.
     pub(super) fn paints(&self, points: &[Point]) -> bool {
-        let [left, bottom, right, top] = self.place;
-        points.iter().all(|(x, y)| (left..=right).contains(x) && (bottom..=top).contains(y))
+        points.iter().all(|point| contains(self.place, *point))
             && self.shape.as_ref().is_none_or(|shape| points.iter().all(|point| shape.paints(*point)))
             && points.iter().all(|point| self.clips.allow(*point))
     }
@@ -92,6 +93,8 @@ impl Paint {
         is_pattern: false,
         is_white: false,
         color: Some(Color::BLACK),
+        stroke_color: Some(Color::BLACK),
+        has_gray_space: true,
         fills_text: true,
         omits_text: false,
     };
@@ -102,10 +105,12 @@ impl Paint {
             "W" | "W*" => self.clip = self.clip.zip(path()).map(|(clip, path)| intersection(clip, path)),
             "g" | "rg" | "k" | "sc" | "scn" => {
                 self.is_pattern = matches!(operands.last(), Some(Object::Name(_)));
-                self.color = Color::selected_by(operator, operands);
+                self.has_gray_space |= operator == "g";
+                self.color = Color::selected_by(operands, self.has_gray_space);
                 let all_are = |value: f64| operands.iter().all(|operand| number(operand) == Some(value));
                 self.is_white = matches!(operator, "g" | "rg") && all_are(1.0) || operator == "k" && all_are(0.0);
             }
+            "G" | "RG" | "K" | "SC" | "SCN" | "CS" => self.stroke_color = Color::selected_by(operands, operator == "G"),
             "w" => self.line_width = operands.last().and_then(number).unwrap_or(self.line_width),
             "cs" => {
                 self.is_white = false;
@@ -158,10 +163,10 @@ impl Paint {
 
     /// The part of `extent` in which `brush` may hide what it paints over, also with a pattern or within any clipping path.
     pub(super) fn possibly_hidden_by_brush(&self, brush: Brush, extent: Rectangle) -> Option<Rectangle> {
-        let opacity = if matches!(brush, Brush::Stroke { .. }) { self.stroke_opacity } else { self.opacity };
-        let is_dense = opacity.min(self.group_opacity) >= HIDING_OPACITY_MIN;
-        let is_dark_fill = !matches!(brush, Brush::Stroke { .. }) && self.color.is_some_and(Color::is_dark);
-        let shows_through = (self.is_blended || self.is_in_blended_group) && !is_dark_fill || self.is_clipped_by_text;
+        let (color, opacity) = self.color_and_opacity(brush);
+        let is_dense = opacity >= HIDING_OPACITY_MIN;
+        let is_light_marker = (self.is_blended || self.is_in_blended_group) && !color.is_some_and(Color::is_dark);
+        let shows_through = is_light_marker || self.is_clipped_by_text;
         (is_dense && !shows_through).then(|| self.visible_part(extent))
     }
 
@@ -187,10 +192,18 @@ impl Paint {
         can_hide.then(|| self.visible_part(extent))
     }
 
-    /// The color that a fill gives its whole place.
-    pub(super) fn plain_color(&self) -> Option<Color> {
+    /// The color that `brush` gives its whole place.
+    pub(super) fn plain_color(&self, brush: Brush) -> Option<Color> {
         let is_mixed = self.is_blended || self.is_in_blended_group || self.has_mask() || self.is_clipped_by_text;
-        self.color.filter(|_| !is_mixed && self.opacity.min(self.group_opacity) >= 1.0)
+        let (color, opacity) = self.color_and_opacity(brush);
+        color.filter(|_| !is_mixed && opacity >= 1.0)
+    }
+
+    fn color_and_opacity(&self, brush: Brush) -> (Option<Color>, f64) {
+        match brush {
+            Brush::Stroke { .. } => (self.stroke_color, self.stroke_opacity.min(self.group_opacity)),
+            Brush::NonzeroFill | Brush::EvenOddFill => (self.color, self.opacity.min(self.group_opacity)),
+        }
     }
 
     /// The part of `extent` in which something is drawn.
@@ -202,10 +215,18 @@ impl Paint {
         self.omits_text || self.fills_text && self.opacity <= 0.0
     }
 
-    /// Whether `glyph` is a letter or a digit that is far outside the clipping rectangle, or wholly outside other `clips`.
+    /// Whether `glyph` is a letter far outside the clipping rectangle, a digit that is mostly outside it, or either wholly outside
+    /// the other `clips`. One missing digit changes an amount, while cells often cut a little off their text.
     pub(super) fn clips(&self, glyph: &Glyph, clips: &Clips) -> bool {
-        let is_cut_out = || !diagonal(glyph).into_iter().any(|point| clips.allow(point));
-        is_on_paper(glyph, &[self.clip_extent]) || glyph.text.contains(char::is_alphanumeric) && is_cut_out()
+        if !glyph.text.contains(char::is_alphanumeric) {
+            return false;
+        }
+
+        let is_cut_digit =
+            glyph.text.contains(char::is_numeric) && !contains(self.clip_extent, point_in(glyph, 0.5, 0.5));
+        is_cut_digit
+            || is_on_paper(glyph, &[self.clip_extent])
+            || !diagonal(glyph).into_iter().any(|point| clips.allow(point))
     }
 
     /// The place that filling `rectangle` hides.
@@ -240,6 +261,10 @@ pub(super) fn is_on_paper(glyph: &Glyph, painted: &[Rectangle]) -> bool {
         left <= right && bottom <= top
     };
     glyph.text.contains(char::is_alphanumeric) && !painted.iter().rev().any(touches)
+}
+
+pub(super) fn contains([left, bottom, right, top]: Rectangle, (x, y): Point) -> bool {
+    (left..=right).contains(&x) && (bottom..=top).contains(&y)
 }
 
 pub(super) fn widened([left, bottom, right, top]: Rectangle, margin: f64) -> Rectangle {
@@ -320,7 +345,7 @@ fn identity(glyph: &Glyph) -> (&str, i64, i64) {
     (&*glyph.text, glyph.x.round() as i64, glyph.y.round() as i64)
 }
 
-pub(super) fn diagonal(glyph: &Glyph) -> [Point; 3] {
+fn diagonal(glyph: &Glyph) -> [Point; 3] {
     [0.0, 0.5, 1.0].map(|share| point_in(glyph, share, share))
 }
 

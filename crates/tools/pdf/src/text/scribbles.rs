@@ -50,8 +50,7 @@ pub(super) fn hide_text(lines: &[Cover], glyphs: &[Glyph], ignored: &[Glyph]) ->
 
 /// Whether the place of `line` is near `glyph`. The place of a glyph without a width is unknown.
 fn touches(line: &Cover, glyph: &Glyph) -> bool {
-    let [left, bottom, right, top] = covers::widened(line.place, glyph.width + glyph.size);
-    glyph.width > 0.0 && (left..=right).contains(&glyph.x) && (bottom..=top).contains(&glyph.y)
+    glyph.width > 0.0 && covers::contains(covers::widened(line.place, glyph.width + glyph.size), (glyph.x, glyph.y))
 }
 
 fn grid(glyph: &Glyph) -> impl Iterator<Item = Point> {

@@ -65,6 +65,10 @@ impl Brush {
     pub(super) fn filling(operator: &str) -> Self {
         if operator.ends_with('*') { Self::EvenOddFill } else { Self::NonzeroFill }
     }
+
+    pub(super) fn stroke_width(self) -> Option<f64> {
+        if let Self::Stroke { width } = self { Some(width) } else { None }
+    }
 }
 
 impl Outline {

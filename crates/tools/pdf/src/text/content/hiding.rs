@@ -5,6 +5,7 @@ use lopdf::Object;
 use super::{Canvas, Scope};
 use crate::layout::Glyph;
 use crate::node::Node;
+use crate::text::backdrops::{self, Color};
 use crate::text::covers::{self, Cover, Rectangle};
 use crate::text::scribbles;
 use crate::text::shapes::{Brush, Shape, ends_path};
@@ -72,7 +73,8 @@ impl Canvas<'_> {
             self.transparent.push(glyph.clone());
         } else if paint.has_mask() {
             self.clipped.push(glyph.clone());
-        } else if let Some(color) = paint.plain_color().filter(|_| paint.fills_text && !is_white_on_white)
+        } else if let Some(color) =
+            paint.plain_color(Brush::NonzeroFill).filter(|_| paint.fills_text && !is_white_on_white)
             && self.backdrops.conceal(glyph, color)
         {
             self.concealed.push(glyph.clone());
@@ -83,8 +85,13 @@ impl Canvas<'_> {
     pub(super) fn follow_paint(&mut self, operator: &str, operands: &[Object], scope: &mut Scope<'_>) {
         scope.state.paint.apply(operator, operands, || self.paths.rectangle().or_else(|| self.outline.rounded_box()));
         if matches!(operator, "W" | "W*") {
-            scope.state.paint.confine(self.outline.extent(0.0));
-            scope.clipping = self.paths.rectangle().is_none().then(|| Brush::filling(operator));
+            let extent = self.outline.extent(0.0);
+            scope.state.paint.confine(extent);
+            let is_irregular = extent.is_some() && !self.outline.is_full() && self.paths.rectangle().is_none();
+            scope.clipping = is_irregular.then(|| Brush::filling(operator));
+        }
+        if let ("cs", [.., Object::Name(name)]) = (operator, operands) {
+            scope.state.paint.has_gray_space = backdrops::is_gray_space(name, scope.resources);
         }
 
         let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
@@ -103,19 +110,24 @@ impl Canvas<'_> {
         self.painted.extend(painted);
         self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
 
-        self.note_backdrop(operator, painted, is_filling, scope);
+        let fill = is_filling.then(|| Brush::filling(operator));
+        let is_stroking = matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*");
+        let stroke = is_stroking
+            .then(|| Brush::Stroke { width: scope.state.paint.line_width * scope.state.transformation.mean_scale() });
+        for brush in fill.into_iter().chain(stroke) {
+            self.note_backdrop(brush, scope);
+        }
+        if let Some(place) = painted.filter(|_| !ends_path(operator)) {
+            self.backdrops.add(scope.cover(scope.state.paint.visible_part(place), None, 0), None);
+        }
 
         let is_painting = ends_path(operator) || operator == "sh";
         if is_painting && self.can_hide_text && !self.glyphs.is_empty() && scope.is_shown() {
-            if is_filling {
-                self.note_shape(Brush::filling(operator), scope);
+            for brush in fill.into_iter().chain(stroke) {
+                self.note_shape(brush, scope);
             }
             if is_filling && scope.state.paint.has_mask() {
                 self.note_possible_cover(self.outline.extent(0.0), scope);
-            }
-            if matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*") {
-                let width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
-                self.note_shape(Brush::Stroke { width }, scope);
             }
             if operator == "sh" {
                 self.note_possible_cover(scope.state.paint.possibly_hidden_by_gradient(), scope);
@@ -127,18 +139,24 @@ impl Canvas<'_> {
         }
     }
 
-    /// Notes what later text may stand on. `painted` is the place of an image or a gradient.
-    fn note_backdrop(&mut self, operator: &str, painted: Option<Rectangle>, is_filling: bool, scope: &Scope<'_>) {
-        let paint = &scope.state.paint;
-        if is_filling {
-            let Some(place) = self.outline.extent(0.0).filter(|place| !is_thin(*place) && scope.is_shown()) else {
-                return;
-            };
-            let shape = self.paths.rectangle().is_none().then(|| self.outline.shape(Brush::filling(operator)));
-            self.backdrops.add(scope.cover(paint.visible_part(place), shape, 0), paint.plain_color());
-        } else if let Some(place) = painted.filter(|_| !ends_path(operator)) {
-            self.backdrops.add(scope.cover(paint.visible_part(place), None, 0), None);
+    /// Notes the current path as something that later text may stand on. The lines of tables are left out, because they are many.
+    fn note_backdrop(&mut self, brush: Brush, scope: &Scope<'_>) {
+        let stroke_width = brush.stroke_width();
+        let Some(extent) = self.outline.extent(stroke_width.unwrap_or(0.0) / 2.0) else { return };
+        let color = scope.state.paint.plain_color(brush).filter(|_| scope.is_shown());
+        if stroke_width.is_some_and(|width| width < COVER_WIDTH_MIN)
+            || is_thin(extent) && color.is_some_and(Color::is_dark)
+        {
+            return;
         }
+
+        self.backdrops.add(scope.cover(scope.state.paint.visible_part(extent), self.shape(brush), 0), color);
+    }
+
+    /// The current path, unless `brush` paints its whole extent.
+    fn shape(&self, brush: Brush) -> Option<Shape> {
+        let is_box = brush.stroke_width().is_none() && self.paths.rectangle().is_some();
+        (!is_box).then(|| self.outline.shape(brush))
     }
 
     /// Notes the current path as a cover.
@@ -148,7 +166,7 @@ impl Canvas<'_> {
             return;
         }
 
-        let stroke_width = if let Brush::Stroke { width } = brush { Some(width) } else { None };
+        let stroke_width = brush.stroke_width();
         let Some(extent) = self.outline.extent(stroke_width.unwrap_or(0.0) / 2.0) else { return };
         let hidden = scope.state.paint.hidden_by_brush(brush, extent);
         let Some(place) = hidden.or_else(|| scope.state.paint.possibly_hidden_by_brush(brush, extent)) else { return };
@@ -160,8 +178,7 @@ impl Canvas<'_> {
             return;
         }
 
-        let is_box = stroke_width.is_none() && self.paths.rectangle().is_some();
-        let cover = scope.cover(place, (!is_box).then(|| self.outline.shape(brush)), glyph_count);
+        let cover = scope.cover(place, self.shape(brush), glyph_count);
         if is_thin(place) {
             self.thin_covers.push(cover);
         } else if hidden.is_some() {

@@ -83,7 +83,7 @@ fn transparent_or_clipped_text_has_a_warning_except_on_a_scan() {
         file
     };
 
-    for hiding in ["3 Tr", "/Clear gs", "0 0 20 20 re W n", "0 0 m 595 0 l 595 842 l W n"] {
+    for hiding in ["3 Tr", "/Clear gs", "0 0 20 20 re W n", "45 695 17 20 re W n", "0 0 m 595 0 l 595 842 l W n"] {
         assert_eq!(file(&format!("{hiding} {text}")).doubtful_text("transparent or clipped"), "900");
         assert_eq!(file(&format!("q {hiding} {text} Q {text}")).text(), "900");
     }
@@ -92,6 +92,7 @@ fn transparent_or_clipped_text_has_a_warning_except_on_a_scan() {
         format!("3 Tr {text} {scan}"),
         format!("/Clear gs 1 Tr {text}"),
         format!("45 695 40 20 re W n {text}"),
+        format!("W n {text}"),
     ] {
         assert_eq!(file(&content).text(), "900", "{content}");
     }
@@ -224,9 +225,13 @@ fn text_on_its_own_color_has_a_warning() {
     let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
     let backdrop = "45 695 40 20 re f";
 
-    for colors in ["", "0 0 0 1 k", "0.8 0.1 0.1 rg", "/RGB cs 0 0 1 sc"] {
+    for colors in ["", "0 0 0 1 k", "0.8 0.1 0.1 rg", "/RGB cs 0 0 1 sc", "/DeviceGray cs 0 sc"] {
         let file = File::new(&format!("{colors} {backdrop} {text}"));
         assert_eq!(file.doubtful_text("the color of its background"), "900", "{colors}");
+    }
+    for backdrop in ["20 w 40 703 m 200 703 l S", "50.2 695 5.2 20 re f", "0.06 g 45 695 40 20 re f 0 g"] {
+        let file = File::new(&format!("{backdrop} {text}"));
+        assert_eq!(file.doubtful_text("the color of its background"), "900", "{backdrop}");
     }
     for content in [
         format!("0.9 g {backdrop} 0 g {text}"),
@@ -236,6 +241,9 @@ fn text_on_its_own_color_has_a_warning() {
         format!("{backdrop} {text} 1 g {text}"),
         format!("/Spot cs 1 scn {backdrop} 1 g {text}"),
         format!("45 702 40 1 re f {text}"),
+        format!("1 g 0 0 595 842 re f 20 w 40 703 m 200 703 l S {text}"),
+        format!("1 g 0 0 595 842 re f 0.2 g 45 702.5 40 1 re f 1 g {text}"),
+        format!("1 g 0 0 595 842 re f /Span <</ActualText (band)>> BDC 0 g {backdrop} EMC 1 g {text}"),
     ] {
         assert_eq!(File::new(&content).text(), "900", "{content}");
     }
