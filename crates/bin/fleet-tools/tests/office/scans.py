@@ -44,7 +44,13 @@ ImageOps.mirror(invoice).save("mirrored.png")
 invoice.filter(ImageFilter.GaussianBlur(7)).save("blurred.png")
 receipt = Image.new("L", (1200, 520), 255)
 typewriter = ImageFont.truetype("/usr/share/fonts/truetype/dejavu/DejaVuSansMono.ttf", 42)
-items = [("Item", "Qty", "Price"), ("Chair", "1 ", "9.00"), ("Desk", "7 ", "80.00"), ("Lamp", "0 ", "0.00"), ("Total", "", "89.00")]
+items = [
+    ("Item", "Qty", "Price"),
+    ("Chair", "1 ", "9.00"),
+    ("Desk", "7 ", "80.00"),
+    ("Lamp", "0 ", "0.00"),
+    ("Total", "", "89.00"),
+]
 for index, (item, quantity, price) in enumerate(items):
     ImageDraw.Draw(receipt).text((50, 40 + 72 * index), f"{item:8}{quantity:>9}{price:>11}", font=typewriter)
 receipt.save("receipt.png")
