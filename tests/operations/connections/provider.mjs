@@ -7,8 +7,7 @@ import { text } from 'node:stream/consumers';
 import { jwtVerify } from 'jose';
 import Provider from 'oidc-provider';
 
-// A connection that the server closes just as a job uses it would fail that job.
-const server = createServer({ keepAliveTimeout: 600_000 });
+const server = createServer();
 await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
 const issuer = `http://127.0.0.1:${server.address().port}`;
 const print = console.log;

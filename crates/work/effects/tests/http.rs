@@ -295,6 +295,20 @@ async fn connections_are_reused() {
     assert_eq!(server.connections(), 1);
 }
 
+#[tokio::test]
+async fn connection_that_a_server_may_be_closing_is_not_reused() {
+    let server = Server::start().await;
+    let effects = effects(options(&["127.0.0.1"]));
+
+    // The age of the connection is the condition. Gunicorn closes it after two seconds.
+    for pause_s in [0, 2] {
+        tokio::time::sleep(Duration::from_secs(pause_s)).await;
+        let report = effects.run(context().1, &Effect::Http(request("GET", server.uri("/json")))).await;
+        assert_eq!(report.outcome, Ok(Outcome::Ok(json!({"a": [1, 2]}))));
+    }
+    assert_eq!(server.connections(), 2);
+}
+
 /// The error of `effect`, which must be a refusal, if only `allowed_hosts` are allowed.
 async fn refusal(allowed_hosts: &[&str], effect: &Effect) -> ErrorObject {
     match effects(options(allowed_hosts)).run(context().1, effect).await.outcome {

@@ -15,8 +15,9 @@ use crate::error::Error;
 
 /// Timeout for opening a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Lifetime of an unused connection.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Lifetime of an unused connection. A request fails if the server closes the connection just as it is sent, and it may not be
+/// safe to repeat. So this is shorter than the defaults of common servers: 2 s for Gunicorn, and 5 s for Node.js and Apache.
+pub(super) const IDLE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Unused connections kept per host.
 const IDLE_PER_HOST_MAX: usize = 128;
 /// Most redirects of a request.

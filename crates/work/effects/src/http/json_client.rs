@@ -11,6 +11,7 @@ use fleet_core::text::cut;
 use reqwest::{Client, Url, header, redirect};
 use serde_json::Value;
 
+use super::clients::IDLE_TIMEOUT;
 use super::tls::TlsClient;
 use crate::{Error, Proxies, TlsFiles};
 
@@ -28,6 +29,7 @@ pub fn node_client(files: TlsFiles, proxies: Proxies) -> Result<Client, Error> {
     let builder = Client::builder()
         .proxy(Arc::new(proxies).for_calls(None))
         .tls_backend_preconfigured(TlsClient::with_files(&[], files)?.config(&["h2", "http/1.1"]))
+        .pool_idle_timeout(IDLE_TIMEOUT)
         .redirect(redirect::Policy::none());
     builder.build().map_err(Error::HttpClient)
 }
