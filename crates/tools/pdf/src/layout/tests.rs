@@ -100,6 +100,16 @@ fn glyphs_that_are_doubled_for_bold_count_once() {
 }
 
 #[test]
+fn part_of_a_label_in_a_second_color_counts_once() {
+    let label = ("Paid 1,234.56 now", 0.0, 0.0);
+    for part in [("Paid 1,234.", 0.0, 0.0), ("Paid 1", 0.0, 0.0), ("4.56 now", 45.0, 0.0), ("23", 35.0, 0.0)] {
+        assert_eq!(page(&[label, part]), label.0, "{part:?}");
+        assert_eq!(page(&[part, label]), label.0, "{part:?} first");
+    }
+    assert_eq!(page(&[("1200", 0.0, 0.0), ("130", 0.0, 0.0)]), "1200 130");
+}
+
+#[test]
 fn accents_and_ligatures_become_plain_letters() {
     assert_eq!(page(&[("oﬃce caf´", 0.0, 0.0), ("e na¨", 40.0, 0.0), ("ıve", 60.0, 0.0)]), "office café naïve");
     assert_eq!(page(&[("d´or", 0.0, 0.0)]), "d´or");

@@ -28,7 +28,12 @@ pub(super) fn from_left_to_right(row: Row) -> Vec<Word> {
         words.extend(phrase.words.into_iter().map(|word| (index, word)));
     }
     words.sort_by(|(_, a), (_, b)| a.first().x.total_cmp(&b.first().x));
-    words.dedup_by(|(_, next), (_, word)| is_shadow(word, next));
+    words.dedup_by(|next, kept| {
+        if next.1.glyphs.len() > kept.1.glyphs.len() && is_repeated_part(&kept.1, &next.1) {
+            std::mem::swap(next, kept);
+        }
+        is_shadow(&kept.1, &next.1) || is_repeated_part(&next.1, &kept.1)
+    });
     find_collisions(&words, &mut placements);
     let position = |(phrase, word): &(usize, Word)| match placements[*phrase] {
         Placement::Collides => lefts[*phrase],
@@ -42,14 +47,18 @@ fn is_sign(phrase: &Phrase) -> bool {
     matches!(&phrase.words[..], [word] if word.glyphs.len() == 1 && !word.first().is_digit())
 }
 
-/// Whether `next` is a copy of `word` at almost the same place.
+/// Whether `part` only repeats glyphs of `word` in their places, as when a progress bar gives half of its label another color.
+fn is_repeated_part(part: &Word, word: &Word) -> bool {
+    let repeats =
+        |glyphs: &[Glyph]| glyphs.iter().zip(&part.glyphs).all(|(glyph, copy)| phrases::is_overprinted(glyph, copy));
+    word.glyphs.windows(part.glyphs.len()).any(repeats)
+}
+
+/// Whether `next` is a copy of `word` at almost the same place. A single glyph may be a doubled letter instead.
 fn is_shadow(word: &Word, next: &Word) -> bool {
-    if let ([glyph], [copy]) = (&word.glyphs[..], &next.glyphs[..]) {
-        return phrases::is_overprinted(glyph, copy);
-    }
     let is_copy =
         |(a, b): (&Glyph, &Glyph)| a.text == b.text && (a.x - b.x).abs().max((a.y - b.y).abs()) < SHADOW_EM * a.size;
-    word.glyphs.len() == next.glyphs.len() && word.glyphs.iter().zip(&next.glyphs).all(is_copy)
+    word.glyphs.len() > 1 && word.glyphs.len() == next.glyphs.len() && word.glyphs.iter().zip(&next.glyphs).all(is_copy)
 }
 
 /// `words` are from left to right, each with the index of its phrase.

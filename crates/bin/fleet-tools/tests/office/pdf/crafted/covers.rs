@@ -11,6 +11,8 @@ fn text_below_an_opaque_box_has_a_warning() {
     let old = "BT /F 10 Tf 50 700 Td (900) Tj ET";
     let cover = "1 g 45 695 40 20 re f 0 g";
     assert_eq!(File::new(&format!("{old} {cover}")).doubtful_text("a filled shape hides"), "900");
+    let shortened = format!("{old} {cover} BT /F 10 Tf 50 700 Td (90) Tj ET");
+    assert_eq!(File::new(&shortened).doubtful_text("a filled shape hides"), "900");
 
     for content in [
         format!("{cover} {old}"),
