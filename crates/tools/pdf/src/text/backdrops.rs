@@ -19,6 +19,7 @@ pub(super) struct Color([f64; 3]);
 
 impl Color {
     pub(super) const BLACK: Self = Self([0.0; 3]);
+    pub(super) const WHITE: Self = Self([1.0; 3]);
 
     /// The color with one part for gray, three for RGB or four for CMYK.
     pub(super) fn of_parts(parts: impl Iterator<Item = Option<f64>>) -> Option<Self> {

@@ -48,7 +48,6 @@ pub(super) struct Paint {
     is_blended: bool,
     is_masked: bool,
     is_pattern: bool,
-    pub(super) is_white: bool,
     /// The color of fills, if it is known.
     color: Option<Color>,
     stroke_color: Option<Color>,
@@ -91,7 +90,6 @@ impl Paint {
         is_blended: false,
         is_masked: false,
         is_pattern: false,
-        is_white: false,
         color: Some(Color::BLACK),
         stroke_color: Some(Color::BLACK),
         has_gray_space: true,
@@ -107,15 +105,10 @@ impl Paint {
                 self.is_pattern = matches!(operands.last(), Some(Object::Name(_)));
                 self.has_gray_space |= operator == "g";
                 self.color = Color::selected_by(operands, self.has_gray_space);
-                let all_are = |value: f64| operands.iter().all(|operand| number(operand) == Some(value));
-                self.is_white = matches!(operator, "g" | "rg") && all_are(1.0) || operator == "k" && all_are(0.0);
             }
             "G" | "RG" | "K" | "SC" | "SCN" | "CS" => self.stroke_color = Color::selected_by(operands, operator == "G"),
             "w" => self.line_width = operands.last().and_then(number).unwrap_or(self.line_width),
-            "cs" => {
-                self.is_white = false;
-                self.color = None;
-            }
+            "cs" => self.color = None,
             "Tr" => {
                 let mode = operands.first().and_then(number);
                 self.fills_text = mode == Some(0.0);
@@ -154,10 +147,9 @@ impl Paint {
 
     /// The part of `extent` in which `brush` hides what it paints over.
     pub(super) fn hidden_by_brush(&self, brush: Brush, extent: Rectangle) -> Option<Rectangle> {
-        let is_dense = match brush {
-            Brush::Stroke { .. } => self.stroke_opacity >= HIDING_OPACITY_MIN,
-            Brush::NonzeroFill | Brush::EvenOddFill => self.opacity >= HIDING_OPACITY_MIN && !self.is_pattern,
-        };
+        let (_, opacity) = self.color_and_opacity(brush);
+        let has_gaps = self.is_pattern && brush.stroke_width().is_none();
+        let is_dense = opacity >= HIDING_OPACITY_MIN && !has_gaps;
         self.clip.filter(|_| is_dense && !self.is_blended && !self.is_masked).map(|clip| intersection(clip, extent))
     }
 
@@ -180,6 +172,10 @@ impl Paint {
         self.group_opacity = self.group_opacity.min(self.opacity);
         self.is_in_masked_group = self.has_mask();
         self.is_in_blended_group |= self.is_blended;
+    }
+
+    pub(super) fn fills_white(&self) -> bool {
+        self.color == Some(Color::WHITE)
     }
 
     pub(super) fn has_mask(&self) -> bool {

@@ -62,7 +62,7 @@ impl Canvas<'_> {
     /// Notes whether `glyph` is invisible when it is drawn.
     pub(super) fn note_glyph(&mut self, glyph: &Glyph, scope: &Scope<'_>) {
         let paint = scope.state.paint;
-        let is_white_on_white = paint.is_white && paint.fills_text && covers::is_on_paper(glyph, &self.painted);
+        let is_white_on_white = paint.fills_white() && paint.fills_text && covers::is_on_paper(glyph, &self.painted);
         if is_white_on_white {
             self.doubts.insert("some of it is white on white");
         }
@@ -104,7 +104,7 @@ impl Canvas<'_> {
             ("BI", _) => image(),
             ("Do", [.., Object::Name(name)]) if is_image(name) => image(),
             ("S" | "s", _) => self.paths.extent(),
-            _ if is_filling && !scope.state.paint.is_white => self.paths.extent(),
+            _ if is_filling && !scope.state.paint.fills_white() => self.paths.extent(),
             _ => None,
         };
         self.painted.extend(painted);
