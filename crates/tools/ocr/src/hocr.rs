@@ -58,8 +58,8 @@ impl Recognized {
 
     /// Adds the clear numbers of an `upright` reading.
     ///
-    /// A column of digits can be mistaken for a turned line. The upright words then replace that line. They keep its low
-    /// confidence, because the column may still lack a digit.
+    /// A column of digits can be mistaken for a turned line. The upright words then replace those below them. They keep
+    /// the low confidence, because the column may still lack a digit.
     pub(super) fn with_numbers_of(mut self, mut upright: Self) -> Self {
         let is_clear_number =
             |word: &Word| word.confidence >= CLEAR_CONFIDENCE_MIN && word.text.contains(char::is_numeric);
@@ -73,7 +73,10 @@ impl Recognized {
             }
         }
 
-        let mistaken: Vec<Word> = self.words.extract_if(.., |word| columns.contains_key(&word.line)).collect();
+        let is_in_column = |word: &Word| columns.contains_key(&word.line);
+        upright.words.retain(|word| self.words.iter().all(|known| is_in_column(known) || !known.overlaps(word)));
+        let is_replaced = |word: &mut Word| upright.words.iter().any(|other| other.overlaps(word));
+        let mistaken: Vec<Word> = self.words.extract_if(.., is_replaced).collect();
         upright.words.retain_mut(|word| {
             let Some(replaced) = mistaken.iter().find(|turned| turned.overlaps(word)) else {
                 return is_clear_number(word);
@@ -160,5 +163,14 @@ mod tests {
             assert_eq!(merged.words.iter().map(|word| word.text.as_str()).collect::<Vec<_>>(), [expected]);
             assert_eq!(merged.words[0].confidence.total_cmp(&confidence), std::cmp::Ordering::Equal);
         }
+    }
+
+    #[test]
+    fn turned_word_without_a_replacement_stays() {
+        let mut turned = reading("PON", 90, 50.0);
+        turned.words.extend(reading("Copy", 90, 95.0).words.into_iter().map(|word| Word { top: 40, ..word }));
+
+        let merged = turned.with_numbers_of(reading("7", 0, 95.0));
+        assert_eq!(merged.words.iter().map(|word| word.text.as_str()).collect::<Vec<_>>(), ["Copy", "7"]);
     }
 }
