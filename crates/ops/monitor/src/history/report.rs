@@ -14,6 +14,8 @@ use super::{DAY_MS, HOUR_MS, Hour, Tally};
 
 /// The history that a forecast needs.
 const FORECAST_FROM_MS: u64 = 6 * HOUR_MS;
+/// How long a clock is assumed to have been wrong. Without a limit, a clock that was years ahead would cause years of warnings.
+const WRONG_CLOCK_MS: u64 = 30 * DAY_MS;
 
 /// A kind of report: its name, and the number and length of its periods. Periods start at full hours or days in UTC.
 #[derive(Clone, Copy, Debug)]
@@ -96,9 +98,12 @@ fn gaps(hours: &[&Hour]) -> Vec<Check> {
     gaps
 }
 
-/// The finding about a correction of the site's time, if one of its two times is in `period_ms`. It does not degrade the site.
+/// The finding about a correction of the site's time, if `period_ms` has its new time or the last wrong days. It does not
+/// degrade the site.
 pub(crate) fn wrong_clock(SetBack { from, to }: SetBack, period_ms: &RangeInclusive<u64>) -> Option<Check> {
-    (period_ms.contains(&to.0) || period_ms.contains(&from.0)).then(|| {
+    let first_wrong_ms = to.0.max(from.0.saturating_sub(WRONG_CLOCK_MS));
+    let has_wrong_days = *period_ms.start() <= from.0 && first_wrong_ms <= *period_ms.end();
+    (period_ms.contains(&to.0) || has_wrong_days).then(|| {
         let detail =
             format!("jobs may be missing or in the wrong period, because the clock was set back from {from} to {to}");
         Check::warn(JOB_COUNTS, detail, "Run `fleetctl job list` for all jobs.")
@@ -146,10 +151,10 @@ mod tests {
 
     #[test]
     fn only_a_correction_within_the_report_is_a_finding() {
-        let set_back = SetBack { from: Timestamp(9 * DAY_MS), to: Timestamp(DAY_MS) };
+        let set_back = SetBack { from: Timestamp(90 * DAY_MS), to: Timestamp(DAY_MS) };
         let days =
-            [1, 2, 8, 9, 10].map(|day| wrong_clock(set_back, &(day * DAY_MS..=day * DAY_MS + HOUR_MS)).is_some());
-        assert_eq!(days, [true, false, false, true, false]);
+            [1, 2, 59, 89, 90, 91].map(|day| wrong_clock(set_back, &(day * DAY_MS..=day * DAY_MS + HOUR_MS)).is_some());
+        assert_eq!(days, [true, false, false, true, true, false]);
     }
 
     #[test]
