@@ -69,6 +69,11 @@ impl Hour {
         Self { from_ms, ..Self::default() }
     }
 
+    /// The start of the hour that has the time `at_ms`.
+    pub(crate) fn start_of(at_ms: u64) -> u64 {
+        at_ms - at_ms % HOUR_MS
+    }
+
     /// The name of the document for the hour from `from_ms`. Names are in the order of time.
     pub fn name(from_ms: u64) -> String {
         Timestamp(from_ms).to_string()
@@ -142,7 +147,7 @@ impl Minutes {
 
     /// The starts of the hours that have minutes, oldest first.
     pub fn hours(&self) -> Vec<u64> {
-        let mut hours: Vec<u64> = self.by_start.keys().map(|minute_ms| minute_ms - minute_ms % HOUR_MS).collect();
+        let mut hours: Vec<u64> = self.by_start.keys().copied().map(Hour::start_of).collect();
         hours.dedup();
         hours
     }

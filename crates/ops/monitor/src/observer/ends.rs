@@ -12,7 +12,7 @@ use fleet_store::state::{children, jobs};
 use fleet_store::{StateRead, StateReader};
 
 use super::{duration_ms, workflow_of};
-use crate::history::{HOUR_MS, Hour, Minutes};
+use crate::history::{Hour, Minutes};
 
 pub(crate) const MARKS_PER_READ: usize = 1_000;
 
@@ -38,7 +38,7 @@ pub(super) fn read(state: &StateReader, mut positions: Range<u64>, counted: &Has
 }
 
 fn is_stored(state: &StateReader, at: Timestamp) -> Result<bool, Error> {
-    let hour = documents::get::<Hour>(state, &Hour::name(at.0 - at.0 % HOUR_MS))?;
+    let hour = documents::get::<Hour>(state, &Hour::name(Hour::start_of(at.0)))?;
     Ok(hour.is_some_and(|hour| at.0 < hour.value.until_ms))
 }
 

@@ -13,7 +13,7 @@ use fleet_store::StateReader;
 use fleet_store::record::run::RunStep;
 use fleet_store::state::runs;
 
-use crate::history::{HOUR_MS, Hour, Minutes};
+use crate::history::{Hour, Minutes};
 use crate::observer::ends::{self, MARKS_PER_READ};
 
 /// A stored hour, and its version with the late jobs.
@@ -39,7 +39,7 @@ pub(super) fn corrections(state: &StateReader, minutes: &Minutes) -> Result<Opti
         let marks = runs::after(state, checked, MARKS_PER_READ).map_err(read_failed)?;
         checked = marks.last().map_or(last_mark, |(position, _)| *position);
         for (position, mark) in marks.into_iter().filter(|(position, _)| *position <= last_mark) {
-            let from_ms = mark.at.0 - mark.at.0 % HOUR_MS;
+            let from_ms = Hour::start_of(mark.at.0);
             let hour = match stored.entry(from_ms) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(unknown) => unknown.insert(read(from_ms)?),
@@ -74,7 +74,7 @@ mod tests {
     use fleet_store::state::tables::{DOCUMENTS, JOBS, RUN_MARKS};
 
     use super::*;
-    use crate::history::MINUTE_MS;
+    use crate::history::{HOUR_MS, MINUTE_MS};
 
     /// Two hours are stored up to their minute 15. The marks from 1 on end jobs in the minutes `ends`.
     fn corrected_hours(stored_mark: Option<u64>, ends: &[u64], counted_mark: Option<u64>) -> Option<Vec<Hour>> {
