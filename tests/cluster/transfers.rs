@@ -8,6 +8,7 @@ use fleet_protocol::pb::v1;
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, read, until_state};
 use crate::harness::recorder::Recorder;
+use crate::harness::tool::{Operator, text, words};
 use crate::harness::{wait, workflows};
 
 const PLANT: &[&str] = &["--site", "plant", "--tag", "press"];
@@ -74,6 +75,22 @@ async fn sent_job_runs_once_at_its_target_site() {
     };
     let refusal = here.submit(unknown).await.expect_err("there is no such site");
     assert!(refusal.message.contains("default, plant"), "{refusal}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn abandoned_job_that_was_being_cancelled_has_a_warning() {
+    let mut cluster = two_sites("abandon-cancelled").await;
+    cluster.nodes[1].kill();
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    for _ in 0..2 {
+        submit_to(&cluster.client_of(&[0]), workflows::set_only(), "plant", &[]).await;
+    }
+    let cancelled = text(&operator.json(&words("outbox list")).await["jobs"][0]["jobId"]);
+    operator.must(&["job", "cancel", &cancelled]).await;
+
+    let abandoned = operator.run(&words("outbox abandon --site plant --yes")).await;
+    assert_eq!(abandoned.stderr.matches("reports can miss it").count(), 1, "{abandoned:?}");
+    assert!(abandoned.stderr.contains(&format!("job {cancelled} has ended")), "{abandoned:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

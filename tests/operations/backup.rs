@@ -122,6 +122,7 @@ async fn unencrypted_backup_has_history_but_no_keys() {
     for imported in [1, 0] {
         assert_eq!(importer.json(&["backup", "restore", &folder, "--yes"]).await["importedJobs"], imported);
     }
+    assert!(importer.run(&["backup", "restore", &folder, "--yes"]).await.stderr.contains("Reports can miss them"));
     assert_eq!(output_of(&there, &job).await, output);
     // The other fleet does not know the names of the nodes.
     let events = async |operator: &Operator| -> Vec<Value> {

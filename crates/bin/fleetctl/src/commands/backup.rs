@@ -126,7 +126,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             report(session, &client, task, "importing jobs").await?;
             render::say(
                 "Only ended jobs were imported, without their queues, batches, files and approvals. \
-                 `fleetd restore` restores a lost site completely.",
+                 Reports can miss them. `fleetd restore` restores a lost site completely.",
             );
         }
         Command::Release { site } => {

@@ -5,6 +5,7 @@ use clap::builder::NonEmptyStringValueParser;
 use fleet_core::{Error, JobId};
 use fleet_operations::jobs::{self, Which};
 use fleet_operations::sites::{self, Page};
+use fleet_operations::views::states::JobState;
 use fleet_operations::views::{AbandonedSite, MovedJob};
 use fleet_operations::words;
 
@@ -66,7 +67,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::List { site, limit, page } => list(session, site, limit, page).await,
         Command::Abandon { job: Some(job), yes, .. } => {
             confirm_risk(yes, &format!("Queue job {job} here again? It may run twice if the other site has it."))?;
-            Ok(show(session, &session.run(jobs::OUTBOX_ABANDON, None, Which { job }).await?)?)
+            Ok(show(session, &abandon(session, job).await?)?)
         }
         Command::Abandon { site, yes, .. } => abandon_all(session, site.unwrap_or_default(), yes).await,
     }
@@ -111,6 +112,15 @@ fn confirm_risk(yes: bool, question: &str) -> Result<(), Failure> {
     confirm_or_refuse(yes, question, "may run jobs twice", "--yes")
 }
 
+async fn abandon(session: &Session, job: String) -> Result<MovedJob, Failure> {
+    let abandoned = session.run(jobs::OUTBOX_ABANDON, None, Which { job }).await?;
+    if abandoned.state == JobState::Cancelled {
+        let job = abandoned.job_id.as_deref().unwrap_or_default();
+        render::warn(&[format!("job {job} has ended instead, because it was being cancelled; reports can miss it")]);
+    }
+    Ok(abandoned)
+}
+
 /// Abandons every job for a lost site.
 async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), Failure> {
     confirm_risk(yes, &format!("Queue all jobs for site {site} here again? Jobs that it has may run twice."))?;
@@ -118,8 +128,8 @@ async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), F
     loop {
         let found = session.run(sites::OUTBOX_LIST, None, Page { to: site.clone(), limit: PAGE, page }).await?;
         for job in found.jobs {
-            interruption::advise(format!("{done} jobs were queued here again. Repeat the command for the others."))?;
-            session.run(jobs::OUTBOX_ABANDON, None, Which { job: job.job_id.unwrap_or_default() }).await?;
+            interruption::advise(format!("{done} jobs were abandoned. Repeat the command for the others."))?;
+            abandon(session, job.job_id.unwrap_or_default()).await?;
             done += 1;
         }
         page = found.next;
@@ -131,6 +141,6 @@ async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), F
         // A mistyped name has no jobs either.
         super::site::named(session, &site).await?;
     }
-    let text = || format!("{done} jobs were queued here again.");
+    let text = || format!("{done} jobs were abandoned. Unless they were being cancelled, they are queued here again.");
     Ok(render::data(session.format, &AbandonedSite { site, jobs: done }, text)?)
 }

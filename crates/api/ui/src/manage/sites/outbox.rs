@@ -16,8 +16,10 @@ use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 pub(super) const ABANDON: Action = Action {
-    reversal: Reversal::Final("The job is queued here again. If the other site has started it, it runs twice."),
-    ..Action::new("outbox_abandon", &OUTBOX_ABANDON, ["Run here", "Run the job here", "The job is queued here"])
+    reversal: Reversal::Final(
+        "The job is queued here again, unless it is being cancelled. If the other site has started it, it runs twice.",
+    ),
+    ..Action::new("outbox_abandon", &OUTBOX_ABANDON, ["Run here", "Run the job here", "The job is back at this site"])
 };
 
 fn id(job: &OutboxJob) -> &str {
