@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::{JOB_BOUND, read};
 use crate::harness::recorder::Recorder;
 use crate::harness::tool::{Operator, send, text, until_api, words};
@@ -222,6 +222,18 @@ async fn new_leader_counts_ended_jobs_for_a_rate() {
 
     site.start_job(Way::Submit, "hourly").await;
     site.until_shown("hourly", "--rate N").await;
+    let warning = "the rate can be exceeded for one period";
+    assert!(!site.cluster.nodes[0].log().contains(warning), "the leader has read all jobs");
+
+    // It reads only a few of the queued jobs, although one of them could have started and failed.
+    site.start_job(Way::Submit, "hourly").await;
+    site.cluster.nodes[0].kill();
+    site.cluster.start_node(0);
+    until("the warning", START_BOUND, || async {
+        let log = site.cluster.nodes[0].log();
+        if log.contains(warning) { Ok(()) } else { Err(log) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -57,16 +57,29 @@ impl LeaderState {
         if self.quotas.is_empty() { Ok(()) } else { self.count_held(reader) }
     }
 
-    /// Counts the starts of the newest jobs without a robot, so that a change of the leader does not reset a rate.
+    /// Counts the starts of the newest jobs without a robot, so that a change of the leader does not reset a rate. It warns if
+    /// there may be others: those of older jobs, and of further attempts.
     fn count_earlier_starts(&mut self, reader: &StateReader) -> Result<(), fleet_store::Error> {
         for (queue, rate) in self.quotas.rates() {
             let limit = EARLIER_STARTS_MAX.min(rate.count as usize);
             let mut starts = Vec::new();
-            for state in JobState::ALL.into_iter().filter(|state| !state.has_holder()) {
-                for (_, job) in queues::jobs_in(reader, &queue, state, None, limit)? {
-                    starts.extend(jobs::job(reader, job)?.and_then(|row| row.started_at));
+            let mut may_miss_starts = false;
+            for state in JobState::ALL {
+                let newest = queues::jobs_in(reader, &queue, state, None, limit + 1)?;
+                may_miss_starts |= newest.len() > limit;
+                for (_, job) in newest {
+                    let Some(row) = jobs::job(reader, job)? else { continue };
+                    may_miss_starts |= row.attempt > 1;
+                    starts.extend(row.started_at.filter(|_| !state.has_holder()));
                 }
             }
+            if may_miss_starts {
+                tracing::warn!(
+                    queue,
+                    "this new leader may not know all recent starts, so the rate can be exceeded for one period"
+                );
+            }
+
             starts.sort_unstable();
             starts.into_iter().for_each(|at| self.quotas.started_earlier(&queue, at));
         }
