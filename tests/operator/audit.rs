@@ -36,3 +36,36 @@ async fn entry_without_a_leader_survives_its_node() {
         assert_eq!(deployments, [json!("ok")], "after the {marker} restart");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_node_keeps_its_last_counts_and_a_killed_one_warns() {
+    let mut cluster = Cluster::start("op-audit-counts", 1, 1).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let warning = "the audit log can lack the calls that it counted last";
+
+    for submissions in 1..=3 {
+        let submitted = operator.run_with(&["submit", "-", "--wait"], &workflows::set_only()).await;
+        assert_eq!(submitted.code, Some(0), "{submitted:?}");
+        cluster.nodes[0].terminate(START_BOUND).await;
+        cluster.start_node(0);
+        cluster.wait_until_serving(0).await;
+
+        until("the count of the submissions", START_BOUND, || async {
+            let log = operator.json(&words("audit list")).await;
+            let entries = log["entries"].as_array().expect("a list").iter();
+            let stored = entries.filter(|entry| entry["action"] == "job.submit" && entry["outcome"] == "ok");
+            let count: u64 = stored.map(|entry| entry["count"].as_u64().expect("a count")).sum();
+            if count == submissions { Ok(()) } else { Err(log.to_string()) }
+        })
+        .await;
+    }
+    assert!(!cluster.nodes[0].all_logs().contains(warning));
+
+    cluster.nodes[0].kill();
+    cluster.start_node(0);
+    until("the warning", START_BOUND, || async {
+        let log = cluster.nodes[0].log();
+        if log.contains(warning) { Ok(()) } else { Err(log) }
+    })
+    .await;
+}

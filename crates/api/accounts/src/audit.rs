@@ -24,7 +24,7 @@ pub use fleet_trust::audit::about;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use fleet_protocol::pages::limits::page_items;
 
@@ -54,23 +54,33 @@ struct Note(AuditEntry, Option<oneshot::Sender<()>>);
 pub struct Auditor {
     notes: mpsc::Sender<Note>,
     counted: Counted,
+    /// Whether the sending task must end. That task has the only receiver.
+    closing: watch::Sender<bool>,
     /// The keys whose use was reported, with the time for the next report.
     used: Arc<Mutex<BTreeMap<String, Timestamp>>>,
 }
 
 impl Auditor {
-    /// Starts to send entries about the callers of this node. The task ends with the last handle.
+    /// Starts to send entries about the callers of this node. The task ends with [`AuditLog::close`].
     pub fn start(site: Site) -> Self {
         let (notes, received) = mpsc::channel(WAITING_MAX);
         let counted = Counted::default();
-        tokio::spawn(sending::run(site, received, counted.clone()));
-        Self { notes, counted, used: Arc::default() }
+        let closing = watch::Sender::new(false);
+        tokio::spawn(sending::run(site, received, counted.clone(), closing.subscribe()));
+        Self { notes, counted, closing, used: Arc::default() }
+    }
+
+    fn warn_if_closed(&self) {
+        if self.notes.is_closed() {
+            tracing::warn!("the audit log can lack a call that has ended while this node was stopping");
+        }
     }
 }
 
 impl AuditLog for Auditor {
     fn count(&self, entry: AuditEntry) {
         self.counted.add(entry);
+        self.warn_if_closed();
     }
 
     fn key_used(&self, serial: &str) {
@@ -90,10 +100,17 @@ impl AuditLog for Auditor {
         let (stored, told) = oneshot::channel();
         if self.notes.try_send(Note(entry, Some(stored))).is_err() {
             self.counted.note_gap(1);
+            self.warn_if_closed();
             return std::future::ready(()).boxed();
         }
         // An error means that the node is stopping.
         async move { drop(tokio::time::timeout(STORED_WITHIN, told).await) }.boxed()
+    }
+
+    fn close(&self) -> BoxFuture<'static, ()> {
+        let closing = self.closing.clone();
+        closing.send_replace(true);
+        async move { closing.closed().await }.boxed()
     }
 }
 

@@ -75,8 +75,7 @@ async fn run(
     let ended = Box::pin(run_on(&around, &mut started, &beginning, stop)).await;
     // A part that fails because of the store reports only that the store is closed.
     let ended = ended.map_err(|error| store.failure().map_or(error, store_failed));
-    started.stop(Duration::ZERO, LISTENER_GRACE).await;
-    around.standing.down("the node stopped");
+    started.stop(&around.standing, Duration::ZERO, LISTENER_GRACE).await;
     store.close();
 
     match ended {
@@ -226,7 +225,7 @@ async fn work(
     // Without a store no running job can write its journal, so it ends with its lease.
     let grace = if store.is_poisoned() { Duration::ZERO } else { settings.grace };
     let listener_grace = if *parts.restart.borrow() { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
-    started.stop(grace, listener_grace).await;
+    started.stop(&around.standing, grace, listener_grace).await;
     tracing::info!(node = %parts.identity.name, "stopped");
     end
 }
@@ -257,6 +256,7 @@ async fn serve(
     let operations = operations::start(around, parts)?;
     started.operations = operations.tasks;
     let (services, api) = parts.services(around, operations.services.routes(), &mut started.operations)?;
+    started.audit.clone_from(&services.audit);
     started.listener = Some(listener.start(services, &runtimes)?);
     identity::first_entries::found_site(parts, foundation, &around.settings).await?;
     Ok(api)

@@ -39,6 +39,11 @@ pub trait AuditLog: Send + Sync + 'static {
 
     /// Notes that a caller has used the API key with this serial number.
     fn key_used(&self, _serial: &str) {}
+
+    /// Takes no further entries and counts, and completes when it has delivered the others or tried to save them.
+    fn close(&self) -> BoxFuture<'static, ()> {
+        Box::pin(std::future::ready(()))
+    }
 }
 
 /// The object of a call whose request does not begin with its name. A service adds it to the extensions of its response.

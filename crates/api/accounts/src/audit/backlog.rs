@@ -82,6 +82,15 @@ impl Backlog {
         Ok((Self { batches, held_counts: counts.clone(), ..Self::new(start) }, counts))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.batches.is_empty()
+    }
+
+    /// Makes all entries due for the disk at `now`.
+    pub(super) fn save_all_at(&mut self, now: Instant) {
+        self.batches.iter_mut().for_each(|waiting| waiting.save_at = Some(now));
+    }
+
     pub(super) fn has_counts(&self) -> bool {
         self.batches.iter().any(|waiting| waiting.has_counts)
     }

@@ -9,7 +9,7 @@ use fleet_protocol::pb::peer;
 use fleet_protocol::status::error_of;
 use fleet_site_access::{Purpose, Site, read_failed};
 use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::backlog::{Backlog, Batch};
@@ -18,6 +18,10 @@ use super::{BATCH_MAX, FORMAT, Note, STORED_WITHIN, copy_to_file, keep};
 
 /// The row of the node's store that has the saved backlog.
 const ROW: &str = "audit-backlog";
+/// The row that is not empty while counts may exist only in memory.
+const COUNTING_ROW: &str = "audit-counting";
+/// How long a stopping node tries to deliver its last entries.
+const LAST_DELIVERY: Duration = Duration::from_millis(500);
 /// Interval at which counted calls are stored.
 const COUNTED_EVERY: Duration = Duration::from_secs(1);
 /// How long a batch is repeated before the next attempt is logged.
@@ -25,18 +29,60 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The pause after such an attempt.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Sends the `notes` and the `counted` calls, until the channel is closed.
-pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Counted) {
+/// Sends the `notes` and the `counted` calls. When `closing` changes, it saves what it cannot deliver at once, and ends.
+pub(super) async fn run(
+    site: Site,
+    mut notes: mpsc::Receiver<Note>,
+    counted: Counted,
+    mut closing: watch::Receiver<bool>,
+) {
     let mut backlog = restore(&site, &counted).await;
+    if site.store().meta(COUNTING_ROW).is_ok_and(|row| row.is_some_and(|row| !row.is_empty())) {
+        tracing::warn!("this node did not stop cleanly, so the audit log can lack the calls that it counted last");
+    }
+    if let Err(error) = site.store().put_meta(COUNTING_ROW, vec![1]).await {
+        tracing::warn!(error = %chain(&error), "the next start cannot tell whether the audit log has all counted calls");
+    }
+
+    send_until(&site, &mut backlog, &mut notes, &counted, &mut closing).await;
+
+    notes.close();
+    while let Some(note) = notes.recv().await {
+        add(note, &mut backlog, &counted);
+    }
+    backlog.hold_counts(counted.entries());
+    backlog.save_all_at(Instant::now());
+    if save(&site, &mut backlog).await
+        && let Err(error) = site.store().put_meta(COUNTING_ROW, Vec::new()).await
+    {
+        tracing::debug!(error = %chain(&error), "the next start will warn about the audit log without need");
+    }
+}
+
+async fn send_until(
+    site: &Site,
+    backlog: &mut Backlog,
+    notes: &mut mpsc::Receiver<Note>,
+    counted: &Counted,
+    closing: &mut watch::Receiver<bool>,
+) {
     let mut delivery: Option<BoxFuture<'_, bool>> = None;
     let mut accepts_entries = true;
     let mut received: Vec<Note> = Vec::new();
     let mut tick = tokio::time::interval(COUNTED_EVERY);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut deadline: Option<Instant> = None;
 
     loop {
+        if deadline.is_some() && backlog.is_empty() && notes.is_empty() {
+            if !counted.has_calls() {
+                return;
+            }
+            tick.reset_immediately();
+        }
+
         if delivery.is_none() {
-            delivery = backlog.close_first().map(|batch| deliver(&site, batch, &counted).boxed());
+            delivery = backlog.close_first().map(|batch| deliver(site, batch, counted).boxed());
         }
         let next_save = OptionFuture::from(backlog.next_save().map(tokio::time::sleep_until));
         let must_save = tokio::select! {
@@ -50,17 +96,24 @@ pub(super) async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Co
                 if count == 0 {
                     return;
                 }
-                for note in received.drain(..) {
-                    if backlog.has_room() { backlog.add(note, Instant::now()) } else { counted.lose(&note.0) }
-                }
+                received.drain(..).for_each(|note| add(note, backlog, counted));
                 false
             }
-            _ = tick.tick() => pass_on_counts(&counted, &mut backlog, accepts_entries),
+            _ = tick.tick() => pass_on_counts(counted, backlog, accepts_entries),
+            Ok(()) = closing.changed() => {
+                deadline = Some(Instant::now() + LAST_DELIVERY);
+                false
+            }
+            Some(()) = OptionFuture::from(deadline.map(tokio::time::sleep_until)) => return,
         };
         if must_save {
-            save(&site, &mut backlog).await;
+            save(site, backlog).await;
         }
     }
+}
+
+fn add(note: Note, backlog: &mut Backlog, counted: &Counted) {
+    if backlog.has_room() { backlog.add(note, Instant::now()) } else { counted.lose(&note.0) }
 }
 
 /// Moves the `counted` calls into the backlog, unless earlier ones still wait. Returns whether the disk is outdated.
@@ -95,15 +148,18 @@ async fn restore(site: &Site, counted: &Counted) -> Backlog {
     }
 }
 
-async fn save(site: &Site, backlog: &mut Backlog) {
+/// Returns whether the disk has the `backlog`.
+async fn save(site: &Site, backlog: &mut Backlog) -> bool {
     let saving = async {
         let bytes = backlog.bytes_to_save(Instant::now())?;
         let written = site.store().put_meta(ROW, bytes).await;
         written.map_err(|source| Error::new(ErrorKind::Unavailable, "write to the store").with_source(source))
     };
-    if let Err(error) = saving.await {
-        tracing::warn!(error = %chain(&error), "a restart can lose or repeat the waiting entries of the audit log");
+    let saved = saving.await;
+    if let Err(error) = &saved {
+        tracing::warn!(error = %chain(error), "a restart can lose or repeat the waiting entries of the audit log");
     }
+    saved.is_ok()
 }
 
 /// Sends `batch` until the leader has stored or refused it, and returns whether it is stored. If this node stops, the batch

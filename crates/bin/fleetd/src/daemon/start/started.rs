@@ -4,6 +4,7 @@
 //! step of the start that can fail. So a failed start is stopped by the same code as a node that ran, and leaves nothing that
 //! could block the next start.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_job_runtime::EffectsPort;
@@ -13,13 +14,17 @@ use fleet_node::Node;
 use fleet_node::actor_mesh::Links;
 use fleet_replication::Group;
 use fleet_sites::SiteLinks;
+use fleet_trust::audit::AuditLog;
 use tokio::task::{JoinHandle, JoinSet};
 
+use crate::daemon::health::process_status::ProcessStatus;
 use crate::daemon::sites::between_sites;
 use crate::daemon::tasks::actor_mesh;
 
 /// Time limit for detached processes to exit when the node stops.
 const DETACHED_GRACE: Duration = Duration::from_secs(2);
+/// Time limit for the audit log to deliver or save its last entries.
+const AUDIT_GRACE: Duration = Duration::from_secs(3);
 /// Time limit for the group to stop. It may wait for a disk that does not respond.
 const GROUP_GRACE: Duration = Duration::from_secs(15);
 
@@ -34,6 +39,7 @@ pub(crate) struct Started {
     pub(crate) links: Option<Links>,
     /// The tasks that run beside the requests of clients.
     pub(crate) operations: JoinSet<()>,
+    pub(crate) audit: Option<Arc<dyn AuditLog>>,
     pub(crate) listener: Option<RunningListener>,
     /// The other tasks besides the actors.
     pub(crate) tasks: Vec<JoinHandle<()>>,
@@ -41,8 +47,9 @@ pub(crate) struct Started {
 
 impl Started {
     /// Stops all parts and forgets them. Running jobs have `grace` to end, and running calls `listener_grace`.
-    pub(crate) async fn stop(&mut self, grace: Duration, listener_grace: Duration) {
-        let Self { membership, group, effects, sites, node, links, operations, listener, tasks } = std::mem::take(self);
+    pub(crate) async fn stop(&mut self, standing: &ProcessStatus, grace: Duration, listener_grace: Duration) {
+        let Self { membership, group, effects, sites, node, links, operations, audit, listener, tasks } =
+            std::mem::take(self);
 
         if let Some(node) = node {
             node.stop(grace).await;
@@ -61,6 +68,13 @@ impl Started {
         }
         if let Some(listener) = listener {
             listener.shutdown(listener_grace).await;
+        }
+        // The plain HTTP port must take no further calls when the audit log closes.
+        standing.down("the node stopped");
+        if let Some(audit) = audit
+            && tokio::time::timeout(AUDIT_GRACE, audit.close()).await.is_err()
+        {
+            tracing::warn!("the audit log can lack its last entries, because they were not saved in time");
         }
         if let Some(membership) = membership {
             membership.leave().await;
