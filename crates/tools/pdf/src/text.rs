@@ -12,6 +12,7 @@ mod covers;
 mod font;
 mod markup;
 mod matrix;
+mod meaning;
 mod paths;
 mod scribbles;
 mod shapes;

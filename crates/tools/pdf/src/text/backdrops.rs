@@ -3,6 +3,7 @@
 use lopdf::Object;
 
 use super::covers::{self, Cover};
+use super::meaning;
 use crate::layout::Glyph;
 use crate::node::{Node, number};
 
@@ -68,9 +69,9 @@ impl Backdrops {
         }
     }
 
-    /// Whether `glyph` is a letter or a digit that lies wholly on its own `color`.
+    /// Whether `glyph` can matter, and lies wholly on its own `color`.
     pub(super) fn conceal(&self, glyph: &Glyph, color: Color) -> bool {
-        if self.0.is_empty() || self.0.len() == BACKDROPS_MAX || !glyph.text.contains(char::is_alphanumeric) {
+        if self.0.is_empty() || self.0.len() == BACKDROPS_MAX || !meaning::can_matter(glyph) {
             return false;
         }
 

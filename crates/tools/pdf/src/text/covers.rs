@@ -10,13 +10,16 @@ use std::ops::Range;
 use lopdf::Object;
 
 use super::backdrops::Color;
-use super::markup;
 use super::shapes::{Brush, Clips, Point, Shape};
+use super::{markup, meaning};
 use crate::layout::Glyph;
 use crate::node::{Node, number};
 
 /// The height of a small letter, as a share of the size of its font.
 const LETTER_HEIGHT_EM: f64 = 0.6;
+
+/// The height at which a dash lies, in the same unit.
+const DASH_HEIGHT_EM: f64 = 0.28;
 
 /// Images over text that take this share of a page may be its scan. Some programs put the recognized text below it.
 const SCAN_SHARE_MIN: f64 = 0.5;
@@ -211,16 +214,15 @@ impl Paint {
         self.omits_text || self.fills_text && self.opacity <= 0.0
     }
 
-    /// Whether `glyph` is a letter far outside the clipping rectangle, a digit that is mostly outside it, or either wholly outside
-    /// the other `clips`. One missing digit changes an amount, while cells often cut a little off their text.
+    /// Whether `glyph` is far outside the clipping rectangle, or wholly outside the other `clips`. A digit or a sign only needs
+    /// to be mostly outside the rectangle: it changes an amount, while cells often cut a little off their text.
     pub(super) fn clips(&self, glyph: &Glyph, clips: &Clips) -> bool {
-        if !glyph.text.contains(char::is_alphanumeric) {
+        if !meaning::can_matter(glyph) {
             return false;
         }
 
-        let is_cut_digit =
-            glyph.text.contains(char::is_numeric) && !contains(self.clip_extent, point_in(glyph, 0.5, 0.5));
-        is_cut_digit
+        let can_change_amount = glyph.text.contains(|sign: char| !sign.is_alphabetic() && !" .,:;".contains(sign));
+        can_change_amount && !contains(self.clip_extent, point_in(glyph, 0.5, 0.5))
             || is_on_paper(glyph, &[self.clip_extent])
             || !diagonal(glyph).into_iter().any(|point| clips.allow(point))
     }
@@ -249,14 +251,14 @@ pub(super) fn around(points: impl IntoIterator<Item = (f64, f64)>) -> Option<Rec
     points.into_iter().map(|(x, y)| [x, y, x, y]).reduce(join)
 }
 
-/// Whether `glyph` is a letter or a digit that touches none of the `painted` places.
+/// Whether `glyph` can matter, and touches none of the `painted` places.
 pub(super) fn is_on_paper(glyph: &Glyph, painted: &[Rectangle]) -> bool {
     let near = [glyph.x - glyph.size, glyph.y - glyph.size, glyph.x + glyph.size, glyph.y + glyph.size];
     let touches = |place: &Rectangle| {
         let [left, bottom, right, top] = intersection(*place, near);
         left <= right && bottom <= top
     };
-    glyph.text.contains(char::is_alphanumeric) && !painted.iter().rev().any(touches)
+    meaning::can_matter(glyph) && !painted.iter().rev().any(touches)
 }
 
 pub(super) fn contains([left, bottom, right, top]: Rectangle, (x, y): Point) -> bool {
@@ -290,7 +292,7 @@ pub(super) fn are_patches(images: &[Rectangle], page: Rectangle) -> bool {
     !images.is_empty() && images.iter().copied().map(area).sum::<f64>() < SCAN_SHARE_MIN * area(page)
 }
 
-/// The places of those `covers` that hide a letter or a digit that is neither `ignored` nor drawn again in the same place.
+/// The places of those `covers` that hide a meaningful glyph that is neither `ignored` nor drawn again in the same place.
 pub(super) fn hiding_text(covers: &[Cover], glyphs: &[Glyph], ignored: &[Glyph]) -> Vec<Rectangle> {
     if covers.is_empty() {
         return Vec::new();
@@ -304,31 +306,38 @@ pub(super) fn hiding_text(covers: &[Cover], glyphs: &[Glyph], ignored: &[Glyph])
     hiding.map(|cover| cover.place).collect()
 }
 
-/// The letters and digits that are neither `ignored` nor drawn again in the same place, from bottom to top, with their indexes.
+/// The meaningful glyphs that are neither `ignored` nor drawn again in the same place, from bottom to top, with their indexes.
 pub(super) fn last_drawn<'a>(glyphs: &'a [Glyph], ignored: &[Glyph]) -> Vec<(usize, &'a Glyph)> {
     let mut skipped: HashSet<_> = ignored.iter().map(identity).collect();
-    let mut last_drawn: Vec<(usize, &Glyph)> = glyphs.iter().enumerate().rev().collect();
-    last_drawn.retain(|(_, glyph)| glyph.text.contains(char::is_alphanumeric) && skipped.insert(identity(glyph)));
-    last_drawn.sort_by(|(_, one), (_, other)| one.y.total_cmp(&other.y));
+    let mut last_drawn = meaning::meaningful(glyphs);
+    last_drawn.reverse();
+    last_drawn.retain(|(_, glyph)| skipped.insert(identity(glyph)));
+    last_drawn.sort_by(|(_, one), (_, other)| ink_level(one).total_cmp(&ink_level(other)));
     last_drawn
 }
 
 /// The positions of the glyphs from `bottom` to `top` in a result of [`last_drawn`].
 pub(super) fn between(glyphs: &[(usize, &Glyph)], bottom: f64, top: f64) -> Range<usize> {
-    glyphs.partition_point(|(_, glyph)| glyph.y < bottom)..glyphs.partition_point(|(_, glyph)| glyph.y <= top)
+    let start = glyphs.partition_point(|(_, glyph)| ink_level(glyph) < bottom);
+    start..glyphs.partition_point(|(_, glyph)| ink_level(glyph) <= top)
 }
 
-/// Whether `glyphs` include one of the `unseen` ones that is not also drawn visibly in the same place.
+/// The height on the page at which `glyph` starts. For a dash, that is above the baseline.
+fn ink_level(glyph: &Glyph) -> f64 {
+    point_in(glyph, 0.0, 0.0).1
+}
+
+/// Whether the meaningful `glyphs` include one of the `unseen` ones that is not also drawn visibly in the same place.
 pub(super) fn include_unseen(glyphs: &[Glyph], unseen: &[Glyph]) -> bool {
     if unseen.is_empty() {
         return false;
     }
 
-    let drawn = counts(glyphs);
+    let drawn = counts(meaning::meaningful(glyphs).into_iter().map(|(_, glyph)| glyph));
     counts(unseen).iter().any(|(glyph, unseen_count)| drawn.get(glyph).is_some_and(|count| count <= unseen_count))
 }
 
-fn counts(glyphs: &[Glyph]) -> HashMap<(&str, i64, i64), usize> {
+fn counts<'a>(glyphs: impl IntoIterator<Item = &'a Glyph>) -> HashMap<(&'a str, i64, i64), usize> {
     let mut counts = HashMap::new();
     for glyph in glyphs {
         *counts.entry(identity(glyph)).or_insert(0) += 1;
@@ -345,10 +354,11 @@ fn diagonal(glyph: &Glyph) -> [Point; 3] {
     [0.0, 0.5, 1.0].map(|share| point_in(glyph, share, share))
 }
 
-/// The point of `glyph` at these shares of its width and of the height of a small letter.
+/// The point of `glyph` at these shares of its width and of the height of a small letter. A dash has only one height.
 pub(super) fn point_in(glyph: &Glyph, along: f64, up: f64) -> Point {
     let (sine, cosine) = glyph.angle.sin_cos();
     let length = along * glyph.width;
-    let height = up * LETTER_HEIGHT_EM * glyph.size;
+    let is_dash = matches!(&*glyph.text, "-" | "−" | "–");
+    let height = glyph.size * if is_dash { DASH_HEIGHT_EM } else { up * LETTER_HEIGHT_EM };
     (glyph.x + length * cosine - height * sine, glyph.y + length * sine + height * cosine)
 }

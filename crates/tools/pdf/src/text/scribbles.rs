@@ -18,7 +18,7 @@ const REACH: f64 = 30.0;
 const WORK_MAX: usize = 200_000_000;
 const GRID_WORK: usize = 50;
 
-/// Whether the `lines` hide a letter or a digit that is not `ignored`. `None` if there are too many to tell.
+/// Whether the `lines` hide a meaningful glyph that is not `ignored`. `None` if there are too many to tell.
 pub(super) fn hide_text(lines: &[Cover], glyphs: &[Glyph], ignored: &[Glyph]) -> Option<bool> {
     if lines.is_empty() {
         return Some(false);

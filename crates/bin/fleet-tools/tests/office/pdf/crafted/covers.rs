@@ -29,6 +29,38 @@ fn text_below_an_opaque_box_has_a_warning() {
 }
 
 #[test]
+fn hidden_sign_of_a_number_has_a_warning() {
+    let minus = "BT /F 10 Tf 50 700 Td (-) Tj ET";
+    let number = "BT /F 10 Tf 53.33 700 Td (500) Tj ET";
+    let cover = "1 g 45 695 40 20 re f 0 g";
+
+    for (content, cause) in [
+        (format!("{minus} {number} {cover} {number}"), "a filled shape hides"),
+        (format!("{minus} {number} 1 g 49 701 4.5 3 re f"), "a filled shape hides"),
+        (format!("1 g {minus} 0 g {number}"), "white on white"),
+        (format!("q 3 Tr {minus} Q {number}"), "transparent or clipped"),
+        (format!("53 695 40 20 re W n {minus} {number}"), "transparent or clipped"),
+        (format!("45 695 8.5 20 re f {minus} {number}"), "color"),
+    ] {
+        assert_eq!(File::new(&content).doubtful_text(cause), "-500", "{content}");
+    }
+    for old in ["500-", "500%", "500$"] {
+        let content = format!("BT /F 10 Tf 53.33 700 Td ({old}) Tj ET {cover} {number}");
+        assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), old);
+    }
+}
+
+#[test]
+fn hidden_line_to_write_on_has_no_warning() {
+    for line in ["__", "......", ". . . .", "-----"] {
+        let text = format!("BT /F 10 Tf 20 700 Td (Sum) Tj 30 0 Td ({line}) Tj ET");
+        let shown = File::new(&text).text();
+        assert_eq!(File::new(&format!("{text} 1 g 45 695 40 20 re f")).text(), shown);
+        assert_eq!(File::new(&format!("0 695 45 20 re W n {text}")).text(), shown);
+    }
+}
+
+#[test]
 fn text_below_a_curve_or_a_marker_has_a_warning() {
     let file = |shape: &str| {
         let mut file = File::new(&format!("BT /F 10 Tf 50 700 Td (900) Tj ET {shape}"));
