@@ -14,7 +14,6 @@ use crate::harness::cluster::Cluster;
 use crate::harness::history::History;
 use crate::harness::jobs::{JOB_BOUND, cancel, read, until_assigned, until_state};
 use crate::harness::judge::finish_and_judge;
-use crate::harness::node::TestNode;
 use crate::harness::recorder::Recorder;
 use crate::harness::{processes, wait, workflows};
 
@@ -130,17 +129,13 @@ async fn node_woken_during_an_expression_starts_no_effect() {
     let (job, _) = history.submit(&client, workflow, vec!["computed".to_owned()]).await;
     let robot = until_assigned(&client, job).await;
     let frozen = &cluster.nodes[cluster.index_of(&robot)];
-    wait::until("the execution to begin", JOB_BOUND, || async { has_logged(frozen, "job started") }).await;
+    frozen.until_logged("job started", JOB_BOUND).await;
     frozen.freeze();
     history.record_disturbance(&robot);
     recorder.until_requested("computed").await;
     frozen.thaw();
-    wait::until("the execution to end", JOB_BOUND, || async { has_logged(frozen, "job left its robot") }).await;
-    assert!(has_logged(frozen, "effect started").is_err(), "it began after its lease:\n{}", frozen.log_tail());
+    frozen.until_logged("job left its robot", JOB_BOUND).await;
+    assert!(!frozen.log().contains("effect started"), "it began after its lease:\n{}", frozen.log_tail());
     finish_and_judge(&cluster, &history, &recorder, JOB_BOUND).await;
     assert_eq!(recorder.of_step("computed").len(), 1, "only the node that took over made the call");
-}
-
-fn has_logged(node: &TestNode, message: &str) -> Result<(), String> {
-    if node.log().contains(message) { Ok(()) } else { Err(node.log_tail()) }
 }

@@ -249,6 +249,14 @@ impl TestNode {
         std::fs::read_to_string(self.log_file()).unwrap_or_default()
     }
 
+    /// Waits until that log has `words`.
+    pub(crate) async fn until_logged(&self, words: &str, bound: Duration) {
+        until(&format!("{} to log `{words}`", self.name), bound, || async {
+            self.log().contains(words).then_some(()).ok_or_else(|| self.log_tail())
+        })
+        .await;
+    }
+
     /// The last lines of that log.
     pub(crate) fn log_tail(&self) -> String {
         let text = self.log();

@@ -71,11 +71,7 @@ impl Fleet {
     }
 
     async fn until_logged(&self, node: usize, words: &str) {
-        let node = &self.cluster.nodes[node];
-        until(&format!("{} to log `{words}`", node.name), RENEWAL_BOUND, || async {
-            node.log().contains(words).then_some(()).ok_or_else(|| node.log_tail())
-        })
-        .await;
+        self.cluster.nodes[node].until_logged(words, RENEWAL_BOUND).await;
     }
 }
 

@@ -98,10 +98,7 @@ async fn containers_found_one_fleet_in_any_order() {
     let [first, second] = [cluster.prepare_node(None), cluster.prepare_node(None)];
     start_container(&mut cluster, second);
     let waiting = &cluster.nodes[second];
-    until("the second node to wait", START_BOUND, || async {
-        waiting.log().contains("Waiting for a join token").then_some(()).ok_or_else(|| waiting.log_tail())
-    })
-    .await;
+    waiting.until_logged("Waiting for a join token", START_BOUND).await;
     let is_ready = |address: String| {
         Command::new(binary("fleetd")).args(["ready", "--http", &address]).output().expect("it runs").status.code()
     };
@@ -126,10 +123,7 @@ async fn containers_found_one_fleet_in_any_order() {
     cluster.wipe(first);
     start_container(&mut cluster, first);
     let wiped = &cluster.nodes[first];
-    until("the founder to join", START_BOUND, || async {
-        wiped.log().contains("join").then_some(()).ok_or_else(|| wiped.log_tail())
-    })
-    .await;
+    wiped.until_logged("join", START_BOUND).await;
     assert!(!wiped.data_dir.join("identity.json").exists(), "it founded a second fleet: {}", wiped.log());
 }
 

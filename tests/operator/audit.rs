@@ -63,9 +63,5 @@ async fn stopped_node_keeps_its_last_counts_and_a_killed_one_warns() {
 
     cluster.nodes[0].kill();
     cluster.start_node(0);
-    until("the warning", START_BOUND, || async {
-        let log = cluster.nodes[0].log();
-        if log.contains(warning) { Ok(()) } else { Err(log) }
-    })
-    .await;
+    cluster.nodes[0].until_logged(warning, START_BOUND).await;
 }

@@ -229,11 +229,7 @@ async fn new_leader_counts_ended_jobs_for_a_rate() {
     site.start_job(Way::Submit, "hourly").await;
     site.cluster.nodes[0].kill();
     site.cluster.start_node(0);
-    until("the warning", START_BOUND, || async {
-        let log = site.cluster.nodes[0].log();
-        if log.contains(warning) { Ok(()) } else { Err(log) }
-    })
-    .await;
+    site.cluster.nodes[0].until_logged(warning, START_BOUND).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -82,10 +82,7 @@ fn earlier_program() -> PathBuf {
 }
 
 async fn until_marked(node: &TestNode) {
-    until("the schema to be raised", START_BOUND, || async {
-        node.log().contains("older programs now refuse").then_some(()).ok_or_else(|| node.log_tail())
-    })
-    .await;
+    node.until_logged("older programs now refuse", START_BOUND).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
