@@ -60,7 +60,7 @@ impl Glyph {
         (self.x, self.y) = (center_x + x * cosine + y * sine, center_y + y * cosine - x * sine);
     }
 
-    fn is_digit(&self) -> bool {
+    pub(super) fn is_digit(&self) -> bool {
         self.text.starts_with(char::is_numeric)
     }
 

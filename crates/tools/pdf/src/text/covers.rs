@@ -18,8 +18,9 @@ use crate::node::{Node, number};
 /// The height of a small letter, as a share of the size of its font.
 const LETTER_HEIGHT_EM: f64 = 0.6;
 
-/// The height at which a dash lies, in the same unit.
-const DASH_HEIGHT_EM: f64 = 0.28;
+/// The heights at which a dash and a period lie, as shares of that height.
+const DASH_LEVEL: f64 = 0.47;
+const PERIOD_LEVEL: f64 = 0.1;
 
 /// Images over text that take this share of a page may be its scan. Some programs put the recognized text below it.
 const SCAN_SHARE_MIN: f64 = 0.5;
@@ -221,7 +222,7 @@ impl Paint {
             return false;
         }
 
-        let can_change_amount = glyph.text.contains(|sign: char| !sign.is_alphabetic() && !" .,:;".contains(sign));
+        let can_change_amount = glyph.text.contains(|sign: char| !sign.is_alphabetic() && !" )".contains(sign));
         can_change_amount && !contains(self.clip_extent, point_in(glyph, 0.5, 0.5))
             || is_on_paper(glyph, &[self.clip_extent])
             || !diagonal(glyph).into_iter().any(|point| clips.allow(point))
@@ -301,7 +302,7 @@ pub(super) fn hiding_text(covers: &[Cover], glyphs: &[Glyph], ignored: &[Glyph])
     let exposed = last_drawn(glyphs, ignored);
     let hiding = covers.iter().filter(|cover| {
         let mut level = between(&exposed, cover.place[1], cover.place[3]).map(|position| exposed[position]);
-        level.any(|(index, glyph)| index < cover.glyph_count && cover.paints(&diagonal(glyph)))
+        level.any(|(index, glyph)| index < cover.glyph_count && cover.paints(&ink(glyph)))
     });
     hiding.map(|cover| cover.place).collect()
 }
@@ -322,9 +323,24 @@ pub(super) fn between(glyphs: &[(usize, &Glyph)], bottom: f64, top: f64) -> Rang
     start..glyphs.partition_point(|(_, glyph)| ink_level(glyph) <= top)
 }
 
-/// The height on the page at which `glyph` starts. For a dash, that is above the baseline.
+/// Points that a cover must paint to make `glyph` illegible. Its ink does not reach its sides.
+fn ink(glyph: &Glyph) -> [Point; 3] {
+    [0.25, 0.5, 0.75].map(|share| ink_point(glyph, share))
+}
+
+/// The height of the middle one of those points on the page.
 fn ink_level(glyph: &Glyph) -> f64 {
-    point_in(glyph, 0.0, 0.0).1
+    ink_point(glyph, 0.5).1
+}
+
+/// The point at this `share` of the diagonal of `glyph`, or of its width if it is flat.
+pub(super) fn ink_point(glyph: &Glyph, share: f64) -> Point {
+    let up = match glyph.text.parse::<char>() {
+        Ok('-' | '−' | '\u{2010}'..='\u{2015}') => DASH_LEVEL,
+        Ok('.' | ',') => PERIOD_LEVEL,
+        _ => share,
+    };
+    point_in(glyph, share, up)
 }
 
 /// Whether the meaningful `glyphs` include one of the `unseen` ones that is not also drawn visibly in the same place.
@@ -354,11 +370,10 @@ fn diagonal(glyph: &Glyph) -> [Point; 3] {
     [0.0, 0.5, 1.0].map(|share| point_in(glyph, share, share))
 }
 
-/// The point of `glyph` at these shares of its width and of the height of a small letter. A dash has only one height.
+/// The point of `glyph` at these shares of its width and of the height of a small letter.
 pub(super) fn point_in(glyph: &Glyph, along: f64, up: f64) -> Point {
     let (sine, cosine) = glyph.angle.sin_cos();
     let length = along * glyph.width;
-    let is_dash = matches!(&*glyph.text, "-" | "−" | "–");
-    let height = glyph.size * if is_dash { DASH_HEIGHT_EM } else { up * LETTER_HEIGHT_EM };
+    let height = up * LETTER_HEIGHT_EM * glyph.size;
     (glyph.x + length * cosine - height * sine, glyph.y + length * sine + height * cosine)
 }

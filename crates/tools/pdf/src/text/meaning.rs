@@ -4,31 +4,68 @@
 
 use crate::layout::Glyph;
 
-/// The signs that only mark a place to fill in.
-const BLANKS: [char; 4] = ['_', '…', '☐', '□'];
+/// The signs that mark a place to fill in.
+const BLANKS: [char; 6] = ['_', '…', '☐', '□', '[', ']'];
 /// So many equal signs side by side are a line, such as a dotted one.
 const LINE_SIGNS_MIN: usize = 3;
-/// The longest step from one sign of a line to the next.
-const LINE_STEP_EM_MAX: f64 = 1.5;
+/// The widest gap within such a line.
+const LINE_GAP_EM_MAX: f64 = 1.0;
+/// Glyphs with a smaller gap touch, and baselines with a smaller distance are the same.
+const TOUCH_EM: f64 = 0.2;
 
 /// Whether `glyph` can have a meaning, as far as it shows that without its neighbors.
 pub(super) fn can_matter(glyph: &Glyph) -> bool {
     glyph.text.contains(|sign: char| !sign.is_whitespace() && !BLANKS.contains(&sign))
 }
 
-/// Those `glyphs` that have a meaning, in their order and with their indexes.
-pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<(usize, &Glyph)> {
-    let candidates: Vec<(usize, &Glyph)> = glyphs.iter().enumerate().filter(|(_, glyph)| can_matter(glyph)).collect();
-    let runs = candidates.chunk_by(|(_, sign), (_, next)| continues_line(sign, next));
-    runs.filter(|run| run.len() < LINE_SIGNS_MIN).flatten().copied().collect()
+/// Whether `glyph` has a meaning only in a number.
+pub(super) fn is_punctuation(glyph: &Glyph) -> bool {
+    matches!(&*glyph.text, "." | "," | ":" | ";")
 }
 
-fn continues_line(sign: &Glyph, next: &Glyph) -> bool {
-    if sign.text != next.text || sign.text.contains(char::is_alphanumeric) {
-        return false;
-    }
+/// Those `glyphs` that have a meaning, in their order and with their indexes.
+pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<(usize, &Glyph)> {
+    let printed: Vec<(usize, &Glyph)> = glyphs.iter().enumerate().filter(|(_, glyph)| !glyph.is_space()).collect();
+    let runs =
+        printed.chunk_by(|(_, sign), (_, next)| is_sign(sign) && is_sign(next) && follows(sign, next, LINE_GAP_EM_MAX));
 
-    let (sine, cosine) = sign.angle.sin_cos();
-    let step = (next.x - sign.x) * cosine + (next.y - sign.y) * sine;
-    (sign.width / 2.0..=LINE_STEP_EM_MAX * sign.size).contains(&step.abs())
+    let mut meaningful = Vec::new();
+    for run in runs {
+        let is_line = is_line_to_write_on(run);
+        meaningful.extend(run.iter().copied().filter(|(index, glyph)| {
+            let needs_digit = is_line || is_punctuation(glyph);
+            can_matter(glyph) && (!needs_digit || precedes_digit(&glyphs[*index..]) || ends_number(&glyphs[..=*index]))
+        }));
+    }
+    meaningful
+}
+
+fn is_sign(glyph: &Glyph) -> bool {
+    !glyph.text.contains(char::is_alphanumeric)
+}
+
+/// Whether the `signs` are like `__/__` or `.....`.
+fn is_line_to_write_on(signs: &[(usize, &Glyph)]) -> bool {
+    signs.iter().any(|(_, sign)| !can_matter(sign))
+        || signs.chunk_by(|(_, sign), (_, next)| sign.text == next.text).any(|equal| equal.len() >= LINE_SIGNS_MIN)
+}
+
+/// Whether the first of the `glyphs` touches a digit, also through one other sign, as in `-$5`.
+fn precedes_digit(glyphs: &[Glyph]) -> bool {
+    let is_joined =
+        |pair: &&[Glyph]| !pair[1].is_space() && pair[0].text != pair[1].text && follows(&pair[0], &pair[1], TOUCH_EM);
+    glyphs.windows(2).take(2).take_while(is_joined).any(|pair| pair[1].is_digit())
+}
+
+/// Whether the last of the `glyphs` is a sign directly after a digit, as in `5-`.
+fn ends_number(glyphs: &[Glyph]) -> bool {
+    matches!(glyphs, [.., digit, sign] if digit.is_digit() && !is_punctuation(sign) && follows(digit, sign, TOUCH_EM))
+}
+
+/// Whether `next` starts on the baseline of `glyph`, at most `gap_em` after its end.
+fn follows(glyph: &Glyph, next: &Glyph, gap_em: f64) -> bool {
+    let (sine, cosine) = glyph.angle.sin_cos();
+    let along = (next.x - glyph.x) * cosine + (next.y - glyph.y) * sine;
+    let across = (next.y - glyph.y) * cosine - (next.x - glyph.x) * sine;
+    across.abs() < TOUCH_EM * glyph.size && (glyph.width / 2.0..=glyph.width + gap_em * glyph.size).contains(&along)
 }

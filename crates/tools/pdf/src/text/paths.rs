@@ -57,11 +57,6 @@ impl Paths {
         covers::rectangle(if corners.len() == 6 && corners[4] == corners[5] { &corners[..5] } else { corners })
     }
 
-    /// The place of the path that is not yet painted.
-    pub(super) fn extent(&self) -> Option<Rectangle> {
-        covers::around(self.parts.iter().flatten().copied())
-    }
-
     fn close(&mut self) {
         if let Some(part) = self.parts.last_mut() {
             part.extend(part.first().copied());

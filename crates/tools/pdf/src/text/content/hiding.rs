@@ -7,11 +7,13 @@ use crate::layout::Glyph;
 use crate::node::Node;
 use crate::text::backdrops::{self, Color};
 use crate::text::covers::{self, Cover, Rectangle};
-use crate::text::scribbles;
 use crate::text::shapes::{Brush, Shape, ends_path};
+use crate::text::{meaning, scribbles};
 
 /// A thinner shape hides no letter by itself, in points.
 const COVER_WIDTH_MIN: f64 = 2.0;
+/// A white glyph stays legible on a gap of this width between two shapes, in points.
+const SEAM_WIDTH_MAX: f64 = 2.0;
 /// Most shapes that are compared with the text. A page with more is a drawing.
 const COVERS_MAX: usize = 20_000;
 /// The same for thin lines.
@@ -62,8 +64,10 @@ impl Canvas<'_> {
     /// Notes whether `glyph` is invisible when it is drawn.
     pub(super) fn note_glyph(&mut self, glyph: &Glyph, scope: &Scope<'_>) {
         let paint = scope.state.paint;
-        let is_white_on_white = paint.fills_white() && paint.fills_text && covers::is_on_paper(glyph, &self.painted);
-        if is_white_on_white {
+        let is_white_on_white = paint.fills_white() && paint.fills_text && self.is_on_bare_paper(glyph);
+        if is_white_on_white && meaning::is_punctuation(glyph) {
+            self.concealed.push(glyph.clone());
+        } else if is_white_on_white {
             self.doubts.insert("some of it is white on white");
         }
 
@@ -79,6 +83,13 @@ impl Canvas<'_> {
         {
             self.concealed.push(glyph.clone());
         }
+    }
+
+    /// Whether `glyph` can matter, and nothing is painted behind its middle.
+    fn is_on_bare_paper(&self, glyph: &Glyph) -> bool {
+        let middle = covers::ink_point(glyph, 0.5);
+        let is_behind = |place: &Rectangle| covers::contains(covers::widened(*place, SEAM_WIDTH_MAX / 2.0), middle);
+        meaning::can_matter(glyph) && !self.painted.iter().rev().any(is_behind)
     }
 
     /// Notes what an operator paints. It must come before the operator ends the path.
@@ -97,14 +108,15 @@ impl Canvas<'_> {
         let is_filling = matches!(operator, "f" | "F" | "f*" | "B" | "B*" | "b" | "b*");
         let is_image = |name: &[u8]| scope.resources.get("XObject").get(name).get("Subtype").name() == b"Image";
         let image = || covers::around(scope.image_corners());
+        let line_width = scope.state.paint.line_width * scope.state.transformation.mean_scale();
         let painted = match (operator, operands) {
             _ if self.painted.len() > COVERS_MAX => None,
             _ if self.painted.len() == COVERS_MAX => Some(covers::EVERYWHERE),
             ("sh", _) => Some(covers::EVERYWHERE),
             ("BI", _) => image(),
             ("Do", [.., Object::Name(name)]) if is_image(name) => image(),
-            ("S" | "s", _) => self.paths.extent(),
-            _ if is_filling && !scope.state.paint.fills_white() => self.paths.extent(),
+            ("S" | "s", _) if line_width >= COVER_WIDTH_MIN => self.outline.extent(line_width / 2.0),
+            _ if is_filling && !scope.state.paint.fills_white() => self.outline.extent(0.0),
             _ => None,
         };
         self.painted.extend(painted);
@@ -112,8 +124,7 @@ impl Canvas<'_> {
 
         let fill = is_filling.then(|| Brush::filling(operator));
         let is_stroking = matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*");
-        let stroke = is_stroking
-            .then(|| Brush::Stroke { width: scope.state.paint.line_width * scope.state.transformation.mean_scale() });
+        let stroke = is_stroking.then_some(Brush::Stroke { width: line_width });
         for brush in fill.into_iter().chain(stroke) {
             self.note_backdrop(brush, scope);
         }

@@ -36,28 +36,39 @@ fn hidden_sign_of_a_number_has_a_warning() {
 
     for (content, cause) in [
         (format!("{minus} {number} {cover} {number}"), "a filled shape hides"),
-        (format!("{minus} {number} 1 g 49 701 4.5 3 re f"), "a filled shape hides"),
+        (format!("{minus} {number} 1 g 50.4 701 2.6 3 re f"), "a filled shape hides"),
         (format!("1 g {minus} 0 g {number}"), "white on white"),
+        (format!("45 696 40 20 re S 45 680 40 16 re f 1 g {minus} 0 g {number}"), "white on white"),
         (format!("q 3 Tr {minus} Q {number}"), "transparent or clipped"),
         (format!("53 695 40 20 re W n {minus} {number}"), "transparent or clipped"),
         (format!("45 695 8.5 20 re f {minus} {number}"), "color"),
     ] {
         assert_eq!(File::new(&content).doubtful_text(cause), "-500", "{content}");
     }
-    for old in ["500-", "500%", "500$"] {
+    for old in ["500-", "500%", "500$", "500-__"] {
         let content = format!("BT /F 10 Tf 53.33 700 Td ({old}) Tj ET {cover} {number}");
+        assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), old);
+    }
+    for (old, patch) in [("5.00", "56 699 2.2 3"), ("--- -5", "63 701 3 3"), ("--- -$5", "63 701 3 3")] {
+        let content = format!("BT /F 10 Tf 50 700 Td ({old}) Tj ET 1 g {patch} re f");
         assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), old);
     }
 }
 
 #[test]
 fn hidden_line_to_write_on_has_no_warning() {
-    for line in ["__", "......", ". . . .", "-----"] {
+    for line in ["__", "......", ". . . .", "-----", "__/__", "[ ]"] {
         let text = format!("BT /F 10 Tf 20 700 Td (Sum) Tj 30 0 Td ({line}) Tj ET");
         let shown = File::new(&text).text();
         assert_eq!(File::new(&format!("{text} 1 g 45 695 40 20 re f")).text(), shown);
         assert_eq!(File::new(&format!("0 695 45 20 re W n {text}")).text(), shown);
     }
+}
+
+#[test]
+fn struck_hyphen_and_white_filler_have_no_warning() {
+    assert_eq!(File::new("BT /F 10 Tf 50 700 Td (01-15) Tj ET 45 702.8 m 85 702.8 l S").text(), "01-15");
+    assert_eq!(File::new("BT /F 10 Tf 50 700 Td (Sum) Tj 1 g (.) Tj ET").text(), "Sum.");
 }
 
 #[test]
