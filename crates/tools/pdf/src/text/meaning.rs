@@ -6,6 +6,8 @@ use crate::layout::Glyph;
 
 /// The signs that mark a place to fill in.
 const BLANKS: [char; 6] = ['_', '…', '☐', '□', '[', ']'];
+/// The signs that divide such a place into parts, as in `__/__`.
+const DIVIDERS: [char; 4] = ['/', '-', '(', ')'];
 /// So many equal signs side by side are a line, such as a dotted one.
 const LINE_SIGNS_MIN: usize = 3;
 /// The widest gap within such a line.
@@ -32,10 +34,14 @@ pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<(usize, &Glyph)> {
     let mut meaningful = Vec::new();
     for run in runs {
         let is_line = is_line_to_write_on(run);
-        meaningful.extend(run.iter().copied().filter(|(index, glyph)| {
-            let needs_digit = is_line || is_punctuation(glyph);
-            can_matter(glyph) && (!needs_digit || precedes_digit(&glyphs[*index..]) || ends_number(&glyphs[..=*index]))
-        }));
+        for equal in equal_neighbors(run) {
+            meaningful.extend(equal.iter().copied().filter(|(index, glyph)| {
+                let is_part_of_line = equal.len() >= LINE_SIGNS_MIN || is_line && glyph.text.contains(DIVIDERS);
+                let needs_digit = is_part_of_line || is_punctuation(glyph);
+                let touches_digit = || precedes_digit(&glyphs[*index..]) || ends_number(&glyphs[..=*index]);
+                can_matter(glyph) && (!needs_digit || touches_digit())
+            }));
+        }
     }
     meaningful
 }
@@ -46,8 +52,11 @@ fn is_sign(glyph: &Glyph) -> bool {
 
 /// Whether the `signs` are like `__/__` or `.....`.
 fn is_line_to_write_on(signs: &[(usize, &Glyph)]) -> bool {
-    signs.iter().any(|(_, sign)| !can_matter(sign))
-        || signs.chunk_by(|(_, sign), (_, next)| sign.text == next.text).any(|equal| equal.len() >= LINE_SIGNS_MIN)
+    signs.iter().any(|(_, sign)| !can_matter(sign)) || equal_neighbors(signs).any(|equal| equal.len() >= LINE_SIGNS_MIN)
+}
+
+fn equal_neighbors<'a, 'b>(signs: &'a [(usize, &'b Glyph)]) -> impl Iterator<Item = &'a [(usize, &'b Glyph)]> {
+    signs.chunk_by(|(_, sign), (_, next)| sign.text == next.text)
 }
 
 /// Whether the first of the `glyphs` touches a digit, also through one other sign, as in `-$5`.
