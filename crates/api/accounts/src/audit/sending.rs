@@ -37,9 +37,7 @@ pub(super) async fn run(
     mut closing: watch::Receiver<bool>,
 ) {
     let mut backlog = restore(&site, &counted).await;
-    if site.store().meta(COUNTING_ROW).is_ok_and(|row| row.is_some_and(|row| !row.is_empty())) {
-        tracing::warn!("this node did not stop cleanly, so the audit log can lack the calls that it counted last");
-    }
+    warn_about_lost_counts(&site);
     if let Err(error) = site.store().put_meta(COUNTING_ROW, vec![1]).await {
         tracing::warn!(error = %chain(&error), "the next start cannot tell whether the audit log has all counted calls");
     }
@@ -56,6 +54,19 @@ pub(super) async fn run(
         && let Err(error) = site.store().put_meta(COUNTING_ROW, Vec::new()).await
     {
         tracing::debug!(error = %chain(&error), "the next start will warn about the audit log without need");
+    }
+}
+
+/// Warns unless the store shows that this node kept its last counts when it stopped.
+fn warn_about_lost_counts(site: &Site) {
+    match site.store().meta(COUNTING_ROW) {
+        Ok(row) if row.as_ref().is_none_or(Vec::is_empty) => {}
+        Ok(_) => {
+            tracing::warn!("this node did not stop cleanly, so the audit log can lack the calls that it counted last");
+        }
+        Err(error) => {
+            tracing::warn!(error = %chain(&error), "the audit log can lack the calls that this node counted last");
+        }
     }
 }
 
