@@ -34,9 +34,14 @@ pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<(usize, &Glyph)> {
     let mut meaningful = Vec::new();
     for run in runs {
         let is_line = is_line_to_write_on(run);
+        let mut start = 0;
         for equal in equal_neighbors(run) {
+            let end = start + equal.len();
+            let can_divide = is_line && !form_a_box(&run[..start], &run[end..]);
+            start = end;
+
             meaningful.extend(equal.iter().copied().filter(|(index, glyph)| {
-                let is_part_of_line = equal.len() >= LINE_SIGNS_MIN || is_line && glyph.text.contains(DIVIDERS);
+                let is_part_of_line = equal.len() >= LINE_SIGNS_MIN || can_divide && glyph.text.contains(DIVIDERS);
                 let needs_digit = is_part_of_line || is_punctuation(glyph);
                 let touches_digit = || precedes_digit(&glyphs[*index..]) || ends_number(&glyphs[..=*index]);
                 can_matter(glyph) && (!needs_digit || touches_digit())
@@ -44,6 +49,14 @@ pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<(usize, &Glyph)> {
         }
     }
     meaningful
+}
+
+/// Whether the signs `before` and `after` a place make it a box, so that a sign in it is an answer, as in `[-]`.
+fn form_a_box(before: &[(usize, &Glyph)], after: &[(usize, &Glyph)]) -> bool {
+    match (before, after) {
+        ([.., (_, left)], [(_, right), ..]) => matches!((&*left.text, &*right.text), ("[", "]") | ("(", ")")),
+        _ => false,
+    }
 }
 
 fn is_sign(glyph: &Glyph) -> bool {

@@ -57,7 +57,7 @@ fn hidden_sign_of_a_number_has_a_warning() {
 
 #[test]
 fn hidden_mark_in_a_box_of_a_form_has_a_warning() {
-    for answer in ["[*]", "[+]", "__+__"] {
+    for answer in ["[*]", "[+]", "__+__", "[-]", "[/]", "[--]", "(-)__", "__[/]"] {
         let content = format!("BT /F 10 Tf 50 700 Td ({answer}) Tj ET 1 g 45 695 40 20 re f");
         assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), answer);
     }
@@ -65,7 +65,7 @@ fn hidden_mark_in_a_box_of_a_form_has_a_warning() {
 
 #[test]
 fn hidden_line_to_write_on_has_no_warning() {
-    for line in ["__", "......", ". . . .", "-----", "__/__", ".../...", "(_)_-_", "[ ]"] {
+    for line in ["__", "......", ". . . .", "-----", "__/__", ".../...", "(_)_-_", "[ ]", "[ ]/[ ]"] {
         let text = format!("BT /F 10 Tf 20 700 Td (Sum) Tj 30 0 Td ({line}) Tj ET");
         let shown = File::new(&text).text();
         assert_eq!(File::new(&format!("{text} 1 g 45 695 40 20 re f")).text(), shown);
