@@ -79,7 +79,10 @@ impl<'a> Reader<'a> {
             canvas.doubts.insert("a stamp or a marking lies over some of it, so a person may not see it");
         }
 
-        let Canvas { mut glyphs, mut doubts, concealed, .. } = canvas;
+        let Canvas { mut glyphs, mut doubts, concealed, white, .. } = canvas;
+        if !covers::are_fillers(&white, &glyphs) {
+            doubts.insert("some of it is white on white");
+        }
         if let Some([left, bottom, right, top]) = bounds {
             glyphs.retain(|Glyph { x, y, size, .. }| {
                 (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)

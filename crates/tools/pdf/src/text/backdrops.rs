@@ -3,7 +3,6 @@
 use lopdf::Object;
 
 use super::covers::{self, Cover};
-use super::meaning;
 use crate::layout::Glyph;
 use crate::node::{Node, number};
 
@@ -69,9 +68,9 @@ impl Backdrops {
         }
     }
 
-    /// Whether `glyph` can matter, and lies wholly on its own `color`.
+    /// Whether `glyph` has ink, and lies wholly on its own `color`.
     pub(super) fn conceal(&self, glyph: &Glyph, color: Color) -> bool {
-        if self.0.is_empty() || self.0.len() == BACKDROPS_MAX || !meaning::can_matter(glyph) {
+        if self.0.is_empty() || self.0.len() == BACKDROPS_MAX || glyph.is_space() {
             return false;
         }
 

@@ -44,8 +44,8 @@ pub(super) struct Canvas<'a> {
     pub(super) covers: Vec<Cover>,
     /// Whether the shapes and images that follow count as covers.
     pub(super) can_hide_text: bool,
-    /// The places of the images and of the shapes that are not white.
-    painted: Vec<Rectangle>,
+    /// The images, and the shapes that are not white.
+    painted: Vec<Cover>,
     images: Vec<Rectangle>,
     opaque_images: Vec<Cover>,
     /// The images, gradients, and masked, patterned or irregularly clipped shapes that are not faint.
@@ -54,6 +54,8 @@ pub(super) struct Canvas<'a> {
     backdrops: Backdrops,
     /// The glyphs that have the color of their background.
     pub(super) concealed: Vec<Glyph>,
+    /// The glyphs that are white on bare paper.
+    pub(super) white: Vec<Glyph>,
     transparent: Vec<Glyph>,
     clipped: Vec<Glyph>,
     pub(super) fonts: &'a mut Fonts,
@@ -97,6 +99,7 @@ impl<'a> Canvas<'a> {
             thin_covers: Vec::new(),
             backdrops: Backdrops::default(),
             concealed: Vec::new(),
+            white: Vec::new(),
             transparent: Vec::new(),
             clipped: Vec::new(),
             fonts,
@@ -268,9 +271,8 @@ impl<'a> Canvas<'a> {
                     self.note_glyph(&glyph, scope);
                     self.glyphs.push(glyph);
                 }
-                if self.glyphs.len().max(self.clipped.len() + self.transparent.len() + self.concealed.len())
-                    > GLYPHS_MAX
-                {
+                let noted_count = self.clipped.len() + self.transparent.len() + self.concealed.len() + self.white.len();
+                if self.glyphs.len().max(noted_count) > GLYPHS_MAX {
                     return Err(Unreadable::TooComplex);
                 }
             }

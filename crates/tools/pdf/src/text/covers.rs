@@ -2,7 +2,7 @@
 //!
 //! The plain cases are an opaque shape or image, drawn later, that contains the whole glyph, white text on bare paper,
 //! transparent text that touches no image, and text outside a clipping path. Other images, masks, patterns and gradients may
-//! hide text, depending on colors that are not read. [`super::scribbles`] looks for thin lines that hide text together.
+//! hide text, depending on colors that are not read. [`super::scribbles`] looks for thin lines that hide text.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -218,7 +218,7 @@ impl Paint {
     /// Whether `glyph` is far outside the clipping rectangle, or wholly outside the other `clips`. A digit or a sign only needs
     /// to be mostly outside the rectangle: it changes an amount, while cells often cut a little off their text.
     pub(super) fn clips(&self, glyph: &Glyph, clips: &Clips) -> bool {
-        if !meaning::can_matter(glyph) {
+        if glyph.is_space() {
             return false;
         }
 
@@ -252,14 +252,14 @@ pub(super) fn around(points: impl IntoIterator<Item = (f64, f64)>) -> Option<Rec
     points.into_iter().map(|(x, y)| [x, y, x, y]).reduce(join)
 }
 
-/// Whether `glyph` can matter, and touches none of the `painted` places.
+/// Whether `glyph` has ink, and touches none of the `painted` places.
 pub(super) fn is_on_paper(glyph: &Glyph, painted: &[Rectangle]) -> bool {
     let near = [glyph.x - glyph.size, glyph.y - glyph.size, glyph.x + glyph.size, glyph.y + glyph.size];
     let touches = |place: &Rectangle| {
         let [left, bottom, right, top] = intersection(*place, near);
         left <= right && bottom <= top
     };
-    meaning::can_matter(glyph) && !painted.iter().rev().any(touches)
+    !glyph.is_space() && !painted.iter().rev().any(touches)
 }
 
 pub(super) fn contains([left, bottom, right, top]: Rectangle, (x, y): Point) -> bool {
@@ -324,7 +324,7 @@ pub(super) fn between(glyphs: &[(usize, &Glyph)], bottom: f64, top: f64) -> Rang
 }
 
 /// Points that a cover must paint to make `glyph` illegible. Its ink does not reach its sides.
-fn ink(glyph: &Glyph) -> [Point; 3] {
+pub(super) fn ink(glyph: &Glyph) -> [Point; 3] {
     [0.25, 0.5, 0.75].map(|share| ink_point(glyph, share))
 }
 
@@ -335,12 +335,26 @@ fn ink_level(glyph: &Glyph) -> f64 {
 
 /// The point at this `share` of the diagonal of `glyph`, or of its width if it is flat.
 pub(super) fn ink_point(glyph: &Glyph, share: f64) -> Point {
-    let up = match glyph.text.parse::<char>() {
-        Ok('-' | '−' | '\u{2010}'..='\u{2015}') => DASH_LEVEL,
-        Ok('.' | ',') => PERIOD_LEVEL,
-        _ => share,
-    };
-    point_in(glyph, share, up)
+    point_in(glyph, share, flat_level(glyph).unwrap_or(share))
+}
+
+/// The height at which the ink of `glyph` lies, if it is a flat sign.
+pub(super) fn flat_level(glyph: &Glyph) -> Option<f64> {
+    match glyph.text.parse::<char>() {
+        Ok('-' | '−' | '\u{2010}'..='\u{2015}') => Some(DASH_LEVEL),
+        Ok('.' | ',') => Some(PERIOD_LEVEL),
+        _ => None,
+    }
+}
+
+/// Whether all `hidden` glyphs are fillers among the `glyphs`.
+pub(super) fn are_fillers(hidden: &[Glyph], glyphs: &[Glyph]) -> bool {
+    if hidden.is_empty() {
+        return true;
+    }
+
+    let fillers: HashSet<_> = meaning::fillers(glyphs).into_iter().map(|(_, glyph)| identity(glyph)).collect();
+    hidden.iter().all(|glyph| fillers.contains(&identity(glyph)))
 }
 
 /// Whether the meaningful `glyphs` include one of the `unseen` ones that is not also drawn visibly in the same place.

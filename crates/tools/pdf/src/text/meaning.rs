@@ -1,87 +1,112 @@
 //! Decides which glyphs have a meaning, so that hiding them needs a warning. Pure.
 //!
-//! A sign can change a value as much as a digit does. But the lines and boxes of a form are there to be covered.
+//! A sign can change a value as much as a digit does. So every glyph has a meaning, except for a few fillers: the lines and
+//! empty boxes of a form, which are there to be covered, and the punctuation after a word.
 
 use crate::layout::Glyph;
 
-/// The signs that mark a place to fill in.
-const BLANKS: [char; 6] = ['_', '…', '☐', '□', '[', ']'];
-/// The signs that divide such a place into parts, as in `__/__`.
-const DIVIDERS: [char; 4] = ['/', '-', '(', ')'];
-/// So many equal signs side by side are a line, such as a dotted one.
+/// Each of these marks a place to fill in.
+const BLANKS: [&str; 5] = ["_", "…", "☐", "□", "❏"];
+/// These do so only as a line.
+const LINE_SIGNS: [&str; 5] = [".", "·", "-", "–", "—"];
 const LINE_SIGNS_MIN: usize = 3;
-/// The widest gap within such a line.
-const LINE_GAP_EM_MAX: f64 = 1.0;
+/// The widest gap between the parts of a place to fill in.
+const NEAR_EM: f64 = 1.0;
 /// Glyphs with a smaller gap touch, and baselines with a smaller distance are the same.
 const TOUCH_EM: f64 = 0.2;
 
-/// Whether `glyph` can have a meaning, as far as it shows that without its neighbors.
-pub(super) fn can_matter(glyph: &Glyph) -> bool {
-    glyph.text.contains(|sign: char| !sign.is_whitespace() && !BLANKS.contains(&sign))
-}
+/// A glyph with its index in the order of drawing.
+type Indexed<'a> = (usize, &'a Glyph);
 
-/// Whether `glyph` has a meaning only in a number.
-pub(super) fn is_punctuation(glyph: &Glyph) -> bool {
-    matches!(&*glyph.text, "." | "," | ":" | ";")
-}
+/// One glyph, or equal signs that form a line.
+#[derive(Clone, Copy)]
+struct Part<'a>(&'a [Indexed<'a>]);
 
 /// Those `glyphs` that have a meaning, in their order and with their indexes.
-pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<(usize, &Glyph)> {
-    let printed: Vec<(usize, &Glyph)> = glyphs.iter().enumerate().filter(|(_, glyph)| !glyph.is_space()).collect();
-    let runs =
-        printed.chunk_by(|(_, sign), (_, next)| is_sign(sign) && is_sign(next) && follows(sign, next, LINE_GAP_EM_MAX));
-
-    let mut meaningful = Vec::new();
-    for run in runs {
-        let is_line = is_line_to_write_on(run);
-        let mut start = 0;
-        for equal in equal_neighbors(run) {
-            let end = start + equal.len();
-            let can_divide = is_line && !form_a_box(&run[..start], &run[end..]);
-            start = end;
-
-            meaningful.extend(equal.iter().copied().filter(|(index, glyph)| {
-                let is_part_of_line = equal.len() >= LINE_SIGNS_MIN || can_divide && glyph.text.contains(DIVIDERS);
-                let needs_digit = is_part_of_line || is_punctuation(glyph);
-                let touches_digit = || precedes_digit(&glyphs[*index..]) || ends_number(&glyphs[..=*index]);
-                can_matter(glyph) && (!needs_digit || touches_digit())
-            }));
-        }
-    }
+pub(super) fn meaningful(glyphs: &[Glyph]) -> Vec<Indexed<'_>> {
+    let (meaningful, _) = divide(glyphs);
     meaningful
 }
 
-/// Whether the signs `before` and `after` a place make it a box, so that a sign in it is an answer, as in `[-]`.
-fn form_a_box(before: &[(usize, &Glyph)], after: &[(usize, &Glyph)]) -> bool {
-    match (before, after) {
-        ([.., (_, left)], [(_, right), ..]) => matches!((&*left.text, &*right.text), ("[", "]") | ("(", ")")),
-        _ => false,
+/// The other `glyphs`, without spaces.
+pub(super) fn fillers(glyphs: &[Glyph]) -> Vec<Indexed<'_>> {
+    let (_, fillers) = divide(glyphs);
+    fillers
+}
+
+/// The meaningful `glyphs`, and the fillers.
+fn divide(glyphs: &[Glyph]) -> (Vec<Indexed<'_>>, Vec<Indexed<'_>>) {
+    let printed: Vec<Indexed<'_>> = glyphs.iter().enumerate().filter(|(_, glyph)| !glyph.is_space()).collect();
+    let parts: Vec<&[Indexed<'_>]> = printed.chunk_by(|(_, sign), (_, next)| continues_line(sign, next)).collect();
+
+    let mut meaningful = Vec::new();
+    let mut fillers = Vec::new();
+    for (position, part) in parts.iter().copied().enumerate() {
+        let before = parts[..position].last().copied().map(Part);
+        let after = parts.get(position + 1).copied().map(Part);
+        if is_filler(before, Part(part), after) {
+            fillers.extend(part);
+        } else {
+            meaningful.extend(part);
+        }
+    }
+    (meaningful, fillers)
+}
+
+/// Dots may have gaps. But a dash after a gap may be a minus.
+fn continues_line(sign: &Glyph, next: &Glyph) -> bool {
+    let gap_em = if &*sign.text == "." { NEAR_EM } else { TOUCH_EM };
+    sign.text == next.text && LINE_SIGNS.contains(&&*sign.text) && follows(sign, next, gap_em)
+}
+
+/// Whether `part` is a filler between the parts that are drawn `before` and `after` it.
+fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) -> bool {
+    let left = before.filter(|before| before.precedes(part, NEAR_EM));
+    let right = after.filter(|after| part.precedes(*after, NEAR_EM));
+    let is_after_blank = left.is_some_and(Part::is_blank);
+    let is_before_blank = right.is_some_and(Part::is_blank);
+
+    let touches_left = |is_wanted: fn(char) -> bool| {
+        left.is_some_and(|left| left.precedes(part, TOUCH_EM) && left.text().ends_with(is_wanted))
+    };
+    let touches_right = |is_wanted: fn(char) -> bool| {
+        right.is_some_and(|right| part.precedes(right, TOUCH_EM) && right.text().starts_with(is_wanted))
+    };
+
+    match part.text() {
+        // The last dot of a line may be a decimal point, and the dash at either end may be a minus.
+        "." if part.is_line() => !touches_right(char::is_numeric),
+        _ if part.is_line() => !touches_left(char::is_numeric) && !touches_right(char::is_numeric),
+        "_" => !(touches_left(char::is_alphanumeric) && touches_right(char::is_alphanumeric)),
+        "-" | "/" => is_after_blank && is_before_blank,
+        "|" => is_after_blank || is_before_blank,
+        "(" | "[" => is_before_blank || right.is_some_and(|right| matches!(right.text(), ")" | "]")),
+        ")" | "]" => is_after_blank || left.is_some_and(|left| matches!(left.text(), "(" | "[")),
+        "." | "," | ":" | ";" => {
+            is_before_blank || touches_left(char::is_alphabetic) && !touches_right(char::is_alphanumeric)
+        }
+        _ => part.is_blank(),
     }
 }
 
-fn is_sign(glyph: &Glyph) -> bool {
-    !glyph.text.contains(char::is_alphanumeric)
-}
+impl<'a> Part<'a> {
+    fn text(self) -> &'a str {
+        let (_, first) = self.0[0];
+        &first.text
+    }
 
-/// Whether the `signs` are like `__/__` or `.....`.
-fn is_line_to_write_on(signs: &[(usize, &Glyph)]) -> bool {
-    signs.iter().any(|(_, sign)| !can_matter(sign)) || equal_neighbors(signs).any(|equal| equal.len() >= LINE_SIGNS_MIN)
-}
+    fn is_line(self) -> bool {
+        self.0.len() >= LINE_SIGNS_MIN
+    }
 
-fn equal_neighbors<'a, 'b>(signs: &'a [(usize, &'b Glyph)]) -> impl Iterator<Item = &'a [(usize, &'b Glyph)]> {
-    signs.chunk_by(|(_, sign), (_, next)| sign.text == next.text)
-}
+    /// Whether it is a place to fill in.
+    fn is_blank(self) -> bool {
+        self.is_line() || BLANKS.contains(&self.text())
+    }
 
-/// Whether the first of the `glyphs` touches a digit, also through one other sign, as in `-$5`.
-fn precedes_digit(glyphs: &[Glyph]) -> bool {
-    let is_joined =
-        |pair: &&[Glyph]| !pair[1].is_space() && pair[0].text != pair[1].text && follows(&pair[0], &pair[1], TOUCH_EM);
-    glyphs.windows(2).take(2).take_while(is_joined).any(|pair| pair[1].is_digit())
-}
-
-/// Whether the last of the `glyphs` is a sign directly after a digit, as in `5-`.
-fn ends_number(glyphs: &[Glyph]) -> bool {
-    matches!(glyphs, [.., digit, sign] if digit.is_digit() && !is_punctuation(sign) && follows(digit, sign, TOUCH_EM))
+    fn precedes(self, next: Part<'_>, gap_em: f64) -> bool {
+        matches!((self.0, next.0), ([.., (_, last)], [(_, first), ..]) if follows(last, first, gap_em))
+    }
 }
 
 /// Whether `next` starts on the baseline of `glyph`, at most `gap_em` after its end.

@@ -1,7 +1,7 @@
 //! Notices text that many thin lines hide together, as when someone has scribbled over a value. Pure.
 //!
 //! Each glyph has a small grid of points, and is hidden if later lines paint most of them. A line that strikes text through, or
-//! the border of a cell, paints only one or two rows of that grid.
+//! the border of a cell, paints only one or two rows of that grid. But one line is enough to hide a minus or a decimal point.
 
 use super::covers::{self, Cover};
 use super::shapes::Point;
@@ -36,7 +36,8 @@ pub(super) fn hide_text(lines: &[Cover], glyphs: &[Glyph], ignored: &[Glyph]) ->
             if index < line.glyph_count && (left..=right).contains(&glyph.x) && touches(line, glyph) {
                 work += GRID_WORK;
                 painted[position] |= grid(glyph).fold(0, |bits, point| bits << 1 | u16::from(line.paints(&[point])));
-                if painted[position].count_ones() >= PAINTED_POINTS_MIN {
+                let hides_flat_sign = covers::flat_level(glyph).is_some() && line.paints(&covers::ink(glyph));
+                if hides_flat_sign || painted[position].count_ones() >= PAINTED_POINTS_MIN {
                     return Some(true);
                 }
             }

@@ -7,8 +7,8 @@ use crate::layout::Glyph;
 use crate::node::Node;
 use crate::text::backdrops::{self, Color};
 use crate::text::covers::{self, Cover, Rectangle};
-use crate::text::shapes::{Brush, Shape, ends_path};
-use crate::text::{meaning, scribbles};
+use crate::text::scribbles;
+use crate::text::shapes::{Brush, Clips, Shape, ends_path};
 
 /// A thinner shape hides no letter by itself, in points.
 const COVER_WIDTH_MIN: f64 = 2.0;
@@ -45,10 +45,10 @@ impl Canvas<'_> {
         !covers::hiding_text(&self.possible_covers, &self.glyphs, &self.transparent).is_empty()
     }
 
-    /// The doubt about the thin lines so far, if they hide text together. It must come before [`Self::take_unseen`].
+    /// The doubt about the thin lines so far, if they hide text. It must come before [`Self::take_unseen`].
     pub(in crate::text) fn take_doubt_about_lines(&mut self) -> Option<&'static str> {
         match scribbles::hide_text(&std::mem::take(&mut self.thin_covers), &self.glyphs, &self.transparent) {
-            Some(are_hiding) => are_hiding.then_some("many thin lines hide some of it from a person"),
+            Some(are_hiding) => are_hiding.then_some("thin lines hide some of it from a person"),
             None => Some(TOO_MANY_SHAPES),
         }
     }
@@ -65,10 +65,8 @@ impl Canvas<'_> {
     pub(super) fn note_glyph(&mut self, glyph: &Glyph, scope: &Scope<'_>) {
         let paint = scope.state.paint;
         let is_white_on_white = paint.fills_white() && paint.fills_text && self.is_on_bare_paper(glyph);
-        if is_white_on_white && meaning::is_punctuation(glyph) {
-            self.concealed.push(glyph.clone());
-        } else if is_white_on_white {
-            self.doubts.insert("some of it is white on white");
+        if is_white_on_white {
+            self.white.push(glyph.clone());
         }
 
         if paint.clips(glyph, &scope.state.clips) {
@@ -85,11 +83,16 @@ impl Canvas<'_> {
         }
     }
 
-    /// Whether `glyph` can matter, and nothing is painted behind its middle.
+    /// Whether `glyph` has ink, and nothing is painted behind its middle.
     fn is_on_bare_paper(&self, glyph: &Glyph) -> bool {
-        let middle = covers::ink_point(glyph, 0.5);
-        let is_behind = |place: &Rectangle| covers::contains(covers::widened(*place, SEAM_WIDTH_MAX / 2.0), middle);
-        meaning::can_matter(glyph) && !self.painted.iter().rev().any(is_behind)
+        let (x, y) = covers::ink_point(glyph, 0.5);
+        let reach = SEAM_WIDTH_MAX / 2.0;
+        let points = [(x, y), (x - reach, y - reach), (x + reach, y + reach)];
+        let is_behind = |painted: &Cover| {
+            covers::contains(covers::widened(painted.place, reach), (x, y))
+                && points.into_iter().any(|point| painted.paints(&[point]))
+        };
+        !glyph.is_space() && !self.painted.iter().rev().any(is_behind)
     }
 
     /// Notes what an operator paints. It must come before the operator ends the path.
@@ -119,12 +122,14 @@ impl Canvas<'_> {
             _ if is_filling && !scope.state.paint.fills_white() => self.outline.extent(0.0),
             _ => None,
         };
-        self.painted.extend(painted);
         self.images.extend(painted.filter(|_| matches!(operator, "BI" | "Do")));
 
         let fill = is_filling.then(|| Brush::filling(operator));
         let is_stroking = matches!(operator, "S" | "s" | "B" | "B*" | "b" | "b*");
         let stroke = is_stroking.then_some(Brush::Stroke { width: line_width });
+        if let Some(place) = painted {
+            self.note_paint(place, fill.or(stroke), scope);
+        }
         for brush in fill.into_iter().chain(stroke) {
             self.note_backdrop(brush, scope);
         }
@@ -148,6 +153,16 @@ impl Canvas<'_> {
         if let Some(brush) = scope.clipping.take_if(|_| ends_path(operator)) {
             scope.state.clips.add(self.outline.shape(brush));
         }
+    }
+
+    /// Notes that `place` is no longer bare paper. With a `brush`, that holds only for the current path.
+    fn note_paint(&mut self, place: Rectangle, brush: Option<Brush>, scope: &Scope<'_>) {
+        let paint = if self.painted.len() < COVERS_MAX {
+            scope.cover(scope.state.paint.visible_part(place), brush.and_then(|brush| self.shape(brush)), 0)
+        } else {
+            Cover { place, shape: None, clips: Clips::default(), glyph_count: 0 }
+        };
+        self.painted.push(paint);
     }
 
     /// Notes the current path as something that later text may stand on. The lines of tables are left out, because they are many.

@@ -39,6 +39,11 @@ fn hidden_sign_of_a_number_has_a_warning() {
         (format!("{minus} {number} 1 g 50.4 701 2.6 3 re f"), "a filled shape hides"),
         (format!("1 g {minus} 0 g {number}"), "white on white"),
         (format!("45 696 40 20 re S 45 680 40 16 re f 1 g {minus} 0 g {number}"), "white on white"),
+        (format!("2 w 45 690 100 25 re S 1 g {minus} 0 g {number}"), "white on white"),
+        (format!("45 690 100 25 re 47 692 96 21 re f* 1 g {minus} 0 g {number}"), "white on white"),
+        (format!("{minus} 1 g {minus} 0 g {number}"), "white on white"),
+        (format!("{minus} {number} 1 g 50 702 3.3 1.6 re f"), "thin lines"),
+        (format!("{minus} {number} 45 702.8 m 85 702.8 l S"), "thin lines"),
         (format!("q 3 Tr {minus} Q {number}"), "transparent or clipped"),
         (format!("53 695 40 20 re W n {minus} {number}"), "transparent or clipped"),
         (format!("45 695 8.5 20 re f {minus} {number}"), "color"),
@@ -56,8 +61,33 @@ fn hidden_sign_of_a_number_has_a_warning() {
 }
 
 #[test]
+fn hidden_sign_beside_a_line_or_in_a_word_has_a_warning() {
+    for (before, sign, after) in [
+        ("..... ", "-", " 500"),
+        ("----- ", "-", " 500"),
+        ("_____ ", "-", "$ 500"),
+        ("..... ", ".", "50"),
+        ("(5)", "-", "(3)"),
+        ("A", "+++", ""),
+        ("a", "_", "b"),
+        ("a", ".", "b"),
+    ] {
+        let content = format!("BT /F 10 Tf 50 700 Td ({before}) Tj 3 Tr ({sign}) Tj 0 Tr ({after}) Tj ET");
+        assert_eq!(File::new(&content).doubtful_text("transparent or clipped"), format!("{before}{sign}{after}"));
+    }
+}
+
+#[test]
+fn hidden_decimal_point_has_a_warning() {
+    let late_point = "BT /F 10 Tf 50 700 Td (5) Tj 8.34 0 Td (00) Tj -2.78 0 Td 1 g (.) Tj ET";
+    assert_eq!(File::new(late_point).doubtful_text("white on white"), "5.00");
+    let patched = "BT /F 10 Tf 50 700 Td (5.00) Tj ET 1 g 56.1 699.7 1.7 1.7 re f";
+    assert_eq!(File::new(patched).doubtful_text("thin lines"), "5.00");
+}
+
+#[test]
 fn hidden_mark_in_a_box_of_a_form_has_a_warning() {
-    for answer in ["[*]", "[+]", "__+__", "[-]", "[/]", "[--]", "(-)__", "__[/]"] {
+    for answer in ["[*]", "[+]", "__+__", "[-]", "[/]", "[--]", "(-)__", "__[/]", "[***]"] {
         let content = format!("BT /F 10 Tf 50 700 Td ({answer}) Tj ET 1 g 45 695 40 20 re f");
         assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), answer);
     }
@@ -65,17 +95,18 @@ fn hidden_mark_in_a_box_of_a_form_has_a_warning() {
 
 #[test]
 fn hidden_line_to_write_on_has_no_warning() {
-    for line in ["__", "......", ". . . .", "-----", "__/__", ".../...", "(_)_-_", "[ ]", "[ ]/[ ]"] {
+    for line in ["__", "......", ". . . .", "-----", "__/__", ".../...", "(_)_-_", "[ ]", "( )", "|__|__|", ":....."] {
         let text = format!("BT /F 10 Tf 20 700 Td (Sum) Tj 30 0 Td ({line}) Tj ET");
         let shown = File::new(&text).text();
         assert_eq!(File::new(&format!("{text} 1 g 45 695 40 20 re f")).text(), shown);
         assert_eq!(File::new(&format!("0 695 45 20 re W n {text}")).text(), shown);
+        assert_eq!(File::new(&text.replace("30 0 Td", "30 0 Td 1 g")).text(), shown);
     }
 }
 
 #[test]
-fn struck_hyphen_and_white_filler_have_no_warning() {
-    assert_eq!(File::new("BT /F 10 Tf 50 700 Td (01-15) Tj ET 45 702.8 m 85 702.8 l S").text(), "01-15");
+fn underlined_number_and_white_filler_have_no_warning() {
+    assert_eq!(File::new("BT /F 10 Tf 50 700 Td (-5.00) Tj ET 45 699 m 85 699 l S").text(), "-5.00");
     assert_eq!(File::new("BT /F 10 Tf 50 700 Td (Sum) Tj 1 g (.) Tj ET").text(), "Sum.");
 }
 
@@ -122,6 +153,8 @@ fn white_text_on_bare_paper_has_a_warning() {
     let white = "1 g BT /F 10 Tf 50 700 Td (900) Tj ET";
     assert_eq!(File::new(white).doubtful_text("white on white"), "900");
     assert_eq!(File::new(&format!("0 g 45 695 40 20 re f {white}")).text(), "900");
+    let clipped_background = format!("q 0 0 20 20 re W n 0 0 595 842 re f Q {white}");
+    assert_eq!(File::new(&clipped_background).doubtful_text("white on white"), "900");
 }
 
 #[test]
@@ -233,7 +266,7 @@ fn text_below_many_thin_lines_has_a_warning() {
 
     let zigzag = format!("1.5 w 45 695 m {}S", repeated(1, |x| format!("{x} {} l", 695 + x % 2 * 17)));
     for lines in [repeated(1, stroke), repeated(1, |x| format!("{x} 695 1 17 re f")), zigzag] {
-        assert_eq!(File::new(&format!("{text} {lines}")).doubtful_text("many thin lines"), "900", "{lines}");
+        assert_eq!(File::new(&format!("{text} {lines}")).doubtful_text("thin lines"), "900", "{lines}");
     }
     for content in [
         format!("{} {text}", repeated(1, stroke)),
