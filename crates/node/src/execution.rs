@@ -4,7 +4,7 @@
 //! `state` makes the decisions (pure) and `runner` carries them out. `interpreter_pool` provides threads with a large
 //! stack for the interpreter, and `input` is the code that runs on them. `site_events` reads events for listening
 //! tasks, `delivery` passes them on in order, `children` starts child jobs, and `task_events` publishes events about tasks. A long journal has a `checkpoint`
-//! now and then; `stored_journal` reads it in pages, for `stored_replay`.
+//! now and then; `stored_journal` reads it in pages, for `stored_replay`. `preparation` waits for what a job needs at its start.
 
 pub(crate) mod batch_size;
 mod beside;
@@ -14,6 +14,7 @@ mod cleanup_order;
 mod delivery;
 pub(crate) mod input;
 pub(crate) mod interpreter_pool;
+mod preparation;
 pub(crate) mod runner;
 pub(crate) mod site_events;
 pub(crate) mod state;

@@ -78,6 +78,10 @@ pub trait JobMachine: Send {
     fn is_timed_out(&self) -> bool;
     /// Name of its workflow for messages.
     fn workflow(&self) -> String;
+    /// Whether its workflow declares secrets.
+    fn has_secrets(&self) -> bool {
+        false
+    }
     /// Where another attempt can avoid the error with which `last` has just ended the workflow; `None` if it cannot.
     fn retry_from(&self, _last: &Event) -> Option<RetryFrom> {
         None

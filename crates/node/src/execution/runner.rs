@@ -27,6 +27,7 @@ use self::effects::Effect;
 use super::checkpoint::Checkpoint;
 use super::input::{self, AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
+use super::preparation::hold_spec;
 use super::site_events::SiteEvents;
 use super::state::{ExecutionCommand, ExecutionState};
 use super::stored_replay::StoredReplay;
@@ -152,7 +153,6 @@ pub(crate) async fn run(
     mut control: mpsc::Receiver<Control>,
     send: &(dyn Fn(Box<Records>) + Send + Sync),
 ) -> EndKind {
-    let _held_spec = job.finish_within.map(|_| deps.site_events.hold_spec(job.held_job.job));
     let committed = job.journal_len();
     let mut execution = Execution {
         deps,
@@ -237,6 +237,16 @@ impl Execution<'_> {
     }
 
     async fn run_loop(&mut self, control: &mut mpsc::Receiver<Control>) -> ExitReason {
+        let needs_spec = !self.finish_within.is_zero() && self.machine.as_deref().is_some_and(JobMachine::has_secrets);
+        let _held_spec = if needs_spec {
+            match Box::pin(hold_spec(&self.deps.site_events, self.held_job.job, control)).await {
+                Ok(spec) => spec,
+                Err(how) => return ExitReason::Ended(how),
+            }
+        } else {
+            None
+        };
+
         loop {
             let probation_from = self.deps.clock.probation_from().filter(|_| self.is_resumed);
             self.state.set_probation(probation_from);

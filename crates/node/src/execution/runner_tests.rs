@@ -30,24 +30,28 @@ impl Effects for ImmediateEffects {
     }
 }
 
-/// Runs one effect. With the definition `stuck`, the interpreter never returns from its result.
+/// Runs one effect. With the definition `stuck`, the interpreter never returns from its result. The definition
+/// `secret` declares secrets.
 struct OneEffect {
     blocks: Mutex<Option<Receiver<()>>>,
 }
 
-struct OneEffectMachine(Option<Receiver<()>>);
+struct OneEffectMachine {
+    blocks: Option<Receiver<()>>,
+    has_secrets: bool,
+}
 
 impl Interpreter for OneEffect {
     fn begin(&self, _: JobId, definition: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
         let blocks = (definition == b"stuck").then(|| self.blocks.lock().unwrap().take()).flatten();
-        Ok(Box::new(OneEffectMachine(blocks)))
+        Ok(Box::new(OneEffectMachine { blocks, has_secrets: definition == b"secret" }))
     }
 }
 
 impl JobMachine for OneEffectMachine {
     fn apply(&mut self, event: &Event) -> Vec<Command> {
         if matches!(event, Event::EffectEnded { .. }) {
-            if let Some(blocks) = &self.0 {
+            if let Some(blocks) = &self.blocks {
                 let _ = blocks.recv();
             }
             return vec![Command::Complete { output: serde_json::Value::Null }];
@@ -61,6 +65,10 @@ impl JobMachine for OneEffectMachine {
 
     fn workflow(&self) -> String {
         "test/one:1.0.0".to_owned()
+    }
+
+    fn has_secrets(&self) -> bool {
+        self.has_secrets
     }
 }
 
@@ -290,3 +298,6 @@ async fn aborted_execution_completes_its_write() {
     let how = tokio::time::timeout(Duration::from_secs(30), running).await.expect("the job ends");
     assert_eq!((how, is_written.load(Ordering::SeqCst)), (EndKind::Stopped, true));
 }
+
+#[path = "spec_tests.rs"]
+mod spec;

@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_replication::Attention;
@@ -18,7 +17,6 @@ use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
 use crate::decisions::reach::Reach;
 use crate::decisions::session::HeldJob;
@@ -27,8 +25,6 @@ use crate::watch::Watchers;
 
 /// Most events of a page: at most 4 MiB.
 const PAGE: usize = 64;
-/// The pause before a node without a copy asks for the specification of a job again.
-const SPEC_RETRY: Duration = Duration::from_millis(200);
 
 /// Reads site events.
 #[derive(Clone, Default)]
@@ -138,18 +134,11 @@ impl SiteEvents {
         self.group.as_ref()?.attend()
     }
 
-    /// Lets `job` use the robot's own secrets while it is disconnected, as long as the result exists.
-    pub(crate) fn hold_spec(&self, job: JobId) -> JoinSet<Option<Arc<JobSpec>>> {
-        let group = self.group.clone();
-        JoinSet::from_iter([async move {
-            loop {
-                match group.as_ref()?.hold_spec(job).await {
-                    Ok(spec) => return spec,
-                    Err(error) => tracing::debug!(%job, %error, "cannot read the specification of a job; retrying"),
-                }
-                tokio::time::sleep(SPEC_RETRY).await;
-            }
-        }])
+    /// Lets `job` use the robot's own secrets while it is disconnected, as long as the result exists. `None` without a group.
+    pub(crate) async fn hold_spec(&self, job: JobId) -> Result<Option<Arc<JobSpec>>, Error> {
+        let Some(group) = &self.group else { return Ok(None) };
+        let behind = || Error::new(ErrorKind::Unavailable, "this node has not received the job from the leader");
+        group.hold_spec(job).await?.ok_or_else(behind).map(Some)
     }
 
     /// Runs `query` on a state that has the assignment of `held_job`, with the job's row. `None` if there is none yet.

@@ -1,20 +1,15 @@
 //! Replays a journal that is too long to be sent with its assignment. The robot reads it from the state.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
 
 use super::input::Replay;
 use super::interpreter_pool::{PoolResult, StepProgress};
+use super::preparation::until_read;
 use super::runner::{AssignedJob, ExecutionDeps};
 use super::stored_journal::{Attempt, StoredJournal};
 use crate::decisions::session::EndKind;
-
-/// The pause before the state is read again, if it lacks the journal or one of its blobs.
-const READ_AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// After this time, the job goes back to the leader, who may choose another robot or stop it.
-const UNREADABLE_MAX: Duration = Duration::from_secs(10);
 
 /// The result of the interpreter's threads.
 pub(super) type Replayed = PoolResult<Result<Replay, crate::Error>>;
@@ -46,27 +41,18 @@ impl StoredReplay<'_> {
     /// # Errors
     /// How the job leaves this robot instead.
     pub(super) async fn run(&self) -> Result<Replayed, EndKind> {
-        let began = self.deps.clock.boot_now();
-        loop {
-            let error = match self.try_once().await {
-                Ok(replay) => return Ok(PoolResult::Done(Ok(replay))),
-                Err(Halt::Interpreter(result)) => return Ok(*result),
-                Err(Halt::Aborted) => return Err(EndKind::Stopped),
-                Err(Halt::Unreadable(error)) => error,
-            };
-            if self.deps.clock.boot_now().saturating_since(began) >= UNREADABLE_MAX {
-                tracing::warn!(error = %fleet_core::error::chain(&error), "cannot read a journal; handing the job back");
-                return Err(EndKind::HandedBack);
+        let read = || async {
+            match self.try_once().await {
+                Ok(replay) => Ok(Some(PoolResult::Done(Ok(replay)))),
+                Err(Halt::Interpreter(result)) => Ok(Some(*result)),
+                Err(Halt::Aborted) => Ok(None),
+                Err(Halt::Unreadable(error)) => Err(error),
             }
-            tokio::time::sleep(READ_AGAIN_AFTER).await;
-        }
+        };
+        until_read("a journal", self.is_aborted, read).await?.ok_or(EndKind::Stopped)
     }
 
     async fn try_once(&self) -> Result<Replay, Halt> {
-        if (self.is_aborted)() {
-            return Err(Halt::Aborted);
-        }
-
         let behind = || Error::new(ErrorKind::Unavailable, "read a journal: this node has not applied it yet");
         let group = self.deps.site_events.group.as_ref().ok_or_else(behind)?;
         let length = self.job.journal_len();

@@ -10,6 +10,7 @@ use fleet_replication::command::{Action, Outcome};
 use fleet_replication::{AppliedEntry, Attention, Solitude, WholeState};
 use fleet_store::StateReader;
 use fleet_store::record::{CommandId, Content, JobSpec, Payload};
+use fleet_store::state::jobs;
 use uuid::Uuid;
 
 use crate::decisions::session::LeaderTerm;
@@ -42,8 +43,9 @@ pub trait Group: Send + Sync + 'static {
         None
     }
     /// Keeps the specification of `job` readable without a leader, as long as the result exists.
-    fn hold_spec(&self, _job: JobId) -> BoxFuture<'_, Result<Option<Arc<JobSpec>>, Error>> {
-        Box::pin(async { Ok(None) })
+    fn hold_spec(&self, job: JobId) -> BoxFuture<'_, Result<Option<Arc<JobSpec>>, Error>> {
+        let failed = |source: fleet_store::Error| Error::new(source.kind(), "read a job").with_source(source);
+        Box::pin(async move { Ok(jobs::spec(&self.reader()?, job).map_err(failed)?.map(Arc::new)) })
     }
     /// The content for `bytes`: inline if it is small, otherwise a blob stored by a majority.
     fn put_content(&self, bytes: Payload) -> BoxFuture<'static, Result<Content, Error>>;

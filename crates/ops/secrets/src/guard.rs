@@ -18,7 +18,8 @@ const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
 /// Tells whether a trusted site has deployed the definition of a job.
 type IsDeployed = dyn Fn(JobSpec) -> BoxFuture<'static, Result<bool, Error>> + Send + Sync;
 
-/// Checks the authors of jobs. For a job that may continue on a disconnected robot, it needs no leader.
+/// Checks the authors of jobs. It needs no leader for a job with secrets that may continue on a disconnected robot,
+/// unless the job's right depends on a deployment that this node has not received.
 pub struct AuthorGuard {
     site: Site,
     is_deployed: Box<IsDeployed>,

@@ -103,12 +103,17 @@ impl Naming {
 }
 
 impl Machine {
+    /// Whether the workflow declares secrets.
+    pub fn has_secrets(&self) -> bool {
+        !self.workflow.workflow().components.secrets.is_empty()
+    }
+
     /// The effect that `make` makes from templates, with the places of its secrets.
     pub(super) fn make_effect(
         &mut self,
         make: impl Fn(&Self) -> Result<Effect, ErrorObject>,
     ) -> Result<Effect, ErrorObject> {
-        if self.workflow.workflow().components.secrets.is_empty() {
+        if !self.has_secrets() {
             return make(self);
         }
         let mut make_with = |naming| {
