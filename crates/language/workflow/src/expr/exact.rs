@@ -16,8 +16,9 @@ const REPLACED: [(&str, &str); 4] =
 
 /// The functions, with Fleet's own of the same version. They take precedence over others with the same name.
 pub(super) fn functions() -> Vec<Fun<Kind>> {
-    let of_jq: [Fun<Kind>; 7] = [
+    let of_jq: [Fun<Kind>; 8] = [
         run(("has", v(1), |cv| unary(cv, |value, key| has(&value, &key)))),
+        run(("implode", v(0), |cv| bome(implode(&cv.1)))),
         run(("indices", v(1), |cv| unary(cv, |value, part| indices(&value, &part)))),
         run(("join", v(1), |cv| unary(cv, |value, separator| join(&value, &separator)))),
         run(("reverse", v(0), |cv| bome(reverse(&cv.1)))),
@@ -38,6 +39,20 @@ fn has(value: &Val, key: &Val) -> ValR {
         (Val::Arr(_), Val::Float(index)) if index.is_nan() => Ok(Val::Bool(false)),
         _ => natives::has_key(value, key),
     }
+}
+
+/// jq drops the fraction of a code, and replaces a code that is no character by U+FFFD.
+fn implode(value: &Val) -> ValR {
+    let codes = value.as_items().ok_or_else(|| Error::typ(value.clone(), "array"))?;
+    meter::step(codes.len() as u64 / 64)?;
+
+    let mut text = String::new();
+    for code in codes {
+        let code = code.as_float().filter(|code| !code.is_nan()).ok_or_else(|| Error::typ(code.clone(), "number"))?;
+        let character = u32::try_from(code as i64).ok().and_then(char::from_u32);
+        text.push(character.unwrap_or(char::REPLACEMENT_CHARACTER));
+    }
+    Ok(Val::new_text(text)?)
 }
 
 fn indices(value: &Val, part: &Val) -> ValR {
