@@ -14,6 +14,7 @@ mod markup;
 mod matrix;
 mod meaning;
 mod paths;
+mod replacements;
 mod scribbles;
 mod shapes;
 mod state;
@@ -79,19 +80,22 @@ impl<'a> Reader<'a> {
             canvas.doubts.insert("a stamp or a marking lies over some of it, so a person may not see it");
         }
 
-        let Canvas { mut glyphs, mut doubts, concealed, white, .. } = canvas;
-        if !covers::are_fillers(&white, &glyphs) {
+        let mut glyphs = canvas.read_from(0);
+        let Canvas { glyphs: mut drawn, mut doubts, concealed, white, .. } = canvas;
+        if !covers::are_fillers(&white, &drawn) {
             doubts.insert("some of it is white on white");
         }
         if let Some([left, bottom, right, top]) = bounds {
-            glyphs.retain(|Glyph { x, y, size, .. }| {
+            let is_on_page = |Glyph { x, y, size, .. }: &Glyph| {
                 (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
-            });
+            };
+            glyphs.retain(is_on_page);
+            drawn.retain(is_on_page);
         }
-        if covers::include_unseen(&glyphs, &unseen) {
+        if covers::include_unseen(&drawn, &unseen) {
             doubts.insert("some of it is transparent or clipped, so a person may not see it");
         }
-        if covers::include_unseen(&glyphs, &concealed) {
+        if covers::include_unseen(&drawn, &concealed) {
             doubts.insert("some of it has the color of its background, so a person cannot see it");
         }
         if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(Page { glyphs, strokes, doubts }) }

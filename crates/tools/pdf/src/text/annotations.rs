@@ -22,7 +22,7 @@ const FONT_SIZE: f64 = 10.0;
 pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -> Result<(), Unreadable> {
     let form = catalog.get("AcroForm");
     let resources = form.get("DR").or(page.inherited("Resources"));
-    let printed = Printed::new(&canvas.glyphs, page);
+    let printed = if page.get("Annots").exists() { Printed::new(canvas) } else { Printed::default() };
     for annotation in page.get("Annots").items() {
         let Some(rectangle) = annotation.get("Rect").rectangle() else { continue };
         if !is_shown(annotation, &canvas.layers) {
@@ -42,9 +42,8 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -
         let mut fallback = value.as_deref().or(note.as_deref());
         if value.is_none() || is_formatted {
             match draw_picture(canvas, annotation, rectangle, resources) {
-                Ok(()) if canvas.glyphs[count..].iter().any(|glyph| !glyph.is_space()) => {
-                    let text: String = canvas.glyphs[count..].iter().map(|glyph| &*glyph.text).collect();
-                    if !printed.has(&text, rectangle) {
+                Ok(()) if canvas.read_from(count).iter().any(|glyph| !glyph.is_space()) => {
+                    if !printed.has(&text_from(canvas, count), rectangle) {
                         continue;
                     }
                     fallback = None;
@@ -53,7 +52,7 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -
                 Err(Unreadable::Damaged(_)) => fallback = fallback.or(Some(UNKNOWN)),
                 Err(other) => return Err(other),
             }
-            canvas.glyphs.truncate(count);
+            canvas.discard_from(count);
         }
         let fallback = fallback.filter(|text| !printed.has(text, rectangle));
         canvas.glyphs.extend(fallback.into_iter().flat_map(|text| place(text, annotation, rectangle)));
@@ -70,7 +69,7 @@ fn hides_printed_text(
     resources: Node<'_>,
 ) -> Result<bool, Unreadable> {
     let Some(rectangle) = field.get("Rect").rectangle() else { return Ok(false) };
-    let below: Vec<Glyph> = printed.within(rectangle).cloned().collect();
+    let below: Vec<Glyph> = within(&printed.drawn, rectangle).cloned().collect();
     // The box below a check box is often a letter of a font with symbols.
     let is_box = matches!(kind(field), Some(Kind::CheckBox | Kind::Radio))
         && below.iter().filter(|glyph| !glyph.is_space()).count() == 1;
@@ -85,7 +84,7 @@ fn hides_printed_text(
         Ok(()) | Err(Unreadable::Damaged(_)) => {}
         Err(other) => return Err(other),
     }
-    let shown: String = canvas.glyphs[below.len()..].iter().map(|glyph| &*glyph.text).collect();
+    let shown = text_from(&canvas, below.len());
 
     let is_scribbled = canvas.take_doubt_about_lines().is_some();
     let mut covers = canvas.covers;
@@ -97,30 +96,41 @@ fn hides_printed_text(
     Ok(!printed.has(&shown, rectangle) && (is_scribbled || !covers::hiding_text(&covers, &below, &[]).is_empty()))
 }
 
+fn text_from(canvas: &Canvas<'_>, first_glyph: usize) -> String {
+    canvas.read_from(first_glyph).iter().map(|glyph| &*glyph.text).collect()
+}
+
 /// The glyphs of the page itself, from bottom to top. Some programs print a value there and also keep its field.
-struct Printed(Vec<Glyph>);
+#[derive(Default)]
+struct Printed {
+    drawn: Vec<Glyph>,
+    read: Vec<Glyph>,
+}
 
 impl Printed {
-    fn new(glyphs: &[Glyph], page: Node<'_>) -> Self {
-        let mut glyphs = if page.get("Annots").exists() { glyphs.to_vec() } else { Vec::new() };
-        glyphs.sort_by(|a, b| a.y.total_cmp(&b.y));
-        Self(glyphs)
-    }
-
-    fn within(&self, [left, bottom, right, top]: [f64; 4]) -> impl Iterator<Item = &Glyph> {
-        let above = &self.0[self.0.partition_point(|glyph| glyph.y < bottom)..];
-        let band = above.iter().take_while(move |glyph| glyph.y < top);
-        band.filter(move |glyph| (left..right).contains(&(glyph.x + glyph.width / 2.0)))
+    fn new(canvas: &Canvas<'_>) -> Self {
+        let sorted = |mut glyphs: Vec<Glyph>| {
+            glyphs.sort_by(|a, b| a.y.total_cmp(&b.y));
+            glyphs
+        };
+        Self { drawn: sorted(canvas.glyphs.clone()), read: sorted(canvas.read_from(0)) }
     }
 
     /// Whether the rectangle holds exactly this text, apart from spaces and a line to write on.
     fn has(&self, text: &str, rectangle: [f64; 4]) -> bool {
-        let mut within: Vec<_> = self.within(rectangle).collect();
+        let mut within: Vec<_> = within(&self.read, rectangle).collect();
         within.sort_by(|a, b| b.y.total_cmp(&a.y).then(a.x.total_cmp(&b.x)));
         let counts = |character: &char| !character.is_whitespace() && *character != '_';
         !within.is_empty()
             && within.iter().flat_map(|glyph| glyph.text.chars()).filter(counts).eq(text.chars().filter(counts))
     }
+}
+
+/// Those of the sorted `glyphs` that lie in the rectangle.
+fn within(glyphs: &[Glyph], [left, bottom, right, top]: [f64; 4]) -> impl Iterator<Item = &Glyph> {
+    let above = &glyphs[glyphs.partition_point(|glyph| glyph.y < bottom)..];
+    let band = above.iter().take_while(move |glyph| glyph.y < top);
+    band.filter(move |glyph| (left..right).contains(&(glyph.x + glyph.width / 2.0)))
 }
 
 /// The value of a field as text.

@@ -5,6 +5,7 @@
 mod hiding;
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use lopdf::Object;
 use lopdf::content::Content;
@@ -14,6 +15,7 @@ use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
+use super::replacements::Replacements;
 use super::shapes::{Brush, Outline};
 use super::state::State;
 use crate::layers::Layers;
@@ -36,8 +38,10 @@ const MALFORMED: Unreadable = Damaged("its content is malformed");
 
 /// Collects the glyphs of one page.
 pub(super) struct Canvas<'a> {
+    /// As they are drawn.
     pub(super) glyphs: Vec<Glyph>,
-    /// The reasons for which they may be wrong.
+    replacements: Replacements,
+    /// The reasons for which the text may be wrong.
     pub(super) doubts: BTreeSet<&'static str>,
     pub(super) paths: Paths,
     outline: Outline,
@@ -79,7 +83,14 @@ struct Scope<'a> {
 struct Span {
     first_glyph: usize,
     /// The text that stands for all of its glyphs.
-    replacement: Option<String>,
+    replacement: Option<Rc<str>>,
+    is_in_hidden_layer: bool,
+}
+
+impl Span {
+    fn omits_glyphs(&self) -> bool {
+        self.is_in_hidden_layer || self.replacement.as_deref() == Some("")
+    }
 }
 
 impl<'a> Canvas<'a> {
@@ -87,6 +98,7 @@ impl<'a> Canvas<'a> {
         let layers = Layers::new(catalog);
         Self {
             glyphs: Vec::new(),
+            replacements: Replacements::default(),
             doubts: BTreeSet::new(),
             paths: Paths::default(),
             outline: Outline::default(),
@@ -228,16 +240,15 @@ impl<'a> Canvas<'a> {
                     Object::Name(name) => resource("Properties", name),
                     properties => resources.resolve(properties),
                 };
-                let replacement = if self.layers.hides(properties) {
-                    Some(String::new())
-                } else {
-                    properties.get("ActualText").text()
-                };
-                scope.spans.push(Span { first_glyph: self.glyphs.len(), replacement });
+                scope.spans.push(Span {
+                    first_glyph: self.glyphs.len(),
+                    replacement: properties.get("ActualText").text().map(|text| clean(&text)),
+                    is_in_hidden_layer: self.layers.hides(properties),
+                });
             }
             ("EMC", _) => {
-                if let Some(Span { first_glyph, replacement: Some(text) }) = scope.spans.pop() {
-                    self.replace(first_glyph, &text);
+                if let Some(span) = scope.spans.pop() {
+                    self.end_span(span);
                 }
             }
             // An unknown operator that takes text is a damaged operator for text.
@@ -280,24 +291,23 @@ impl<'a> Canvas<'a> {
         Ok(())
     }
 
-    /// Replaces the latest glyphs with one that covers the first line of them.
-    fn replace(&mut self, first_glyph: usize, text: &str) {
-        let glyphs = self.glyphs.split_off(first_glyph);
-        let (Some(first), text) = (glyphs.first(), clean(text)) else { return };
-        let (sine, cosine) = first.angle.sin_cos();
-        let (mut start, mut end) = (0.0, 0.0);
-        for glyph in &glyphs {
-            let (x, y) = (glyph.x - first.x, glyph.y - first.y);
-            if (y * cosine - x * sine).abs() < first.size {
-                let along = x * cosine + y * sine;
-                (start, end) = (along.min(start), (along + glyph.width).max(end));
-            }
+    fn end_span(&mut self, span: Span) {
+        if span.omits_glyphs() {
+            self.discard_from(span.first_glyph);
+        } else if let Some(text) = span.replacement {
+            self.replacements.add(span.first_glyph..self.glyphs.len(), text);
         }
-        // The first glyph may be an accent above the baseline.
-        let base = glyphs.iter().find(|glyph| glyph.width > 0.0).unwrap_or(first);
-        let shift = start - (base.x - first.x) * cosine - (base.y - first.y) * sine;
-        let (x, y) = (base.x + shift * cosine, base.y + shift * sine);
-        self.glyphs.extend((!text.is_empty()).then_some(Glyph { text, x, y, width: end - start, ..*base }));
+    }
+
+    /// Removes the glyphs from this index on.
+    pub(super) fn discard_from(&mut self, first_glyph: usize) {
+        self.glyphs.truncate(first_glyph);
+        self.replacements.forget_from(first_glyph);
+    }
+
+    /// The glyphs from this index on, as they are to be read.
+    pub(super) fn read_from(&self, first_glyph: usize) -> Vec<Glyph> {
+        self.replacements.apply(&self.glyphs, first_glyph)
     }
 }
 

@@ -22,10 +22,13 @@ const TOO_MANY_SHAPES: &str = "it lies among too many shapes to check whether th
 
 impl Scope<'_> {
     fn is_shown(&self) -> bool {
-        self.spans.iter().all(|span| span.replacement.is_none())
+        !self.spans.iter().any(|span| span.is_in_hidden_layer)
     }
 
-    fn cover(&self, place: Rectangle, shape: Option<Shape>, glyph_count: usize) -> Cover {
+    fn cover(&self, place: Rectangle, shape: Option<Shape>, drawn_count: usize) -> Cover {
+        // Later glyphs take the indexes of omitted ones.
+        let omitting = self.spans.iter().find(|span| span.omits_glyphs());
+        let glyph_count = omitting.map_or(drawn_count, |span| span.first_glyph.min(drawn_count));
         Cover { place, shape, clips: self.state.clips.clone(), glyph_count }
     }
 

@@ -80,6 +80,35 @@ fn hidden_sign_beside_a_line_or_in_a_word_has_a_warning() {
 }
 
 #[test]
+fn hidden_text_with_a_replacement_has_a_warning() {
+    let text = "BT /F 10 Tf 50 700 Td (900) Tj ET";
+    let replaced = |content: &str| format!("/Span <</ActualText (900)>> BDC {content} EMC");
+    let cover = "1 g 45 695 40 20 re f";
+
+    for (content, cause) in [
+        (replaced(&format!("3 Tr {text}")), "transparent or clipped"),
+        (replaced("BT /F 10 Tf 50 700 Td (90) Tj 3 Tr (0) Tj ET"), "transparent or clipped"),
+        (replaced(&replaced(&format!("0 0 20 20 re W n {text}"))), "transparent or clipped"),
+        (format!("45 695 40 20 re f {}", replaced(text)), "the color of its background"),
+        (replaced(&format!("45 695 40 20 re f {text}")), "the color of its background"),
+        (replaced(&format!("1 g {text}")), "white on white"),
+        (replaced(&format!("{text} {cover}")), "a filled shape hides"),
+        (format!("{} 1 g 61 695 20 20 re f", replaced(text)), "a filled shape hides"),
+        (format!("{text} /Span <</ActualText ()>> BDC {cover} EMC"), "a filled shape hides"),
+    ] {
+        assert_eq!(File::new(&content).doubtful_text(cause), "900", "{content}");
+    }
+    for content in [
+        replaced(text),
+        format!("{text} {}", replaced("0 0 20 20 re f")),
+        format!("/Span <</ActualText ()>> BDC 3 Tr BT /F 10 Tf 50 600 Td (x) Tj ET EMC 0 Tr {text}"),
+        format!("/Span <</ActualText ()>> BDC {} {cover} EMC 0 g {text}", replaced(text)),
+    ] {
+        assert_eq!(File::new(&content).text(), "900", "{content}");
+    }
+}
+
+#[test]
 fn hidden_decimal_point_has_a_warning() {
     let late_point = "BT /F 10 Tf 50 700 Td (5) Tj 8.34 0 Td (00) Tj -2.78 0 Td 1 g (.) Tj ET";
     assert_eq!(File::new(late_point).doubtful_text("white on white"), "5.00");
