@@ -76,7 +76,7 @@ fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) 
     match part.text() {
         // The last dot of a line may be a decimal point, and the dash at either end may be a minus.
         "." if part.is_line() => !touches_right(char::is_numeric),
-        _ if part.is_line() => !touches_left(is_in_amount) && !touches_right(is_in_amount),
+        _ if part.is_line() => !touches_left(char::is_numeric) && !touches_right(starts_amount),
         "_" => !(touches_left(char::is_alphanumeric) && touches_right(char::is_alphanumeric)),
         "-" | "/" => is_after_blank && is_before_blank,
         "|" => is_after_blank || is_before_blank,
@@ -90,7 +90,7 @@ fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) 
 }
 
 /// Whether `sign` is a digit or the sign of a currency.
-fn is_in_amount(sign: char) -> bool {
+fn starts_amount(sign: char) -> bool {
     sign.is_numeric() || matches!(sign, '$' | '¢'..='¥' | '\u{20a0}'..='\u{20cf}')
 }
 

@@ -67,7 +67,6 @@ fn hidden_sign_beside_a_line_or_in_a_word_has_a_warning() {
         ("----- ", "-", " 500"),
         ("_____ ", "-", "$ 500"),
         ("-----", "-", "$500"),
-        ("500$", "-", "-----"),
         ("..... ", ".", "50"),
         ("(5)", "-", "(3)"),
         ("A", "+++", ""),
@@ -133,6 +132,11 @@ fn hidden_line_to_write_on_has_no_warning() {
         assert_eq!(File::new(&format!("0 695 45 20 re W n {text}")).text(), shown);
         assert_eq!(File::new(&text.replace("30 0 Td", "30 0 Td 1 g")).text(), shown);
     }
+}
+
+#[test]
+fn hidden_line_after_a_currency_sign_has_no_warning() {
+    assert_eq!(File::new("BT /F 10 Tf 50 700 Td ($-----) Tj ET 1 g 60 695 40 20 re f").text(), "$-----");
 }
 
 #[test]
