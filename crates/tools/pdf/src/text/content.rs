@@ -15,7 +15,7 @@ use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
-use super::replacements::Replacements;
+use super::replacements::{self, Replacements};
 use super::shapes::{Brush, Outline};
 use super::state::State;
 use crate::layers::Layers;
@@ -82,6 +82,8 @@ struct Scope<'a> {
 /// Marked content.
 struct Span {
     first_glyph: usize,
+    /// The lengths of [`Canvas::noted`] at its start.
+    noted_counts: [usize; 4],
     /// The text that stands for all of its glyphs.
     replacement: Option<Rc<str>>,
     is_in_hidden_layer: bool,
@@ -242,6 +244,7 @@ impl<'a> Canvas<'a> {
                 };
                 scope.spans.push(Span {
                     first_glyph: self.glyphs.len(),
+                    noted_counts: self.noted().map(|glyphs| glyphs.len()),
                     replacement: properties.get("ActualText").text().map(|text| clean(&text)),
                     is_in_hidden_layer: self.layers.hides(properties),
                 });
@@ -282,7 +285,7 @@ impl<'a> Canvas<'a> {
                     self.note_glyph(&glyph, scope);
                     self.glyphs.push(glyph);
                 }
-                let noted_count = self.clipped.len() + self.transparent.len() + self.concealed.len() + self.white.len();
+                let noted_count: usize = self.noted().iter().map(|glyphs| glyphs.len()).sum();
                 if self.glyphs.len().max(noted_count) > GLYPHS_MAX {
                     return Err(Unreadable::TooComplex);
                 }
@@ -291,10 +294,23 @@ impl<'a> Canvas<'a> {
         Ok(())
     }
 
+    /// The copies of the glyphs that were invisible when they were drawn.
+    fn noted(&mut self) -> [&mut Vec<Glyph>; 4] {
+        [&mut self.clipped, &mut self.transparent, &mut self.concealed, &mut self.white]
+    }
+
     fn end_span(&mut self, span: Span) {
         if span.omits_glyphs() {
             self.discard_from(span.first_glyph);
         } else if let Some(text) = span.replacement {
+            let mut visit_count = self.glyphs.len() - span.first_glyph;
+            replacements::relabel(&mut self.glyphs[span.first_glyph..], &text);
+            for (glyphs, count) in self.noted().into_iter().zip(span.noted_counts) {
+                visit_count += glyphs.len() - count;
+                replacements::relabel(&mut glyphs[count..], &text);
+            }
+            // Nested spans visit the same glyphs again.
+            self.operation_count += visit_count;
             self.replacements.add(span.first_glyph..self.glyphs.len(), text);
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! That happens last, because only the glyphs as they are drawn show whether a person sees them.
 
+use std::collections::HashSet;
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -43,6 +44,19 @@ impl Replacements {
 
     fn count_before(&self, glyph: usize) -> usize {
         self.0.partition_point(|replacement| replacement.glyphs.start < glyph)
+    }
+}
+
+/// Gives those `glyphs` that are no part of `text` one of its characters, if possible a letter or a digit. So the meaning of
+/// `text` decides about a warning. Their own characters are often unknown.
+pub(super) fn relabel(glyphs: &mut [Glyph], text: &str) {
+    let characters: HashSet<char> = text.chars().collect();
+    let weightiest = text.chars().find(|character| character.is_alphanumeric()).or(text.trim_start().chars().next());
+    let label: Rc<str> = weightiest.unwrap_or(' ').to_string().into();
+    for glyph in glyphs {
+        if !glyph.text.chars().all(|character| characters.contains(&character)) {
+            glyph.text = Rc::clone(&label);
+        }
     }
 }
 

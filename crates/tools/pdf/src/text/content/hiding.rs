@@ -25,10 +25,7 @@ impl Scope<'_> {
         !self.spans.iter().any(|span| span.is_in_hidden_layer)
     }
 
-    fn cover(&self, place: Rectangle, shape: Option<Shape>, drawn_count: usize) -> Cover {
-        // Later glyphs take the indexes of omitted ones.
-        let omitting = self.spans.iter().find(|span| span.omits_glyphs());
-        let glyph_count = omitting.map_or(drawn_count, |span| span.first_glyph.min(drawn_count));
+    fn cover(&self, place: Rectangle, shape: Option<Shape>, glyph_count: usize) -> Cover {
         Cover { place, shape, clips: self.state.clips.clone(), glyph_count }
     }
 
@@ -188,6 +185,11 @@ impl Canvas<'_> {
         (!is_box).then(|| self.outline.shape(brush))
     }
 
+    /// The number of glyphs so far, without those that an open span omits. Later glyphs take their indexes.
+    fn kept_count(&self, scope: &Scope<'_>) -> usize {
+        scope.spans.iter().find(|span| span.omits_glyphs()).map_or(self.glyphs.len(), |span| span.first_glyph)
+    }
+
     /// Notes the current path as a cover.
     fn note_shape(&mut self, brush: Brush, scope: &Scope<'_>) {
         if self.outline.is_full() || self.covers.len() >= COVERS_MAX || self.thin_covers.len() >= THIN_COVERS_MAX {
@@ -200,7 +202,7 @@ impl Canvas<'_> {
         let hidden = scope.state.paint.hidden_by_brush(brush, extent);
         let Some(place) = hidden.or_else(|| scope.state.paint.possibly_hidden_by_brush(brush, extent)) else { return };
 
-        let glyph_count = self.glyphs.len();
+        let glyph_count = self.kept_count(scope);
         if let Some(width) = stroke_width.filter(|width| *width < COVER_WIDTH_MIN) {
             let line = |(extent, line)| scope.cover(covers::intersection(place, extent), Some(line), glyph_count);
             self.thin_covers.extend(self.outline.strokes(width).take(THIN_COVERS_MAX).map(line));
@@ -220,7 +222,7 @@ impl Canvas<'_> {
     fn note_possible_cover(&mut self, extent: Option<Rectangle>, scope: &Scope<'_>) {
         let place = extent.and_then(|extent| scope.state.paint.possibly_hidden_by(extent));
         if let Some(place) = place.filter(|_| self.can_hide_text && !self.glyphs.is_empty()) {
-            self.add_possible_cover(scope.cover(place, None, self.glyphs.len()));
+            self.add_possible_cover(scope.cover(place, None, self.kept_count(scope)));
         }
     }
 
@@ -239,7 +241,8 @@ impl Canvas<'_> {
         }
         if is_shown && self.opaque_images.len() < COVERS_MAX && covers::is_opaque(image) {
             let place = covers::rectangle(&scope.image_corners()).and_then(|place| scope.state.paint.hidden_by(place));
-            self.opaque_images.extend(place.map(|place| scope.cover(place, None, self.glyphs.len())));
+            let glyph_count = self.kept_count(scope);
+            self.opaque_images.extend(place.map(|place| scope.cover(place, None, glyph_count)));
         }
     }
 }

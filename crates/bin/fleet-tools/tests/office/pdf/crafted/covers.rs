@@ -108,6 +108,27 @@ fn hidden_text_with_a_replacement_has_a_warning() {
 }
 
 #[test]
+fn hidden_glyph_has_the_meaning_of_its_replacement() {
+    let replaced = |drawn: &str, text: &str| {
+        format!("/Span <</ActualText ({text})>> BDC BT /F 10 Tf 50 700 Td ({drawn}) Tj ET EMC")
+    };
+    let cover = "1 g 45 695 40 20 re f 0 g";
+
+    for (content, cause, text) in [
+        (format!("{} {cover}", replaced("___", "900")), "a filled shape hides", "900"),
+        (format!("{} {cover}", replaced("xxxx", "-900")), "a filled shape hides", "-900"),
+        (format!("{} {cover}", replaced(" ", "900")), "a filled shape hides", "900"),
+        (format!("1 g {}", replaced("___", "900")), "white on white", "900"),
+        (format!("3 Tr {}", replaced("___", "900")), "transparent or clipped", "900"),
+        (format!("{} {cover} {}", replaced("x", "1"), replaced("x", "7")), "a filled shape hides", "1 7"),
+        (format!("{} 45 702.8 m 85 702.8 l S", replaced("x", "-")), "thin lines", "-"),
+    ] {
+        assert_eq!(File::new(&content).doubtful_text(cause), text, "{content}");
+    }
+    assert_eq!(File::new(&replaced("xy", "900").replace("EMC", "")).text(), "xy");
+}
+
+#[test]
 fn hidden_decimal_point_has_a_warning() {
     let late_point = "BT /F 10 Tf 50 700 Td (5) Tj 8.34 0 Td (00) Tj -2.78 0 Td 1 g (.) Tj ET";
     assert_eq!(File::new(late_point).doubtful_text("white on white"), "5.00");
