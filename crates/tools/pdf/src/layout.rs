@@ -47,6 +47,8 @@ pub struct Glyph {
     pub size: f64,
     /// Whether the file asks for space between the letters.
     pub is_letter_spaced: bool,
+    /// The hash of another text that the file states for it and its neighbors.
+    pub replacement_hash: Option<u64>,
 }
 
 impl Glyph {

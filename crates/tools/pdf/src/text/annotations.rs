@@ -196,7 +196,16 @@ fn place(text: &str, field: Node<'_>, [left, bottom, right, top]: [f64; 4]) -> V
     let glyph = |(index, line): (usize, &str)| {
         let (x, y) = from_center.point(-width / 2.0, first_baseline - index as f64 * size);
         let width = width.min(line.chars().count() as f64 * size / 2.0);
-        Glyph { text: clean(&format!(" {line} ")), x, y, angle, width, size, is_letter_spaced: false }
+        Glyph {
+            text: clean(&format!(" {line} ")),
+            x,
+            y,
+            angle,
+            width,
+            size,
+            is_letter_spaced: false,
+            replacement_hash: None,
+        }
     };
     lines.into_iter().enumerate().map(glyph).collect()
 }

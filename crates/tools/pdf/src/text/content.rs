@@ -15,7 +15,7 @@ use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
-use super::replacements::{self, Replacements};
+use super::replacements::{Label, Replacements};
 use super::shapes::{Brush, Outline};
 use super::state::State;
 use crate::layers::Layers;
@@ -242,10 +242,13 @@ impl<'a> Canvas<'a> {
                     Object::Name(name) => resource("Properties", name),
                     properties => resources.resolve(properties),
                 };
+                let replacement = properties.get("ActualText").text();
+                // Any number of spans can name the same long text.
+                self.operation_count += replacement.as_ref().map_or(0, String::len);
                 scope.spans.push(Span {
                     first_glyph: self.glyphs.len(),
                     noted_counts: self.noted().map(|glyphs| glyphs.len()),
-                    replacement: properties.get("ActualText").text().map(|text| clean(&text)),
+                    replacement: replacement.map(|text| clean(&text)),
                     is_in_hidden_layer: self.layers.hides(properties),
                 });
             }
@@ -304,10 +307,12 @@ impl<'a> Canvas<'a> {
             self.discard_from(span.first_glyph);
         } else if let Some(text) = span.replacement {
             let mut visit_count = self.glyphs.len() - span.first_glyph;
-            replacements::relabel(&mut self.glyphs[span.first_glyph..], &text);
-            for (glyphs, count) in self.noted().into_iter().zip(span.noted_counts) {
-                visit_count += glyphs.len() - count;
-                replacements::relabel(&mut glyphs[count..], &text);
+            if let Some(label) = Label::new(&self.glyphs[span.first_glyph..], &text) {
+                label.put_on(&mut self.glyphs[span.first_glyph..]);
+                for (glyphs, count) in self.noted().into_iter().zip(span.noted_counts) {
+                    visit_count += glyphs.len() - count;
+                    label.put_on(&mut glyphs[count..]);
+                }
             }
             // Nested spans visit the same glyphs again.
             self.operation_count += visit_count;

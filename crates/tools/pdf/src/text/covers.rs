@@ -367,7 +367,7 @@ pub(super) fn include_unseen(glyphs: &[Glyph], unseen: &[Glyph]) -> bool {
     counts(unseen).iter().any(|(glyph, unseen_count)| drawn.get(glyph).is_some_and(|count| count <= unseen_count))
 }
 
-fn counts<'a>(glyphs: impl IntoIterator<Item = &'a Glyph>) -> HashMap<(&'a str, i64, i64), usize> {
+fn counts<'a>(glyphs: impl IntoIterator<Item = &'a Glyph>) -> HashMap<Identity<'a>, usize> {
     let mut counts = HashMap::new();
     for glyph in glyphs {
         *counts.entry(identity(glyph)).or_insert(0) += 1;
@@ -375,9 +375,11 @@ fn counts<'a>(glyphs: impl IntoIterator<Item = &'a Glyph>) -> HashMap<(&'a str, 
     counts
 }
 
-/// What stays the same if `glyph` is drawn again in its place.
-fn identity(glyph: &Glyph) -> (&str, i64, i64) {
-    (&*glyph.text, glyph.x.round() as i64, glyph.y.round() as i64)
+/// What stays the same if a glyph is drawn again in its place: its text, the hash of its replacement, and its position.
+type Identity<'a> = (&'a str, Option<u64>, i64, i64);
+
+fn identity(glyph: &Glyph) -> Identity<'_> {
+    (&*glyph.text, glyph.replacement_hash, glyph.x.round() as i64, glyph.y.round() as i64)
 }
 
 fn diagonal(glyph: &Glyph) -> [Point; 3] {

@@ -61,17 +61,25 @@ fn continues_line(sign: &Glyph, next: &Glyph) -> bool {
 
 /// Whether `part` is a filler between the parts that are drawn `before` and `after` it.
 fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) -> bool {
+    if part.is_replaced() {
+        return false;
+    }
+
     let left = before.filter(|before| before.precedes(part, NEAR_EM));
     let right = after.filter(|after| part.precedes(*after, NEAR_EM));
     let is_after_blank = left.is_some_and(Part::is_blank);
     let is_before_blank = right.is_some_and(Part::is_blank);
 
-    let touches_left = |is_wanted: fn(char) -> bool| {
-        left.is_some_and(|left| left.precedes(part, TOUCH_EM) && left.text().ends_with(is_wanted))
-    };
-    let touches_right = |is_wanted: fn(char) -> bool| {
-        right.is_some_and(|right| part.precedes(right, TOUCH_EM) && right.text().starts_with(is_wanted))
-    };
+    let touched_left = left.filter(|left| left.precedes(part, TOUCH_EM));
+    let touched_right = right.filter(|right| part.precedes(*right, TOUCH_EM));
+    let touches_left = |is_wanted: fn(char) -> bool| touched_left.is_some_and(|left| left.text().ends_with(is_wanted));
+    let touches_right =
+        |is_wanted: fn(char) -> bool| touched_right.is_some_and(|right| right.text().starts_with(is_wanted));
+
+    // A replaced neighbor may stand for a number, whose sign or separator this would be.
+    if touched_left.into_iter().chain(touched_right).any(Part::is_replaced) {
+        return false;
+    }
 
     match part.text() {
         // The last dot of a line may be a decimal point, and the dash at either end may be a minus.
@@ -104,9 +112,14 @@ impl<'a> Part<'a> {
         self.0.len() >= LINE_SIGNS_MIN
     }
 
+    /// Whether it stands for another text.
+    fn is_replaced(self) -> bool {
+        self.0.iter().any(|(_, glyph)| glyph.replacement_hash.is_some())
+    }
+
     /// Whether it is a place to fill in.
     fn is_blank(self) -> bool {
-        self.is_line() || BLANKS.contains(&self.text())
+        (self.is_line() || BLANKS.contains(&self.text())) && !self.is_replaced()
     }
 
     fn precedes(self, next: Part<'_>, gap_em: f64) -> bool {

@@ -2,10 +2,11 @@
 //!
 //! That happens last, because only the glyphs as they are drawn show whether a person sees them.
 
-use std::collections::HashSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 use std::rc::Rc;
 
+use super::UNKNOWN;
 use crate::layout::Glyph;
 
 /// In the order of drawing. They do not overlap.
@@ -47,15 +48,52 @@ impl Replacements {
     }
 }
 
-/// Gives those `glyphs` that are no part of `text` one of its characters, if possible a letter or a digit. So the meaning of
-/// `text` decides about a warning. Their own characters are often unknown.
-pub(super) fn relabel(glyphs: &mut [Glyph], text: &str) {
-    let characters: HashSet<char> = text.chars().collect();
-    let weightiest = text.chars().find(|character| character.is_alphanumeric()).or(text.trim_start().chars().next());
-    let label: Rc<str> = weightiest.unwrap_or(' ').to_string().into();
-    for glyph in glyphs {
-        if !glyph.text.chars().all(|character| characters.contains(&character)) {
-            glyph.text = Rc::clone(&label);
+/// What a replacement makes of its drawn glyphs, so that its own meaning decides about a warning. Their characters are often
+/// unknown.
+pub(super) enum Label {
+    /// Each of them is this character.
+    Character(Rc<str>),
+    /// They are parts of the text with this hash.
+    Part(u64),
+    /// They are only spaces, but stand for the text with this hash.
+    Placeholder(u64),
+}
+
+impl Label {
+    /// `None` if the `drawn` glyphs spell `text` themselves.
+    pub(super) fn new(drawn: &[Glyph], text: &Rc<str>) -> Option<Self> {
+        let has_ink = |character: &char| !character.is_whitespace();
+        let spelled = drawn.iter().flat_map(|glyph| glyph.text.chars()).filter(has_ink);
+        if spelled.eq(text.chars().filter(has_ink)) {
+            return None;
+        }
+
+        let mut hasher = DefaultHasher::new();
+        text.hash(&mut hasher);
+        Some(if text.trim().is_empty() {
+            Self::Character(" ".into())
+        } else if drawn.len() == 1 && text.parse::<char>().is_ok() {
+            Self::Character(Rc::clone(text))
+        } else if drawn.iter().all(Glyph::is_space) {
+            Self::Placeholder(hasher.finish())
+        } else {
+            Self::Part(hasher.finish())
+        })
+    }
+
+    pub(super) fn put_on(&self, glyphs: &mut [Glyph]) {
+        for glyph in glyphs {
+            match self {
+                Self::Character(character) => {
+                    glyph.text = Rc::clone(character);
+                    glyph.replacement_hash = None;
+                }
+                Self::Part(hash) => glyph.replacement_hash = Some(*hash),
+                Self::Placeholder(hash) => {
+                    glyph.text = UNKNOWN.into();
+                    glyph.replacement_hash = Some(*hash);
+                }
+            }
         }
     }
 }

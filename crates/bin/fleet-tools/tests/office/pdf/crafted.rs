@@ -130,6 +130,14 @@ fn forms_are_drawn_at_their_place_and_hidden_text_is_not() {
 }
 
 #[test]
+fn long_replacement_that_is_used_again_and_again_is_refused() {
+    let mut file = File::new(&format!("BT /F 10 Tf 50 700 Td (Total) Tj ET {}", "/Span /Long BDC EMC ".repeat(25)));
+    let long = dictionary! {"ActualText" => text_string(&"x".repeat(1_000_000))};
+    file.resources.set("Properties", dictionary! {"Long" => long});
+    assert_refused(&file.bytes(), "too much content");
+}
+
+#[test]
 fn each_kind_of_encoding_gives_the_right_characters() {
     let simple =
         |name: &str, encoding: Object| dictionary! {"Subtype" => "Type1", "BaseFont" => name, "Encoding" => encoding};

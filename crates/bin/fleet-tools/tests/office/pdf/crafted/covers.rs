@@ -107,11 +107,13 @@ fn hidden_text_with_a_replacement_has_a_warning() {
     }
 }
 
+/// Content that draws the string `drawn`, and states that it means `text`.
+fn replaced(drawn: &str, text: &str) -> String {
+    format!("/Span <</ActualText ({text})>> BDC BT /F 10 Tf 50 700 Td ({drawn}) Tj ET EMC")
+}
+
 #[test]
 fn hidden_glyph_has_the_meaning_of_its_replacement() {
-    let replaced = |drawn: &str, text: &str| {
-        format!("/Span <</ActualText ({text})>> BDC BT /F 10 Tf 50 700 Td ({drawn}) Tj ET EMC")
-    };
     let cover = "1 g 45 695 40 20 re f 0 g";
 
     for (content, cause, text) in [
@@ -125,7 +127,47 @@ fn hidden_glyph_has_the_meaning_of_its_replacement() {
     ] {
         assert_eq!(File::new(&content).doubtful_text(cause), text, "{content}");
     }
+    for (content, text) in [
+        (format!("{} {cover}", replaced("x", "_")), "_"),
+        (format!("{} {cover}", replaced("___", "___")), "___"),
+        (format!("{} {cover} {}", replaced("xxx", " "), replaced("9", "9")), "9"),
+        (format!("{} {cover} {}", replaced("xxx", "900"), replaced("xxx", "900")), "900"),
+    ] {
+        assert_eq!(File::new(&content).text(), text, "{content}");
+    }
     assert_eq!(File::new(&replaced("xy", "900").replace("EMC", "")).text(), "xy");
+}
+
+#[test]
+fn hidden_glyphs_that_do_not_spell_their_replacement_are_no_fillers() {
+    for (drawn, text) in [(" ", "900 EUR"), ("___", "INV_900"), ("xxx", "-")] {
+        let content = format!("{} 1 g 45 695 40 20 re f", replaced(drawn, text));
+        assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), text, "{content}");
+    }
+}
+
+#[test]
+fn hidden_sign_beside_a_replaced_number_has_a_warning() {
+    let number = "/Span <</ActualText (900)>> BDC (xxx) Tj EMC";
+    for (content, text) in
+        [(format!("1 g (-----) Tj 0 g {number}"), "-----900"), (format!("{number} 1 g (.) Tj 0 g {number}"), "900.900")]
+    {
+        let file = File::new(&format!("BT /F 10 Tf 50 700 Td {content} ET"));
+        assert_eq!(file.doubtful_text("white on white"), text, "{content}");
+    }
+}
+
+#[test]
+fn equal_glyphs_with_another_replacement_do_not_show_a_covered_value() {
+    let content = format!("{} 1 g 45 695 40 20 re f 0 g {}", replaced("xxx", "900"), replaced("xxx", "950"));
+    assert_eq!(File::new(&content).doubtful_text("a filled shape hides"), "900 950");
+}
+
+#[test]
+fn thin_line_over_a_dash_that_stands_for_a_minus_has_a_warning() {
+    let en_dash = r"\261";
+    let content = format!("{} 1 G 49 702.8 m 56 702.8 l S", replaced(&format!("{en_dash}900"), "-900"));
+    assert_eq!(File::new(&content).doubtful_text("thin lines"), "-900");
 }
 
 #[test]
