@@ -86,7 +86,7 @@ impl Page {
                 placed.push(Placed {
                     bounds: Bounds::around([(left * unit, top * unit), (right * unit, bottom * unit)]),
                     confidence: word.confidence,
-                    glyph: Glyph { text, x, y, angle, width, size, is_letter_spaced: false, replacement_hash: None },
+                    glyph: Glyph { text, x, y, angle, width, size, is_letter_spaced: false, replacement: None },
                 });
             }
         }

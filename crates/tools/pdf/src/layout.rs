@@ -47,8 +47,16 @@ pub struct Glyph {
     pub size: f64,
     /// Whether the file asks for space between the letters.
     pub is_letter_spaced: bool,
-    /// The hash of another text that the file states for it and its neighbors.
-    pub replacement_hash: Option<u64>,
+    /// Another text that the file states for it and its neighbors.
+    pub replacement: Option<TextSummary>,
+}
+
+/// What the checks for hidden text need to know about a text of any length.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct TextSummary {
+    pub(super) hash: u64,
+    pub(super) first: char,
+    pub(super) last: char,
 }
 
 impl Glyph {

@@ -25,7 +25,7 @@ use fleet_tool_server::{Failure, Server, Toolset};
 use fleet_tool_support::isolate::{DOCUMENT_TIME_MAX, isolate};
 use frame::Frame;
 pub use frame::{Area, Bounds};
-pub use layout::{Glyph, median, text_of_words};
+pub use layout::{Glyph, TextSummary, median, text_of_words};
 use schemars::JsonSchema;
 pub use selection::Selection;
 use serde::Deserialize;

@@ -15,7 +15,7 @@ fn spaced(text: &str, x: f64, y: f64, spacing: f64) -> Vec<Glyph> {
             width: 5.0,
             size: 10.0,
             is_letter_spaced: false,
-            replacement_hash: None,
+            replacement: None,
         }
     };
     text.chars().enumerate().map(glyph).collect()

@@ -204,7 +204,7 @@ fn place(text: &str, field: Node<'_>, [left, bottom, right, top]: [f64; 4]) -> V
             width,
             size,
             is_letter_spaced: false,
-            replacement_hash: None,
+            replacement: None,
         }
     };
     lines.into_iter().enumerate().map(glyph).collect()

@@ -242,13 +242,11 @@ impl<'a> Canvas<'a> {
                     Object::Name(name) => resource("Properties", name),
                     properties => resources.resolve(properties),
                 };
-                let replacement = properties.get("ActualText").text();
-                // Any number of spans can name the same long text.
-                self.operation_count += replacement.as_ref().map_or(0, String::len);
+                let replacement = self.read_replacement(properties.get("ActualText"))?;
                 scope.spans.push(Span {
                     first_glyph: self.glyphs.len(),
                     noted_counts: self.noted().map(|glyphs| glyphs.len()),
-                    replacement: replacement.map(|text| clean(&text)),
+                    replacement,
                     is_in_hidden_layer: self.layers.hides(properties),
                 });
             }
@@ -295,6 +293,16 @@ impl<'a> Canvas<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Its bytes count as operations, because any number of spans can name the same long text.
+    fn read_replacement(&mut self, stated: Node<'_>) -> Result<Option<Rc<str>>, Unreadable> {
+        self.operation_count += match stated.object {
+            Object::String(bytes, _) => bytes.len(),
+            Object::Stream(_) => stated.data()?.len(),
+            _ => return Ok(None),
+        };
+        Ok(stated.text().map(|text| clean(&text)))
     }
 
     /// The copies of the glyphs that were invisible when they were drawn.

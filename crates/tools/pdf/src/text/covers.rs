@@ -12,7 +12,7 @@ use lopdf::Object;
 use super::backdrops::Color;
 use super::shapes::{Brush, Clips, Point, Shape};
 use super::{markup, meaning};
-use crate::layout::Glyph;
+use crate::layout::{Glyph, TextSummary};
 use crate::node::{Node, number};
 
 /// The height of a small letter, as a share of the size of its font.
@@ -375,11 +375,11 @@ fn counts<'a>(glyphs: impl IntoIterator<Item = &'a Glyph>) -> HashMap<Identity<'
     counts
 }
 
-/// What stays the same if a glyph is drawn again in its place: its text, the hash of its replacement, and its position.
-type Identity<'a> = (&'a str, Option<u64>, i64, i64);
+/// What stays the same if a glyph is drawn again in its place: its text, its replacement, and its position.
+type Identity<'a> = (&'a str, Option<TextSummary>, i64, i64);
 
 fn identity(glyph: &Glyph) -> Identity<'_> {
-    (&*glyph.text, glyph.replacement_hash, glyph.x.round() as i64, glyph.y.round() as i64)
+    (&*glyph.text, glyph.replacement, glyph.x.round() as i64, glyph.y.round() as i64)
 }
 
 fn diagonal(glyph: &Glyph) -> [Point; 3] {

@@ -3,7 +3,7 @@
 //! A sign can change a value as much as a digit does. So every glyph has a meaning, except for a few fillers: the lines and
 //! empty boxes of a form, which are there to be covered, and the punctuation after a word.
 
-use crate::layout::Glyph;
+use crate::layout::{Glyph, TextSummary};
 
 /// Each of these marks a place to fill in.
 const BLANKS: [&str; 5] = ["_", "…", "☐", "□", "❏"];
@@ -61,7 +61,7 @@ fn continues_line(sign: &Glyph, next: &Glyph) -> bool {
 
 /// Whether `part` is a filler between the parts that are drawn `before` and `after` it.
 fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) -> bool {
-    if part.is_replaced() {
+    if part.replacement().is_some() {
         return false;
     }
 
@@ -70,16 +70,12 @@ fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) 
     let is_after_blank = left.is_some_and(Part::is_blank);
     let is_before_blank = right.is_some_and(Part::is_blank);
 
-    let touched_left = left.filter(|left| left.precedes(part, TOUCH_EM));
-    let touched_right = right.filter(|right| part.precedes(*right, TOUCH_EM));
-    let touches_left = |is_wanted: fn(char) -> bool| touched_left.is_some_and(|left| left.text().ends_with(is_wanted));
-    let touches_right =
-        |is_wanted: fn(char) -> bool| touched_right.is_some_and(|right| right.text().starts_with(is_wanted));
-
-    // A replaced neighbor may stand for a number, whose sign or separator this would be.
-    if touched_left.into_iter().chain(touched_right).any(Part::is_replaced) {
-        return false;
-    }
+    let touches_left = |is_wanted: fn(char) -> bool| {
+        left.is_some_and(|left| left.precedes(part, TOUCH_EM) && left.ends_with(is_wanted))
+    };
+    let touches_right = |is_wanted: fn(char) -> bool| {
+        right.is_some_and(|right| part.precedes(right, TOUCH_EM) && right.starts_with(is_wanted))
+    };
 
     match part.text() {
         // The last dot of a line may be a decimal point, and the dash at either end may be a minus.
@@ -112,14 +108,22 @@ impl<'a> Part<'a> {
         self.0.len() >= LINE_SIGNS_MIN
     }
 
-    /// Whether it stands for another text.
-    fn is_replaced(self) -> bool {
-        self.0.iter().any(|(_, glyph)| glyph.replacement_hash.is_some())
+    /// The other text for which it stands.
+    fn replacement(self) -> Option<TextSummary> {
+        self.0.iter().find_map(|(_, glyph)| glyph.replacement)
+    }
+
+    fn starts_with(self, is_wanted: fn(char) -> bool) -> bool {
+        self.replacement().map_or(self.text().starts_with(is_wanted), |text| is_wanted(text.first))
+    }
+
+    fn ends_with(self, is_wanted: fn(char) -> bool) -> bool {
+        self.replacement().map_or(self.text().ends_with(is_wanted), |text| is_wanted(text.last))
     }
 
     /// Whether it is a place to fill in.
     fn is_blank(self) -> bool {
-        (self.is_line() || BLANKS.contains(&self.text())) && !self.is_replaced()
+        (self.is_line() || BLANKS.contains(&self.text())) && self.replacement().is_none()
     }
 
     fn precedes(self, next: Part<'_>, gap_em: f64) -> bool {

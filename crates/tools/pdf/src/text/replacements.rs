@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use super::UNKNOWN;
-use crate::layout::Glyph;
+use crate::layout::{Glyph, TextSummary};
 
 /// In the order of drawing. They do not overlap.
 #[derive(Default)]
@@ -51,51 +51,55 @@ impl Replacements {
 /// What a replacement makes of its drawn glyphs, so that its own meaning decides about a warning. Their characters are often
 /// unknown.
 pub(super) enum Label {
-    /// Each of them is this character.
+    /// Each of those with ink is this character.
     Character(Rc<str>),
-    /// They are parts of the text with this hash.
-    Part(u64),
-    /// They are only spaces, but stand for the text with this hash.
-    Placeholder(u64),
+    /// They are parts of this text.
+    Part(TextSummary),
+    /// They are only spaces, but stand for this text.
+    Placeholder(TextSummary),
 }
 
 impl Label {
     /// `None` if the `drawn` glyphs spell `text` themselves.
-    pub(super) fn new(drawn: &[Glyph], text: &Rc<str>) -> Option<Self> {
+    pub(super) fn new(drawn: &[Glyph], text: &str) -> Option<Self> {
         let has_ink = |character: &char| !character.is_whitespace();
         let spelled = drawn.iter().flat_map(|glyph| glyph.text.chars()).filter(has_ink);
         if spelled.eq(text.chars().filter(has_ink)) {
             return None;
         }
 
-        let mut hasher = DefaultHasher::new();
-        text.hash(&mut hasher);
-        Some(if text.trim().is_empty() {
-            Self::Character(" ".into())
-        } else if drawn.len() == 1 && text.parse::<char>().is_ok() {
-            Self::Character(Rc::clone(text))
-        } else if drawn.iter().all(Glyph::is_space) {
-            Self::Placeholder(hasher.finish())
-        } else {
-            Self::Part(hasher.finish())
+        let text = text.trim();
+        let Some(summary) = summarize(text) else { return Some(Self::Character(" ".into())) };
+        Some(match drawn.iter().filter(|glyph| !glyph.is_space()).count() {
+            0 => Self::Placeholder(summary),
+            1 if text.chars().count() == 1 => Self::Character(text.into()),
+            _ => Self::Part(summary),
         })
     }
 
     pub(super) fn put_on(&self, glyphs: &mut [Glyph]) {
         for glyph in glyphs {
             match self {
+                Self::Character(_) if glyph.is_space() => {}
                 Self::Character(character) => {
                     glyph.text = Rc::clone(character);
-                    glyph.replacement_hash = None;
+                    glyph.replacement = None;
                 }
-                Self::Part(hash) => glyph.replacement_hash = Some(*hash),
-                Self::Placeholder(hash) => {
+                Self::Part(summary) => glyph.replacement = Some(*summary),
+                Self::Placeholder(summary) => {
                     glyph.text = UNKNOWN.into();
-                    glyph.replacement_hash = Some(*hash);
+                    glyph.replacement = Some(*summary);
                 }
             }
         }
     }
+}
+
+/// `None` if `text` is empty.
+fn summarize(text: &str) -> Option<TextSummary> {
+    let mut hasher = DefaultHasher::new();
+    text.hash(&mut hasher);
+    Some(TextSummary { hash: hasher.finish(), first: text.chars().next()?, last: text.chars().next_back()? })
 }
 
 /// One glyph with `text` that covers the first line of `glyphs`.

@@ -112,7 +112,7 @@ impl State {
             width: character.width * length,
             size,
             is_letter_spaced: self.character_spacing / self.font_size > 0.02,
-            replacement_hash: None,
+            replacement: None,
         }
     }
 }

@@ -131,10 +131,14 @@ fn forms_are_drawn_at_their_place_and_hidden_text_is_not() {
 
 #[test]
 fn long_replacement_that_is_used_again_and_again_is_refused() {
-    let mut file = File::new(&format!("BT /F 10 Tf 50 700 Td (Total) Tj ET {}", "/Span /Long BDC EMC ".repeat(25)));
-    let long = dictionary! {"ActualText" => text_string(&"x".repeat(1_000_000))};
-    file.resources.set("Properties", dictionary! {"Long" => long});
-    assert_refused(&file.bytes(), "too much content");
+    let content = format!("BT /F 10 Tf 50 700 Td (Total) Tj ET {}", "/Span /Long BDC EMC ".repeat(25));
+    for (character, is_stream) in [("x", false), ("\0", false), ("\0", true)] {
+        let mut file = File::new(&content);
+        let text = character.repeat(1_000_000);
+        let long = if is_stream { file.stream(dictionary! {}, &text) } else { Object::string_literal(text) };
+        file.resources.set("Properties", dictionary! {"Long" => dictionary! {"ActualText" => long}});
+        assert_refused(&file.bytes(), "too much content");
+    }
 }
 
 #[test]

@@ -124,6 +124,7 @@ fn hidden_glyph_has_the_meaning_of_its_replacement() {
         (format!("3 Tr {}", replaced("___", "900")), "transparent or clipped", "900"),
         (format!("{} {cover} {}", replaced("x", "1"), replaced("x", "7")), "a filled shape hides", "1 7"),
         (format!("{} 45 702.8 m 85 702.8 l S", replaced("x", "-")), "thin lines", "-"),
+        (format!("{} 45 702.8 m 85 702.8 l S", replaced("x ", "- ")), "thin lines", "-"),
     ] {
         assert_eq!(File::new(&content).doubtful_text(cause), text, "{content}");
     }
@@ -154,6 +155,15 @@ fn hidden_sign_beside_a_replaced_number_has_a_warning() {
     {
         let file = File::new(&format!("BT /F 10 Tf 50 700 Td {content} ET"));
         assert_eq!(file.doubtful_text("white on white"), text, "{content}");
+    }
+}
+
+#[test]
+fn hidden_line_after_a_replaced_ligature_has_no_warning() {
+    let label = "(Sta) Tj /Span <</ActualText (ff)>> BDC (x) Tj EMC";
+    for line in ["..........", ":______"] {
+        let content = format!("BT /F 10 Tf 50 700 Td {label} ({line}) Tj ET 1 g 69.5 695 60 20 re f");
+        assert_eq!(File::new(&content).text(), format!("Staff{line}"));
     }
 }
 
