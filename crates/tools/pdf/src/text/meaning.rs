@@ -56,7 +56,8 @@ fn divide(glyphs: &[Glyph]) -> (Vec<Indexed<'_>>, Vec<Indexed<'_>>) {
 /// Dots may have gaps. But a dash after a gap may be a minus.
 fn continues_line(sign: &Glyph, next: &Glyph) -> bool {
     let gap_em = if &*sign.text == "." { NEAR_EM } else { TOUCH_EM };
-    sign.text == next.text && LINE_SIGNS.contains(&&*sign.text) && follows(sign, next, gap_em)
+    let is_same = sign.text == next.text && sign.replacement == next.replacement;
+    is_same && LINE_SIGNS.contains(&&*sign.text) && follows(sign, next, gap_em)
 }
 
 /// Whether `part` is a filler between the parts that are drawn `before` and `after` it.
@@ -84,8 +85,8 @@ fn is_filler(before: Option<Part<'_>>, part: Part<'_>, after: Option<Part<'_>>) 
         "_" => !(touches_left(char::is_alphanumeric) && touches_right(char::is_alphanumeric)),
         "-" | "/" => is_after_blank && is_before_blank,
         "|" => is_after_blank || is_before_blank,
-        "(" | "[" => is_before_blank || right.is_some_and(|right| matches!(right.text(), ")" | "]")),
-        ")" | "]" => is_after_blank || left.is_some_and(|left| matches!(left.text(), "(" | "[")),
+        "(" | "[" => is_before_blank || right.is_some_and(|right| right.starts_with(|sign| matches!(sign, ')' | ']'))),
+        ")" | "]" => is_after_blank || left.is_some_and(|left| left.ends_with(|sign| matches!(sign, '(' | '['))),
         "." | "," | ":" | ";" => {
             is_before_blank || touches_left(char::is_alphabetic) && !touches_right(char::is_alphanumeric)
         }
@@ -110,7 +111,8 @@ impl<'a> Part<'a> {
 
     /// The other text for which it stands.
     fn replacement(self) -> Option<TextSummary> {
-        self.0.iter().find_map(|(_, glyph)| glyph.replacement)
+        let (_, first) = self.0[0];
+        first.replacement
     }
 
     fn starts_with(self, is_wanted: fn(char) -> bool) -> bool {

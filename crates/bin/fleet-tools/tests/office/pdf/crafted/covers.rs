@@ -149,10 +149,14 @@ fn hidden_glyphs_that_do_not_spell_their_replacement_are_no_fillers() {
 
 #[test]
 fn hidden_sign_beside_a_replaced_number_has_a_warning() {
-    let number = "/Span <</ActualText (900)>> BDC (xxx) Tj EMC";
-    for (content, text) in
-        [(format!("1 g (-----) Tj 0 g {number}"), "-----900"), (format!("{number} 1 g (.) Tj 0 g {number}"), "900.900")]
-    {
+    let span = |drawn: &str, text: &str| format!("/Span <</ActualText ({text})>> BDC ({drawn}) Tj EMC");
+    let number = span("xxx", "900");
+    for (content, text) in [
+        (format!("1 g (-----) Tj 0 g {number}"), "-----900"),
+        (format!("{number} 1 g (.) Tj 0 g {number}"), "900.900"),
+        (format!(r"1 g (\() Tj 0 g {} 1 g (\)) Tj", span(r"\)x\(", "900")), "(900)"),
+        (format!("{} {} 1 g (.) Tj", span("-", "ab"), span("-", "90")), "ab90."),
+    ] {
         let file = File::new(&format!("BT /F 10 Tf 50 700 Td {content} ET"));
         assert_eq!(file.doubtful_text("white on white"), text, "{content}");
     }
