@@ -41,14 +41,10 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -
         let note = is_note.then(|| annotation.get("Contents").text()).flatten();
         let mut fallback = value.as_deref().or(note.as_deref());
         if value.is_none() || is_formatted {
-            match draw_picture(canvas, annotation, rectangle, resources) {
-                Ok(()) if canvas.read_from(count).iter().any(|glyph| !glyph.is_space()) => {
-                    if !printed.has(&text_from(canvas, count), rectangle) {
-                        continue;
-                    }
-                    fallback = None;
-                }
-                Ok(()) => {}
+            match draw_picture(canvas, annotation, rectangle, resources).map(|()| text_from(canvas, count)) {
+                Ok(shown) if shown.trim().is_empty() => {}
+                Ok(shown) if printed.has(&shown, rectangle) => fallback = None,
+                Ok(_) => continue,
                 Err(Unreadable::Damaged(_)) => fallback = fallback.or(Some(UNKNOWN)),
                 Err(other) => return Err(other),
             }
