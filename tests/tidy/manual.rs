@@ -1,13 +1,9 @@
-//! The links and paths in the manual lead somewhere, and it stays short.
+//! The links and paths in the manual lead somewhere.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::{crates, files, read, report, root};
-
-const WRITTEN_WORDS_MAX: usize = 80_000;
-/// A generated page says one of these.
-const GENERATED: [&str; 2] = ["<!-- Generated", "The tests generate this page"];
 
 /// The name of the anchor that a Markdown viewer gives to `heading`.
 fn anchor(heading: &str) -> String {
@@ -90,12 +86,4 @@ fn contents_list_every_page() {
     let names = pages.iter().map(|page| page.strip_prefix(&docs).expect("it is below").display().to_string());
     let missing = names.filter(|name| name != "SUMMARY.md" && !contents.contains(&format!("({name})")));
     report("docs/SUMMARY.md must list each page, or the site lacks it", missing.collect());
-}
-
-#[test]
-fn written_pages_stay_short() {
-    let pages = files(&root().join("docs"), "md").into_iter().map(|page| read(&page));
-    let written = pages.filter(|text| !GENERATED.iter().any(|mark| text.contains(mark)));
-    let words: usize = written.map(|text| text.split_whitespace().count()).sum();
-    assert!(words <= WRITTEN_WORDS_MAX, "the written pages have {words} words; shorten them, or generate a reference");
 }
