@@ -1,7 +1,8 @@
-//! Each release stays compatible: its data opens with every job, and its names still exist.
+//! The data of each release opens with every job, and the names of the latest release still exist.
 //!
-//! `releases/NAME` has the data and the names of the release NAME. `releases/make.sh` adds a release.
+//! `releases/NAME` has the data of the release NAME. `releases/make.sh` adds a release.
 
+mod breaks;
 mod contract;
 mod data;
 mod interfaces;

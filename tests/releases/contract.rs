@@ -1,20 +1,24 @@
-//! The names that scripts, programs and other nodes use: what a release has, every later one has too. New names are fine.
+//! The names that scripts, programs and other nodes use, and the rules of each call. Those of the latest release still exist,
+//! except for the [breaks](super::breaks) that the changelog announces. New names are fine.
 //!
 //! `releases/NAME/names.txt` has one name per line. The names come from the programs, the protocol and a fleet that opened the
-//! data of a release; texts for people are not compared.
+//! data of the release; texts for people are not compared.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
+use fleet_protocol::methods::Method;
+use fleet_protocol::roles::Role;
 use protox::prost_reflect::{FieldDescriptor, Kind};
 use serde_json::Value;
 
+use super::breaks::unannounced;
 use super::data::{all_releases, releases};
 use super::interfaces::add_interfaces;
-use super::office::{Office, RELEASE_WITHOUT};
+use super::office::Office;
 use super::opening::Opened;
-use super::tool::{Tool, until};
+use super::tool::Tool;
 use crate::harness::node::binary;
 use crate::harness::raw::{http_request, http_response, tcp};
 
@@ -29,49 +33,50 @@ const CONTENTS: [&str; 5] = ["input", "output", "error", "event", "data"];
 pub(super) type Names = BTreeSet<String>;
 
 #[test]
-fn names_of_every_release_still_exist() {
-    let mut known = Names::new();
-    for program in ["fleetctl", "fleetd", "fleet-tools"] {
-        add_command(program, &mut Vec::new(), &mut known);
+fn names_of_the_latest_release_still_exist() {
+    let file_of = |release: &str| releases().join(release).join("names.txt");
+    if let Ok(release) = std::env::var(WRITE) {
+        let text: String = current_names(&release, None).iter().map(|name| format!("{name}\n")).collect();
+        std::fs::write(file_of(&release), text).expect("the repository is writable");
+        return;
     }
-    add_hidden_flags(&mut known);
-    add_protocol(&mut known);
-    add_described_metrics(&mut known);
-    let written = std::env::var(WRITE).ok();
-    for release in written.clone().map_or_else(all_releases, |release| vec![release]) {
-        let mut names = names_with_data_of(&release, known.clone());
-        let file = releases().join(&release).join("names.txt");
-        let recorded = written.is_none().then(|| std::fs::read_to_string(&file).expect("each release has names"));
-        if release != RELEASE_WITHOUT {
-            add_interfaces(&Office::open(&release), recorded.as_deref(), &mut names);
-        }
-        let Some(text) = recorded else {
-            // Which metrics a node has exported by now depends on its speed. The descriptions name them all.
-            names.retain(|name| !name.starts_with("metric "));
-            let text: String = names.iter().map(|name| format!("{name}\n")).collect();
-            std::fs::write(file, text).expect("the repository is writable");
-            continue;
-        };
-        let missing: Vec<&str> = text.lines().filter(|name| !names.contains(*name)).collect();
-        assert!(missing.is_empty(), "release {release} had these names:\n{}", missing.join("\n"));
-    }
+
+    let with_names: Vec<String> = all_releases().into_iter().filter(|release| file_of(release).exists()).collect();
+    let [release] = with_names.try_into().expect("only the latest release has names");
+    let recorded = std::fs::read_to_string(file_of(&release)).expect("it is text");
+    let missing = unannounced(&recorded, &current_names(&release, Some(&recorded)));
+    assert!(
+        missing.is_empty(),
+        "release {release} had these names. Restore them, or name the part that is gone, in backticks, under \
+         `## Unreleased` in docs/CHANGELOG.md:\n{}",
+        missing.join("\n")
+    );
 }
 
-/// `names` and those that a fleet with the data of `release` shows.
-fn names_with_data_of(release: &str, mut names: Names) -> Names {
+/// The names of the current programs with the data of `release`.
+fn current_names(release: &str, recorded: Option<&str>) -> Names {
+    let mut names = Names::new();
+    for program in ["fleetctl", "fleetd", "fleet-tools"] {
+        add_command(program, &mut Vec::new(), &mut names);
+    }
+    add_hidden_flags(&mut names);
+    add_protocol(&mut names);
+    add_rules(&mut names);
+    add_described_metrics(&mut names);
+    add_names_of_fleet(release, &mut names);
+    add_interfaces(&Office::open(release), recorded, &mut names);
+    names
+}
+
+/// Adds the names that the three nodes show with the data of `release`.
+fn add_names_of_fleet(release: &str, names: &mut Names) {
     let mut opened = Opened::start(release);
     opened.finish_jobs();
-    add_settings(opened.folder(), &mut names);
-    // Some metrics exist only after the first sync, which begins up to three seconds after the link.
-    until("a sync of the catalog with the other site", || {
-        add_http(opened.http_port(), &mut names);
-        let has_synced = names.contains("metric fleet_catalog_site_syncs_total counter");
-        if has_synced { Ok(()) } else { Err("the metrics show none".to_owned()) }
-    });
-    add_answers(&mut opened, &mut names);
+    add_settings(opened.folder(), names);
+    add_http(opened.http_port(), names);
+    add_answers(&mut opened, names);
     // Only the states in which a node is at this moment.
     names.retain(|name| !name.starts_with("json status: nodes."));
-    names
 }
 
 /// Adds the command `program path…`, its flags with their variables and values, and the commands below it.
@@ -154,6 +159,27 @@ fn add_protocol(names: &mut Names) {
     }
 }
 
+/// Adds who may call each method, from where, and with which scope. Each rule has a line, so any change loses one.
+fn add_rules(names: &mut Names) {
+    for method in Method::ALL {
+        let call = method.path().trim_start_matches('/').replace('/', ".");
+        let rules = method.rules();
+        let roles: Vec<&str> = Role::ALL.into_iter().filter(|role| role.allows(rules)).map(Role::as_str).collect();
+        let lines = [
+            format!("roles [{}]", roles.join(", ")),
+            format!("action {}", rules.action),
+            format!("access {:?}", rules.access),
+            format!("scoping {:?}", rules.scoping),
+            format!("remote {:?}", rules.remote),
+            format!("by-nodes {}", rules.by_nodes),
+            format!("proven {}", rules.is_proven),
+            format!("mutating {}", rules.is_mutating),
+            format!("repeatable {}", rules.is_repeatable),
+        ];
+        names.extend(lines.map(|line| format!("rule {call} {line}")));
+    }
+}
+
 fn type_of(field: &FieldDescriptor) -> String {
     let kind = match field.kind() {
         Kind::Message(message) => message.full_name().to_owned(),
@@ -205,17 +231,15 @@ fn add_described_metrics(names: &mut Names) {
     }
 }
 
-/// Adds the routes of the HTTP port and the metrics.
+/// Adds the routes of the HTTP port.
 fn add_http(port: u16, names: &mut Names) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     for (method, path) in ROUTES {
         let answer = runtime.block_on(tcp(port, &http_request(method, path, &[], b""))).expect("the node answers");
-        let (status, body) = http_response(&answer).expect("HTTP");
+        let (status, _) = http_response(&answer).expect("HTTP");
         if ![404, 405].contains(&status) {
             names.insert(format!("route {method} {path}"));
         }
-        let metrics = body.lines().filter_map(|line| line.strip_prefix("# TYPE "));
-        names.extend(metrics.map(|metric| format!("metric {metric}")));
     }
 }
 

@@ -23,6 +23,17 @@ pub(super) fn all_releases() -> Vec<String> {
     names
 }
 
+/// Runs `check` for all `releases` at once, because their nodes mostly wait. A failure names its release as the thread.
+pub(super) fn check_each(releases: &[String], check: impl Fn(&str) + Sync) {
+    assert!(!releases.is_empty());
+    std::thread::scope(|scope| {
+        for release in releases {
+            let thread = std::thread::Builder::new().name(format!("release {release}"));
+            thread.spawn_scoped(scope, || check(release)).expect("a thread can be started");
+        }
+    });
+}
+
 /// Compresses the data directory `from` into the file `to`.
 pub(super) fn pack(from: &Path, to: &Path) {
     let mut bytes = Vec::new();

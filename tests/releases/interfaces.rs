@@ -1,5 +1,4 @@
-//! The names of the interfaces that came after the first release: HTTP routes, OpenAPI, MCP, tools, and the JSON of the
-//! commands that an [`Office`] can show.
+//! The names that an [`Office`] shows: HTTP routes, OpenAPI, MCP, tools, and the JSON of its commands.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,7 +7,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::contract::{Names, add_keys};
-use super::office::{Office, workshop};
+use super::office::{Office, reception, workshop};
 use crate::harness::node::binary;
 use crate::harness::raw::http_response;
 use crate::harness::tool::words;
@@ -90,7 +89,7 @@ pub(super) fn add_interfaces(office: &Office, recorded: Option<&str>, names: &mu
     for (server, tools) in describe_tools().as_object().expect("an object") {
         add_tools(&format!("tool {server}"), tools, names);
     }
-    for command in COMMANDS.into_iter().chain(workshop::COMMANDS.into_iter().filter(|_| office.has_workshop())) {
+    for command in COMMANDS.into_iter().chain(workshop::COMMANDS).chain(reception::COMMANDS) {
         let (verb, arguments) = command.split_once(": ").unwrap_or((command, ""));
         let job_or =
             |word| office.facts["jobs"][word].as_str().filter(|_| !verb.starts_with("schedule")).unwrap_or(word);
@@ -129,12 +128,15 @@ fn possible_paths(document: &Value) -> BTreeSet<String> {
     paths
 }
 
-/// Adds the operations with their parameters, and the members of all schemas.
+/// Adds the operations with their actions and parameters, and the members of all schemas.
 fn add_openapi(document: &Value, names: &mut Names) {
     for (path, operations) in document["paths"].as_object().expect("an object") {
         for (method, operation) in operations.as_object().expect("an object") {
             let place = format!("operation {} {path}", method.to_uppercase());
             names.insert(format!("{place} is {}", operation["operationId"].as_str().expect("it has an id")));
+            let description = operation["description"].as_str().unwrap_or_default();
+            let action = description.split_once("Action: `").and_then(|(_, rest)| rest.split('`').next());
+            names.extend(action.map(|action| format!("{place} needs {action}")));
             let parameters = operation["parameters"].as_array().into_iter().flatten();
             names.extend(parameters.filter_map(|one| one["name"].as_str()).map(|name| format!("{place} takes {name}")));
             add_schema(
@@ -154,10 +156,15 @@ fn add_openapi(document: &Value, names: &mut Names) {
     }
 }
 
-/// Adds the members of a JSON Schema, and the schemas that it refers to.
+/// Adds the members, types and constants of a JSON Schema, and the schemas that it refers to.
 fn add_schema(place: &str, schema: &Value, names: &mut Names) {
     if let Some((_, name)) = schema["$ref"].as_str().and_then(|reference| reference.rsplit_once('/')) {
         names.insert(format!("{place} is {name}"));
+    }
+    for (keyword, label) in [("type", "type"), ("enum", "value"), ("x-extensible-enum", "value"), ("const", "value")] {
+        let values =
+            schema.get(keyword).map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+        names.extend(values.into_iter().flatten().map(|value| format!("{place} has {label} {value}")));
     }
     for (member, schema) in schema["properties"].as_object().into_iter().flatten() {
         names.insert(format!("{place}.{member}"));

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::data::pack;
 use super::jobs::{self, Job, PAUSE, STEPS};
-use super::tool::{Tool, until};
+use super::tool::{Tool, search_path, until};
 use crate::harness::cluster::Cluster;
 use crate::harness::node::Machine;
 
@@ -22,7 +22,7 @@ const SLOW_SECONDS: &str = "600";
 pub(super) const NODES: [&[&str]; 3] = [&[], &["--tag", "second"], &["--site", "plant"]];
 /// The nodes by which each site is asked.
 pub(super) const SITES: [(&str, usize); 2] = [("default", 0), ("plant", 2)];
-const SECOND: usize = 1;
+pub(super) const SECOND: usize = 1;
 const PLANT: usize = 2;
 
 /// The fleet that writes the data.
@@ -66,15 +66,9 @@ fn data_of_a_release_is_written_on_request() {
 pub(super) fn launcher(root: &Path) -> Vec<String> {
     let root = root.display().to_string();
     let (steps, pause) = (format!("{STEPS}={root}/steps"), format!("{PAUSE}={SLOW_SECONDS}"));
-    ["env", &steps, &pause, &search_path(), "bash", "-c", r#"cd "$0" && exec "${@#"$0"/}""#, &root]
+    ["env", &steps, &pause, &format!("PATH={}", search_path()), "bash", "-c", r#"cd "$0" && exec "${@#"$0"/}""#, &root]
         .map(str::to_owned)
         .to_vec()
-}
-
-/// `PATH=…` with the folder of `test-replica`. A service names it without a path, because the data must fit any machine.
-pub(super) fn search_path() -> String {
-    let folder = Path::new(env!("CARGO_BIN_EXE_test-replica")).parent().expect("it is in a folder");
-    format!("PATH={}:{}", folder.display(), std::env::var("PATH").unwrap_or_default())
 }
 
 pub(super) fn write_json(file: &Path, value: &Value) {

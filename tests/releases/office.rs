@@ -1,14 +1,16 @@
 //! The second part of a release's data, the office: one node that needs credentials. It has queues, dead letters, schedules,
-//! triggers, approvals, keys, users, secrets and incidents, a [workshop], and a backup of all that.
+//! triggers, approvals, keys, users, secrets and incidents, a [workshop], a [reception], and a backup of all that.
 //!
 //! `office.z` is its data directory, `office.fleetbackup` the backup, and `office.json` has ids, keys and earlier responses.
 
 mod checking;
 pub(super) mod making;
 pub(super) mod opening;
+pub(super) mod reception;
 mod workflows;
 pub(super) mod workshop;
 
+use std::net::TcpListener;
 use std::path::Path;
 
 use serde_json::{Value, json};
@@ -19,13 +21,13 @@ use crate::harness::raw::{http_response, local_request, tcp};
 use crate::harness::tool::{json_of, words};
 
 /// The release that had none of these functions.
-pub(super) const RELEASE_WITHOUT: &str = "bfce45a";
+const RELEASE_WITHOUT: &str = "bfce45a";
 const DATA: &str = "office.z";
 const BACKUP: &str = "office.fleetbackup";
 const FACTS: &str = "office.json";
 const PASSPHRASE: &str = "the passphrase of the office";
 const WEBHOOK_SECRET: &str = "the-secret-of-the-webhook";
-const SETTINGS: &str = "robot: {allow: {shell: true, secrets: ['*']}}\n";
+const SETTINGS: &str = "robot: {allow: {shell: true, secrets: ['*'], tools: [files]}}\n";
 
 /// Commands whose responses must stay, each with its list and the key that identifies an item. Others print one object.
 const LISTS: [(&str, Option<(&str, &str)>); 18] = [
@@ -56,6 +58,8 @@ pub(super) struct Office {
     pub(super) admin: Tool,
     /// The content of `office.json`.
     pub(super) facts: Value,
+    /// The server of its connections.
+    crm: TcpListener,
 }
 
 impl Office {
@@ -66,7 +70,8 @@ impl Office {
         cluster.nodes[0].extra_arguments = vec!["--config".to_owned(), cluster.write_config(SETTINGS)];
         let environment = vec![("FLEET_CREDENTIAL".to_owned(), cluster.credential_file().display().to_string())];
         let admin = Tool { endpoint: cluster.nodes[0].endpoint(), environment };
-        Self { cluster, admin, facts }
+        let crm = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+        Self { cluster, admin, facts, crm }
     }
 
     fn start(&mut self) {

@@ -5,12 +5,12 @@ use std::path::Path;
 use std::process::Command;
 
 use fleet_core::{Clock, SystemClock};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::data::{all_releases, releases, unpack};
+use super::data::{all_releases, check_each, releases, unpack};
 use super::jobs::{self, PAUSE, SLOW, STEPS};
-use super::making::{NODES, SITES, answers, search_path, shorten, wait_for_link};
-use super::tool::{Tool, until};
+use super::making::{NODES, SECOND, SITES, answers, shorten, wait_for_link};
+use super::tool::{Tool, search_path, until};
 use crate::harness::cluster::Cluster;
 
 /// How old the data is for its nodes, seconds: by then every timer in it is due.
@@ -29,6 +29,11 @@ pub(super) struct Opened {
 impl Opened {
     /// Starts the nodes in the data of the release `name`, on free ports.
     pub(super) fn start(name: &str) -> Self {
+        Self::start_with(name, true)
+    }
+
+    /// Unless it `has_second`, the second node of the first site stays down, and the first one gets its tag.
+    fn start_with(name: &str, has_second: bool) -> Self {
         let folder = releases().join(name);
         let facts = std::fs::read_to_string(folder.join("facts.json")).expect("each release has facts");
         let facts: Value = serde_json::from_str(&facts).expect("JSON");
@@ -47,7 +52,13 @@ impl Opened {
             if index == 0 {
                 node.extra_arguments.extend(["--tag".to_owned(), "late".to_owned()]);
             }
+            if index == 0 && !has_second {
+                node.extra_arguments.extend(NODES[SECOND].iter().map(|argument| (*argument).to_owned()));
+            }
             tools.push(Tool { endpoint: node.endpoint(), environment: environment.clone() });
+            if index == SECOND && !has_second {
+                continue;
+            }
             cluster.start_node_with_seeds(index, if index == 0 { &[] } else { &[0] });
             until("the node to answer", || {
                 let answer = tools[index].run(&["status"]);
@@ -139,6 +150,17 @@ impl Opened {
         }
     }
 
+    /// The first site accepts and runs a workflow that needs the commands of release 0.5.0.
+    fn check_state(&self) {
+        let count = json!({ "call": "state.add", "with": { "key": "count", "amount": 3 } });
+        let file = self.write("count", &jobs::workflow("count", &[count]));
+        let submitted = self.tools[0].must(&["submit", &file]);
+
+        let ended = self.tools[0].reach(submitted["jobId"].as_str().expect("an id"), "completed");
+        assert_eq!(ended["output"]["value"], 3);
+        assert_eq!(self.tools[0].must(&["state", "get", "test", "count"])["value"], 3);
+    }
+
     /// A deleted version stays deleted: nobody may deploy other content under its name.
     fn check_deletion(&self) {
         let mut other = jobs::named("deleted");
@@ -167,7 +189,7 @@ pub(super) fn launcher(cluster: &Cluster, environment: &[(String, String)]) -> V
     std::fs::write(&steps, "").expect("the directory is writable");
     let secrets = [(STEPS.to_owned(), steps), (PAUSE.to_owned(), "0".to_owned())];
     let variables = environment.iter().chain(&secrets).map(|(name, value)| format!("{name}={value}"));
-    ["env".to_owned(), search_path()].into_iter().chain(variables).collect()
+    ["env".to_owned(), format!("PATH={}", search_path())].into_iter().chain(variables).collect()
 }
 
 /// Variables that make processes run on the old machines, [`AGE_SECONDS`] after `facts` were written; see `machine.c`.
@@ -211,13 +233,21 @@ fn assert_begins(now: &Value, then: &Value, place: &str) {
 
 #[test]
 fn data_of_every_release_opens_completely() {
-    let releases = all_releases();
-    assert!(!releases.is_empty());
-    for release in releases {
-        let opened = Opened::start(&release);
+    check_each(&all_releases(), |release| {
+        let opened = Opened::start(release);
         opened.check_answers();
         opened.finish_jobs();
         opened.check_answers();
         opened.check_deletion();
-    }
+    });
+}
+
+#[test]
+fn data_of_every_release_opens_with_one_node_down() {
+    check_each(&all_releases(), |release| {
+        let opened = Opened::start_with(release, false);
+        opened.check_answers();
+        opened.finish_jobs();
+        opened.check_state();
+    });
 }

@@ -1,5 +1,6 @@
 //! `fleetctl` at one node, and waiting for what it prints.
 
+use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
@@ -27,6 +28,14 @@ pub(super) fn until<T>(what: &str, mut look: impl FnMut() -> Result<T, String>) 
     }
 }
 
+/// The `PATH` of nodes and of `fleetctl`, with `test-replica` and the Node.js of the tests. A service names its program without
+/// a path, because the data must fit any machine.
+pub(super) fn search_path() -> String {
+    let replicas = Path::new(env!("CARGO_BIN_EXE_test-replica")).parent().expect("it is in a folder");
+    let others = ["FLEET_NODE_DIR", "PATH"].into_iter().filter_map(|name| std::env::var(name).ok());
+    std::iter::once(replicas.display().to_string()).chain(others).collect::<Vec<_>>().join(":")
+}
+
 /// `fleetctl` that talks to one node.
 #[derive(Clone, Debug)]
 pub(super) struct Tool {
@@ -42,7 +51,7 @@ impl Tool {
             .args(["--endpoint", &self.endpoint, "-o", "json"])
             .args(arguments)
             .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap_or_default())
+            .env("PATH", search_path())
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
             .output()

@@ -6,7 +6,7 @@ use super::workflows::PIN;
 use super::workshop;
 use super::{LISTS, Office, RELEASE_WITHOUT, WEBHOOK_SECRET};
 use crate::harness::tool::{text, words};
-use crate::releases::data::all_releases;
+use crate::releases::data::{all_releases, check_each};
 use crate::releases::making::answers;
 use crate::releases::opening::{assert_has, assert_history};
 use crate::releases::tool::until;
@@ -30,6 +30,13 @@ impl Office {
             if line == "policy list" {
                 // It counts the jobs of the current period, and the schedule `due` may have started one.
                 remove(&mut then, &["started"]);
+            }
+            if line == "trigger list" {
+                // A new leader polls at once.
+                let triggers = then["triggers"].as_array_mut().expect("a list").iter_mut();
+                triggers
+                    .filter_map(|trigger| trigger.get_mut("polling"))
+                    .for_each(|polling| remove(polling, &["lastJobId"]));
             }
             let Some((list, id)) = list else {
                 assert_has(&now, &then, line);
@@ -138,7 +145,17 @@ impl Office {
             steps.push(workshop::STEP);
             steps.sort_unstable();
         }
+        if self.has_reception() {
+            self.check_reception();
+        }
         assert_eq!(self.steps(), steps, "each remaining step runs once, and no finished one again");
+    }
+
+    fn check_code_jobs(&self) {
+        self.check_python_job();
+        if self.has_reception() {
+            self.check_typescript_job();
+        }
     }
 }
 
@@ -155,42 +172,43 @@ fn remove(value: &mut Value, keys: &[&str]) {
 }
 
 fn releases_with_an_office() -> Vec<String> {
-    let releases: Vec<_> = all_releases().into_iter().filter(|release| release != RELEASE_WITHOUT).collect();
-    assert!(!releases.is_empty());
-    releases
+    all_releases().into_iter().filter(|release| release != RELEASE_WITHOUT).collect()
 }
 
 #[test]
 fn office_of_every_release_opens_and_works() {
-    for release in releases_with_an_office() {
-        let office = Office::open(&release);
+    check_each(&releases_with_an_office(), |release| {
+        let office = Office::open(release);
         office.check_history();
         office.check_lists(&[]);
         assert_eq!(office.scheduled_output("due"), PIN.to_uppercase());
         office.check_functions();
-    }
+    });
 }
 
 #[test]
-#[ignore = "needs Python 3.11"]
-fn python_job_of_every_release_continues() {
+#[ignore = "needs Python 3.11 and Node.js 22"]
+fn code_jobs_of_every_release_and_backup_continue() {
     let mut releases = releases_with_an_office();
     releases.retain(|release| release != workshop::RELEASE_WITHOUT);
-    assert!(!releases.is_empty());
-    for release in releases {
-        Office::open(&release).check_python_job();
-    }
+    check_each(&releases, |release| {
+        Office::open(release).check_code_jobs();
+
+        let restored = Office::restore(release);
+        restored.must("backup release");
+        restored.check_code_jobs();
+    });
 }
 
 #[test]
 fn backup_of_every_release_restores_and_works() {
-    for release in releases_with_an_office() {
-        let office = Office::restore(&release);
+    check_each(&releases_with_an_office(), |release| {
+        let office = Office::restore(release);
         office.check_history();
         office.must("backup release");
         // The restore pauses schedules and triggers, and the release resumes them. The audit log shows the id of
         // the lost node instead of its name.
         office.check_lists(&["changedAt", "node"]);
         office.check_functions();
-    }
+    });
 }

@@ -23,6 +23,7 @@ pub(crate) fn write(folder: &Path) {
     office.create_schedules();
     office.open_incidents();
     office.fill_workshop();
+    office.fill_reception();
     // Uses of keys and counted calls reach the log within a second, and would change the responses afterwards.
     until("the responses to stay the same", || {
         let earlier = office.facts["lists"].take();

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{BACKUP, DATA, FACTS, Office, PASSPHRASE, workshop};
+use super::{BACKUP, DATA, FACTS, Office, PASSPHRASE, reception, workshop};
 use crate::harness::node::binary;
 use crate::releases::data::{releases, unpack};
 use crate::releases::opening::{later_machine, launcher};
@@ -15,7 +15,11 @@ impl Office {
         let facts = std::fs::read_to_string(releases().join(release).join(FACTS)).expect("the release has an office");
         let mut office = Self::new(serde_json::from_str::<Value>(&facts).expect("JSON"));
         assert_eq!(office.has_workshop(), release != workshop::RELEASE_WITHOUT);
-        let environment = later_machine(&office.cluster, &office.facts);
+        assert_eq!(office.has_reception(), !reception::RELEASES_WITHOUT.contains(&release));
+
+        let mut environment = later_machine(&office.cluster, &office.facts);
+        let crm = office.crm.local_addr().expect("it is bound");
+        environment.push((reception::CRM_PORT.to_owned(), crm.port().to_string()));
         office.cluster.nodes[0].machine.launcher = launcher(&office.cluster, &environment);
         office.admin.environment.extend(environment);
         office.write("open", "");

@@ -18,7 +18,7 @@ use crate::releases::opening::assert_has;
 use crate::releases::tool::until;
 
 /// The release whose office has no workshop.
-pub(crate) const RELEASE_WITHOUT: &str = "69654e6f";
+pub(super) const RELEASE_WITHOUT: &str = "69654e6f";
 /// The step that [`Office::check_workshop`] runs.
 pub(super) const STEP: &str = "invoice/3";
 
@@ -157,12 +157,28 @@ impl Office {
         let mut write_ahead = std::fs::read(data_dir.join("fleet.wal")).expect("the release has the file");
         write_ahead[WRITE_AHEAD_HEAD_BYTES..].fill(0);
         std::fs::write(data_dir.join("fleet.wal"), write_ahead).expect("the directory is writable");
-        copy.start();
+        copy.start_despite_lost_entries();
         copy.admin.reach(self.fact("jobs", "corrected"), "waiting");
         let missing = copy.admin.run(&["job", "get", &job]).expect_err("only the write-ahead file had the job");
         assert!(missing.contains("does not exist"), "{missing}");
 
         self.facts["jobs"]["last"] = json!(job);
+    }
+
+    /// Starts a node whose write-ahead file is damaged, with the flag that its refusal names.
+    fn start_despite_lost_entries(&mut self) {
+        const FLAG: &str = "--accept-wal-loss";
+        self.cluster.start_node(0);
+        let node = &mut self.cluster.nodes[0];
+        let loss = until("the node to refuse its data", || {
+            let log = node.log();
+            let named = log.split_once(&format!("`{FLAG} ")).and_then(|(_, rest)| rest.split_once('`'));
+            named.map(|(loss, _)| loss.to_owned()).ok_or_else(|| log.clone())
+        });
+        node.end();
+
+        node.extra_arguments.extend([FLAG.to_owned(), loss]);
+        self.start();
     }
 }
 
@@ -179,7 +195,7 @@ pub(super) fn is_only_written_ahead(data_dir: &Path, job: &str) -> bool {
 /// Checking, with the current programs.
 impl Office {
     /// Whether the release has recorded a workshop.
-    pub(crate) fn has_workshop(&self) -> bool {
+    pub(super) fn has_workshop(&self) -> bool {
         self.facts["workshop"].is_object()
     }
 
