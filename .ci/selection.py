@@ -2,10 +2,11 @@
 
 The tests of a crate are affected by its files and by the code of the crates that it uses. A file also affects every
 source that names its path, as in `include_str!`. Every crate is part of a program, so it affects all suites with real
-processes, unless `AREAS` names fewer. A path that no rule knows selects everything.
+processes, unless its manifest names fewer as `package.metadata.fleet.suites`. A path that no rule knows selects
+everything.
 
 Reads the changed paths from standard input, separated by NUL. Prints the reasons, and writes the selection as JSON to
-the file in its argument.
+the file in its first argument. The second one is the base commit.
 """
 
 import json
@@ -13,30 +14,12 @@ import os
 import re
 import subprocess
 import sys
+import tomllib
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-# The suites with real processes that check an area. For any other crate, all of them run.
-AREAS = {
-    "crates/api/ui": "bad_input browser operator releases teams",
-    "crates/bin/fleet-tools": "code robots",
-    "crates/language/batch": "browser operator",
-    "crates/language/diagram": "browser operator",
-    "crates/language/editor": "browser operator",
-    "crates/ops/alerts": "browser operations operator releases teams",
-    "crates/ops/archives": "operations releases",
-    "crates/ops/backup": "browser graphs operations operator releases services teams",
-    "crates/ops/graphs": "browser graphs releases teams",
-    "crates/ops/maintenance": "browser operations teams",
-    "crates/ops/schemas": "graphs releases teams",
-    "crates/ops/services": "browser chaos operations releases services teams",
-    "crates/services": "browser chaos operations releases services",
-    "crates/testing/sim": "",
-    "crates/testing/fixtures": "",
-    "crates/tools": "code robots",
-    "crates/work/code": "code releases",
-}
+from tools import Table, locked_versions
 
 # A program, and another crate whose tests start it.
 STARTED_BY_TESTS = {"fleet-tools": "fleet-import"}
@@ -44,11 +27,13 @@ STARTED_BY_TESTS = {"fleet-tools": "fleet-import"}
 # Commands in the manual use these files, so no source needs to name them.
 USED_BY_COMMANDS = ("config", "deploy", "docs/examples")
 # Only `tidy`, the linters, clippy, and the sources that name a file here depend on it.
-WITHOUT_TESTS = ("benches", "docs", ".github", "README.md", "LICENSE")
+WITHOUT_TESTS = ("benches", "docs", ".github", ".ci/passed-tools.txt", "README.md", "LICENSE")
 LINTED_SUFFIXES = (".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".pyi", ".toml")
 SOURCE_SUFFIXES = (".rs", ".mjs", ".py", ".sh")
 # It reads the whole repository, and always runs.
 TIDY = "tests/tidy/"
+# It compiles the folder `proto`.
+PROTOCOL = "crates/base/protocol"
 
 
 @dataclass(frozen=True)
@@ -57,6 +42,9 @@ class Crate:
     folder: str
     uses: frozenset[str]
     tests_use: frozenset[str]
+    libraries: frozenset[str]
+    # The suites with real processes that check it. If it names none, all of them run.
+    suites: tuple[str, ...] | None
 
 
 @dataclass(frozen=True)
@@ -129,13 +117,23 @@ def select_for_code(project: Project, changed: Crate) -> Selection:
     rebuilt = with_users({changed.name}, {crate.name: set(crate.uses) for crate in project.crates})
     tested = [crate for crate in project.crates if crate.name in rebuilt or crate.tests_use & rebuilt]
     started_by = {user for program, user in STARTED_BY_TESTS.items() if program in rebuilt}
-    area = next((suites.split() for folder, suites in AREAS.items() if is_within(changed.folder, folder)), None)
 
     return Selection(
         crates={crate.name for crate in tested if crate.folder} | started_by,
-        suites=set(project.suites if area is None else area),
+        suites=set(project.suites if changed.suites is None else changed.suites),
         has_simulation=any(not crate.folder for crate in tested),
     )
+
+
+def select_for_lock(project: Project, before: list[Table], after: list[Table]) -> list[tuple[str, Selection]]:
+    """The reasons and selections for the crates that use a changed library, directly or not."""
+    return [
+        (f"a library of {crate.name}", select_for_code(project, crate))
+        for crate in project.crates
+        # That crate has no code, and names every library.
+        if crate.name != "fleet-features"
+        and locked_versions(before, set(crate.libraries)) != locked_versions(after, set(crate.libraries))
+    ]
 
 
 def select_for_root_test(project: Project, path: str) -> Selection:
@@ -151,7 +149,7 @@ def select_for_root_test(project: Project, path: str) -> Selection:
 
 def select_for_place(project: Project, path: str) -> tuple[str, Selection]:
     """The reason and the selection that follow from the place of a changed file."""
-    if crate := project.crate_of(path):
+    if crate := project.crate_of(PROTOCOL if is_within(path, "proto") else path):
         if is_within(path, f"{crate.folder}/tests"):
             return f"the tests of {crate.name}", Selection(crates={crate.name})
         return f"the code of {crate.name}", select_for_code(project, crate)
@@ -224,7 +222,10 @@ def read_crates() -> list[Crate]:
         own = [dependency for dependency in package["dependencies"] if "path" in dependency]
         uses = frozenset(dependency["name"] for dependency in own if dependency["kind"] != "dev")
         tests_use = frozenset(dependency["name"] for dependency in own if dependency["kind"] == "dev")
-        crates.append(Crate(package["name"], "" if folder == "." else folder, uses, tests_use))
+        libraries = frozenset(dependency["name"] for dependency in package["dependencies"] if dependency not in own)
+        named = (package["metadata"] or {}).get("fleet", {}).get("suites")
+        suites = None if named is None else tuple(named)
+        crates.append(Crate(package["name"], "" if folder == "." else folder, uses, tests_use, libraries, suites))
     return crates
 
 
@@ -252,13 +253,17 @@ def read_project(changed: list[str]) -> Project:
     return project
 
 
-def main(result: Path) -> None:
+def main(result: Path, base: str) -> None:
     changed = sorted(set(sys.stdin.read().split("\0")) - {""})
     project = read_project(changed)
 
     total = Selection()
     for path in changed:
-        reasons = select_for_file(project, path)
+        if path == "Cargo.lock":
+            locks = [output_of("git", "show", f"{base}:{path}"), Path(path).read_text()]
+            reasons = select_for_lock(project, *(tomllib.loads(lock)["package"] for lock in locks))
+        else:
+            reasons = select_for_file(project, path)
         print(f"  {path}: {'; '.join(dict.fromkeys(reason for reason, _ in reasons))}")
         for _, selection in reasons:
             total.add(selection)
@@ -271,4 +276,4 @@ def main(result: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    main(Path(sys.argv[1]), sys.argv[2])

@@ -21,7 +21,7 @@ jobs:
   test:
     name: ${{ github.event_name == 'schedule' && 'full' || 'gate' }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 120 }}
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
     # The scripts need Debian and root.
     container:
       image: rust:1.95.0-bookworm
@@ -33,7 +33,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # `.ci/full` builds the latest release from the history.
+          # `.ci/full` builds two earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - name: Let root use the runner's checkout
@@ -54,6 +54,7 @@ jobs:
       # The cache keeps the folders of installed tools, but not their files.
       - name: Keep only compiled dependencies
         run: mkdir -p target && find target -mindepth 1 -maxdepth 1 -type d ! -name debug -exec rm -rf {} +
+      # The gate leaves out the suites of unchanged tools. The nightly run has them all.
       - if: github.event_name != 'schedule'
         run: .ci/run
       - if: github.event_name == 'schedule'
