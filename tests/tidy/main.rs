@@ -4,6 +4,7 @@
 mod crates;
 mod edges;
 mod honesty;
+mod interpreters;
 mod manual;
 mod sources;
 

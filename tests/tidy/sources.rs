@@ -12,7 +12,7 @@ const CORE_LINES_MAX: usize = 1_500;
 
 /// The lines of production code in a file, each with its number. Blank lines, comments and items for tests are left out, so
 /// that no limit discourages them.
-fn production_lines(text: &str) -> Vec<(usize, &str)> {
+pub(crate) fn production_lines(text: &str) -> Vec<(usize, &str)> {
     let mut numbered = (1..).zip(text.lines());
     let mut lines = Vec::new();
     while let Some((number, line)) = numbered.next() {

@@ -18,6 +18,7 @@ use fleet_protocol::client::until_led;
 use fleet_protocol::roles::Rights;
 use fleet_protocol::scope::Scope;
 use fleet_protocol::status::http_status;
+use fleet_semantics::Semantics;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::{Job, JobSpec};
 use fleet_store::state::jobs;
@@ -25,7 +26,7 @@ use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::{ActingJob, Mandate, Principal};
 use fleet_workflow::dsl::call::approval::{ADDRESS_FUNCTION, UNSENT_FUNCTION};
-use fleet_workflow::dsl::call::graph::{GRAPH, LINEAR_COMMITS_SINCE};
+use fleet_workflow::dsl::call::graph::GRAPH;
 use fleet_workflow::dsl::call::state::StateFunction;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Map, Value, json};
@@ -104,7 +105,7 @@ impl BuiltInFunctions {
             return Err(Error::new(ErrorKind::InvalidInput, "`commitId` is null; leave it out for the newest commit"));
         }
         let call = fleet_operations::parse(given(arguments)?.into())?;
-        let key = Some(key).filter(|_| spec.interpreter >= LINEAR_COMMITS_SINCE);
+        let key = Some(key).filter(|_| Semantics::of(spec.interpreter).linear_commits);
         let shows_warnings = key.is_some();
         let capsule::Reply { mut data, warnings } = capsule::run(self.calls_of(acting), call, key).await?;
         if let Some(members) = data.as_object_mut().filter(|_| shows_warnings && !warnings.is_empty()) {

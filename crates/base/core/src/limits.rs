@@ -19,11 +19,9 @@ pub const COMPILED_BYTES_MAX: usize = 64 * MIB;
 pub const INPUT_BYTES_MAX: usize = MIB;
 /// Largest job output, bytes of JSON.
 pub const OUTPUT_BYTES_MAX: usize = MIB;
-/// The interpreter version from which jobs may have large results and journals. Earlier nodes can neither receive nor replay them.
-pub const LARGE_DATA_SINCE: u32 = 9;
 /// Largest result of one effect, bytes of JSON.
 pub const EFFECT_RESULT_BYTES_MAX: usize = 32 * MIB;
-/// The same before [`LARGE_DATA_SINCE`], and for protocols other than plain HTTP and tools.
+/// The same for jobs without `Semantics::large_data`, and for protocols other than plain HTTP and tools.
 pub const EARLY_RESULT_BYTES_MAX: usize = MIB;
 /// Most values in the JSON of one result. Each takes about 250 bytes of memory, however short its text is.
 pub const EFFECT_RESULT_VALUES_MAX: usize = 2_000_000;
@@ -67,7 +65,7 @@ pub const PROTO_FILES_MAX: usize = 64;
 pub const CALL_MESSAGES_MAX: usize = 10_000;
 /// Largest journal of one job, bytes.
 pub const JOURNAL_BYTES_MAX: u64 = 2_048 * MIB as u64;
-/// The same before [`LARGE_DATA_SINCE`].
+/// The same for jobs without `Semantics::large_data`.
 pub const EARLY_JOURNAL_BYTES_MAX: u64 = 64 * MIB as u64;
 /// Most bytes of a job's records that a disconnected robot stores on its own disk.
 pub const OWN_JOURNAL_BYTES_MAX: u64 = 64 * MIB as u64;

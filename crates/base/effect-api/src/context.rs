@@ -5,6 +5,7 @@ use std::sync::Arc;
 use fleet_core::{JobId, Timestamp};
 use fleet_journal::event::EffectPath;
 use fleet_journal::kept::EffectKey;
+use fleet_semantics::Semantics;
 use tokio::sync::watch;
 
 use crate::{Grace, Lease};
@@ -34,15 +35,12 @@ pub struct EffectContext {
     pub lease: Lease,
 }
 
-/// The interpreter version from which requests have a UUID as their idempotency key. A robot with an older version never
-/// runs such a job, so all runs of an effect have the same key.
-const UUID_KEYS_SINCE: u32 = 6;
-
 impl EffectContext {
     /// The value for the header `Idempotency-Key`: a UUID (version 8) derived like the effect's key. Many servers compare
     /// only 36 characters, and the effect's key begins with the job.
     pub fn idempotency_key(&self) -> String {
-        if self.inherited.as_ref().map_or(self.interpreter, |key| key.interpreter) < UUID_KEYS_SINCE {
+        let interpreter = self.inherited.as_ref().map_or(self.interpreter, |key| key.interpreter);
+        if !Semantics::of(interpreter).uuid_keys {
             return self.key();
         }
         self.child_job().to_string()
@@ -112,7 +110,7 @@ mod tests {
         let context = |path: &str| EffectContext {
             job: JobId::from_bytes([7; 16]),
             node_name: "a".into(),
-            interpreter: UUID_KEYS_SINCE,
+            interpreter: 6,
             path: EffectPath(path.to_owned()),
             earlier_runs: 0,
             inherited: None,

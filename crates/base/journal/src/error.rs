@@ -56,9 +56,6 @@ impl Exception {
     }
 }
 
-/// The interpreter version from which errors contain their HTTP response. Jobs of earlier versions ignore it.
-pub const RESPONSES_SINCE: u32 = 6;
-
 /// An HTTP response with an error status.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -18,6 +18,7 @@ pub mod duration;
 pub mod emit;
 pub mod error;
 pub mod event;
+pub(crate) mod feature;
 pub(crate) mod fields;
 pub mod r#for;
 pub mod fork;
@@ -42,6 +43,7 @@ pub mod wait;
 
 use std::collections::BTreeSet;
 
+use fleet_semantics::{LAST_DERIVED_VERSION, Semantics};
 use serde_json::Value;
 
 use self::authentication::{AuthenticationPolicy, AuthenticationReference};
@@ -51,13 +53,13 @@ use self::data::{Input, Output};
 use self::document::Document;
 use self::duration::Duration;
 use self::error::{ErrorDefinition, ErrorReference};
+use self::feature::Feature;
 use self::fields::Fields;
 use self::reader::{Place, Reader};
 use self::retry::{RetryPolicy, RetryReference};
 use self::schedule::Schedule;
 use self::task::{Task, TaskKind, TaskList, Timeout};
 use self::value::{literal, text, word};
-use crate::machine::PINNED_SINCE;
 use crate::machine::variables::Stage;
 use crate::problem::Problem;
 use crate::source::{Content, Node};
@@ -121,12 +123,12 @@ impl Default for Evaluate {
 }
 
 impl Workflow {
-    /// Pins the workflow to the interpreter version of a job. Releases without version [`PINNED_SINCE`] derive the version
-    /// from the definition, so older jobs keep that one on every robot.
+    /// Pins the workflow to the interpreter version of a job. Releases without [`Semantics::pinned_by_site`] derive the
+    /// version from the definition, so their jobs keep that one on every robot.
     pub fn pin(&mut self, version: u32) {
-        self.interpreter = match version < PINNED_SINCE {
-            true => self.interpreter.min(PINNED_SINCE - 1),
-            false => self.interpreter.max(version),
+        self.interpreter = match Semantics::of(version).pinned_by_site {
+            true => self.interpreter.max(version),
+            false => self.interpreter.min(LAST_DERIVED_VERSION),
         };
     }
 
@@ -290,7 +292,7 @@ fn read_evaluate(place: &Place<'_>, reader: &mut Reader) -> Option<Evaluate> {
     let mode = fields.optional("mode", reader, |place, reader| {
         let mode = word(place, reader, &[("strict", EvaluateMode::Strict), ("loose", EvaluateMode::Loose)])?;
         if mode == EvaluateMode::Loose {
-            reader.requires_interpreter(5);
+            reader.requires_interpreter(Feature::LooseEvaluation);
         }
         Some(mode)
     });

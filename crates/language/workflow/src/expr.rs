@@ -8,8 +8,9 @@
 //! Expressions have no access to the environment, the clock (`now` is the recorded time of the event), the local time
 //! zone, input or output. Functions defined in an expression cannot be recursive or take functions as parameters.
 //!
-//! The functions are those of jq 1.6. Jobs that are pinned to an interpreter version before [`JQ_SINCE`] have fewer, and
-//! some return other results. Operators, updates and further functions follow jq since [`EXACT_SINCE`].
+//! The functions are those of jq 1.6. Jobs without [`jq_functions`](fleet_semantics::Semantics::jq_functions) have fewer, and
+//! some return other results. Operators, updates and further functions follow jq with
+//! [`exact_jq`](fleet_semantics::Semantics::exact_jq).
 
 pub(crate) mod advice;
 mod arithmetic;
@@ -44,12 +45,6 @@ pub use template::Template;
 pub use val::Val;
 
 use crate::machine::INTERPRETER_VERSION;
-
-/// The interpreter version from which the functions return the results of jq 1.6.
-pub const JQ_SINCE: u32 = 6;
-
-/// The interpreter version from which expressions have the results on which jq 1.6 and jq 1.8 agree.
-pub const EXACT_SINCE: u32 = 10;
 
 /// The names that an expression may use.
 #[derive(Clone, Copy, Debug)]

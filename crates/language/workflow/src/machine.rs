@@ -41,7 +41,7 @@ mod waits;
 /// The events in a job's journal, and their errors.
 pub mod event {
     pub use fleet_journal::cleanup::{CHILD_CANCELLED, LIMIT_PATH};
-    pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception, RESPONSES_SINCE};
+    pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception};
     pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
     pub use fleet_journal::notice::{BEFORE_REQUESTS, Notice};
 
@@ -67,13 +67,6 @@ pub use self::stack::on_big_stack;
 /// The newest interpreter version. This software supports all versions up to it. A job is pinned to the version that
 /// all nodes of its site had at its first start, so every robot with at least that version produces the same commands.
 pub const INTERPRETER_VERSION: u32 = 10;
-
-/// The interpreter version from which the site determines the version of a job. Jobs of older versions are pinned to
-/// the oldest version that supports their definition.
-pub const PINNED_SINCE: u32 = 6;
-
-/// The interpreter version from which `exit` in a `for` ends the iteration and not the loop.
-const EXIT_ENDS_ITERATION_SINCE: u32 = 6;
 
 /// Maximum size of a workflow's output as JSON.
 pub const OUTPUT_BYTES_MAX: usize = 1 << 20;

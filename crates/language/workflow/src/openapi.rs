@@ -24,10 +24,6 @@ pub use self::describe::describe;
 pub use self::request::Request;
 pub use self::server::{Server, Variable};
 
-/// The interpreter version from which requests have the formats that a document describes for forms, nested objects,
-/// responses and keys. Jobs of older versions keep their requests, and older robots can read their operations.
-const FORMATS_SINCE: u32 = 6;
-
 /// The data needed to call an operation. It is stored in journals, so new fields need a default with which a request
 /// stays the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

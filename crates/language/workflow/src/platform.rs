@@ -20,9 +20,6 @@ const CONTROL_TOOLS: [&str; 7] = [
     "waitForControl",
 ];
 
-/// The interpreter version that knows `platform` and `shell`.
-pub(crate) const PLATFORMS_SINCE: u32 = 10;
-
 /// The prefix of the capability of a [`Platform`]. Robots of earlier releases run on Linux, and do not report it.
 pub const PLATFORM_WORD: &str = "platform:";
 

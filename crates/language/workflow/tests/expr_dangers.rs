@@ -3,8 +3,11 @@
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use fleet_workflow::expr::{EXACT_SINCE, Names, Program, Val, begin_event};
+use fleet_workflow::expr::{Names, Program, Val, begin_event};
 use serde_json::json;
+
+/// The first interpreter version with the exact results of jq.
+const FIRST_EXACT: u32 = 10;
 
 fn run(text: &str) -> Result<serde_json::Value, String> {
     begin_event();
@@ -123,7 +126,7 @@ fn endless_expressions_fail_reproducibly() {
 fn endless_updates_of_earlier_versions_are_stopped() {
     for text in ["recurse(.) |= .", "repeat(.) |= .", "(.a | while(true; .)) = 1", "until(false; .) |= 1"] {
         begin_event();
-        let program = Program::compile(text, Names { variables: &[], interpreter: EXACT_SINCE - 1 }).unwrap();
+        let program = Program::compile(text, Names { variables: &[], interpreter: FIRST_EXACT - 1 }).unwrap();
         let error = program.evaluate(&Val::from(json!({"a": [1]})), &|_| Val::Null, 0).unwrap_err();
         assert!(error.contains("updates are nested"), "{text}: {error}");
     }

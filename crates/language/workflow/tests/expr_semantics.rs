@@ -1,8 +1,11 @@
 //! A table of expressions, inputs and results.
 
-use fleet_workflow::expr::{self, JQ_SINCE, Names, Program, Scope, Template, Val};
+use fleet_workflow::expr::{self, Names, Program, Scope, Template, Val};
 use proptest::prelude::{ProptestConfig, proptest};
 use serde_json::{Value, json};
+
+/// The first interpreter version with the functions of jq 1.6.
+const FIRST_JQ: u32 = 6;
 
 fn evaluate(text: &str, input: &Value) -> Result<Value, String> {
     let program = Program::compile(text, &["input", "context"])?;
@@ -215,7 +218,7 @@ fn space_after_the_brace_marks_an_expression_in_a_command() {
     ];
     for (command, expected) in table {
         assert_eq!(filled(Template::compile_command(command, names)), expected, "{command}");
-        let older = Names { interpreter: JQ_SINCE - 1, ..names };
+        let older = Names { interpreter: FIRST_JQ - 1, ..names };
         assert_eq!(filled(Template::compile_command(command, older)), command, "older jobs keep their command");
     }
 }
@@ -233,8 +236,8 @@ fn jobs_of_older_versions_keep_their_functions() {
         ("1.5 | todate", Ok(json!("1970-01-01T00:00:01.5Z")), json!("1970-01-01T00:00:01Z")),
         ("\"b\" | [match(\"(a)?b\").captures[].string]", Ok(json!([])), json!([null])),
     ] {
-        assert_eq!(result(text, JQ_SINCE - 1), older.map_err(str::to_owned), "{text}");
-        assert_eq!(result(text, JQ_SINCE), Ok(newer), "{text}");
+        assert_eq!(result(text, FIRST_JQ - 1), older.map_err(str::to_owned), "{text}");
+        assert_eq!(result(text, FIRST_JQ), Ok(newer), "{text}");
     }
 }
 

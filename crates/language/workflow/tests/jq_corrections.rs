@@ -1,11 +1,14 @@
-//! The results that follow jq since [`EXACT_SINCE`], and that jobs of the version before it keep.
+//! The results that follow jq since [`FIRST_EXACT`], and that jobs of the version before it keep.
 //!
 //! Each line of `tests/jq/corrections.tsv` is a case.
 
-use fleet_workflow::expr::{EXACT_SINCE, Names, Program, Val, begin_event};
+use fleet_workflow::expr::{Names, Program, Val, begin_event};
 use serde_json::{Value, json};
 
 use crate::jq_builtins::is_same;
+
+/// The first interpreter version with the exact results of jq.
+const FIRST_EXACT: u32 = 10;
 
 const CASES: &str = include_str!("jq/corrections.tsv");
 
@@ -22,7 +25,7 @@ fn new_jobs_get_the_results_of_jq_and_old_ones_their_own() {
         let [program, exact, earlier] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
         assert_ne!(exact, earlier, "{program} corrects nothing");
 
-        for (interpreter, expected) in [(EXACT_SINCE, exact), (EXACT_SINCE - 1, earlier)] {
+        for (interpreter, expected) in [(FIRST_EXACT, exact), (FIRST_EXACT - 1, earlier)] {
             let found = outputs(program, interpreter);
             let fits = match &found {
                 Ok(found) => expected != "error" && is_same(found, &serde_json::from_str(expected).expect(line)),
@@ -39,7 +42,7 @@ fn new_jobs_get_the_results_of_jq_and_old_ones_their_own() {
 #[test]
 fn division_by_zero_names_its_cause() {
     let expected = "cannot calculate 100 / 0, because the divisor is zero";
-    assert_eq!(outputs("100 / 0", EXACT_SINCE), Err(expected.to_owned()));
+    assert_eq!(outputs("100 / 0", FIRST_EXACT), Err(expected.to_owned()));
 }
 
 #[test]
@@ -52,7 +55,7 @@ fn end_of_a_pattern_also_matches_before_a_final_line_break() {
         (r#""abc\n" | capture("^(?<a>[^,]*?)$").a"#, json!("abc")),
         (r#""a \n" | sub("\\s+$"; "")"#, json!("a")),
     ] {
-        assert_eq!(outputs(program, EXACT_SINCE), Ok(json!([expected])), "{program}");
+        assert_eq!(outputs(program, FIRST_EXACT), Ok(json!([expected])), "{program}");
     }
 }
 
@@ -67,7 +70,7 @@ fn extensions_of_earlier_releases_remain() {
         ("try ([2026, 1, 30, 0, 0, 0] | mktime) catch \"no date\"", json!("no date")),
         ("{} | .a = .b // 1", json!({"a": 1})),
     ] {
-        assert_eq!(outputs(program, EXACT_SINCE), Ok(json!([expected])), "{program}");
+        assert_eq!(outputs(program, FIRST_EXACT), Ok(json!([expected])), "{program}");
     }
 }
 
@@ -76,6 +79,6 @@ fn extensions_of_earlier_releases_remain() {
 fn updates_extend_a_growing_value_in_place() {
     for step in [".list |= . + [$x]", ".list += [$x]", ".list[\"\\($x)\"] |= $x", "(.list | select(true)) += [$x]"] {
         let program = format!("reduce range(8000) as $x ({{}}; {step}) | .list | length");
-        assert_eq!(outputs(&program, EXACT_SINCE), Ok(json!([8000])), "{step}");
+        assert_eq!(outputs(&program, FIRST_EXACT), Ok(json!([8000])), "{step}");
     }
 }

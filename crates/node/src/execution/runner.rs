@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_semantics::Semantics;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{mpsc, watch};
 
-use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
 use fleet_effect_api::Stopper;
 use fleet_replication::Attention;
@@ -342,7 +342,7 @@ impl Execution<'_> {
             Box::pin(self.apply_events(unstarted)).await?;
         }
 
-        if self.interpreter >= LARGE_DATA_SINCE && self.state.wants_checkpoint() {
+        if Semantics::of(self.interpreter).large_data && self.state.wants_checkpoint() {
             Box::pin(self.write_checkpoint()).await?;
         }
         let now = self.deps.clock.now();

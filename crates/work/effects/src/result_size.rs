@@ -2,7 +2,8 @@
 
 use std::io;
 
-use fleet_core::limits::{EARLY_RESULT_BYTES_MAX, EFFECT_RESULT_BYTES_MAX, EFFECT_RESULT_VALUES_MAX, LARGE_DATA_SINCE};
+use fleet_core::limits::{EARLY_RESULT_BYTES_MAX, EFFECT_RESULT_BYTES_MAX, EFFECT_RESULT_VALUES_MAX};
+use fleet_semantics::Semantics;
 use fleet_workflow::machine::event::ErrorObject;
 use serde_json::Value;
 
@@ -51,7 +52,7 @@ impl io::Write for Meter {
 
 /// The largest result of a job with this `interpreter` version.
 pub(crate) fn bytes_max(interpreter: u32) -> usize {
-    if interpreter >= LARGE_DATA_SINCE { EFFECT_RESULT_BYTES_MAX } else { EARLY_RESULT_BYTES_MAX }
+    if Semantics::of(interpreter).large_data { EFFECT_RESULT_BYTES_MAX } else { EARLY_RESULT_BYTES_MAX }
 }
 
 /// Refuses `json` before it is parsed, if it has too many values.
@@ -96,6 +97,6 @@ mod tests {
     #[test]
     fn jobs_of_early_versions_keep_their_limit() {
         let result = json!("x".repeat(EARLY_RESULT_BYTES_MAX));
-        assert!(check(&result, LARGE_DATA_SINCE - 1).is_err() && check(&result, LARGE_DATA_SINCE).is_ok());
+        assert!(check(&result, 8).is_err() && check(&result, 9).is_ok());
     }
 }

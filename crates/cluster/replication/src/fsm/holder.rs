@@ -1,7 +1,8 @@
 //! Records of the robot that holds a job: results of effects, and how the job continues.
 
-use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, JOURNAL_BYTES_MAX, LARGE_DATA_SINCE};
+use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, JOURNAL_BYTES_MAX};
 use fleet_core::{JobId, Timestamp};
+use fleet_semantics::Semantics;
 use fleet_store::record::journal::journal_full;
 use fleet_store::record::{Ending, JobState, JournalMark, JournalRecord, OriginKind, Reason, Settled, StopCause};
 use fleet_store::state::jobs;
@@ -68,7 +69,7 @@ fn exceeded(scope: &Scope<'_, '_>, job: JobId, bytes: u64) -> Result<Option<u64>
     }
     // Members of an earlier release apply the early limit.
     let is_large = scope.site.gate >= TEAMS_VERSION
-        && jobs::spec(scope.transaction, job)?.is_some_and(|spec| spec.interpreter >= LARGE_DATA_SINCE);
+        && jobs::spec(scope.transaction, job)?.is_some_and(|spec| Semantics::of(spec.interpreter).large_data);
     let bytes_max = if is_large { JOURNAL_BYTES_MAX } else { EARLY_JOURNAL_BYTES_MAX };
     Ok((bytes > bytes_max).then_some(bytes_max))
 }

@@ -6,14 +6,17 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::ConnectorError;
+use crate::dsl::feature::Feature;
 use crate::expr::uri::UriTemplate;
-use crate::expr::{EXACT_SINCE, Names, Scope, Template, Val, begin_event};
+use crate::expr::{Names, Scope, Template, Val, begin_event};
 use crate::machine::event::ErrorObject;
 use crate::machine::fault;
 use crate::source::{Content, Node};
 
-const NAMES: Names<'static> =
-    Names { variables: &["steps", "connection", "item", "page", "response"], interpreter: EXACT_SINCE };
+const NAMES: Names<'static> = Names {
+    variables: &["steps", "connection", "item", "page", "response"],
+    interpreter: Feature::Connections.interpreter(),
+};
 
 /// A value that is compiled when it is first used.
 #[derive(Debug, Deserialize)]
@@ -73,7 +76,9 @@ impl Data {
     }
 
     pub(super) fn address(&self, template: &str) -> Result<String, ErrorObject> {
-        self.with_scope(|scope| UriTemplate::compile(template, NAMES)?.expand(&self.arguments, scope, EXACT_SINCE))
+        self.with_scope(|scope| {
+            UriTemplate::compile(template, NAMES)?.expand(&self.arguments, scope, NAMES.interpreter)
+        })
     }
 
     fn noting_null(&self, expression: &Expression) -> Result<(Val, bool), ErrorObject> {

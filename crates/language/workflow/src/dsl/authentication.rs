@@ -1,5 +1,6 @@
 //! Authentication policies.
 
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Component, Place, Reader};
 use super::resource::{check_template, read_literal_uri};
@@ -168,11 +169,11 @@ fn read_kind(key: &str, place: &Place<'_>, reader: &mut Reader) -> Option<Authen
         "digest" => read_credentials(place, reader).map(AuthenticationPolicy::Digest),
         "bearer" => read_bearer(place, reader).map(AuthenticationPolicy::Bearer),
         "oauth2" => {
-            reader.requires_interpreter(2);
+            reader.requires_interpreter(Feature::OAuth);
             read_oauth2(place, true, reader).map(AuthenticationPolicy::OAuth2)
         }
         _ => {
-            reader.requires_interpreter(2);
+            reader.requires_interpreter(Feature::OAuth);
             read_oauth2(place, false, reader).map(AuthenticationPolicy::Oidc)
         }
     })
@@ -228,7 +229,7 @@ fn read_oauth2(place: &Place<'_>, with_endpoints: bool, reader: &mut Reader) -> 
     let mut fields = Fields::open(place, what, reader)?;
     if fields.has_instead("use", reader) {
         let secret = read_secret(&mut fields, reader);
-        reader.requires_interpreter(5);
+        reader.requires_interpreter(Feature::OAuthFromSecret);
         fields.finish("settings from a secret", reader);
         return secret.map(OAuth2Policy::Secret);
     }

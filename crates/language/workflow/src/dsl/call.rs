@@ -31,10 +31,10 @@ use self::openapi::OpenApiCall;
 use self::tool::ToolCall;
 use super::describe::Presence;
 use super::duration::{self, Duration};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::Reader;
 use super::task::TaskList;
-use super::tools::TOOLS_SINCE;
 use super::value::{object, text};
 
 /// A call.
@@ -99,8 +99,8 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
     fields.describe("call", Presence::Required, reader);
     let name = text(&place, reader);
     match name.as_deref() {
-        Some("openapi") => reader.requires_interpreter(2),
-        Some("asyncapi" | "grpc" | "a2a" | "mcp") => reader.requires_interpreter(4),
+        Some("openapi") => reader.requires_interpreter(Feature::OpenApi),
+        Some("asyncapi" | "grpc" | "a2a" | "mcp") => reader.requires_interpreter(Feature::ProtocolCalls),
         _ => {}
     }
     let function = name?;
@@ -113,17 +113,17 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
         Some("a2a") => fields.required("with", reader, a2a::read).map(Box::new).map(Call::A2a),
         Some("mcp") => fields.required("with", reader, mcp::read).map(Box::new).map(Call::Mcp),
         Some("approval") if !is_own => {
-            reader.requires_interpreter(6);
+            reader.requires_interpreter(Feature::Approvals);
             fields.required("with", reader, approval::read).map(Box::new).map(Call::Approval)
         }
         Some("log") if !is_own => {
-            reader.requires_interpreter(TOOLS_SINCE);
+            reader.requires_interpreter(Feature::Tools);
             fields.required("with", reader, log::read).map(Call::Log)
         }
         Some(graph::GRAPH) if !is_own => graph::read(fields, reader).map(Call::Tool),
         // It is not in `BUILT_IN`, because editors do not offer it: only `fleetctl` writes it.
         None if function == "code" && !is_own => {
-            reader.requires_interpreter(code::CODE_SINCE);
+            reader.requires_interpreter(Feature::Code);
             fields.required("with", reader, code::read).map(Box::new).map(Call::Code)
         }
         None if function == agent::AGENT && !is_own && !reader.tool_servers.contains("llm") => {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::authentication::{AuthenticationPolicy, read_policy};
 use super::duration::Duration;
 use super::error::{ErrorDefinition, read_definition};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::resource::{Endpoint, read_endpoint};
@@ -91,7 +92,7 @@ fn read_functions(fields: &mut Fields<'_>, reader: &mut Reader) -> BTreeMap<Stri
         return BTreeMap::new();
     };
     if !members.is_empty() {
-        reader.requires_interpreter(2);
+        reader.requires_interpreter(Feature::Functions);
     }
     let mut functions = BTreeMap::new();
     for (member, value) in members {
@@ -113,7 +114,7 @@ fn read_catalog(place: &Place<'_>, reader: &mut Reader) -> Option<Endpoint> {
 fn read_secrets(place: &Place<'_>, reader: &mut Reader) -> Option<Vec<String>> {
     let secrets = list(place, reader, text)?;
     if !secrets.is_empty() {
-        reader.requires_interpreter(2);
+        reader.requires_interpreter(Feature::Secrets);
     }
     Some(secrets)
 }
@@ -124,7 +125,7 @@ fn read_extensions(place: &Place<'_>, reader: &mut Reader) -> Option<Vec<(String
         Some((member.key.clone(), read_extension(&place, reader)?))
     })?;
     if !extensions.is_empty() {
-        reader.requires_interpreter(2);
+        reader.requires_interpreter(Feature::Extensions);
     }
     Some(extensions)
 }

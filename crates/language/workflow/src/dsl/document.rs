@@ -4,13 +4,13 @@ use serde_json::{Map, Value};
 
 use super::call::connection::read_name;
 use super::duration::{self, Duration, Length};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
-use super::schedule::SCHEDULES_SINCE;
 use super::start::{self, Start};
 use super::tools::{self, FileRules, ToolServer};
 use super::value::{integer, list, literal, literal_object, text, word};
-use crate::platform::{PLATFORMS_SINCE, Platform};
+use crate::platform::Platform;
 use crate::source::Content;
 
 /// The `document` object of a workflow.
@@ -115,8 +115,6 @@ pub enum OnDisconnect {
 /// Maximum `finishWithinSeconds`: one day.
 const MAX_FINISH_SECONDS: i64 = 24 * 60 * 60;
 
-/// The interpreter version from which a workflow can clean up.
-const CLEANUP_SINCE: u32 = 10;
 /// The default of `grace`, unless that is more than half of `cleanup`.
 const GRACE_DEFAULT_MS: u64 = 10_000;
 
@@ -171,7 +169,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     let tags = fields.optional("tags", reader, |place, reader| list(place, reader, non_empty_text)).unwrap_or_default();
     let site = fields.optional("site", reader, label);
     let platform = fields.optional("platform", reader, |place, reader| {
-        reader.requires_interpreter(PLATFORMS_SINCE);
+        reader.requires_interpreter(Feature::Platforms);
         word(place, reader, &[("linux", Platform::Linux), ("windows", Platform::Windows)])
     });
     let priority = fields.optional("priority", reader, priority);
@@ -219,7 +217,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
 }
 
 fn read_cleanup(limit: &Place<'_>, grace_ms: Option<u64>, reader: &mut Reader) -> Option<CleanupTimes> {
-    reader.requires_interpreter(CLEANUP_SINCE);
+    reader.requires_interpreter(Feature::Cleanup);
     let limit_ms = constant_milliseconds(limit, reader)?;
     let grace_ms = grace_ms.unwrap_or_else(|| GRACE_DEFAULT_MS.min(limit_ms / 2));
 
@@ -233,7 +231,7 @@ fn read_schedule(place: &Place<'_>, reader: &mut Reader) -> Option<ScheduleSetti
     let what = "`metadata.fleet.schedule`";
     let mut fields = Fields::open(place, what, reader)?;
     // Older versions refuse files with this key.
-    reader.requires_interpreter(SCHEDULES_SINCE);
+    reader.requires_interpreter(Feature::Schedules);
     let named = |word: &'static str| (word, word);
     let overlaps = ["queue", "allow", "skip", "cancel-previous"].map(named);
     let settings = ScheduleSettings {

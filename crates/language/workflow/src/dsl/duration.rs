@@ -3,6 +3,9 @@
 //! Years and months are calendar units in UTC, counted from the start of the duration. A day is 24 hours and a week is
 //! seven days. A fraction of a year is converted to months, and a fraction of a month to days at 30 days per month.
 
+use fleet_semantics::Semantics;
+
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Form, Place, Reader};
 use super::value::{integer, is_evaluated, text};
@@ -31,9 +34,6 @@ const MAX_MONTHS: u64 = 1200;
 const MAX_MILLISECONDS: u64 = 100 * 366 * DAY_MS;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// The interpreter version from which a duration may have the spellings of flags and forms.
-const SPELLINGS_SINCE: u32 = 9;
-
 impl Length {
     /// The instant this long after `start_ms`, both in milliseconds since the epoch. `None` if it is past the end of
     /// the calendar.
@@ -51,7 +51,7 @@ impl Length {
     /// Parses a text as the version `interpreter` does: ISO 8601, and in newer versions also `24h` or `5 min`.
     pub(crate) fn parse_in(text: &str, interpreter: u32) -> Result<Self, String> {
         let standard = Self::parse(text);
-        if standard.is_ok() || interpreter < SPELLINGS_SINCE {
+        if standard.is_ok() || !Semantics::of(interpreter).duration_spellings {
             return standard;
         }
         match fleet_core::duration::parse(text).map(|length| u64::try_from(length.as_millis())) {
@@ -134,10 +134,10 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<Duration> {
             reader.note_expression(place, Form::Text, text);
             Some(Duration::Expression(text.clone()))
         }
-        Content::Text(text) => match Length::parse_in(text, SPELLINGS_SINCE) {
+        Content::Text(text) => match Length::parse_in(text, Feature::DurationSpellings.interpreter()) {
             Ok(length) => {
                 if Length::parse(text).is_err() {
-                    reader.requires_interpreter(SPELLINGS_SINCE);
+                    reader.requires_interpreter(Feature::DurationSpellings);
                 }
                 Some(Duration::Fixed(length))
             }

@@ -1,6 +1,7 @@
 //! `emit`: publish an event.
 
 use super::event::{EventProperties, read_properties};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::template;
@@ -13,7 +14,7 @@ pub struct Emit {
 }
 
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Emit> {
-    reader.requires_interpreter(3);
+    reader.requires_interpreter(Feature::Events);
     fields.required("emit", reader, |place, reader| {
         let what = "`emit`";
         let mut fields = Fields::open(place, what, reader)?;

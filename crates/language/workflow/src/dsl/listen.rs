@@ -1,6 +1,7 @@
 //! `listen`: wait for events.
 
 use super::event::{ConsumptionStrategy, SubscriptionIterator, read_iterator, read_strategy};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::word;
@@ -29,7 +30,7 @@ pub enum ReadAs {
 }
 
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Listen> {
-    reader.requires_interpreter(3);
+    reader.requires_interpreter(Feature::Events);
     let head = fields.required("listen", reader, read_head);
     let foreach = fields.optional("foreach", reader, read_iterator);
     let (to, read) = head?;

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::call::agent::Agent;
 use super::describe::{Field, Shape};
+use super::feature::Feature;
 use super::probe::Probe;
 use super::suggest::suggestion;
 use crate::machine::variables::Stage;
@@ -297,8 +298,13 @@ impl Reader {
         }
     }
 
-    /// Records that a feature requires at least this interpreter `version`.
-    pub(crate) fn requires_interpreter(&mut self, version: u32) {
+    /// Records that the workflow needs an interpreter that knows `feature`.
+    pub(crate) fn requires_interpreter(&mut self, feature: Feature) {
+        self.raise_interpreter(feature.interpreter());
+    }
+
+    /// Records that the workflow needs at least the interpreter `version`, which the compiler of an expression has found.
+    pub(crate) fn raise_interpreter(&mut self, version: u32) {
         self.interpreter = self.interpreter.max(version);
     }
 

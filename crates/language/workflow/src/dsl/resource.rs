@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::authentication::{AuthenticationReference, read_reference};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Form, Place, Reader};
 use super::value::{is_evaluated, literal, text};
@@ -167,7 +168,7 @@ pub(super) fn read_schema(place: &Place<'_>, reader: &mut Reader) -> Option<Sche
             }
             return Some(SchemaContent::Document(document));
         }
-        reader.requires_interpreter(5);
+        reader.requires_interpreter(Feature::ExternalSchemas);
         reader.before_tasks(|reader| read_resource(&place, reader)).map(SchemaContent::Resource)
     });
     fields.finish(what, reader);

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::duration::{self, Duration};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Form, Place, Reader};
 use super::resource::{ExternalResource, read_resource};
@@ -157,7 +158,7 @@ fn read_run(place: &Place<'_>, reader: &mut Reader) -> Option<Run> {
 }
 
 fn read_container(place: &Place<'_>, reader: &mut Reader) -> Option<Container> {
-    reader.requires_interpreter(4);
+    reader.requires_interpreter(Feature::Containers);
     let what = "a container";
     let mut fields = Fields::open(place, what, reader)?;
     let image = fields.required("image", reader, template);
@@ -195,7 +196,7 @@ fn read_lifetime(place: &Place<'_>, reader: &mut Reader) -> Option<Cleanup> {
         word(place, reader, &[("always", "always"), ("never", "never"), ("eventually", "eventually")])
     });
     if cleanup == Some("eventually") {
-        reader.requires_interpreter(5);
+        reader.requires_interpreter(Feature::EventualCleanup);
     }
     let after = fields.optional("after", reader, duration::read);
     match (cleanup, fields.has("after")) {
@@ -264,7 +265,7 @@ fn read_shell(place: &Place<'_>, reader: &mut Reader) -> Option<Shell> {
 }
 
 fn read_sub_workflow(place: &Place<'_>, reader: &mut Reader) -> Option<SubWorkflow> {
-    reader.requires_interpreter(4);
+    reader.requires_interpreter(Feature::SubWorkflows);
     let what = "`workflow`";
     let mut fields = Fields::open(place, what, reader)?;
     let namespace = fields.required("namespace", reader, text);

@@ -4,13 +4,11 @@
 
 use super::duration::{self, Duration, Length};
 use super::event::{ConsumptionStrategy, read_strategy};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::text;
 use crate::source::{Content, Member};
-
-/// The interpreter version that introduced schedules.
-pub(super) const SCHEDULES_SINCE: u32 = 6;
 
 /// When runs start automatically.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,7 +33,7 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<Schedule> {
     let chosen = fields.exactly_one(&["every", "cron", "after", "on"], what, reader);
     fields.finish(what, reader);
     // Older versions refuse jobs with this field.
-    reader.requires_interpreter(SCHEDULES_SINCE);
+    reader.requires_interpreter(Feature::Schedules);
     let (key, place) = chosen?;
     match key {
         "every" => read_length(&place, reader).map(Schedule::Every),

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::Workflow;
 use super::document::{Document, constant_milliseconds, non_empty_text};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::{boolean, literal_object, word};
@@ -32,8 +33,6 @@ pub const AUTHS: [&str; 14] = [
     "github", "gitlab", "bitbucket", "stripe", "slack", "shopify", "twilio", "standard",
 ];
 
-/// The interpreter version that introduced it.
-const SINCE: u32 = 10;
 const SOURCE_SUFFIX: &str = "-source";
 
 /// How jobs of a deployed workflow start.
@@ -91,7 +90,7 @@ pub fn source_workflow(file: &Value) -> Option<Value> {
 pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<Start> {
     let what = "`metadata.fleet.start`";
     let mut fields = Fields::open(place, what, reader)?;
-    reader.requires_interpreter(SINCE);
+    reader.requires_interpreter(Feature::Start);
     let name = fields.optional("name", reader, non_empty_text);
     let chosen = fields.exactly_one(&KINDS, what, reader);
     fields.finish(what, reader);

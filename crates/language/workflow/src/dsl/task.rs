@@ -4,6 +4,7 @@ mod settings;
 
 use std::collections::BTreeSet;
 
+use fleet_semantics::Semantics;
 use serde_json::{Map, Value};
 
 use super::call::Call;
@@ -362,9 +363,6 @@ pub(super) fn read_timeout_after(place: &Place<'_>, reader: &mut Reader) -> Opti
     after
 }
 
-/// The first interpreter version in which a lost task does not append its data again.
-const APPENDS_ONCE_SINCE: u32 = 10;
-
 impl Task {
     /// The name of its connection.
     pub fn connection(&self) -> Option<&str> {
@@ -383,6 +381,6 @@ impl Task {
             _ => false,
         };
         let is_chosen = self.metadata.get("fleet").is_some_and(|fleet| fleet.get("onLost").is_some());
-        if is_unsafe && !is_chosen && interpreter >= APPENDS_ONCE_SINCE { OnLost::Fail } else { self.on_lost }
+        if is_unsafe && !is_chosen && Semantics::of(interpreter).appends_once { OnLost::Fail } else { self.on_lost }
     }
 }

@@ -5,13 +5,11 @@ mod standard;
 pub use self::standard::{StandardTool, standard};
 use super::call::mcp::{self, McpTransport};
 use super::document::constant_milliseconds;
+use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::{boolean, text};
 use crate::source::Content;
-
-/// The interpreter version that introduced tool servers and `call: log`.
-pub const TOOLS_SINCE: u32 = 7;
 
 /// The servers of `fleet-tools`. A workflow can call them without declaring them.
 pub const STANDARD_SERVERS: [&str; 12] =
@@ -65,7 +63,7 @@ pub fn is_server_name(name: &str) -> bool {
 
 /// Reads a list of names, or an object with the settings of each server.
 pub(super) fn read_servers(place: &Place<'_>, reader: &mut Reader) -> Option<Vec<ToolServer>> {
-    reader.requires_interpreter(TOOLS_SINCE);
+    reader.requires_interpreter(Feature::Tools);
     let servers: Vec<Option<ToolServer>> = if let Some(items) = place.items() {
         items.iter().map(|item| named(&text(item, reader)?, item, reader)).collect()
     } else if let Some(members) = place.members() {
@@ -130,7 +128,7 @@ fn time_limit(place: &Place<'_>, reader: &mut Reader) -> Option<u64> {
 }
 
 pub(super) fn read_file_rules(place: &Place<'_>, reader: &mut Reader) -> Option<FileRules> {
-    reader.requires_interpreter(TOOLS_SINCE);
+    reader.requires_interpreter(Feature::Tools);
     let what = "`metadata.fleet.files`";
     let mut fields = Fields::open(place, what, reader)?;
     let rules = FileRules {

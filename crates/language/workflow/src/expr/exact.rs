@@ -1,4 +1,4 @@
-//! The functions in Rust that have the results of jq since [`EXACT_SINCE`](super::EXACT_SINCE).
+//! The functions in Rust that have the results of jq for jobs with [`exact_jq`](fleet_semantics::Semantics::exact_jq).
 
 use jaq_core::native::{Fun, bome, run, unary, v};
 

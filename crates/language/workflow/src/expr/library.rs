@@ -3,18 +3,20 @@
 //! Everything that accesses the machine is removed, such as `env`, `input`, `debug` and the local time zone. An expression
 //! is compiled only with the definitions it needs, and most need none.
 //!
-//! There are three libraries, each built on the one before: that of the first interpreter versions, that since
-//! [`JQ_SINCE`], and that since [`EXACT_SINCE`]. The library of a released version never changes.
+//! There are three libraries, each built on the one before: that of the first interpreter versions, that for
+//! [`Semantics::jq_functions`], and that for [`Semantics::exact_jq`]. The library of a released version never changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
+use fleet_semantics::Semantics;
 use jaq_core::load::parse::Def;
 use jaq_core::native::Fun;
 
+use super::exact;
 use super::instrument::{Instrument, Origin};
 use super::natives::{self, Kind, TICK};
-use super::{EXACT_SINCE, JQ_SINCE, exact};
+use crate::dsl::feature::Feature;
 
 /// Definitions and functions of jaq that access the environment or are replaced below.
 const REMOVED: [&str; 19] = [
@@ -88,10 +90,10 @@ def @tsv: map(if . == null then "" elif type == "array" or type == "object" then
   | split("\r") | join("\\r") end) | join("\t");
 "#;
 
-/// Definitions since [`JQ_SINCE`].
+/// Definitions for [`Semantics::jq_functions`].
 const JQ_DEFINITIONS: &str = include_str!("jq_1_6.jq");
 
-/// Definitions since [`EXACT_SINCE`].
+/// Definitions for [`Semantics::exact_jq`].
 const EXACT_DEFINITIONS: &str = include_str!("jq_exact.jq");
 
 /// A definition and the functions it calls.
@@ -119,7 +121,7 @@ pub(super) fn reads_machine(name: &str) -> bool {
 fn all_functions(interpreter: u32) -> impl Iterator<Item = Fun<Kind>> {
     let kept = |function: &Fun<Kind>| !REMOVED.contains(&function.0);
     let renamed = move |(name, arguments, native): Fun<Kind>| {
-        (if interpreter < EXACT_SINCE { name } else { exact::name_of(name) }, arguments, native)
+        (if Semantics::of(interpreter).exact_jq { exact::name_of(name) } else { name }, arguments, native)
     };
     let theirs = jaq_core::funs().chain(jaq_std::funs()).filter(kept).map(renamed);
     natives::functions(interpreter).into_iter().chain(theirs)
@@ -131,15 +133,19 @@ impl Library {
         static FIRST: OnceLock<Library> = OnceLock::new();
         static JQ: OnceLock<Library> = OnceLock::new();
         static EXACT: OnceLock<Library> = OnceLock::new();
-        match interpreter {
-            ..JQ_SINCE => FIRST.get_or_init(|| Self::new(1, &[DEFINITIONS])),
-            JQ_SINCE..EXACT_SINCE => JQ.get_or_init(|| Self::new(JQ_SINCE, &[DEFINITIONS, JQ_DEFINITIONS])),
-            EXACT_SINCE.. => EXACT.get_or_init(Self::exact),
+
+        let semantics = Semantics::of(interpreter);
+        if semantics.exact_jq {
+            EXACT.get_or_init(Self::exact)
+        } else if semantics.jq_functions {
+            JQ.get_or_init(|| Self::new(Feature::JqFunctions.interpreter(), &[DEFINITIONS, JQ_DEFINITIONS]))
+        } else {
+            FIRST.get_or_init(|| Self::new(1, &[DEFINITIONS]))
         }
     }
 
     fn exact() -> Self {
-        let mut library = Self::new(EXACT_SINCE, &[DEFINITIONS, JQ_DEFINITIONS]);
+        let mut library = Self::new(Feature::ExactJqFunctions.interpreter(), &[DEFINITIONS, JQ_DEFINITIONS]);
         // A definition would hide the function in Rust.
         for (name, arguments, _) in exact::functions() {
             library.definitions.remove(&(name, arguments.len()));

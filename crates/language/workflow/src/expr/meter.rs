@@ -157,7 +157,7 @@ pub(super) fn now_ms() -> u64 {
     NOW_MS.get()
 }
 
-/// Whether the operators of this evaluation have the results of [`EXACT_SINCE`](super::EXACT_SINCE).
+/// Whether the operators of this evaluation have the results of [`exact_jq`](fleet_semantics::Semantics::exact_jq).
 pub(super) fn is_exact() -> bool {
     IS_EXACT.get()
 }

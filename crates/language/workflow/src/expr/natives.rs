@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use fleet_semantics::Semantics;
 use jaq_core::box_iter::box_once;
 use jaq_core::native::{Fun, bome, run, unary, v};
 use jaq_core::{Cv, DataT, Exn, Lut, Native, ValX};
@@ -14,7 +15,8 @@ use super::meter::{self, Limit};
 use super::order::rank;
 use super::pattern::{self, Groups, Parts};
 use super::val::Val;
-use super::{EXACT_SINCE, JQ_SINCE, exact, may_be_rounded, rounds_integer};
+use super::{exact, may_be_rounded, rounds_integer};
+use crate::dsl::feature::Feature;
 
 /// The function that counts a step. [`super::instrument`] inserts calls of it into every expression.
 pub(super) const TICK: &str = "count_step";
@@ -90,8 +92,9 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
         run(("toarray", v(0), |cv| bome(to_array(cv.1)))),
     ];
     // If two functions have the same name, the first one is called.
-    let mut functions = if interpreter < EXACT_SINCE { Vec::new() } else { exact::functions() };
-    if interpreter >= JQ_SINCE {
+    let semantics = Semantics::of(interpreter);
+    let mut functions = if semantics.exact_jq { exact::functions() } else { Vec::new() };
+    if semantics.jq_functions {
         functions.extend(corrected());
     }
     functions.extend(plain);
@@ -99,7 +102,7 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
     functions
 }
 
-/// The functions that return the results of jq since [`JQ_SINCE`].
+/// The functions that return the results of jq for jobs with [`Semantics::jq_functions`].
 fn corrected() -> [Fun<Kind>; 7] {
     [
         run(("builtins", v(0), |_| bome(builtins()))),
@@ -261,7 +264,7 @@ fn matched(mut cv: Cv<'_, Kind>, parts: Parts, groups: Groups) -> ValR {
 }
 
 fn builtins() -> ValR {
-    let names = Library::of(JQ_SINCE).names().into_iter().map(Val::new_text);
+    let names = Library::of(Feature::JqFunctions.interpreter()).names().into_iter().map(Val::new_text);
     Ok(Val::array(names.collect::<Result<Vec<_>, _>>()?)?)
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::text::cut;
+use fleet_semantics::Semantics;
 use jaq_core::load::lex::{Lexer, StrPart, Token};
 use jaq_core::load::parse::{Def, Parser, Term};
 use jaq_core::load::{Arena, File, Loader};
@@ -16,7 +16,8 @@ use super::library::{self, Library};
 use super::meter::{self, Budget, Limit};
 use super::natives::Kind;
 use super::val::Val;
-use super::{EXACT_SINCE, JQ_SINCE, Names, rewrite};
+use super::{Names, rewrite};
+use crate::dsl::feature::Feature;
 use crate::machine::stack::on_big_stack;
 
 /// Maximum length of an expression in bytes.
@@ -43,7 +44,7 @@ pub struct Program {
     interpreter: u32,
     /// Whether its budget grows with its data.
     pub(super) takes_large_data: bool,
-    /// Whether it has the results of [`EXACT_SINCE`].
+    /// Whether it has the results of [`Semantics::exact_jq`].
     pub(super) is_exact: bool,
 }
 
@@ -75,7 +76,7 @@ impl Program {
     }
 
     fn compile_here(text: &str, names: Names<'_>) -> Result<Self, String> {
-        let is_exact = names.interpreter >= EXACT_SINCE;
+        let is_exact = Semantics::of(names.interpreter).exact_jq;
         // The tokens as written give the better message for an error.
         let mut term = parse(text, |tokens| tokens)?;
         if is_exact && text.contains('%') {
@@ -86,7 +87,7 @@ impl Program {
             Some(code) => (code, 1),
             None => compile_filter(text, term, names)?,
         };
-        let takes_large_data = names.interpreter >= LARGE_DATA_SINCE;
+        let takes_large_data = Semantics::of(names.interpreter).large_data;
         Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data, is_exact })
     }
 
@@ -308,7 +309,7 @@ fn keys_of(term: &Term<&str>, variables: &[&str]) -> Option<Code> {
 /// Compiles a filter. Also returns the oldest interpreter version that knows its functions.
 fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> Result<(Code, u32), String> {
     let (variables, library) = (names.variables, Library::of(names.interpreter));
-    let mut instrument = Instrument::new(Origin::Author, names.interpreter >= EXACT_SINCE);
+    let mut instrument = Instrument::new(Origin::Author, Semantics::of(names.interpreter).exact_jq);
     let (body, height) = instrument.term(term)?;
     let Instrument { called, variables: read, .. } = instrument;
     for (name, arity) in &called {
@@ -333,7 +334,8 @@ fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> R
     let knows_all = |version: &u32| {
         called.iter().all(|call| rewrite::FUNCTIONS.contains(&call.0) || Library::of(*version).knows(*call))
     };
-    let interpreter = [1, JQ_SINCE].into_iter().find(knows_all).unwrap_or(EXACT_SINCE);
+    let earlier = [1, Feature::JqFunctions.interpreter()];
+    let interpreter = earlier.into_iter().find(knows_all).unwrap_or(Feature::ExactJqFunctions.interpreter());
     let deep = recursive || height > SHALLOW_MAX;
     Ok((Code::Filter { filter: Box::new(filter), variables, deep }, interpreter))
 }

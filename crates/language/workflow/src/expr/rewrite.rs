@@ -1,4 +1,5 @@
-//! Rewrites the terms that jaq reads or evaluates differently from jq, since [`EXACT_SINCE`](super::EXACT_SINCE).
+//! Rewrites the terms that jaq reads or evaluates differently from jq, for jobs with
+//! [`exact_jq`](fleet_semantics::Semantics::exact_jq).
 //!
 //! - `%`, `*` and `/` have one precedence.
 //! - If operands have several results, the last operand changes most slowly.

@@ -217,11 +217,11 @@ fn escaped(text: &str) -> String {
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::expr::{EXACT_SINCE, Program, Val, begin_event};
+    use crate::expr::{Program, Val, begin_event};
 
     fn evaluate(expression: &str, input: &Value) -> Result<Value, String> {
         let program = Program::compile(expression, &["context"])?;
-        assert_eq!(program.interpreter(), EXACT_SINCE);
+        assert_eq!(program.interpreter(), 10);
         begin_event();
         program.evaluate(&input.into(), &|_| Val::Null, 0).map(|value| value.to_json())
     }

@@ -6,11 +6,12 @@
 //! With `evaluate.mode: loose`, every string that is a valid expression is evaluated too.
 
 use fleet_core::text::cut;
+use fleet_semantics::Semantics;
 use serde_json::Value;
 
 use super::program::Program;
 use super::val::Val;
-use super::{JQ_SINCE, LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
+use super::{LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
 
 /// The function that compiles a string: [`Template::compile_text`] or [`Template::compile_loosely`].
 pub type ReadText = fn(&str, Names<'_>) -> Result<Template, String>;
@@ -289,7 +290,8 @@ pub(crate) fn split_script<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<Pa
 /// a program of another language that has.
 pub(crate) fn split_command<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<Part<'a>>, String> {
     let is_jq = |body: &str| closing(body).is_some_and(|end| Program::compile(body[..end].trim(), names).is_ok());
-    let is_spaced = |body: &str| names.interpreter >= JQ_SINCE && body.starts_with(char::is_whitespace) && is_jq(body);
+    let reads_spaced = Semantics::of(names.interpreter).spaced_expressions_in_commands;
+    let is_spaced = |body: &str| reads_spaced && body.starts_with(char::is_whitespace) && is_jq(body);
     split(text, &|body| is_reading(body, names) || is_spaced(body))
 }
 

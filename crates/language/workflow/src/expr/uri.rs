@@ -2,20 +2,19 @@
 //! input. The name is used as written, including dots. A missing or `null` property is replaced by nothing; an array or
 //! object is an error.
 //!
-//! From [`CHECKED_SINCE`] on, a value in a template or in a text with `${ }` must not lead to another resource. From
-//! [`EXACT_SINCE`] on, this also holds for a value that an expression joins to a literal text.
+//! With [`Semantics::checked_addresses`], a value in a template or in a text with `${ }` must not lead to another resource.
+//! With [`Semantics::checked_joined_addresses`], this also holds for a value that an expression joins to a literal text.
 
 mod inserted;
 pub(crate) mod joined;
+
+use fleet_semantics::Semantics;
 
 use self::inserted::Address;
 use self::joined::Joined;
 use super::template::{Piece, Template, give, to_text};
 use super::val::Val;
-use super::{EXACT_SINCE, Names, Scope, expression_body};
-
-/// The interpreter version from which the values in an address are checked.
-pub const CHECKED_SINCE: u32 = 9;
+use super::{Names, Scope, expression_body};
 
 /// A compiled URI template.
 #[derive(Debug)]
@@ -43,12 +42,11 @@ impl UriTemplate {
         if expression_body(text).is_some() || text.contains("${") {
             let names = names.into();
             let template = Template::compile_text(text, names)?;
-            return Ok(
-                match expression_body(text).filter(|_| names.interpreter >= EXACT_SINCE).and_then(Joined::split) {
-                    Some(parts) => Self::Joined(template, parts.compile(names)?),
-                    None => Self::Evaluated(template),
-                },
-            );
+            let checks_joined = Semantics::of(names.interpreter).checked_joined_addresses;
+            return Ok(match expression_body(text).filter(|_| checks_joined).and_then(Joined::split) {
+                Some(parts) => Self::Joined(template, parts.compile(names)?),
+                None => Self::Evaluated(template),
+            });
         }
         let mut parts = Vec::new();
         let mut rest = text;
@@ -74,7 +72,8 @@ impl UriTemplate {
 
     /// The URI for this input, in a job that is pinned to the version `interpreter`.
     pub fn expand(&self, input: &Val, scope: &Scope<'_>, interpreter: u32) -> Result<String, String> {
-        let (mut address, is_checked) = (Address::default(), interpreter >= CHECKED_SINCE);
+        let mut address = Address::default();
+        let is_checked = Semantics::of(interpreter).checked_addresses;
         match self {
             Self::Evaluated(Template::Text(pieces)) if is_checked => {
                 let mut number = 0;

@@ -6,9 +6,11 @@
 use std::io;
 use std::sync::Arc;
 
+use fleet_semantics::Semantics;
+
 use super::TaskMilestone;
 use super::command::{Command, EffectPath};
-use super::event::{ErrorObject, RESPONSES_SINCE};
+use super::event::ErrorObject;
 use super::plan::{Flow, Shape, TaskId};
 use super::report::{Report, Skip};
 use super::rounding::Rounded;
@@ -413,8 +415,8 @@ impl Machine {
 
     /// Names the remedy if the workflow has read the list of events from a webhook as if it were the body.
     fn with_input_advice(&self, mut error: ErrorObject) -> ErrorObject {
-        const SINCE: u32 = 10;
-        let Some(detail) = error.detail.as_mut().filter(|_| self.workflow.interpreter() >= SINCE) else { return error };
+        let has_advice = Semantics::of(self.workflow.interpreter()).input_advice;
+        let Some(detail) = error.detail.as_mut().filter(|_| has_advice) else { return error };
         let is_refused_input = error.instance.as_deref() == Some("/") && detail.starts_with("the input does not fit");
         if is_refused_input || detail.contains("cannot index [{\"specversion\"") {
             let input = self.state.raw_input.to_json();
@@ -430,7 +432,7 @@ impl Machine {
     /// The error within its size limits, without the parts that the job's interpreter version does not have.
     fn fit(&self, error: ErrorObject) -> ErrorObject {
         let mut error = error.bounded();
-        error.response.take_if(|_| self.workflow.interpreter() < RESPONSES_SINCE);
+        error.response.take_if(|_| !Semantics::of(self.workflow.interpreter()).errors_have_responses);
         error
     }
 

@@ -7,15 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_journal::error::{is_type, is_uncertain};
 use fleet_journal::event::has_requests;
+use fleet_semantics::Semantics;
 use serde_json::json;
 
 use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, Event, Outcome, ToolSession};
 use super::tasks::Kind;
 use super::{Machine, path};
-
-/// The interpreter version from which jobs can have further attempts.
-const RETRIES_SINCE: u32 = 6;
 
 /// Types of errors that every attempt would repeat, or that are decisions: see [`ErrorObject::standard`].
 pub(super) const FINAL_ERRORS: [&str; 4] = ["validation", "configuration", "authentication", "authorization"];
@@ -332,7 +330,7 @@ impl Machine {
     /// lost with its robot is final too, because of its setting `onLost: fail`. So are a cancellation and a half undone saga.
     pub fn retry_from(&self, last: &Event) -> Option<RetryFrom> {
         let Some(Command::Fail { error }) = self.ended() else { return None };
-        if self.workflow.interpreter() < RETRIES_SINCE
+        if !Semantics::of(self.workflow.interpreter()).further_attempts
             || self.is_timed_out()
             || self.state.cancellation.is_some()
             || self.state.undos.values().any(|undo| !undo.is_done)

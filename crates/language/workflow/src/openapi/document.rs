@@ -3,9 +3,9 @@
 
 use std::borrow::Cow;
 
+use fleet_semantics::Semantics;
 use serde_json::Value;
 
-use super::FORMATS_SINCE;
 use super::source::{REFERENCES_MAX, text};
 use super::yaml;
 use crate::expr::uri::decode;
@@ -54,7 +54,7 @@ impl<'a> IntoIterator for Members<'a> {
 /// A document.
 pub(super) struct Document<'a> {
     root: Members<'a>,
-    /// Whether the job is pinned to a version before [`FORMATS_SINCE`].
+    /// Whether the job lacks [`Semantics::openapi_formats`].
     pub(super) is_for_older: bool,
 }
 
@@ -62,7 +62,7 @@ impl<'a> Document<'a> {
     /// Reads a document from its JSON text, for a job that is pinned to the version `interpreter`.
     pub(super) fn read(json: &'a str, interpreter: u32) -> Result<Self, String> {
         let root = JsonText::new(json).map_err(|error| format!("it is not valid JSON: {error}"))?;
-        Ok(Self { root: Members::of(root), is_for_older: interpreter < FORMATS_SINCE })
+        Ok(Self { root: Members::of(root), is_for_older: !Semantics::of(interpreter).openapi_formats })
     }
 
     /// The members of the document's root.

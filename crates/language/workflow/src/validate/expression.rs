@@ -69,7 +69,7 @@ pub(super) fn check(expressions: &[FoundExpression], reader: &mut Reader) {
             }
         }
         match &checked.compiled {
-            Ok(interpreter) => reader.requires_interpreter(*interpreter),
+            Ok(interpreter) => reader.raise_interpreter(*interpreter),
             Err(why) => {
                 let why = why.strip_prefix("the expression is ").unwrap_or(why);
                 let hint = if why.contains("function") { hyphen_hint(found) } else { String::new() };

@@ -1,15 +1,17 @@
 //! Values in addresses: none leads to another resource than the author wrote.
 
-use fleet_workflow::expr::EXACT_SINCE;
-use fleet_workflow::expr::uri::CHECKED_SINCE;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::{INTERPRETER_VERSION, Machine};
 use serde_json::{Value, json};
 
+use super::versions::FIRST_EXACT;
 use crate::machine_suite::driver::{START_MS, context, run, web};
 use crate::machine_suite::fixtures::Fixture;
 use crate::machine_suite::versions::pinned;
+
+/// The first interpreter version that checks the values in an address.
+const FIRST_CHECKED: u32 = 9;
 
 /// A workflow for the stored journals.
 pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
@@ -17,7 +19,7 @@ pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
         - t:\n    try: [{b: {call: http, with: {method: delete, endpoint: 'http://h/orders/{id}'}}}]\n    catch: {}\n\
         - u:\n    try: [{c: {call: approval, with: {title: Pay, by: '${ [] }'}}}]\n\
         \x20   catch: {do: [{s: {set: {status: '${ $error.status }'}}}]}";
-    vec![Fixture { name: "results of version 9", workflow: pinned(tasks, CHECKED_SINCE), input: json!({"id": 7}) }]
+    vec![Fixture { name: "results of version 9", workflow: pinned(tasks, FIRST_CHECKED), input: json!({"id": 7}) }]
 }
 
 /// The address that a job calls, or the detail of its error.
@@ -67,7 +69,7 @@ fn other_values_give_the_address_of_earlier_versions() {
         ("http://h/orders/{id}", json!("#1001"), "http://h/orders/%231001"),
         ("${ .id }", json!("http://h/a/../b"), "http://h/a/../b"),
     ] {
-        for version in [CHECKED_SINCE - 1, INTERPRETER_VERSION] {
+        for version in [FIRST_CHECKED - 1, INTERPRETER_VERSION] {
             assert_eq!(called(endpoint, &json!({"id": id}), version).as_deref(), Ok(expected), "version {version}");
         }
     }
@@ -82,23 +84,23 @@ fn values_that_an_expression_joins_are_checked() {
     ] {
         let input = |id: Value| json!({"base": "http://h", "id": id});
         for id in [Value::Null, json!(""), json!(".."), json!("#1")] {
-            let why = called(endpoint, &input(id.clone()), EXACT_SINCE).expect_err(endpoint);
+            let why = called(endpoint, &input(id.clone()), FIRST_EXACT).expect_err(endpoint);
             assert!(why.contains("another resource"), "{endpoint} {id}: {why}");
-            assert!(called(endpoint, &input(id), EXACT_SINCE - 1).is_ok(), "a running job keeps {endpoint}");
+            assert!(called(endpoint, &input(id), FIRST_EXACT - 1).is_ok(), "a running job keeps {endpoint}");
         }
-        let uri = called(endpoint, &input(json!("7")), EXACT_SINCE).expect(endpoint);
+        let uri = called(endpoint, &input(json!("7")), FIRST_EXACT).expect(endpoint);
         assert!(uri.starts_with("http://h/orders/7"), "{uri}");
     }
 
-    let optional_query = called(r#"${ "http://h/orders" + .query }"#, &json!({}), EXACT_SINCE);
+    let optional_query = called(r#"${ "http://h/orders" + .query }"#, &json!({}), FIRST_EXACT);
     assert_eq!(optional_query.as_deref(), Ok("http://h/orders"));
-    let chosen = called(r#"${ "http://h/orders/" + (if .open then "?open" else "" end) }"#, &json!({}), EXACT_SINCE);
+    let chosen = called(r#"${ "http://h/orders/" + (if .open then "?open" else "" end) }"#, &json!({}), FIRST_EXACT);
     assert_eq!(chosen.as_deref(), Ok("http://h/orders/"));
 }
 
 #[test]
 fn running_job_keeps_its_unchecked_addresses() {
-    let called = |endpoint| called(endpoint, &json!({}), CHECKED_SINCE - 1);
+    let called = |endpoint| called(endpoint, &json!({}), FIRST_CHECKED - 1);
     assert_eq!(called("http://h/orders/{id}").as_deref(), Ok("http://h/orders/"));
     assert_eq!(called("http://h/orders/${ .id }").as_deref(), Ok("http://h/orders/null"));
 }

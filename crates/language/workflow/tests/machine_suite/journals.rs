@@ -10,10 +10,11 @@ use std::sync::Arc;
 
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::event::Event;
-use fleet_workflow::machine::{CompiledWorkflow, Machine, PINNED_SINCE};
+use fleet_workflow::machine::{CompiledWorkflow, Machine};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::versions::FIRST_PINNED;
 use crate::machine_suite::code;
 use crate::machine_suite::driver::{context, run, web};
 use crate::machine_suite::fixtures::{Fixture, all};
@@ -44,7 +45,7 @@ fn record(fixture: &Fixture<'_>) -> Kept {
     let done = run(&fixture.workflow, &fixture.input, web);
     let mut machine = Machine::start(Arc::clone(&fixture.workflow), context(), &fixture.input);
     let entry = |event: Event| Entry { commands: machine.apply(&event), event };
-    let interpreter = Some(fixture.workflow.interpreter()).filter(|version| *version >= PINNED_SINCE);
+    let interpreter = Some(fixture.workflow.interpreter()).filter(|version| *version >= FIRST_PINNED);
     Kept {
         definition: fixture.workflow.workflow().source.clone(),
         interpreter,

@@ -1,12 +1,13 @@
 //! Retries after a response that asks for a delay (`Retry-After`).
 
+use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, ErrorResponse, Event, Outcome};
-use fleet_workflow::machine::{Machine, PINNED_SINCE};
 use serde_json::{Value, json};
 
 use super::driver::{context, run, web};
+use super::versions::FIRST_PINNED;
 use super::versions::pinned;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
@@ -35,7 +36,7 @@ fn called(asked_ms: u64, policy: &str) -> (Value, Option<u64>) {
     let tasks = format!(
         "- t:\n    try:\n      - c:\n          call: http\n          with: {{method: get, endpoint: 'http://h/{asked_ms}'}}\n    catch:\n      retry: {policy}\n      do:\n        - h:\n            set: {{e: '${{ $error }}'}}"
     );
-    let done = run(&pinned(&tasks, PINNED_SINCE), &json!({}), busy);
+    let done = run(&pinned(&tasks, FIRST_PINNED), &json!({}), busy);
     let failed_ms = done.journal.iter().find_map(|event| match event {
         Event::EffectEnded { at_ms, .. } => Some(*at_ms),
         _ => None,
@@ -73,7 +74,7 @@ fn delay_beyond_the_time_limit_ends_the_retries() {
 #[test]
 fn older_parent_ignores_the_response_in_the_error_of_its_child() {
     let tasks = "- t:\n    try:\n      - c: {run: {workflow: {namespace: test, name: child, version: '1.0.0'}}}\n    catch:\n      do:\n        - h: {set: {asked: '${ $error.response.retryAfterMs }'}}";
-    for (version, asked) in [(PINNED_SINCE - 1, json!(null)), (PINNED_SINCE, json!(500))] {
+    for (version, asked) in [(FIRST_PINNED - 1, json!(null)), (FIRST_PINNED, json!(500))] {
         let mut machine = Machine::start(pinned(tasks, version), context(), &json!({}));
         let begun = machine.apply(&Event::started(1));
         let [Command::Start { path, .. }] = &begun[..] else { panic!("{begun:?}") };

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::{ErrorObject, ErrorResponse, Event, Outcome};
 use fleet_workflow::machine::retrying::{Effective, RetryFrom, effective};
-use fleet_workflow::machine::{CompiledWorkflow, Machine, PINNED_SINCE};
+use fleet_workflow::machine::{CompiledWorkflow, Machine};
 use proptest::prelude::{ProptestConfig, any, proptest};
 use serde_json::{Value, json};
 
 use super::continuation::continued;
 use super::driver::{Driver, START_MS, context, ended, run, web};
+use super::versions::FIRST_PINNED;
 use super::versions::pinned;
 
 /// The delay before another attempt.
@@ -137,7 +138,7 @@ fn interrupted_on_lost_fail_effect_does_not_run_again() {
     let tasks = format!("- f: {{fork: {{branches: [{{a: {{{CALL}}}}}, {pay}]}}}}");
     let [a, pay] = ["/do/0/f/fork/branches/0/a", "/do/0/f/fork/branches/1/pay"];
     let journal = [STARTED, begun(pay), failed(a), retried(Some(2)), lost(pay)];
-    let machine = replayed(&pinned(&tasks, PINNED_SINCE), &journal);
+    let machine = replayed(&pinned(&tasks, FIRST_PINNED), &journal);
     assert!(matches!(machine.ended(), Some(Command::Fail { .. })), "the robot reports it as lost");
     assert_eq!(machine.retry_from(&lost(pay)), None);
 }
@@ -228,16 +229,16 @@ fn only_avoidable_errors_are_retried() {
         (format!("- denied: {{{CALL}}}"), None),
         (format!("- invalid: {{{CALL}}}"), None),
     ] {
-        assert_eq!(retry_from(&tasks, PINNED_SINCE, &json!({})), expected, "{tasks}");
+        assert_eq!(retry_from(&tasks, FIRST_PINNED, &json!({})), expected, "{tasks}");
     }
-    assert_eq!(retry_from(&format!("- a: {{{fails}}}"), PINNED_SINCE - 1, &json!({})), None, "an older leader");
+    assert_eq!(retry_from(&format!("- a: {{{fails}}}"), FIRST_PINNED - 1, &json!({})), None, "an older leader");
 }
 
 #[test]
 fn lost_effect_is_not_repeated_automatically() {
     let tasks = "- a: {call: http, with: {method: get, endpoint: 'http://h/a'}, metadata: {fleet: {onLost: fail}}}";
     let events = [STARTED, begun("/do/0/a"), lost("/do/0/a")];
-    let (machine, _) = Machine::replay(pinned(tasks, PINNED_SINCE), context(), &json!({}), &events);
+    let (machine, _) = Machine::replay(pinned(tasks, FIRST_PINNED), context(), &json!({}), &events);
     assert!(machine.is_ended());
     assert_eq!(machine.retry_from(&events[2]), None);
 }
@@ -255,7 +256,7 @@ fn next_attempt_has_the_whole_timeout() {
         Event::Retried { failed: Some(2), at_ms: 60_000 },
         Event::started(90_000),
     ];
-    let outstanding = replayed(&pinned(&tasks, PINNED_SINCE), &journal).outstanding();
+    let outstanding = replayed(&pinned(&tasks, FIRST_PINNED), &journal).outstanding();
     let due = outstanding.into_iter().map(|command| match command {
         Command::Start { path, deadline_ms, .. } => (path, deadline_ms),
         Command::SetTimer { path, due_ms } => (path, Some(due_ms)),
@@ -311,7 +312,7 @@ proptest! {
 
     #[test]
     fn each_attempt_waits_for_what_failed_and_nothing_else(choices in proptest::collection::vec(any::<u8>(), 1..64)) {
-        let workflow = pinned(RANDOM, PINNED_SINCE);
+        let workflow = pinned(RANDOM, FIRST_PINNED);
         let expected = run(&workflow, &json!({}), web).result().expect("it completes without failures");
         let mut machine = Machine::start(Arc::clone(&workflow), context(), &json!({}));
         let (mut driver, mut journal, mut failures) = (Driver::new(START_MS), Vec::new(), 0);

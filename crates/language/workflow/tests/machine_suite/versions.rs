@@ -3,12 +3,16 @@
 use std::sync::Arc;
 
 use fleet_workflow::Severity;
-use fleet_workflow::expr::EXACT_SINCE;
-use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, PINNED_SINCE};
+use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION};
 use serde_json::{Value, json};
 
 use crate::machine_suite::driver::{run, web, workflow};
 use crate::machine_suite::fixtures::Fixture;
+
+/// The first interpreter version that the site pins.
+pub(crate) const FIRST_PINNED: u32 = 6;
+/// The first interpreter version with the exact results of jq.
+pub(crate) const FIRST_EXACT: u32 = 10;
 
 /// Workflow files that gave wrong results, without their head.
 const LOOP_WITH_EXIT: &str = "- each:\n    for: {each: item, in: '${ [1, 2, 3] }'}\n    do:\n      - see:\n          set: {seen: '${ (.seen // []) + [$item] }'}\n          then: exit\n      - never:\n          set: {wrong: true}";
@@ -28,7 +32,7 @@ pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
         "{LOOP_WITH_EXIT}\n- b: {{set: {{open: '${{ \"new\" | IN(\"new\") }}', c: '${{ null | has(\"c\") }}', v: '${{ $runtime.version }}'}}}}\n\
          - c: {{run: {{shell: {{command: '${{ \"echo \\(.v)\" }}'}}}}}}"
     );
-    let workflow = pinned(&tasks, PINNED_SINCE);
+    let workflow = pinned(&tasks, FIRST_PINNED);
     let exact = "- a: {set: {check: '${ .id * 13 % 10 }', share: '${ try (.id / 0) catch \"none\" }', \
         code: '${ \"007\" | tonumber }', kept: '${ (.a.b | select(.)) = 1 }'}}\n\
         - t:\n    try: [{b: {call: http, with: {method: delete, endpoint: '${ \"http://h/orders/\" + .id }'}}}]\n    catch: {}";
@@ -36,8 +40,8 @@ pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
         do: [{get: {call: http, with: {method: get, endpoint: 'http://h/{id}'}}}]\n    output: {as: as_lines}";
     vec![
         Fixture { name: "results of version 6", workflow, input: json!({"id": 7}) },
-        Fixture { name: "results of version 10", workflow: pinned(exact, EXACT_SINCE), input: json!({"id": 7}) },
-        Fixture { name: "collected", workflow: pinned(collecting, EXACT_SINCE), input: json!([{"id": 7}, {"id": 8}]) },
+        Fixture { name: "results of version 10", workflow: pinned(exact, FIRST_EXACT), input: json!({"id": 7}) },
+        Fixture { name: "collected", workflow: pinned(collecting, FIRST_EXACT), input: json!([{"id": 7}, {"id": 8}]) },
     ]
 }
 
@@ -49,7 +53,7 @@ fn output(tasks: &str, version: u32) -> Result<Value, String> {
 
 #[test]
 fn jobs_keep_the_results_of_their_version() {
-    let older = PINNED_SINCE - 1;
+    let older = FIRST_PINNED - 1;
     assert_eq!(output(LOOP_WITH_EXIT, older), Ok(json!({"seen": [1]})));
     assert_eq!(output(LOOP_WITH_EXIT, INTERPRETER_VERSION), Ok(json!({"seen": [1, 2, 3]})));
     assert_eq!(output(KEY_OF_NULL, older), Err("cannot check whether null has the key \"fast\"".to_owned()));

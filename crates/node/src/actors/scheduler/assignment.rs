@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{Digest, Error, ErrorKind, JobId, SessionId, Timestamp};
+use fleet_semantics::Semantics;
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Payload};
 use fleet_store::state::{jobs, schedules};
@@ -62,7 +62,7 @@ impl AssignmentLoader {
         let may_have_inherited = spec.retry_of.is_some() && job.journal_length > 0;
         let may_be_long = job.journal_bytes > JOURNAL_MESSAGE_BYTES as u64 || may_have_inherited;
         // The robot reads a long journal from its own store.
-        let is_stored = spec.interpreter >= LARGE_DATA_SINCE && may_be_long;
+        let is_stored = Semantics::of(spec.interpreter).large_data && may_be_long;
         let journal = if is_stored { Vec::new() } else { read_journal(&reader, id, job.journal_length)? };
         let scheduled_at = schedules::time_of(&reader, id).map_err(failed)?;
         drop(reader);

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use fleet_core::{Error, Timestamp};
+use fleet_semantics::Semantics;
 use fleet_store::record::cleanup::FORCED;
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::event::{CHILD_CANCELLED, Event, Outcome};
@@ -19,8 +20,6 @@ use crate::execution::state::NextInput;
 const READ_RETRY: Duration = Duration::from_millis(200);
 /// How long due timers are delayed while events cannot be read.
 const TIMERS_WAIT_MAX: Duration = Duration::from_secs(5);
-/// The interpreter version from which an overdue timer precedes later input. Earlier jobs read all input first.
-const TIMER_ORDER_SINCE: u32 = 10;
 
 impl Execution<'_> {
     /// Timeout until the next check; `None` waits for an event.
@@ -70,7 +69,7 @@ impl Execution<'_> {
 
     /// The time after which input must wait for an overdue timer.
     fn input_deadline(&self, now: Timestamp) -> Option<Timestamp> {
-        self.state.overdue_since(now).filter(|_| self.interpreter >= TIMER_ORDER_SINCE)
+        self.state.overdue_since(now).filter(|_| Semantics::of(self.interpreter).overdue_timers_first)
     }
 
     /// The time of the earliest unread result, if it could precede an event in `readings`.

@@ -1,6 +1,7 @@
 //! Turns the end of a child into the result of its task. Pure.
 
 use fleet_core::limits::{LOG_TAIL_BYTES_MAX, PROCESS_OUTPUT_BYTES_MAX};
+use fleet_semantics::Semantics;
 use fleet_workflow::machine::effect::ProcessReturn;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Value, json};
@@ -12,15 +13,13 @@ use crate::output_text;
 const DETAIL_BYTES_MAX: usize = 512;
 /// Added to the number of a signal for an exit code, as in shells.
 const SIGNAL_CODE_BASE: i32 = 128;
-/// The interpreter version from which Windows-1252 is decoded in results. Older versions use replacement characters.
-const WINDOWS_1252_SINCE: u32 = 6;
 
 /// Converts output to text.
 pub(super) type Decode = fn(&[u8]) -> String;
 
 /// How to decode process output for the results of a job that is pinned to the version `interpreter`.
 pub(super) fn decoding(interpreter: u32) -> Decode {
-    if interpreter >= WINDOWS_1252_SINCE { output_text::decode } else { replace_invalid }
+    if Semantics::of(interpreter).windows_1252_output { output_text::decode } else { replace_invalid }
 }
 
 fn replace_invalid(bytes: &[u8]) -> String {

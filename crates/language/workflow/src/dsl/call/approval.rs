@@ -6,6 +6,7 @@ mod notify;
 use serde_json::{Map, Value};
 
 use crate::dsl::duration::{self, Duration, Length};
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::resource::{SchemaContent, SchemaDefinition, read_schema};
@@ -22,8 +23,6 @@ pub const CHANNELS: [&str; 6] = ["email", "slack", "teams", "telegram", "google"
 pub const ADDRESS_FUNCTION: &str = "ui-address";
 /// The built-in function that warns about a message that was not sent. It takes the `reason`. Every job may call it.
 pub const UNSENT_FUNCTION: &str = "message-unsent";
-/// The interpreter version that knows `show` and `notify`.
-const DETAILS_SINCE: u32 = 10;
 
 /// A request for a decision.
 #[derive(Clone, Debug, PartialEq)]
@@ -107,7 +106,7 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<ApprovalCal
 }
 
 fn read_shown(place: &Place<'_>, reader: &mut Reader) -> Option<Shown<Value>> {
-    reader.requires_interpreter(DETAILS_SINCE);
+    reader.requires_interpreter(Feature::ApprovalDetails);
     let member = |place: &Place<'_>, reader: &mut Reader| {
         let name = text(place, reader)?;
         if name.starts_with('.') || name.contains("${") {

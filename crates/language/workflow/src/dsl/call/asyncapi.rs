@@ -6,6 +6,7 @@ use crate::asyncapi::Protocol;
 use crate::dsl::authentication::{AuthenticationReference, read_reference};
 use crate::dsl::duration::{self, Duration};
 use crate::dsl::event::{SubscriptionIterator, read_iterator};
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Form, Place, Reader};
 use crate::dsl::resource::{ExternalResource, read_resource};
@@ -106,7 +107,7 @@ pub(in crate::dsl) fn read_jetstream(place: &Place<'_>, is_asyncapi: bool, reade
         reader.problem(place, "`jetstream` is allowed only with `call: asyncapi`");
     }
     // The messages of JetStream are acknowledged by steps of their own.
-    reader.requires_interpreter(6);
+    reader.requires_interpreter(Feature::JetStream);
     boolean(place, reader)
 }
 
@@ -150,7 +151,7 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<AsyncApiCal
     let protocol = fields.optional("protocol", reader, |place, reader| {
         let protocol = word(place, reader, &PROTOCOLS.map(|protocol| (protocol, protocol)))?;
         match Protocol::of(protocol) {
-            Some((Protocol::Kafka, _)) => reader.requires_interpreter(5),
+            Some((Protocol::Kafka, _)) => reader.requires_interpreter(Feature::Kafka),
             // If a server is named, the protocol does not select one.
             None if server.is_none() => reader.cannot_run(place, format!("`protocol: {protocol}`")),
             _ => {}

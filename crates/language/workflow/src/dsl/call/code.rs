@@ -6,18 +6,14 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::state::{self, STATE};
+use super::state::STATE;
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::task::{self, Task};
 use crate::dsl::tools::{STANDARD_SERVERS, ToolServer};
 use crate::dsl::value::{boolean, entries, list, text, word};
 use crate::source;
-
-/// The interpreter version that runs code.
-pub(super) const CODE_SINCE: u32 = 9;
-/// The interpreter version whose robots can load a project.
-const PROJECTS_SINCE: u32 = 10;
 
 /// Stands for all workflows in [`CodeCall::children`]. Callers with a scope of namespaces may not use it.
 pub const ANY_CHILD: &str = "*";
@@ -78,12 +74,12 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<CodeCall> {
         list(place, reader, |place, reader| word(place, reader, &servers))
     });
     if tools.iter().flatten().any(|name| *name == STATE) {
-        reader.requires_interpreter(state::SINCE);
+        reader.requires_interpreter(Feature::State);
     }
     let children = fields.optional("children", reader, |place, reader| list(place, reader, child)).unwrap_or_default();
     let image = fields.optional("image", reader, text);
     if fields.optional("project", reader, boolean).is_some() {
-        reader.requires_interpreter(PROJECTS_SINCE);
+        reader.requires_interpreter(Feature::Projects);
     }
     fields.finish(what, reader);
     let (main, files): (String, BTreeMap<String, String>) = (main?, files?.into_iter().collect());

@@ -3,6 +3,7 @@
 //! The name is never an expression. Placement and policies must know it before the job runs, and data must not select a
 //! credential.
 
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Form, Place, Reader};
 use crate::dsl::resource::{Endpoint, check_template, read_endpoint};
@@ -28,8 +29,6 @@ pub const LOGIN_ARGUMENTS: [&str; 11] = [
 ];
 /// The rule of [`is_name`], for messages.
 pub const NAME_RULE: &str = "1 to 63 letters, digits, `-` and `_`";
-/// The interpreter version that knows connections.
-const SINCE: u32 = 10;
 
 /// Whether a connection may have this `name` in its namespace.
 pub fn is_name(name: &str) -> bool {
@@ -43,7 +42,7 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Strin
 
 pub(in crate::dsl) fn read_name(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
     let name = text(place, reader)?;
-    reader.requires_interpreter(SINCE);
+    reader.requires_interpreter(Feature::Connections);
     if !is_name(&name) {
         let rule = format!("write {NAME_RULE}, without the namespace or an expression");
         reader.problem(place, format!("`{name}` is not the name of a connection: {rule}"));

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value};
 
 use crate::dsl::document::is_semantic_version;
+use crate::dsl::feature::Feature;
 use crate::dsl::reader::{Component, Place, Reader};
 use crate::dsl::run::LATEST;
 use crate::dsl::task::NAME_BYTES_MAX;
@@ -74,7 +75,7 @@ pub(super) fn check(place: &Place<'_>, function: &str, reader: &mut Reader) {
             Some(version)
         }
     };
-    reader.requires_interpreter(4);
+    reader.requires_interpreter(Feature::ExternalFunctions);
     if function.len() > NAME_BYTES_MAX {
         reader.problem(place, format!("a function name or URL must not exceed {NAME_BYTES_MAX} bytes"));
     }

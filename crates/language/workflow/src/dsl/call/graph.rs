@@ -4,6 +4,7 @@
 
 use super::playbook::FUNCTIONS_SERVER;
 use super::tool::ToolCall;
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::Reader;
 use crate::dsl::value::object;
@@ -25,13 +26,9 @@ pub const OPERATIONS: [&str; 11] = [
     "path",
     "path-exists",
 ];
-/// The interpreter version that introduced it.
-const SINCE: u32 = 9;
-/// The interpreter version from which a job begins no branch unasked, and may return a value to an earlier one.
-pub const LINEAR_COMMITS_SINCE: u32 = 10;
 
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<ToolCall> {
-    reader.requires_interpreter(SINCE);
+    reader.requires_interpreter(Feature::Graphs);
     let arguments = fields.required("with", reader, |place, reader| {
         let arguments = object(place, reader)?;
         let operation = arguments.get("operation").and_then(serde_json::Value::as_str).unwrap_or_default();
@@ -39,7 +36,7 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<ToolC
             reader.problem(place, format!("`operation` must be one of {}", OPERATIONS.join(", ")));
         }
         if operation == "get-newest" || arguments.contains_key("branch") {
-            reader.requires_interpreter(LINEAR_COMMITS_SINCE);
+            reader.requires_interpreter(Feature::GraphBranches);
         }
         if !arguments.contains_key("scope") {
             reader.problem(place, "`scope` is missing: it has `tenantId`, `projectId`, `namespace` and `graphId`");

@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 use super::connection;
 use super::http::read_output;
 use crate::dsl::authentication::{AuthenticationReference, read_reference};
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::resource::{ExternalResource, read_resource};
@@ -43,7 +44,7 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<OpenApiCall
     let names_secret = |text: &str| text.contains("$secrets.") || text.contains("$secrets[");
     let sends_secrets = reader.expressions.iter().skip(before).any(|found| names_secret(&found.text));
     if sends_secrets {
-        reader.requires_interpreter(6);
+        reader.requires_interpreter(Feature::SecretsInOpenApi);
     }
     let authentication = fields.optional("authentication", reader, read_reference);
     let output = fields.optional("output", reader, read_output).unwrap_or_default();

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::playbook::FUNCTIONS_SERVER;
 use super::tool::ToolCall;
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::json_schema::Function;
 use crate::dsl::reader::Reader;
@@ -14,8 +15,6 @@ use crate::dsl::value::object;
 
 /// The first part of their names, and the capability to call them. Every robot fits, and a job with it stays at its site.
 pub const STATE: &str = "state";
-/// The interpreter version that introduced them.
-pub(super) const SINCE: u32 = 10;
 /// The arguments that have no default.
 const REQUIRED: [&str; 3] = ["key", "value", "names"];
 /// The function that reads the variables of the namespace.
@@ -93,7 +92,7 @@ impl StateFunction {
 /// Reads the call of `name`. `None` if it names none of these functions.
 pub(super) fn read(name: &str, fields: &mut Fields<'_>, reader: &mut Reader) -> Option<ToolCall> {
     let function = StateFunction::named(name).filter(|_| !reader.tool_servers.contains(STATE))?;
-    reader.requires_interpreter(SINCE);
+    reader.requires_interpreter(Feature::State);
 
     let arguments = fields.required("with", reader, |place, reader| {
         let arguments = object(place, reader)?;

@@ -4,14 +4,14 @@ use serde_json::{Map, Value};
 
 use super::connection::{CONNECTED_SERVERS, CONNECTION, LOGIN_ARGUMENTS, read_name};
 use crate::connector::{self, Operation};
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
-use crate::dsl::tools::{STANDARD_SERVERS, TOOLS_SINCE, is_server_name};
+use crate::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use crate::dsl::value::object;
 
-/// The standard servers since [`TOOLS_SINCE`], and the interpreter version that knows the others without a declaration.
+/// The standard servers that came with [`Feature::Tools`].
 const FIRST_SERVERS: [&str; 7] = ["browser", "desktop", "email", "files", "pdf", "sheet", "sql"];
-const LATER_SERVERS_SINCE: u32 = 9;
 
 /// A call of a tool.
 #[derive(Clone, Debug, PartialEq)]
@@ -82,7 +82,7 @@ pub(super) fn read(name: &str, fields: &mut Fields<'_>, reader: &mut Reader) -> 
     }
 
     let is_known_early = FIRST_SERVERS.contains(&server) || reader.tool_servers.contains(server);
-    reader.requires_interpreter(if is_known_early { TOOLS_SINCE } else { LATER_SERVERS_SINCE });
+    reader.requires_interpreter(if is_known_early { Feature::Tools } else { Feature::LaterToolServers });
     let arguments = reader.sending(|reader| fields.optional("with", reader, object)).unwrap_or_default();
     Some(ToolCall::new(server, tool, arguments))
 }

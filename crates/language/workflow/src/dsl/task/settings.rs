@@ -1,25 +1,20 @@
 //! `metadata.fleet` of a task: Fleet's own settings. Most belong to one type of task.
 
-use fleet_core::limits::LARGE_DATA_SINCE;
-
 use super::TaskKind;
 use crate::dsl::call::Call;
 use crate::dsl::call::asyncapi::read_jetstream;
 use crate::dsl::call::tool::{FailOnWarnings, WARNING_KINDS};
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::run::RunTarget;
 use crate::dsl::value::{boolean, integer, list, template, word};
 use crate::machine::command::OnLost;
 use crate::machine::effect::HttpOutput;
-use crate::platform::{PLATFORMS_SINCE, WindowsShell};
+use crate::platform::WindowsShell;
 
 /// Most iterations of a loop that run at the same time.
 const PARALLEL_MAX: i64 = 1_000;
-/// The interpreter version that knows `failOnWarnings`.
-const WARNINGS_SINCE: u32 = 10;
-/// The interpreter version that knows `collect`.
-const COLLECT_SINCE: u32 = 10;
 
 /// Returns `onLost` and `tls`, and adds the other settings to `kind`.
 pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &mut Reader) -> (OnLost, Option<bool>) {
@@ -48,7 +43,7 @@ pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &
 }
 
 fn read_parallel(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
-    reader.requires_interpreter(LARGE_DATA_SINCE);
+    reader.requires_interpreter(Feature::ParallelLoops);
     let count = integer(place, reader, 1, PARALLEL_MAX)?;
     match kind? {
         TaskKind::For(each) => each.parallel = usize::try_from(count).ok(),
@@ -58,7 +53,7 @@ fn read_parallel(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Re
 }
 
 fn read_collect(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
-    reader.requires_interpreter(COLLECT_SINCE);
+    reader.requires_interpreter(Feature::Collect);
     let collects = boolean(place, reader)?;
     match kind? {
         TaskKind::For(each) => each.collects = collects,
@@ -68,7 +63,7 @@ fn read_collect(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Rea
 }
 
 fn read_shell(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
-    reader.requires_interpreter(PLATFORMS_SINCE);
+    reader.requires_interpreter(Feature::Platforms);
     let shells = [("sh", None), ("cmd", Some(WindowsShell::Cmd)), ("powershell", Some(WindowsShell::PowerShell))];
     let windows_shell = word(place, reader, &shells)?;
     if let TaskKind::Run(run) = kind?
@@ -82,7 +77,7 @@ fn read_shell(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reade
 }
 
 fn read_fail_on_warnings(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
-    reader.requires_interpreter(WARNINGS_SINCE);
+    reader.requires_interpreter(Feature::FailOnWarnings);
     let kinds = WARNING_KINDS.map(|name| (name, name));
     let setting = match place.items() {
         Some(_) => FailOnWarnings::Kinds(list(place, reader, |place, reader| word(place, reader, &kinds))?),
@@ -98,7 +93,7 @@ fn read_fail_on_warnings(place: &Place<'_>, kind: Option<&mut TaskKind>, reader:
 
 /// Reads `sendFile` or `saveTo`.
 fn read_file(place: &Place<'_>, name: &str, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
-    reader.requires_interpreter(LARGE_DATA_SINCE);
+    reader.requires_interpreter(Feature::HttpFiles);
     let path = Some(template(place, reader)?);
     let TaskKind::Call(Call::Http(call)) = kind? else {
         reader.problem(place, format!("`{name}` is allowed only with `call: http`"));

@@ -18,11 +18,6 @@ use crate::machine::event::ErrorObject;
 
 /// The status of an error of the robot's process, such as a crash. The code itself has not raised it.
 pub const PROCESS_STATUS: u16 = 503;
-/// The interpreter version from which a turn says which steps the code no longer waits for.
-pub const LEFT_STEPS_SINCE: u32 = 10;
-
-/// The interpreter version from which code can set a state, receive requests, detach child jobs and continue as new.
-pub const LONG_JOBS_SINCE: u32 = 10;
 
 /// A turn or a step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

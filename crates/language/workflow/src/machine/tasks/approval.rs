@@ -5,6 +5,7 @@
 
 mod messages;
 
+use fleet_semantics::Semantics;
 use serde_json::{Map, Value};
 
 use super::super::command::OnLost;
@@ -19,9 +20,6 @@ use super::super::{Machine, fault};
 use crate::dsl::call::approval::{ApprovalCall, ApproverLevel, REMIND_MIN_MS, Shown};
 use crate::expr::template::to_text;
 use crate::expr::{Template, Val};
-
-/// The interpreter version from which `by` must name somebody. Before it, an empty list let everybody decide.
-const APPROVERS_CHECKED_SINCE: u32 = 9;
 
 /// A request for a decision.
 #[derive(Debug)]
@@ -136,7 +134,7 @@ impl Machine {
                 None => values.push(approvers.clone()),
             }
         }
-        let is_checked = level.has_by && self.workflow.interpreter() >= APPROVERS_CHECKED_SINCE;
+        let is_checked = level.has_by && Semantics::of(self.workflow.interpreter()).checked_approvers;
         let by = if is_checked { names(&values)? } else { values.iter().map(to_text).collect() };
         let within_ms = level.within.as_ref().map(|within| self.length_ms(id, within)).transpose()?;
         Ok(QuestionLevel { by, within_ms })

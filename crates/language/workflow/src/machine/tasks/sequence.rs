@@ -1,10 +1,12 @@
 //! Runs tasks one after another: in `do`, in the scopes of `for` and `try`, and in the workflow itself.
 
+use fleet_semantics::Semantics;
+
 use super::super::engine::Step;
 use super::super::event::ErrorObject;
 use super::super::plan::{BlockId, Flow};
 use super::super::state::{ActivationId, Running, Sequence};
-use super::super::{EXIT_ENDS_ITERATION_SINCE, Machine, path};
+use super::super::{Machine, path};
 use crate::expr::Val;
 
 impl Machine {
@@ -76,7 +78,7 @@ impl Machine {
         let Some(activation) = self.state.activations.get(&id) else { return };
         match &activation.running {
             Running::For(each) if each.is_lane => self.lane_done(id, output),
-            Running::For(_) if !exited || self.workflow.interpreter() >= EXIT_ENDS_ITERATION_SINCE => {
+            Running::For(_) if !exited || Semantics::of(self.workflow.interpreter()).exit_ends_iteration => {
                 self.next_round(id, output);
             }
             Running::Try(_) => self.end_try_block(id, output),

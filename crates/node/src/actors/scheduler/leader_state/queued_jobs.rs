@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::command::Submission;
+use fleet_semantics::Semantics;
 use fleet_store::StateReader;
 use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, Job, JobSpec, JobState, NodeStanding, Reason};
 use fleet_store::state::{access, chains, jobs, pause, queue, queues};
@@ -341,7 +341,7 @@ fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
 /// to the version `pinned`.
 fn is_too_new(word: &str, pinned: u32) -> bool {
     let version = word.strip_prefix(INTERPRETER_CAPABILITY).and_then(|version| version.parse::<u32>().ok());
-    version.is_some_and(|version| version >= LARGE_DATA_SINCE && version > pinned)
+    version.is_some_and(|version| Semantics::of(version).large_data && version > pinned)
 }
 
 /// The requirements of a job.

@@ -8,9 +8,8 @@ use std::time::Duration;
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
 use fleet_core::{Clock, JobId, site_clock};
 use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
-use fleet_workflow::machine::effect::code::{
-    CodeRequest, LEFT_STEPS_SINCE, LONG_JOBS_SINCE, Left, ORDERED_LISTENERS_MAX, Past,
-};
+use fleet_semantics::Semantics;
+use fleet_workflow::machine::effect::code::{CodeRequest, Left, ORDERED_LISTENERS_MAX, Past};
 use fleet_workflow::machine::event::{ErrorObject, Notice, Outcome};
 use fleet_workflow::machine::secret::confidential_parts;
 use fleet_workflow::machine::step_of;
@@ -338,14 +337,15 @@ impl Driver {
     async fn run_turn(&mut self, context: &EffectContext, past: &Past) -> Result<(), ErrorObject> {
         let message = self.ledger.advance(past);
         let turn = self.turn(&message).await?;
-        if context.interpreter < LONG_JOBS_SINCE && turn.is_of_long_job() {
+        let semantics = Semantics::of(context.interpreter);
+        if !semantics.long_code_jobs && turn.is_of_long_job() {
             let detail = "only a job that has started after the upgrade of all nodes can set a state, receive requests, \
                           detach a child job or continue as new";
             return Err(ErrorObject::standard("configuration", 400, "upgrade needed", detail));
         }
 
         let Turn { requests, end, mut left, has_children, has_started_programs, notices, unread } = turn;
-        if context.interpreter < LEFT_STEPS_SINCE {
+        if !semantics.left_steps {
             if end.is_none() && left.values().any(|how| *how == Left::Cancelled) {
                 let detail = "only a job that has started after the upgrade of all nodes can cancel a step";
                 return Err(ErrorObject::standard("configuration", 400, "step not cancelled", detail));

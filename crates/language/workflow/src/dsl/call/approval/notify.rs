@@ -8,9 +8,10 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{ADDRESS_FUNCTION, CHANNELS, DETAILS_SINCE, UNSENT_FUNCTION};
+use super::{ADDRESS_FUNCTION, CHANNELS, UNSENT_FUNCTION};
 use crate::dsl::call::connection::{CONNECTION, read_name};
 use crate::dsl::call::playbook::FUNCTIONS_SERVER;
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::task::{Task, TaskKind, read_named};
@@ -34,7 +35,7 @@ pub(super) struct Message {
 
 /// Reads one message or a list. `is_delayed` is true for a level of `escalate`.
 pub(super) fn read(place: &Place<'_>, is_delayed: bool, reader: &mut Reader) -> Option<Vec<Message>> {
-    reader.requires_interpreter(DETAILS_SINCE);
+    reader.requires_interpreter(Feature::ApprovalDetails);
     if reader.is_step {
         reader.problem(place, "code cannot use `notify`; send the message in a step of its own");
     }
