@@ -5,7 +5,6 @@ mod descriptions;
 mod filter;
 mod log_writer;
 mod reference;
-mod released_names;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::convert::Infallible;

@@ -5,8 +5,6 @@
 
 use tracing_subscriber::filter::LevelFilter;
 
-use super::released_names;
-
 /// The directives for `text`, with verbose libraries turned down unless `text` names them. `None` if it is neither a
 /// level nor directives.
 pub(super) fn directives(text: &str) -> Option<String> {
@@ -14,7 +12,7 @@ pub(super) fn directives(text: &str) -> Option<String> {
     let has_default = parts.iter().any(|part| level(part).is_some());
     let read: Vec<String> = parts.iter().map(|part| directive(part, has_default)).collect::<Option<_>>()?;
     let all = if has_default { read.join(",") } else { format!("error,{}", read.join(",")) };
-    Some(if all.contains('=') { with_moved_modules(&all) } else { format!("{all},openraft=off,ractor_cluster=error") })
+    Some(if all.contains('=') { all } else { format!("{all},openraft=off,ractor_cluster=error") })
 }
 
 /// One directive with the usual spelling of its level. Beside a level for everything, a single word is a module.
@@ -38,62 +36,9 @@ fn level(word: &str) -> Option<LevelFilter> {
     }
 }
 
-/// `directives`, with copies for the modules that have moved since a release. Directives for a later name win.
-fn with_moved_modules(directives: &str) -> String {
-    [released_names::FIRST, released_names::SECOND, released_names::THIRD]
-        .into_iter()
-        .fold(directives.to_owned(), with_successors)
-}
-
-fn with_successors(directives: String, moves: &[(&str, &str)]) -> String {
-    let mut all = Vec::new();
-    for (target, level) in directives.split(',').filter_map(|directive| directive.trim().split_once('=')) {
-        // A filter for spans follows the module, in brackets.
-        let (named, spans) = target.split_at(target.find('[').unwrap_or(target.len()));
-        for (old, new) in moves {
-            // As for the subscriber, a name covers all modules whose names begin with it.
-            if old.starts_with(named) && !new.starts_with(named) {
-                all.push(format!("{new}{spans}={level}"));
-            } else if let Some(rest) = named.strip_prefix(old).filter(|rest| rest.is_empty() || rest.starts_with("::"))
-            {
-                all.push(format!("{new}{rest}{spans}={level}"));
-            }
-        }
-    }
-    all.push(directives);
-    all.join(",")
-}
-
 #[cfg(test)]
 mod tests {
-    use tracing::Level;
-    use tracing_subscriber::filter::Targets;
-
     use super::*;
-
-    #[test]
-    fn released_filters_reach_the_moved_modules() {
-        for (filter, module, logs) in [
-            ("info,fleetd=debug,fleet_http=warn", "fleet_grpc_server::jobs", true),
-            ("info,fleetd=debug,fleet_http=warn", "fleet_http_server::hooks", false),
-            ("fleet_http=warn,fleetd=debug", "fleet_http_server::hooks", false),
-            ("fleetd::sites::hub=trace", "fleet_sites::links", true),
-            ("fleetd::sites::hub=trace", "fleet_sites::relay", false),
-            ("fleetd::daemon::custody=debug", "fleet_site_access::custody", true),
-            ("fleet_services::jobs=debug", "fleet_grpc_server::jobs", true),
-            ("fleet_services=debug", "fleet_accounts::keys", true),
-            ("fleet_grpc_server::hooks=debug", "fleet_triggers::door", true),
-            ("fleetd=debug", "fleet_watchers::mail_triggers::check", true),
-            ("fleet_node::robot::jobs=debug", "fleet_node::actors::robot::jobs", true),
-            ("fleet_node::robot::jobs=debug", "fleet_node::actors::scheduler", false),
-            ("fleet_node=debug,fleet_node::links=warn", "fleet_node::actor_mesh::manager", false),
-            ("fleetd::daemon::rotation=debug", "fleetd::daemon::identity::key_rotation", true),
-            ("fleet_node::actors::courier=debug", "fleet_node::actors::courier::actor", true),
-        ] {
-            let targets: Targets = directives(filter).unwrap().parse().unwrap();
-            assert_eq!(targets.would_enable(module, &Level::DEBUG), logs, "{filter}: {module}");
-        }
-    }
 
     #[test]
     fn no_spelling_of_a_level_hides_errors() {
