@@ -14,6 +14,13 @@ pub(super) struct Machine {
 
 impl Machine {
     pub(super) async fn start(name: &str, program: PathBuf) -> Self {
+        let machine = Self::start_node(name, program).await;
+        machine.admin.until_services().await;
+        machine
+    }
+
+    /// The same without a call of `fleetctl`, which refuses a `program` below the floor.
+    pub(super) async fn start_node(name: &str, program: PathBuf) -> Self {
         let engine = Engine::new();
 
         let mut cluster = Cluster::new_secured(name, 2);
@@ -27,7 +34,6 @@ impl Machine {
         cluster.start_node(0);
         cluster.wait_until_serving(0).await;
         let admin = admin(&cluster, 0);
-        admin.until_services().await;
         Self { cluster, admin, engine }
     }
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::lan::Lan;
 use crate::harness::engine::{Engine, IMAGE};
 use crate::harness::node::binary;
-use crate::harness::services::{Load, SERVICE_BOUND, fetch, is_settled, of_replicas, web};
+use crate::harness::services::{Load, SERVICE_BOUND, fetch, is_settled, web};
 use crate::harness::tool::{Operator, words};
 use crate::harness::wait::until;
 
@@ -83,41 +83,26 @@ async fn scan_finds_only_own_and_published_ports() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and podman, and FLEET_EARLIER_FLEETD"]
-async fn upgrade_loses_no_request_and_new_hosts_close_the_ports() {
-    let earlier = std::env::var_os("FLEET_EARLIER_FLEETD").expect("it names the fleetd of an earlier release");
+async fn upgrade_loses_no_request_and_opens_no_port() {
+    let earlier = std::env::var_os("FLEET_EARLIER_FLEETD").expect("it names the fleetd of the previous release");
     let (mut lan, admin) = start("private-upgrade", earlier.into()).await;
-    let is_open = |service: &Value| service["warnings"].to_string().contains("open to the network");
-    assert_eq!(scan(lan.address(1)).iter().filter(|port| **port >= 10_000).count(), 3);
 
-    let replicas = async || of_replicas(&admin.json(&words("service get web")).await, "name");
-    let before = replicas().await;
-    assert!(admin.try_run(&words("node restart --all --services")).await.unwrap_err().contains("an earlier release"));
-    assert_eq!(replicas().await, before, "a refusal drains no node");
-
+    // Each restart gives a host of the previous release new replicas, first beside a node of that release.
     let load = Load::start(&lan.addresses(8080));
-    for index in [1, 0] {
+    for index in [0, 1] {
         lan.cluster.nodes[index].kill();
         lan.cluster.nodes[index].program = binary("fleetd");
         lan.cluster.start_node(index);
         lan.cluster.wait_until_serving(index).await;
+
+        admin.until_service("web", "settled", is_settled).await;
+        admin.must(&words("service restart web")).await;
+        assert_eq!(scan(lan.address(1)), EXPECTED);
     }
-    admin.until_service("web", "open", |service| is_open(service) && is_settled(service)).await;
-    admin.must(&words("service restart web")).await;
     assert_eq!(load.stop().await.1, [""; 0]);
 
     // The earlier host of the first node reaches the replicas of a new one.
     admin.until_accepted(&words("node restart node-2 --services")).await;
     until("the replica", SERVICE_BOUND, || fetch(lan.addresses(8080)[0], "/wait/20")).await;
-    admin.until_service("web", "still open", |service| is_open(service) && is_settled(service)).await;
-
-    let load = Load::start(&lan.addresses(8080)[1..]);
-    admin.must(&words("node restart node-1 --services")).await;
-    let closed = admin.until_service("web", "closed", |service| !is_open(service)).await;
-    until("the ports to close", SERVICE_BOUND, || async {
-        let found = scan(lan.address(1));
-        if found == EXPECTED { Ok(()) } else { Err(format!("{found:?}")) }
-    })
-    .await;
-    assert_eq!(load.stop().await.1, [""; 0]);
-    assert_eq!(fetch(lan.addresses(8080)[0], "/wait/20").await.unwrap(), "hello\n", "{closed}");
+    assert_eq!(scan(lan.address(1)), EXPECTED);
 }

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::services_client::ServicesClient;
 use serde_json::{Value, json};
 
 use super::Site;
@@ -24,16 +26,21 @@ async fn start(name: &str, program: PathBuf) -> Machine {
     machine
 }
 
+/// The file with the service `db`.
+fn compose_file(release: u32, update: &Value) -> Value {
+    let db = json!({
+        "image": WITH_VOLUME,
+        "command": ["sh", "-c", PROGRAM],
+        "environment": { "RELEASE": release },
+        "volumes": ["data:/named", "/file"],
+        "deploy": { "update_config": update },
+    });
+    json!({ "services": { "db": db }, "volumes": { "data": {} } })
+}
+
 impl Machine {
     async fn deploy(&self, release: u32, update: &Value) {
-        let db = json!({
-            "image": WITH_VOLUME,
-            "command": ["sh", "-c", PROGRAM],
-            "environment": { "RELEASE": release },
-            "volumes": ["data:/named", "/file"],
-            "deploy": { "update_config": update },
-        });
-        let output = self.admin.deploy_with(&json!({ "services": { "db": db }, "volumes": { "data": {} } }), &[]).await;
+        let output = self.admin.deploy_with(&compose_file(release, update), &[]).await;
         assert_eq!(output.code, Some(0), "{output:#?}");
     }
 
@@ -130,33 +137,76 @@ async fn anonymous_volumes_end_with_a_replica_that_starts_first() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs root and podman, and FLEET_EARLIER_FLEETD"]
-async fn data_of_the_last_release_survives_the_upgrade() {
-    let earlier = std::env::var_os("FLEET_EARLIER_FLEETD").expect("it names the fleetd of an earlier release");
-    let mut machine = start("volumes-upgrade", earlier.into()).await;
-    machine.deploy(1, &quickly()).await;
-    machine.until_starts(1, 1).await;
+/// A machine whose host of release 0.4.0 has started `db` once. Its node is stopped, and has the current program.
+async fn upgraded_from_0_4(name: &str) -> Machine {
+    let program = std::env::var_os("FLEET_BELOW_FLOOR_FLEETD").expect("it names the fleetd of release 0.4.0");
+    let mut machine = Machine::start_node(name, program.into()).await;
+    machine.build(WITH_VOLUME, "VOLUME /image");
+
+    let client = machine.cluster.client();
+    let content = format!("{:#}", compose_file(1, &quickly())).into_bytes();
+    let file = Some(v1::ServiceFile { name: "compose.yaml".to_owned(), content });
+    let request = v1::DeployServicesRequest { file, request_id: "first".to_owned(), ..Default::default() };
+    until("the site to accept services", SERVICE_BOUND, || async {
+        client.call(ServicesClient::deploy_services, request.clone()).await.map_err(|error| error.to_string())
+    })
+    .await;
+    until("the deployment to end", SERVICE_BOUND, || async {
+        let listed = client.call(ServicesClient::list_services, v1::ListServicesRequest::default()).await;
+        let db = listed.map_err(|error| error.to_string())?.services.remove(0);
+        if db.healthy == 1 && db.rollout.is_empty() { Ok(()) } else { Err(format!("{db:?}")) }
+    })
+    .await;
 
     machine.cluster.nodes[0].kill();
     machine.cluster.nodes[0].program = binary("fleetd");
-    machine.cluster.start_node(0);
     machine
-        .admin
-        .until_service("db", "adopted", |service| service.to_string().contains("has an anonymous volume"))
-        .await;
-    // The host of the earlier release still runs.
-    machine.crash_replica();
-    machine.until_starts(2, 2).await;
-    machine.deploy(2, &quickly()).await;
-    machine.until_starts(3, 3).await;
+}
 
-    machine.shut_down();
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman, and FLEET_BELOW_FLOOR_FLEETD"]
+async fn anonymous_volumes_of_0_4_survive_the_upgrade() {
+    let mut machine = upgraded_from_0_4("volumes-upgrade").await;
+
     machine.cluster.start_node(0);
-    machine.until_starts(4, 4).await;
-    assert_eq!(machine.engine.podman(&["ps", "--all", "--quiet"]).lines().count(), 1);
+    machine.until_starts(2, 2).await;
+    assert_eq!(machine.engine.podman(&["ps", "--all", "--quiet"]).lines().count(), 1, "the holder is gone");
+
     machine.crash_replica();
-    machine.until_starts(5, 5).await;
+    machine.until_starts(3, 3).await;
+    machine.deploy(2, &quickly()).await;
+    machine.until_starts(4, 4).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman, and FLEET_BELOW_FLOOR_FLEETD"]
+async fn host_of_0_4_runs_until_its_volumes_are_adopted() {
+    let mut machine = upgraded_from_0_4("volumes-refused").await;
+    let running = machine.engine.podman(&["ps", "--quiet"]);
+    let podman = fs::read_to_string(machine.engine.path("podman")).unwrap();
+    let refusal = "\n[ \"$1\" != create ] || { echo the disk is full >&2; exit 1; }\n";
+    fs::write(machine.engine.path("podman"), podman.replacen('\n', refusal, 1)).unwrap();
+
+    machine.cluster.start_node(0);
+    for command in ["status", "doctor", "service get db"] {
+        until(&format!("the reason in `{command}`"), SERVICE_BOUND, || async {
+            let output = machine.admin.run(&words(&format!("{command} -o json"))).await;
+            if output.stdout.contains("the disk is full") { Ok(()) } else { Err(format!("{output:#?}")) }
+        })
+        .await;
+    }
+    let refused = machine.admin.deploy_with(&compose_file(2, &quickly()), &[]).await;
+    assert!(refused.stderr.contains("still runs its services with release 0.4"), "{refused:#?}");
+
+    // The site gives the replica up, so its volumes must reach a successor.
+    machine.admin.must(&words("service scale db=0 --detach")).await;
+    machine.until_detail("stopping").await;
+    assert_eq!(machine.engine.podman(&["ps", "--quiet"]), running);
+
+    fs::write(machine.engine.path("podman"), podman).unwrap();
+    machine.admin.must(&words("service scale db=1")).await;
+    machine.until_starts(2, 2).await;
+    assert!(!machine.admin.must(&words("status")).await.contains("release 0.4"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

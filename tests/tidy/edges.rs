@@ -141,7 +141,6 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
             "core",
             "protocol",
             "store",
-            "replication",
             "node",
             "trust",
             "site-access",

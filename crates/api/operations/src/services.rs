@@ -171,11 +171,8 @@ async fn deploy(calls: Calls, deployment: Deployment) -> Result<ServicePlans, Er
     let mut first = file(deployment.file_name, deployment.file, "file");
     let overrides = deployment.overrides.into_iter().filter_map(|one| file(one.file_name, Some(one.file), "override"));
     let mut merged_files: Vec<_> = overrides.collect();
-    // A node of release 0.4 reads only `file`.
     if !merged_files.is_empty() {
-        let refused =
-            v1::ServiceFile { name: "upgrade all nodes to merge files".to_owned(), content: b"services: {}".to_vec() };
-        merged_files.splice(..0, first.replace(refused));
+        merged_files.splice(..0, first.take());
     }
 
     let request = v1::DeployServicesRequest {
@@ -196,21 +193,7 @@ async fn deploy(calls: Calls, deployment: Deployment) -> Result<ServicePlans, Er
         within: Vec::new(),
         within_queues: Vec::new(),
     };
-    let has_project = !request.project.is_empty() && request.namespace.is_empty() && !request.takes_over;
-
-    let mut response = calls.fleet(ServicesClient::deploy_services, request).await?;
-    if has_project && is_project_ignored(&response.services) {
-        response.notices.push(PROJECT_IGNORED.to_owned());
-    }
-    Ok(ServicePlans::from(&response))
-}
-
-const PROJECT_IGNORED: &str = "a node has an older program, so projects in other folders share services and volumes that \
-                               have the same names; to keep them apart, give each further project a `name`";
-
-/// Whether `plans` are for the namespace that projects share, and have passed a node of release 0.4, which omits versions.
-fn is_project_ignored(plans: &[v1::ServicePlan]) -> bool {
-    !plans.is_empty() && plans.iter().all(|plan| plan.version == 0 && plan.service.starts_with("default/"))
+    Ok(ServicePlans::from(&calls.fleet(ServicesClient::deploy_services, request).await?))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -301,17 +284,4 @@ async fn autoscale(calls: Calls, policies: Policies) -> Result<ScaledServices, E
         within_queues: Vec::new(),
     };
     Ok(ScaledServices::from(&calls.fleet(ServicesClient::set_scaling, request).await?))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_old_node_ignores_the_project() {
-        for (service, version, expected) in [("default/db", 0, true), ("default/db", 1, false), ("wiki/db", 0, false)] {
-            let plan = v1::ServicePlan { service: service.to_owned(), version, ..Default::default() };
-            assert_eq!(is_project_ignored(&[plan]), expected);
-        }
-    }
 }

@@ -98,7 +98,6 @@ pub(crate) async fn run(shared: &Shared, machine: Machine) {
     tokio::join!(
         agent.keep_host(),
         agent.keep_reporting(),
-        agent.keep_adopting(),
         agent.secrets.keep_fetching(),
         Box::pin(agent.routes.keep_fetching(&agent.changed)),
     );
@@ -146,8 +145,12 @@ impl Agent<'_> {
         }
     }
 
-    /// Sends the orders, to a new host if somebody has asked for one.
+    /// Sends the orders, to a new host if somebody has asked for one or the running one is of release 0.4.
     async fn replace_or_direct(&self, contact: &mut Contact) -> Result<(), Error> {
+        if contact.sent.is_none() {
+            self.stop_earlier_host().await?;
+        }
+
         let local = &self.shared.local;
         if !*local.is_replacing.borrow() {
             return self.direct(contact).await;
@@ -171,7 +174,6 @@ impl Agent<'_> {
     /// Sends the orders, if the host does not have them.
     async fn direct(&self, contact: &mut Contact) -> Result<(), Error> {
         let host = &self.shared.local.host;
-        // The orders depend on the release of the host.
         let first = if contact.sent.is_none() { host.watch(u64::MAX).await.map_err(unreachable)? } else { None };
         first.iter().for_each(|(_, report)| self.publish(report.clone()));
         let Some(wanted) = self.orders()?.filter(|wanted| contact.sent.as_ref() != Some(wanted)) else { return Ok(()) };
@@ -247,8 +249,7 @@ impl Agent<'_> {
         }
     }
 
-    fn publish(&self, mut report: Report) {
-        self.complete_earlier(&mut report);
+    fn publish(&self, report: Report) {
         let before = self.shared.local.report.send_replace(Some(Arc::new(report.clone())));
         gauges::count_traffic(before.as_deref(), &report);
     }
@@ -277,7 +278,6 @@ impl Agent<'_> {
             orders.routes.trusted_proxies.clone_from(&self.machine.trusted_proxies);
             self.routes.supply(&mut orders.routes);
         }
-        self.amend_for_earlier(&mut orders)?;
         Ok(Some((Settings { host, ..self.machine.settings.clone() }, orders)))
     }
 
@@ -319,7 +319,9 @@ impl Agent<'_> {
     }
 
     fn for_leader(&self, report: &Report) -> NodeReport {
-        for_leader(report, self.traits, &self.routes.outdated(), &self.shared.local.last_read().state)
+        let local = &self.shared.local;
+        let adoption_problem = local.adoption_problem.lock().clone();
+        for_leader(report, self.traits, &self.routes.outdated(), adoption_problem.as_deref(), &local.last_read().state)
     }
 
     async fn report(&self, report: &NodeReport) -> Result<(), Error> {

@@ -114,7 +114,6 @@ pub(crate) fn declare(
             namespace: namespace.map(str::to_owned),
             profiles: asked.profiles.clone(),
             has_acme: Some(has_acme),
-            has_earlier_hosts: !state.ledger.has_current_hosts && !state.services.is_empty(),
         },
     };
     let mut given = Given {
@@ -145,8 +144,7 @@ impl Shared {
         let deploy = |state: &mut State, world: &World| {
             let (services, mut notices) = declare(&asked, state, self.acme.is_some())?;
             notices.extend(images.notices);
-            // A leader of release 0.4 would never delete it.
-            let file = files::kept(&asked, &services, state, self.acme.is_some()).filter(|_| world.is_upgraded);
+            let file = files::kept(&asked, &services, state, self.acme.is_some());
             let receivers = Receivers::of(state, &asked.within);
             let mut checked = Vec::new();
             for service in services {
@@ -157,7 +155,7 @@ impl Shared {
             }
             let (mut world, mut next) = (world.clone(), state.clone());
             for (node, capacity) in sizes {
-                let report = Arc::new(NodeReport { capacity, ..NodeReport::default() });
+                let report = Arc::new(NodeReport { capacity, is_current: true, ..NodeReport::default() });
                 world.nodes.entry(node).and_modify(|node| _ = node.report.get_or_insert(report));
             }
             let request = request(&asked.request_id, &sender, world.now, asked.is_emergency)?;

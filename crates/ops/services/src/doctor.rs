@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use fleet_planner::REPLACE_HOSTS;
 use fleet_protocol::check::Check;
 
 use crate::Local;
 
 /// The time for the engine. Other nodes wait only a little longer for all checks.
 const ENGINE_PATIENCE: Duration = Duration::from_secs(3);
+const HOST_CHECK: &str = "process for services";
 
 impl Local {
     /// Its checks. Only a node that `runs_containers` needs an engine.
     pub async fn checks(&self, runs_containers: bool) -> Vec<Check> {
         let engine = if runs_containers { self.engine_check().await } else { None };
-        engine.into_iter().chain(self.host_check()).collect()
+        engine.into_iter().chain(self.earlier_host_check().or_else(|| self.unit_check())).collect()
     }
 
     async fn engine_check(&self) -> Option<Check> {
@@ -29,16 +29,32 @@ impl Local {
         })
     }
 
-    fn host_check(&self) -> Option<Check> {
-        const NAME: &str = "process for services";
-        let report = self.report.borrow().clone()?;
-        if !report.is_current {
-            let detail = "it has an earlier release, so the ports of all replicas are open to the network";
-            return Some(Check::warn(NAME, detail, &format!("Upgrade all nodes, and then run `{REPLACE_HOSTS}`.")));
-        }
+    /// The reason why a host of release 0.4 still runs, if one does. `status` shows it too.
+    pub fn earlier_host_check(&self) -> Option<Check> {
+        self.report.borrow().as_ref().filter(|report| !report.is_current)?;
+        let problem = self.adoption_problem.lock().clone();
 
+        let check = match problem {
+            Some(problem) => Check::fail(
+                HOST_CHECK,
+                format!(
+                    "it has release 0.4 and applies no changes, because its anonymous volumes cannot be adopted: {problem}"
+                ),
+                "Repair that; the node then replaces the process. Do not stop the services, because that deletes these volumes.",
+            ),
+            None => Check::warn(
+                HOST_CHECK,
+                "it has release 0.4, and is replaced as soon as the site has a leader",
+                "Wait. Do not stop the services, because that deletes their anonymous volumes.",
+            ),
+        };
+        Some(check.at(&self.settings.borrow().as_ref()?.node))
+    }
+
+    fn unit_check(&self) -> Option<Check> {
+        let report = self.report.borrow().clone()?;
         let detail = format!("a shutdown will kill its replicas, because {}", report.outside_unit.as_ref()?);
         let next_step = "Install the units of this release with the same drop-ins, and run `fleetctl node restart NODE --services`.";
-        Some(Check::warn(NAME, detail, next_step))
+        Some(Check::warn(HOST_CHECK, detail, next_step))
     }
 }

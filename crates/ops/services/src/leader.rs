@@ -11,9 +11,9 @@ use fleet_planner::contacts::Contacts;
 use fleet_planner::{Node, NodeReport, Phase, State, World};
 use fleet_protocol::pb::peer::ReportReplicasResponse;
 use fleet_site_access::documents::RESTORE_KEY;
-use fleet_site_access::{check_gate, read_failed};
+use fleet_site_access::read_failed;
 use fleet_store::record::NodeStanding;
-use fleet_store::state::{documents, jobs, time};
+use fleet_store::state::{documents, time};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::MutexGuard;
@@ -80,11 +80,7 @@ impl Shared {
     }
 
     /// Takes the `report` of `node`, and returns the current revision with the length of a lease.
-    pub(crate) async fn hear(&self, node: NodeId, mut report: NodeReport) -> Result<ReportReplicasResponse, Error> {
-        if !report.is_current {
-            // A host of release 0.4 shows a failed check only by its output.
-            report.replicas.values_mut().for_each(|status| status.is_failing = !status.detail.is_empty());
-        }
+    pub(crate) async fn hear(&self, node: NodeId, report: NodeReport) -> Result<ReportReplicasResponse, Error> {
         {
             let (mut term, now) = (self.term(), SystemClock.boot_now());
             let known = term.reports.get(&node).filter(|_| term.contacts.silence(node, now) < LATE_REPORT_MAX);
@@ -114,7 +110,6 @@ impl Shared {
                 tags: record.profile.tags.clone(),
                 capabilities: record.profile.capabilities.clone(),
                 is_draining: record.standing != NodeStanding::Active,
-                has_earlier_program: record.profile.version.starts_with("0.4."),
                 silence: term.contacts.silence(record.id, now) / state.ledger.leases.factor,
                 report: term.reports.get(&record.id).cloned(),
                 drains: live.map(|live| (live.revision, live.balancing.draining.clone())).unwrap_or_default(),
@@ -125,7 +120,6 @@ impl Shared {
         let loads = term.loads.of_services(state, &self.site.reader()?, now)?;
         let settled = term.contacts.settled(state.ledger.revision, state.ledger.leases, now);
         let patience = time::patience(&self.site.reader()?).map_err(read_failed)?.factor;
-        let gate = jobs::site(&self.site.reader()?).map_err(read_failed)?.gate;
 
         Ok(World {
             now: site_clock().now(),
@@ -135,7 +129,6 @@ impl Shared {
             loads,
             responses: term.loads.responses(),
             certificate_problems: certificates::problems(state, &term.failed_orders),
-            is_upgraded: gate >= fleet_replication::command::TIME_VERSION,
         })
     }
 
@@ -145,9 +138,7 @@ impl Shared {
         operation: &str,
         command: impl FnOnce(&mut State, &World) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let reader = self.site.current_reader().await?;
-        check_gate(&reader, fleet_replication::command::TEAMS_VERSION, "runs services", operation)?;
-        drop(reader);
+        drop(self.site.current_reader().await?);
         if self.is_held()? {
             return Err(Error::new(
                 ErrorKind::FailedPrecondition,

@@ -28,6 +28,8 @@ pub struct Local {
     pub(crate) settings: watch::Sender<Option<Settings>>,
     /// Whether somebody has asked for a new host, and that has no orders yet.
     pub(crate) is_replacing: watch::Sender<bool>,
+    /// Why the volumes of a host of release 0.4 cannot be adopted, so that it keeps running.
+    pub(crate) adoption_problem: Mutex<Option<String>>,
     pub(crate) snapshot: watch::Sender<Arc<Snapshot>>,
     /// Held during a read of the store, so that the snapshot never goes back.
     reading: Mutex<()>,
@@ -48,6 +50,7 @@ impl Local {
             host: Host::of(data_dir),
             settings: watch::Sender::default(),
             is_replacing: watch::Sender::default(),
+            adoption_problem: Mutex::default(),
             snapshot: watch::Sender::default(),
             reading: Mutex::default(),
             report: watch::Sender::default(),

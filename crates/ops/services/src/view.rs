@@ -4,9 +4,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use fleet_core::Error;
-use fleet_planner::{
-    Awaited, Change, Deployment, Phase, REPLACE_HOSTS, Replica, Service, Stage, State, Verdict, World,
-};
+use fleet_planner::{Awaited, Change, Deployment, Phase, Replica, Service, Stage, State, Verdict, World};
 use fleet_protocol::pb::v1;
 use fleet_protocol::text::size;
 use fleet_service_spec::host::{Failure, Health};
@@ -171,20 +169,6 @@ impl Sight<'_> {
         };
         let mut warnings: Vec<String> = self.world.nodes.values().filter_map(about).collect();
 
-        let earlier = self.state.earlier_hosts(self.world);
-        if !earlier.is_empty() && service.replicas.iter().any(|replica| !replica.ports.is_empty()) {
-            warnings.push(format!(
-                "The ports of its replicas are open to the network, because {} may run services with an earlier release. \
-                 Upgrade all nodes, and then run `{REPLACE_HOSTS}`.",
-                earlier.join(", ")
-            ));
-        }
-        for node in self.state.unprotected_nodes(service, self.world) {
-            warnings.push(format!(
-                "Node {node} has release 0.4, which deletes the anonymous volumes of a replica at a drain or an update. If the \
-                 service has any, upgrade that node first."
-            ));
-        }
         warnings.extend(
             self.world.certificate_problems.get(&service.name).map(|problem| format!("At the moment {problem}.")),
         );
@@ -228,7 +212,7 @@ impl Sight<'_> {
         let port =
             self.state.spec(service, replica.version).ports.first().and_then(|port| replica.ports.get(&port.target));
         let host = self.nodes.iter().find(|node| node.id == replica.node).map(|node| host_in(&node.profile.address));
-        let is_private = self.state.ledger.has_current_hosts && status.is_none_or(|status| status.open_port.is_none());
+        let is_private = status.is_none_or(|status| status.open_port.is_none());
         let host = if is_private { Some("127.0.0.1") } else { host };
         let failing =
             status.filter(|status| status.failures >= fleet_planner::FAILURES_MAX || status.health == Health::Failed);

@@ -146,27 +146,3 @@ async fn admit(
     tunnel.flush().await?;
     Ok((tunnel.into(), connected?))
 }
-
-/// An open port that leads to one replica, for the balancers of release 0.4. Dropping it closes the port.
-pub struct Forwarder {
-    _acceptor: Acceptor,
-}
-
-impl Forwarder {
-    /// Passes the connections at `address` on to `backend`.
-    ///
-    /// # Errors
-    /// If that address is taken.
-    pub fn start(address: SocketAddr, backend: Backend) -> io::Result<Self> {
-        let forward = move |mut socket: TcpStream, _| {
-            let backend = backend.clone();
-            async move {
-                match stream::open(connect_directly(&backend), Usage::Long).await {
-                    Ok(mut replica) => stream::join(&mut socket, &mut replica).await,
-                    Err(_) => stream::Stream::reset(&socket),
-                }
-            }
-        };
-        Acceptor::start(address, false, forward).map(|acceptor| Self { _acceptor: acceptor })
-    }
-}

@@ -26,7 +26,7 @@ use fleet_service_spec::ServiceName;
 use fleet_service_spec::routes::{Backend, Balancing, Route, Routes, Traffic};
 use tokio::sync::Notify;
 
-pub use gateway::{Destinations, Forwarder, Gateway, MemberCheck, PeerTls, Peers};
+pub use gateway::{Destinations, Gateway, MemberCheck, PeerTls, Peers};
 use listening::Listening;
 use pool::{Pool, Tally};
 use rules::{Library, Rules};

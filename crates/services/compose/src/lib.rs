@@ -104,8 +104,6 @@ pub struct Options {
     pub profiles: Vec<String>,
     /// Whether the site has an authority for certificates; `None` if that is unknown.
     pub has_acme: Option<bool>,
-    /// Whether it has hosts of release 0.4. Labels then mean only what they meant to that release.
-    pub has_earlier_hosts: bool,
 }
 
 /// Reads a Compose file. Each service comes after those that it depends on.

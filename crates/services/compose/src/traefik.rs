@@ -240,10 +240,6 @@ impl<'a> Labels<'a> {
         {
             return reader.error(rule, problem);
         }
-        if sticky_cookie.is_some() && front.has_earlier_hosts {
-            reader.notice(rule, "its sticky cookie is not applied until all nodes and their services are upgraded");
-        }
-        let sticky_cookie = sticky_cookie.filter(|_| !front.has_earlier_hosts);
 
         let mut offers =
             vec![(if certificate.is_some() { front.https_port } else { front.http_port }, certificate.clone())];
@@ -252,7 +248,6 @@ impl<'a> Labels<'a> {
         }
 
         let how = match (wants_tls, &certificate) {
-            (true, None) if front.has_earlier_hosts => "without TLS until all nodes and their services are upgraded",
             (true, None) => "without TLS, because neither the site has `services.acme` nor the file `x-fleet.tls`",
             (true, Some(_)) if front.is_guess => "with TLS, if the site has `services.acme`",
             (true, Some(_)) => "with TLS",

@@ -16,23 +16,20 @@ pub(crate) struct Front {
     pub(crate) certificate: Option<CertificateSource>,
     /// Whether that is only a guess, because no site was asked.
     pub(crate) is_guess: bool,
-    /// See [`Options::has_earlier_hosts`].
-    pub(crate) has_earlier_hosts: bool,
 }
 
 impl Front {
     /// Reads `x-fleet` at the `top` of a file.
     pub(crate) fn read(reader: &mut Reader<'_>, top: &mut Map<'_>, options: &Options) -> Self {
-        let Options { has_acme, has_earlier_hosts, .. } = *options;
         let mut own = top.take("x-fleet").map(|field| reader.map(&field)).unwrap_or_default();
         let http_port = reader.get(&mut own, "http-port", words::number(1..=u16::MAX)).unwrap_or(80);
         let https_port = reader.get(&mut own, "https-port", words::number(1..=u16::MAX)).unwrap_or(443);
         let named = own.take("tls").and_then(|field| certificate(reader, &field));
         reader.finish(own);
 
-        let is_guess = named.is_none() && has_acme.is_none();
-        let certificate = named.or((has_acme != Some(false) && !has_earlier_hosts).then_some(CertificateSource::Acme));
-        Self { http_port, https_port, certificate, is_guess, has_earlier_hosts }
+        let is_guess = named.is_none() && options.has_acme.is_none();
+        let certificate = named.or((options.has_acme != Some(false)).then_some(CertificateSource::Acme));
+        Self { http_port, https_port, certificate, is_guess }
     }
 }
 

@@ -206,7 +206,7 @@ impl State {
             let spec = state.current_spec(service);
             let is_moving = spec.container().is_some_and(Container::is_moving);
             let image = current.and_then(|version| version.image.clone()).filter(|_| !is_moving);
-            let awaits_image = state.ledger.has_current_hosts && spec.container().is_some() && image.is_none();
+            let awaits_image = spec.container().is_some() && image.is_none();
 
             let version = service.add_version(digest, image, awaits_image);
             Ok(state.roll(service, version, cause, request, Vec::new(), None))

@@ -9,7 +9,7 @@ use fleet_service_spec::{Condition, Declared, Dependency, ImageIdentity, Port, S
 
 use crate::commands::{Request, check_count, check_policy};
 use crate::placement::{explain, mismatch};
-use crate::{Deployment, Outcome, Rollout, Service, Stage, State, Version, World, rollout};
+use crate::{Deployment, Node, Outcome, Rollout, Service, Stage, State, Version, World, rollout};
 
 /// Most services of a site.
 const SERVICES_MAX: usize = 500;
@@ -65,15 +65,11 @@ impl State {
         request: &Request,
         world: &World,
     ) -> Result<Vec<Planned>, Error> {
-        let mut next = self.clone();
-        // Only a site with services has hosts.
-        if self.services.is_empty() {
-            next.ledger.has_current_hosts = world.is_upgraded;
-        }
+        check_hosts(world)?;
 
+        let mut next = self.clone();
         let mut plans = Vec::new();
         for (declared, digest) in services {
-            next.check_hosts(&declared)?;
             check_nodes(&declared, world)?;
             let warnings = next.data_warnings(&declared, world);
             let version_warnings = next.version_warnings(&declared, world);
@@ -165,7 +161,7 @@ impl State {
             plan.details.extend(describe_version(change, &self.current_spec(&service), &spec, moved_image));
             let waits = self.waits(&name, depends_on, earlier)?;
 
-            let awaits_image = self.ledger.has_current_hosts && spec.container().is_some() && moved_image.is_none();
+            let awaits_image = spec.container().is_some() && moved_image.is_none();
             self.specs.insert(digest.clone(), Arc::new(spec));
             let version = service.add_version(digest, moved_image.cloned(), awaits_image);
 
@@ -378,6 +374,17 @@ impl Service {
         self.versions.push(Version { number, spec, image, awaits_image, file });
         number
     }
+}
+
+/// Refuses a deployment while a host of release 0.4 awaits its replacement. It would serve its ports without new passwords.
+fn check_hosts(world: &World) -> Result<(), Error> {
+    let has_earlier_host =
+        |node: &&Node| !node.is_lost() && node.report.as_ref().is_some_and(|report| !report.is_current);
+    let Some(node) = world.nodes.values().find(has_earlier_host) else { return Ok(()) };
+
+    let message = format!("cannot deploy services: node {} still runs its services with release 0.4", node.name);
+    Err(Error::new(ErrorKind::FailedPrecondition, message)
+        .with_next_step("An upgraded node replaces that process by itself. If it does not, run `fleetctl doctor`."))
 }
 
 /// Refuses a service that no node of the site may run. A lack of room may pass, so it is no reason.

@@ -14,7 +14,6 @@ pub mod autoscale;
 mod commands;
 pub mod contacts;
 mod deploying;
-mod hosts;
 mod images;
 mod observe;
 pub mod orders;
@@ -33,7 +32,6 @@ use std::time::Duration;
 
 pub use commands::Request;
 pub use deploying::{Change, Planned};
-pub use hosts::REPLACE_HOSTS;
 pub use outcome::{Awaited, Verdict};
 pub use reconcile::Departure;
 pub use state::{
@@ -50,7 +48,7 @@ pub const DRAIN_MAX: Duration = Duration::from_secs(30);
 /// The caller raises [`Ledger::revision`] first, and discards the result if nothing else has changed.
 pub fn step(state: &mut State, world: &World) {
     state.ledger.leases.follow(world.patience, state.ledger.revision, world.settled);
-    hosts::follow(state, world);
+    state.ledger.has_current_hosts = true;
 
     let mut usage = placement::Usage::of(state);
     for name in state.services.keys().cloned().collect::<Vec<_>>() {

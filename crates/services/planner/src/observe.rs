@@ -57,7 +57,7 @@ fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, worl
     let is_silent = |node: &crate::Node| node.is_lost() || (spec.is_exclusive && node.silence >= LEASE);
     let is_lost = world.nodes.get(&replica.node).is_none_or(is_silent);
 
-    // A failed single run stays failed, unless a host of release 0.4 has really started it again.
+    // A failed single run stays failed, unless its host has really started it again.
     let is_unknown = is_lost || status.is_none_or(|status| status.health == Health::Pending);
     if is_unknown && replica.is_active() && replica.is_finished(spec) && !must_run {
         return None;

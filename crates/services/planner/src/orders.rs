@@ -72,8 +72,15 @@ impl State {
     }
 }
 
+impl Service {
+    /// Identifies it among all services that ever had its name.
+    pub fn key(&self) -> String {
+        format!("{}-{}", self.number, self.created_at.0)
+    }
+}
+
 fn image_key(service: &Service, version: u32) -> String {
-    format!("{}-{}-{version}", service.number, service.created_at.0)
+    format!("{}-{version}", service.key())
 }
 
 fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Order {
@@ -96,9 +103,9 @@ fn order(state: &State, service: &Service, replica: &Replica, here: &Here) -> Or
         secrets: SecretValues::default(),
         obstacle: None,
         storage,
-        is_private: state.ledger.has_current_hosts,
+        is_private: true,
         image: version.and_then(|version| version.image.clone()).map(|(image, _)| image),
-        awaits_image: state.ledger.has_current_hosts && version.is_some_and(|version| version.awaits_image),
+        awaits_image: version.is_some_and(|version| version.awaits_image),
         node: here.node.to_string(),
         slot: if spec.placement.is_global { here.node.to_string() } else { replica.slot.to_string() },
         spec,

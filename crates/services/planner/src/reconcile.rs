@@ -152,22 +152,7 @@ impl Round<'_> {
         own.into_iter().map(|index| self.service.replicas[index].node).collect()
     }
 
-    /// Warns if a drain may delete the data of the replica at `index`, whichever client has ordered it.
-    fn note_volumes_at_risk(&mut self, index: usize) {
-        let replica = &self.service.replicas[index];
-        let Some(node) = self.world.nodes.get(&replica.node).filter(|node| node.is_draining) else { return };
-        if replica.phase != Phase::Prepare
-            && self.state.unprotected_nodes(self.service, self.world).contains(&node.name.as_str())
-        {
-            let name = &node.name;
-            let text =
-                format!("Node {name} has release 0.4, so its drain deletes any anonymous volumes of the replica.");
-            self.service.note(self.world.now, text);
-        }
-    }
-
     fn retire(&mut self, index: usize) {
-        self.note_volumes_at_risk(index);
         self.service.replicas[index].retire(self.state.ledger.revision, self.world.now);
         self.staying[index] = false;
     }

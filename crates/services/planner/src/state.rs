@@ -57,7 +57,7 @@ pub struct Ledger {
     /// The length of the leases of exclusive replicas.
     #[serde(skip_serializing_if = "Leases::is_default")]
     pub leases: Leases,
-    /// Whether no node has a host of release 0.4.
+    /// Set by every step. Without it, a node of release 0.5 opens the ports of its replicas to the network.
     #[serde(skip_serializing_if = "is_default")]
     pub has_current_hosts: bool,
     /// The thumbprint of the site's account for ACME.

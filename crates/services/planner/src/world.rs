@@ -31,8 +31,6 @@ pub struct World {
     pub responses: BTreeMap<ReplicaId, Traffic>,
     /// Why a service has not got a certificate since its last deployment.
     pub certificate_problems: BTreeMap<ServiceName, String>,
-    /// Whether all nodes have a program that is later than release 0.4. Their hosts may still be older.
-    pub is_upgraded: bool,
 }
 
 /// One node.
@@ -46,8 +44,6 @@ pub struct Node {
     pub capabilities: Vec<String>,
     /// Whether its replicas must move.
     pub is_draining: bool,
-    /// Whether its `fleetd` is of release 0.4.
-    pub has_earlier_program: bool,
     /// The time since its last report, or since this leader began to expect one, divided by the factor of the leases.
     pub silence: Duration,
     /// Its last report to this leader.

@@ -6,10 +6,10 @@ use std::io;
 use std::process::ExitCode;
 use std::sync::Once;
 
-use fleet_service_spec::host::{Order, Orders, Report};
-use fleet_service_spec::{ImageIdentity, ReplicaId};
+use fleet_service_spec::ImageIdentity;
+use fleet_service_spec::host::{Orders, Report};
 
-use crate::{Host, Settings};
+use crate::{Adoptee, Host, Settings};
 
 const REFUSAL: &str = "nodes on Windows run no services; add a node on Linux";
 
@@ -51,15 +51,7 @@ impl Host {
         None
     }
 
-    pub async fn adopt_volumes(&self, _: Settings, _: ReplicaId, _: &Order) -> Result<(), String> {
+    pub async fn adopt_volumes(&self, _: Settings, _: &[Adoptee]) -> Result<(), String> {
         Err(REFUSAL.to_owned())
-    }
-
-    pub fn name_adopted_volumes(&self, _: &mut Orders) -> Result<(), String> {
-        Ok(())
-    }
-
-    pub fn report_adopted_volumes(&self, _: &mut Report) -> Result<(), String> {
-        Ok(())
     }
 }

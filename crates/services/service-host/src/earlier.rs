@@ -1,20 +1,31 @@
-//! Keeps the anonymous volumes of replicas whose host is still of release 0.4. Such a host outlives the upgrade of its node,
-//! and deletes these volumes with their container.
+//! Adopts the anonymous volumes of a host of release 0.4, which deletes them with their containers when it stops.
 //!
-//! So the node mounts them into a second container that never starts, because no engine deletes a volume that is in use. It
-//! records them as a [place](crate::storage), and names them in its orders, so that restarts and successors get them.
+//! The node mounts them into a second container that never starts, because no engine deletes a volume that is in use. It
+//! records them as a [place](crate::storage), which the next host gives to the same replica or to its successor.
+//!
+//! An adoption can be repeated at any point, because the replica's own container holds the volumes until its host stops.
 
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 
-use fleet_service_spec::host::{Order, Orders, Report};
-use fleet_service_spec::{Program, ReplicaId, Source};
+use fleet_service_spec::ServiceName;
 use serde::Deserialize;
 
 use crate::context::Context;
 use crate::storage::{Memory, Place, Volumes};
-use crate::{Host, Settings, images, volumes};
+use crate::{Adoptee, Host, Settings, volumes};
 
-/// A mount of a container, as its engine describes it. Only a volume has a name.
+/// Makes an engine print a [`Description`].
+const DESCRIPTION_FORMAT: &str = r#"{"service": {{json (index .Config.Labels "fleet.service")}}, "image": {{json .Image}}, "mounts": {{json .Mounts}} }"#;
+
+/// The container of a replica, as its engine describes it.
+#[derive(Deserialize)]
+struct Description {
+    service: ServiceName,
+    image: String,
+    mounts: Option<Vec<Mounted>>,
+}
+
+/// A mount of a container. Only a volume has a name.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Mounted {
@@ -22,92 +33,83 @@ struct Mounted {
     destination: String,
 }
 
-/// The engine that has `container`, and the anonymous volumes of that.
-async fn find(context: &Context, container: &str) -> Result<(Context, Volumes), String> {
-    let mut problem = "there is no engine".to_owned();
-    for engine in context.with_each_engine() {
-        match engine.engine(&["container", "inspect", "--format", "{{json .Mounts}}", container]).await {
-            Ok(text) => {
-                let mounts: Option<Vec<Mounted>> = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-                let named = mounts.into_iter().flatten().filter_map(|mount| Some((mount.destination, mount.name?)));
-                let anonymous = named.filter(|(_, name)| !name.is_empty() && !name.starts_with(volumes::PREFIX));
-                return Ok((engine, anonymous.collect()));
-            }
-            Err(error) => problem = error,
-        }
+impl Description {
+    async fn read(engine: &Context, container: &str) -> Result<Self, String> {
+        let text = engine.engine(&["container", "inspect", "--format", DESCRIPTION_FORMAT, container]).await?;
+        serde_json::from_str(&text).map_err(|error| format!("cannot read the description of {container}: {error}"))
     }
-    Err(problem)
+
+    fn anonymous_volumes(&self) -> Volumes {
+        let named =
+            self.mounts.iter().flatten().filter_map(|mount| Some((mount.destination.clone(), mount.name.clone()?)));
+        named.filter(|(_, name)| !name.is_empty() && !name.starts_with(volumes::PREFIX)).collect()
+    }
 }
 
 impl Host {
-    /// Protects the anonymous volumes of the running container `replica` from a host of an earlier release.
+    /// Adopts the anonymous volumes of those `adoptees` that have a container. The host may stop afterwards.
     ///
     /// # Errors
     /// The message of the engine, or of the file system.
-    pub async fn adopt_volumes(&self, settings: Settings, replica: ReplicaId, order: &Order) -> Result<(), String> {
-        let mut place = Memory::read(self.directory())?.places.remove(&replica).unwrap_or_else(|| Place::new(order));
+    pub async fn adopt_volumes(&self, settings: Settings, adoptees: &[Adoptee]) -> Result<(), String> {
         let context = Context::new(self.directory(), settings);
-        let container = context.container_name(replica, &order.service);
-        let (engine, found) = find(&context, &container).await?;
-        if found.iter().all(|(path, name)| place.volumes.get(path) == Some(name)) {
-            return Ok(());
-        }
-        place.volumes.extend(found);
+        let name_of = |adoptee: &Adoptee| context.container_name(adoptee.replica, &adoptee.service);
+        let names: BTreeSet<String> = adoptees.iter().map(name_of).collect();
+        let own_names = format!("--filter=name=fleet-{}-", context.id);
 
-        let holder = format!("{container}-volumes");
-        for earlier in place.holder.iter().chain([&holder]) {
-            // The running container holds the volumes in the meantime.
-            let _missing = engine.engine(&["rm", "--force", earlier]).await;
-        }
-        let mut create = engine.supervisor.engine(&["create", "--pull=never", "--name", &holder]).await?;
-        create.command.extend(
-            volumes::options(&place.volumes).chain([images::tag(&context, &order.image_key), "true".to_owned()]),
-        );
-        engine.run(create).await?;
-
-        let engine = engine.engine_name().await?;
-        Memory::change(self.directory(), |memory| {
-            memory.engines.extend(place.volumes.values().map(|name| (name.clone(), engine.clone())));
-            memory.places.insert(replica, Place { holder: Some(holder), ..place });
-        })
-    }
-
-    /// Changes `orders` so that a host of an earlier release mounts the adopted volumes, and waits for each predecessor with state.
-    ///
-    /// # Errors
-    /// If the record of the volumes cannot be read or written.
-    pub fn name_adopted_volumes(&self, orders: &mut Orders) -> Result<(), String> {
-        Memory::change(self.directory(), |memory| {
-            memory.follow(orders);
-            for (replica, order) in orders.replicas.iter_mut().filter(|(_, order)| order.may_start) {
-                if order.storage.stops_first {
-                    Arc::make_mut(&mut order.spec).update.stops_first = Some(true);
+        let mut found = BTreeSet::new();
+        let mut failures = BTreeMap::new();
+        for engine_name in context.supervisor.engines() {
+            let engine = context.with_engine(engine_name);
+            let listed = match engine.engine(&["ps", "--all", &own_names, "--format={{.Names}}"]).await {
+                Ok(listed) => listed,
+                Err(error) => {
+                    failures.insert(engine_name, error);
+                    continue;
                 }
-                let Some(Place { volumes: mut adopted, .. }) = memory.claim(*replica, order) else { continue };
-                let spec = Arc::make_mut(&mut order.spec);
-                let is_at = |target: &str, path: &str| target.trim_end_matches('/') == path;
-                adopted.retain(|path, _| {
-                    spec.mounts.iter().all(|mount| mount.source == Source::Temporary || !is_at(&mount.target, path))
-                });
-                spec.mounts.retain(|mount| adopted.keys().all(|path| !is_at(&mount.target, path)));
-                if let Program::Container(container) = &mut spec.program {
-                    container.options.extend(volumes::options(&adopted));
+            };
+
+            for container in listed.lines().filter(|container| names.contains(*container)) {
+                let description = Description::read(&engine, container).await?;
+                let is_owner = |one: &&Adoptee| one.service == description.service && name_of(one) == container;
+                if let Some(adoptee) = adoptees.iter().find(is_owner) {
+                    adopt(&engine, container, &description, adoptee).await?;
+                    found.insert(adoptee.replica);
                 }
             }
-        })
-    }
-
-    /// Adds the adopted volumes to the `report` of a host of an earlier release.
-    ///
-    /// # Errors
-    /// If the record of the volumes cannot be read.
-    pub fn report_adopted_volumes(&self, report: &mut Report) -> Result<(), String> {
-        for (replica, place) in Memory::read(self.directory())?.places {
-            report
-                .replicas
-                .entry(replica)
-                .and_modify(|status| status.anonymous_volumes = place.volumes.into_keys().collect());
         }
-        Ok(())
+
+        // A client without an engine is common, so a failure counts only if that engine may have a replica.
+        let is_missing = |adoptee: &Adoptee| adoptee.is_running && !found.contains(&adoptee.replica);
+        if failures.is_empty() || !adoptees.iter().any(is_missing) {
+            return Ok(());
+        }
+        Err(Vec::from_iter(failures.iter().map(|(engine, error)| format!("{engine}: {error}"))).join("; "))
     }
+}
+
+/// Holds and records the anonymous volumes of `container`.
+async fn adopt(engine: &Context, container: &str, description: &Description, adoptee: &Adoptee) -> Result<(), String> {
+    let empty =
+        || Place { service: adoptee.service_key.clone(), is_temporary: adoptee.is_temporary, ..Place::default() };
+    let mut place = Memory::read(&engine.directory)?.places.remove(&adoptee.replica).unwrap_or_else(empty);
+    let found = description.anonymous_volumes();
+    if found.is_empty() {
+        return Ok(());
+    }
+    place.volumes.extend(found);
+
+    let holder = format!("{container}-volumes");
+    for earlier in place.holder.iter().chain([&holder]) {
+        let _missing = engine.engine(&["rm", "--force", earlier]).await;
+    }
+    let mut create = engine.supervisor.engine(&["create", "--pull=never", "--name", &holder]).await?;
+    create.command.extend(volumes::options(&place.volumes).chain([description.image.clone(), "true".to_owned()]));
+    engine.run(create).await?;
+
+    let engine_name = engine.engine_name().await?;
+    Memory::change(&engine.directory, |memory| {
+        memory.engines.extend(place.volumes.values().map(|name| (name.clone(), engine_name.clone())));
+        memory.places.insert(adoptee.replica, Place { holder: Some(holder), ..place });
+    })
 }

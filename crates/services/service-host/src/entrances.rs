@@ -1,10 +1,10 @@
-//! The ways in which other nodes reach the replicas of this host: its gateway, and open ports for hosts of release 0.4.
+//! The gateway, through which other nodes reach the replicas of this host.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use fleet_balancer::{Destinations, Forwarder, Gateway, PeerTls};
+use fleet_balancer::{Destinations, Gateway, PeerTls};
 use fleet_service_spec::ReplicaId;
 use fleet_service_spec::host::{Orders, Peers, ReplicaStatus};
 use tokio::sync::watch;
@@ -22,8 +22,6 @@ pub(crate) struct Entrances {
     /// The source of those settings.
     peers: Option<Peers>,
     gateway: Option<(Gateway, SocketAddr, Reservation)>,
-    /// By the port at which they listen.
-    forwarders: BTreeMap<u16, Forwarder>,
     /// Why other nodes may not reach a replica.
     pub(crate) problem: Option<String>,
 }
@@ -41,31 +39,14 @@ impl Entrances {
         statuses: &BTreeMap<ReplicaId, ReplicaStatus>,
     ) -> Destinations {
         let mut destinations = Destinations::new();
-        let mut open = BTreeMap::new();
         for (id, status) in statuses {
-            for (target, port) in &status.ports {
-                let inner = status.inner_ports.get(target).copied();
-                let backend = own_backend(*id, &settings.host, *port, inner);
-                let is_open = orders.replicas.get(id).is_some_and(|order| !order.is_private);
-                if is_open && inner.is_some_and(|inner| inner != *port) {
-                    open.insert(*port, backend.clone());
-                }
-                destinations.insert((*id, *port), backend);
+            for port in status.ports.values() {
+                destinations.insert((*id, *port), own_backend(*id, &settings.host, *port, status.is_container));
             }
         }
 
         self.problem = self.open_gateway(orders).err();
         self.gateway.iter().for_each(|(gateway, ..)| gateway.set(destinations.clone()));
-
-        self.forwarders.retain(|port, _| open.contains_key(port));
-        open.retain(|port, _| !self.forwarders.contains_key(port));
-        for (port, backend) in open {
-            let address = SocketAddr::new(settings.listen, port);
-            match Forwarder::start(address, backend) {
-                Ok(forwarder) => _ = self.forwarders.insert(port, forwarder),
-                Err(error) => self.problem = Some(format!("cannot listen on {address}: {error}")),
-            }
-        }
         destinations
     }
 

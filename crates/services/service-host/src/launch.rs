@@ -72,8 +72,8 @@ impl Launch<'_> {
     }
 
     fn first_backend(&self) -> Backend {
-        let inner = self.order.spec.ports.first().and_then(|port| self.ports.inner.get(&port.target)).copied();
-        own_backend(self.id, &self.context.settings.host, self.first_port().unwrap_or_default(), inner)
+        let is_container = self.order.spec.container().is_some();
+        own_backend(self.id, &self.context.settings.host, self.first_port().unwrap_or_default(), is_container)
     }
 
     /// The host name in its checks with HTTP. Some servers accept only their own names.
@@ -121,8 +121,7 @@ impl Launch<'_> {
         let mut given: BTreeMap<String, String> =
             self.ports.numbers.iter().map(|(target, port)| (format!("PORT_{target}"), port.to_string())).collect();
         given.extend(self.first_port().map(|port| ("PORT".to_owned(), port.to_string())));
-        let listen = if self.order.is_private { Ipv4Addr::LOCALHOST.into() } else { self.context.settings.listen };
-        given.insert("FLEET_LISTEN".to_owned(), listen.to_string());
+        given.insert("FLEET_LISTEN".to_owned(), Ipv4Addr::LOCALHOST.to_string());
         let command = command.iter().map(|word| with_ports(word, &given)).collect();
         given.insert("FLEET_REPLICA_DIR".to_owned(), folder.display().to_string());
         for (name, addresses) in self.names {
@@ -161,7 +160,7 @@ impl Launch<'_> {
         options.extend(spec.working_dir.iter().map(|folder| format!("--workdir={folder}")));
         options.extend(spec.stop_signal.iter().map(|signal| format!("--stop-signal={signal}")));
         let published = |(target, port)| format!("--publish={}:{port}:{target}", Ipv4Addr::LOCALHOST);
-        options.extend(self.ports.inner.iter().map(published));
+        options.extend(self.ports.numbers.iter().map(published));
         let hosts = (self.write_hosts()?, "/etc/hosts".to_owned());
         options.extend(
             files.iter().chain([&hosts]).map(|(file, target)| format!("--volume={}:{target}:ro", file.display())),

@@ -60,11 +60,28 @@ mod volumes;
 
 use std::path::{Path, PathBuf};
 
+use fleet_service_spec::{ReplicaId, ServiceName};
+
 #[cfg(windows)]
 pub use absent::main;
 #[cfg(unix)]
 pub use program::main;
 pub use protocol::Settings;
+
+/// A replica of a host of release 0.4 that may have a container of `service`.
+#[derive(Clone, Debug)]
+pub struct Adoptee {
+    /// The replica.
+    pub replica: ReplicaId,
+    /// Its service.
+    pub service: ServiceName,
+    /// See [`Order::service_key`](fleet_service_spec::host::Order::service_key).
+    pub service_key: String,
+    /// Whether its anonymous volumes end with it.
+    pub is_temporary: bool,
+    /// Whether its host has started it, and it has not ended.
+    pub is_running: bool,
+}
 
 /// The host with one directory, whether it runs or not.
 #[derive(Clone, Debug)]

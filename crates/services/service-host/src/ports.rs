@@ -30,8 +30,6 @@ pub(crate) fn reserve(preferred: Option<u16>) -> Result<(u16, Reservation), Stri
 pub(crate) struct Ports {
     /// The port of the node for each of its ports, as other nodes know it.
     pub(crate) numbers: BTreeMap<u16, u16>,
-    /// The port on loopback for each port of a container. It is another one if the host must offer the first to the network.
-    pub(crate) inner: BTreeMap<u16, u16>,
     reservations: Vec<Reservation>,
 }
 
@@ -51,26 +49,14 @@ impl Ports {
         }
         Ok(())
     }
-
-    /// Chooses the inner ports of a container.
-    pub(crate) fn reserve_inner(&mut self, is_private: bool) -> Result<(), String> {
-        for (target, port) in &self.numbers {
-            if !self.inner.contains_key(target) {
-                let own = if is_private { None } else { Some(reserve(None)?) };
-                self.inner.insert(*target, own.as_ref().map_or(*port, |(own, _)| *own));
-                self.reservations.extend(own.map(|(_, reservation)| reservation));
-            }
-        }
-        Ok(())
-    }
 }
 
-/// How the node at `host` reaches the `port` of its own `replica`. Only a container has an `inner` one.
-pub(crate) fn own_backend(replica: ReplicaId, host: &str, port: u16, inner: Option<u16>) -> Backend {
-    let loopback = format!("{}:{}", Ipv4Addr::LOCALHOST, inner.unwrap_or(port));
-    match inner {
-        Some(_) => Backend { replica, address: loopback, fallback: None, gateway: None },
-        // A process that listens on all addresses may grant more to clients on loopback.
-        None => Backend { replica, address: format!("{host}:{port}"), fallback: Some(loopback), gateway: None },
+/// How the node at `host` reaches the `port` of its own `replica`.
+pub(crate) fn own_backend(replica: ReplicaId, host: &str, port: u16, is_container: bool) -> Backend {
+    let loopback = format!("{}:{port}", Ipv4Addr::LOCALHOST);
+    if is_container {
+        return Backend { replica, address: loopback, fallback: None, gateway: None };
     }
+    // A process that listens on all addresses may grant more to clients on loopback.
+    Backend { replica, address: format!("{host}:{port}"), fallback: Some(loopback), gateway: None }
 }

@@ -234,12 +234,9 @@ impl Runner {
 
         let of_image = image.iter().flat_map(|image| image.declares.ports.clone());
         self.ports.reserve(order.spec.targets().into_iter().chain(of_image), &order.ports)?;
-        if image.is_some() {
-            self.ports.reserve_inner(order.is_private)?;
-        }
         self.update(|status| {
             status.ports.clone_from(&self.ports.numbers);
-            status.inner_ports.clone_from(&self.ports.inner);
+            status.is_container = image.is_some();
             status.image = image.as_ref().map(|image| image.declares.identity.clone());
         });
         Ok(image)

@@ -103,7 +103,7 @@ pub struct Order {
     /// What the site knows about its data.
     #[serde(default)]
     pub storage: Storage,
-    /// Whether all nodes reach it through the gateway, so that its ports need not be open.
+    /// Always set. Without it, a host of release 0.5 opens the ports of the replica to the network.
     #[serde(default)]
     pub is_private: bool,
     /// The image that the site has recorded for its version.
@@ -159,7 +159,7 @@ pub struct Report {
     pub samples: BTreeMap<ReplicaId, Sample>,
     /// The state of its balancer.
     pub balancing: Balancing,
-    /// Whether it is later than release 0.4, whose hosts delete anonymous volumes with their container and have no gateway.
+    /// Whether it is later than release 0.4. A node replaces an earlier host.
     pub is_current: bool,
     /// Why it does not run in its own unit, although its node runs under systemd.
     pub outside_unit: Option<String>,
@@ -208,9 +208,9 @@ pub struct ReplicaStatus {
     /// The real locations of the storage that it can write to, while it runs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub locations: Vec<Location>,
-    /// The port on loopback for each port of its container. Only its host needs them.
+    /// Whether it is a container, whose ports are only on loopback. Only its host needs to know.
     #[serde(skip)]
-    pub inner_ports: BTreeMap<u16, u16>,
+    pub is_container: bool,
 }
 
 /// The real location of a mount. Two mounts have files in common if the path of one begins with that of the other.

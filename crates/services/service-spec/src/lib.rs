@@ -39,8 +39,6 @@ pub const TEMPLATES: [&str; 7] = [
     "{{.Service.ID}}",
     SLOT_TEMPLATE,
 ];
-/// The first [`TEMPLATES`], which a host of release 0.4 knows too.
-const EARLIER_TEMPLATES: usize = 4;
 /// The template for a number from 1 that a replica passes on to its successor.
 pub const SLOT_TEMPLATE: &str = "{{.Task.Slot}}";
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::web::Web;
-use crate::{Check, CheckTimes, EARLIER_TEMPLATES, Scaling, ServiceName, TEMPLATES};
+use crate::{Check, CheckTimes, Scaling, ServiceName};
 
 /// A service as a file declares it.
 #[derive(Clone, Debug, PartialEq)]
@@ -135,21 +135,6 @@ impl Spec {
     pub fn has_template(&self, template: &str) -> bool {
         let hostname = self.container().and_then(|container| container.hostname.as_ref());
         self.environment.values().chain(hostname).any(|text| text.contains(template))
-    }
-
-    /// What it has that a host of release 0.4 would ignore.
-    pub fn novelty(&self) -> Option<&'static str> {
-        let shares_number = |port: &Port| {
-            port.published.is_some() && self.ports.iter().filter(|other| other.published == port.published).count() > 1
-        };
-        if self.ports.iter().any(|port| !port.web.is_plain() || shares_number(port)) {
-            return Some("its rules for HTTP");
-        }
-        if !self.drivers.is_empty() {
-            return Some("the drivers of its volumes");
-        }
-        let template = TEMPLATES[EARLIER_TEMPLATES..].iter().copied().find(|template| self.has_template(template));
-        template.or(self.mounts.iter().any(|mount| mount.label.is_some()).then_some("the labels of its volumes"))
     }
 
     /// The names of the stored secrets that the balancers need for it.

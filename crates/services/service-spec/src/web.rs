@@ -1,6 +1,4 @@
 //! What a balancer does with the requests at a published port besides balancing them: TLS, paths, passwords and cookies.
-//!
-//! A host of release 0.4 would ignore all of it, so a site accepts such a port only when it has no such host.
 
 use std::collections::BTreeMap;
 

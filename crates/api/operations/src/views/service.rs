@@ -41,7 +41,7 @@ pub struct Service {
     pub past_load: Vec<ServiceLoad>,
     /// The revision of the site's services in which it is so.
     pub revision: u64,
-    /// What has become of the plan that the request names. A leader of release 0.4 does not say.
+    /// What has become of the plan that the request names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outcome: Option<ServiceOutcome>,
 }

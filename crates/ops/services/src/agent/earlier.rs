@@ -1,76 +1,102 @@
-//! Does for a host of an earlier release what a host does by itself today: it keeps anonymous volumes.
+//! Replaces a host of release 0.4, which has outlived the upgrade of its node.
+//!
+//! Such a host deletes the anonymous volumes of each container that it stops, and would ignore parts of today's orders. So it
+//! gets none. The node waits for a leader, adopts the volumes, and stops the host; the next orders then start a new one. Until
+//! the adoption succeeds, the host keeps its replicas and routes, and the node passes its reports on.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
+use fleet_planner::{Service, State};
+use fleet_service_host::{Adoptee, Settings};
 use fleet_service_spec::ReplicaId;
-use fleet_service_spec::host::{Orders, Report};
+use fleet_service_spec::host::{Health, Report};
 
-use super::Agent;
+use super::{Agent, unreachable};
 
-/// The pause after an adoption that has failed.
-const ADOPT_AGAIN_AFTER: Duration = Duration::from_secs(10);
-
-fn is_earlier(report: &Report) -> bool {
-    !report.is_current && !report.replicas.is_empty()
-}
+/// The pause between two attempts.
+const ADOPT_EVERY: Duration = Duration::from_secs(2);
+/// The time for one attempt.
+const ADOPTION_PATIENCE: Duration = Duration::from_secs(300);
 
 impl Agent<'_> {
-    /// Adopts the volumes of each container that such a host runs.
-    pub(super) async fn keep_adopting(&self) {
-        let mut reports = self.shared.local.report.subscribe();
-        let mut adopted = BTreeSet::new();
-        loop {
-            let report = reports.borrow_and_update().clone().filter(|report| is_earlier(report));
-            for (id, status) in report.iter().flat_map(|report| &report.replicas) {
-                if status.process_id.is_none() || adopted.contains(id) {
-                    continue;
-                }
-                match self.adopt(*id).await {
-                    Ok(()) => _ = adopted.insert(*id),
-                    Err(error) => {
-                        tracing::warn!(
-                            replica = id.0,
-                            error,
-                            "the anonymous volumes of a replica may end with its container"
-                        );
-                        tokio::time::sleep(ADOPT_AGAIN_AFTER).await;
-                    }
-                }
+    /// Returns when no such host runs.
+    pub(super) async fn stop_earlier_host(&self) -> Result<(), Error> {
+        let local = &self.shared.local;
+        while let Some((_, report)) = local.host.watch(u64::MAX).await.map_err(unreachable)? {
+            if report.is_current {
+                break;
             }
-            if reports.changed().await.is_err() {
-                return;
-            }
-        }
-    }
+            self.publish(report.clone());
 
-    async fn adopt(&self, id: ReplicaId) -> Result<(), String> {
-        let (settings, orders) =
-            self.orders().map_err(|error| error.message)?.ok_or("this node is not admitted yet")?;
-        let Some(order) = orders.replicas.get(&id).filter(|order| order.spec.container().is_some()) else {
-            return Ok(());
-        };
-        self.shared.local.host.adopt_volumes(settings, id, order).await?;
-        self.changed.notify_one();
+            if let Some((settings, _)) = self.orders()?.filter(|_| self.is_state_current(&report))
+                && self.adopt(settings, &report).await
+            {
+                tracing::info!("replacing the process for services of release 0.4; its replicas restart");
+                local.host.stop().await.map_err(unreachable)?;
+                local.report.send_replace(None);
+                break;
+            }
+            tokio::time::sleep(ADOPT_EVERY).await;
+        }
+
+        *local.adoption_problem.lock() = None;
         Ok(())
     }
 
-    /// Names the adopted volumes in `orders`, if they are for such a host.
-    pub(super) fn amend_for_earlier(&self, orders: &mut Orders) -> Result<(), Error> {
-        let local = &self.shared.local;
-        if !local.report.borrow().as_deref().is_some_and(is_earlier) {
-            return Ok(());
-        }
-        local.host.name_adopted_volumes(orders).map_err(|problem| Error::new(ErrorKind::Internal, problem))
+    /// Whether this node knows all services that the host with `report` may run. With services, it also needs a leader, which
+    /// tells the other nodes how to reach the restarted replicas.
+    fn is_state_current(&self, report: &Report) -> bool {
+        let state = &self.shared.local.last_read().state;
+        let confirmed = self.granted.lock().1;
+        let needed = confirmed.or(state.services.is_empty().then_some(report.revision));
+        needed.is_some_and(|needed| state.ledger.revision >= needed)
     }
 
-    /// Adds the adopted volumes to `report`, if it is from such a host.
-    pub(super) fn complete_earlier(&self, report: &mut Report) {
-        if is_earlier(report)
-            && let Err(error) = self.shared.local.host.report_adopted_volumes(report)
-        {
-            tracing::warn!(error, "the leader does not learn about anonymous volumes");
+    /// Adopts the volumes of the replicas in `report`, and returns whether that has succeeded.
+    async fn adopt(&self, settings: Settings, report: &Report) -> bool {
+        let local = &self.shared.local;
+        let adoptees = adoptees(&local.last_read().state, report);
+        if adoptees.is_empty() {
+            return true;
+        }
+
+        let adoption = Box::pin(local.host.adopt_volumes(settings, &adoptees));
+        let outcome = tokio::time::timeout(ADOPTION_PATIENCE, adoption).await;
+        let problem = outcome.unwrap_or_else(|_| Err("the container engine does not respond".to_owned())).err();
+
+        let before = std::mem::replace(&mut *local.adoption_problem.lock(), problem.clone());
+        if let Some(error) = problem.as_ref().filter(|_| problem != before) {
+            tracing::warn!(
+                error,
+                "cannot adopt anonymous volumes, so the process for services of release 0.4 keeps running"
+            );
+        }
+        problem.is_none()
+    }
+}
+
+/// The replicas in `report` that may have a container. One that the site has forgotten, because its node was lost, may belong to
+/// any service. Its data is adopted too.
+fn adoptees(state: &State, report: &Report) -> Vec<Adoptee> {
+    let version_in = |service: &Service, id: ReplicaId| {
+        service.replicas.iter().find(|replica| replica.id == id).map(|replica| replica.version)
+    };
+
+    let mut adoptees = Vec::new();
+    for (id, status) in &report.replicas {
+        let is_forgotten = state.services.values().all(|service| version_in(service, *id).is_none());
+        for service in state.services.values() {
+            let Some(version) = version_in(service, *id).or(is_forgotten.then_some(service.current)) else { continue };
+            let spec = state.spec(service, version);
+            adoptees.extend(spec.container().map(|_| Adoptee {
+                replica: *id,
+                service: service.name.clone(),
+                service_key: service.key(),
+                is_temporary: !spec.passes_on_anonymous_volumes(),
+                is_running: status.process_id.is_some() || status.health == Health::Starting,
+            }));
         }
     }
+    adoptees
 }

@@ -16,11 +16,12 @@ pub(super) struct Traits {
 }
 
 /// The part of the host's `report` that the planner needs. `outdated` has the services whose certificates and users the node
-/// cannot fetch, with the reasons.
+/// cannot fetch, with the reasons. `adoption_problem` says why a host of release 0.4 still runs.
 pub(super) fn for_leader(
     report: &Report,
     traits: Traits,
     outdated: &BTreeMap<ServiceName, String>,
+    adoption_problem: Option<&str>,
     state: &State,
 ) -> NodeReport {
     let mut own = NodeReport {
@@ -50,6 +51,12 @@ pub(super) fn for_leader(
         warn(service, format!("removes the `X-Forwarded-` headers of {address}; {advice}"));
     }
     for service in state.services.values() {
+        if let Some(problem) = adoption_problem {
+            warn(
+                &service.name,
+                format!("applies no changes, because it cannot adopt the volumes of release 0.4 ({problem})"),
+            );
+        }
         about_replicas(service, report, traits, state).into_iter().for_each(|warning| warn(&service.name, warning));
     }
 
@@ -120,7 +127,7 @@ mod tests {
         let traits = Traits { capacity: Resources::default(), limits_leave_unit: false };
 
         let outdated = BTreeMap::from([(web.clone(), "no response".to_owned())]);
-        let warning = &for_leader(&report, traits, &outdated, &State::default()).warnings[&web];
+        let warning = &for_leader(&report, traits, &outdated, None, &State::default()).warnings[&web];
         assert!(warning.contains("(no response). It also removes the `X-Forwarded-` headers of 10.0.0.1"), "{warning}");
     }
 }

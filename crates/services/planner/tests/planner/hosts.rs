@@ -36,21 +36,28 @@ fn published(site: &Site) -> Vec<&Route> {
 }
 
 #[test]
-fn ports_close_when_the_last_earlier_host_is_gone() {
+fn nodes_and_hosts_of_release_0_5_are_told_to_close_ports() {
     let mut site = Site::new(2);
-    site.machine(node(1)).is_earlier = true;
     site.deploy(&[with_ports("one", vec![port(80, "a", Web::default())])]).unwrap();
     site.run(10, |_| {});
-    let is_private = |site: &Site| site.machines[&node(0)].orders.replicas.values().all(|order| order.is_private);
-    let gateways = |site: &Site| published(site)[0].backends.iter().filter(|backend| backend.gateway.is_some()).count();
 
-    assert_eq!((is_private(&site), gateways(&site), site.state.earlier_hosts(&site.world)), (false, 0, vec!["n1"]));
-    let refused = site.deploy(&[with_ports("one", vec![port(80, "a", guarded())])]).unwrap_err();
-    assert!(refused.message.contains("would ignore its rules for HTTP"), "{refused}");
+    let orders = &site.machines[&node(0)].orders.replicas;
+    assert_eq!(Vec::from_iter(orders.values().map(|order| order.is_private)), [true]);
+    assert!(site.state.ledger.has_current_hosts);
+    assert_eq!(published(&site)[0].backends.iter().filter(|backend| backend.gateway.is_some()).count(), 1);
+}
 
-    site.machine(node(1)).is_earlier = false;
+#[test]
+fn host_of_release_0_4_delays_deployments_unless_it_is_lost() {
+    let mut site = Site::new(2);
+    site.machine(node(1)).is_earlier = true;
     site.run(1, |_| {});
-    assert_eq!((is_private(&site), gateways(&site)), (true, 1));
+    let refused = site.deploy(&[service("web", "one", 1)]).unwrap_err();
+    assert!(refused.message.contains("node n1 still runs its services with release 0.4"), "{refused}");
+
+    site.machine(node(1)).is_cut_off = true;
+    site.run(20, |_| {});
+    site.deploy(&[service("web", "one", 1)]).unwrap();
 }
 
 #[test]
@@ -176,21 +183,6 @@ fn node_gets_one_service_for_each_udp_port() {
 }
 
 #[test]
-fn node_of_the_earlier_release_is_named_if_it_may_delete_volumes() {
-    let mut site = Site::new(1);
-    site.machine(node(0)).image = Some(image("a"));
-    let mut cache = container("cache", &[]);
-    cache.spec.is_stateless = true;
-    site.deploy(&[container("db", &[]), cache, service("web", "one", 1)]).unwrap();
-    site.run(10, |_| {});
-    let named = |site: &Site, short| site.state.unprotected_nodes(site.get(short), &site.world).join(",");
-    assert_eq!(named(&site, "db"), "");
-
-    site.world.nodes.get_mut(&node(0)).unwrap().has_earlier_program = true;
-    assert_eq!(["db", "cache", "web"].map(|short| named(&site, short)), ["n0", "", ""]);
-}
-
-#[test]
 fn server_that_exits_with_code_0_does_not_replace_one_that_works() {
     let mut site = Site::new(1);
     site.deploy(&[with_ports("one", vec![port(80, "a", Web::default())])]).unwrap();
@@ -246,25 +238,5 @@ fn scaling_fails_if_a_replica_waits_beyond_the_deadline() {
     for expected in ["running", "failed"] {
         site.run(8, |_| {});
         assert_eq!(site.state.verdict(site.get("db"), Awaited::Other(Change::Scale), &site.world).as_str(), expected);
-    }
-}
-
-#[test]
-fn only_the_drain_of_an_earlier_release_leaves_a_note_about_volumes() {
-    for has_earlier_program in [false, true] {
-        let mut site = Site::new(2);
-        site.machine(node(0)).image = Some(image("a"));
-        site.machine(node(1)).image = Some(image("a"));
-        site.deploy(&[container("db", &[])]).unwrap();
-        site.run(10, |_| {});
-
-        let home = site.get("db").replicas[0].node;
-        let drained = site.world.nodes.get_mut(&home).unwrap();
-        drained.has_earlier_program = has_earlier_program;
-        drained.is_draining = true;
-        site.run(20, |_| {});
-
-        let warnings = site.get("db").notes.iter().filter(|note| note.text.contains("its drain deletes"));
-        assert_eq!(warnings.count(), usize::from(has_earlier_program));
     }
 }

@@ -81,12 +81,7 @@ impl Site {
                 },
             )
         };
-        let world = World {
-            now: Timestamp(1_000_000),
-            nodes: (0..count).map(one).collect(),
-            is_upgraded: true,
-            ..World::default()
-        };
+        let world = World { now: Timestamp(1_000_000), nodes: (0..count).map(one).collect(), ..World::default() };
         let machines = (0..count).map(|number| (node(number), Machine::default())).collect();
         let contacts = Contacts::new(BootInstant(Duration::from_millis(world.now.0)));
         let mut site =
@@ -216,7 +211,7 @@ impl Machine {
                 order.spec.summary().ends_with("volume").then(|| "/data".to_owned()).into_iter().collect();
             status.detail = if order.spec.summary() == "flaky" { "status 503".to_owned() } else { String::new() };
             status.is_failing = !status.detail.is_empty();
-            status.gateway = (!self.is_earlier).then_some(17_000);
+            status.gateway = Some(17_000);
             status.image = order.image.clone().or(self.image.clone()).filter(|_| order.spec.container().is_some());
             status.health = match status.health {
                 Health::Exited | Health::Failed => status.health,

@@ -1,7 +1,5 @@
 //! Prints the plan of a change, follows its progress, and fails unless every service has reached what the plan says.
 
-mod earlier;
-
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
@@ -11,7 +9,6 @@ use fleet_operations::views::states::{PlanStatus, ServiceChange, ServiceStatus};
 use fleet_operations::views::{Service, ServicePlan, ServicePlans};
 use futures_util::future::try_join_all;
 use serde::Serialize;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::{At, WaitFlags};
@@ -52,11 +49,10 @@ pub(super) async fn follow(at: At<'_>, plans: ServicePlans, wait: &WaitFlags) ->
         render::line(&render::wrapped(&["SERVICE", "CHANGE", "DETAILS"], rows))?;
     }
     let planned = |plan| Outcome { plan, status: PlanStatus::Planned, version: None, failure: None };
-    let has_canary = watch::Sender::new(false);
     let services = match wait.detach {
         true => services.into_iter().map(planned).collect(),
         false => {
-            let all = try_join_all(services.into_iter().map(|plan| follow_one(at, plan, &has_canary)));
+            let all = try_join_all(services.into_iter().map(|plan| follow_one(at, plan)));
             let late = |_| {
                 Error::new(ErrorKind::DeadlineExceeded, "the time for waiting is over")
                     .with_next_step("The fleet continues by itself. See the progress with `fleetctl service list`.")
@@ -74,11 +70,10 @@ pub(super) async fn follow(at: At<'_>, plans: ServicePlans, wait: &WaitFlags) ->
     if has_failed { Err(Failure::Printed(ErrorKind::FailedPrecondition)) } else { Ok(()) }
 }
 
-/// Prints the notes of one service until it has a result. `has_canary` says whether any service waits for a person.
-async fn follow_one(at: At<'_>, plan: ServicePlan, has_canary: &watch::Sender<bool>) -> Result<Outcome, Error> {
+/// Prints the notes of one service until it has a result.
+async fn follow_one(at: At<'_>, plan: ServicePlan) -> Result<Outcome, Error> {
     let (mut after_revision, mut last_note) = (None, plan.last_note);
     let mut heard_at = Instant::now();
-    let mut placed_at = heard_at;
     loop {
         let watching = Watching {
             which: Which::from(plan.service.as_str()),
@@ -106,19 +101,9 @@ async fn follow_one(at: At<'_>, plan: ServicePlan, has_canary: &watch::Sender<bo
         }
         (after_revision, heard_at) = (Some(service.revision), Instant::now());
         last_note = service.notes.last().map_or(last_note, |note| note.number);
-        placed_at = if service.obstacle.is_none() { heard_at } else { placed_at };
-        has_canary.send_if_modified(|has| service.needs_promotion && !std::mem::replace(has, true));
 
-        let result = match service.outcome.clone() {
-            Some(ServiceOutcome { status, failure }) => (status != PlanStatus::Running).then_some((status, failure)),
-            None => earlier::result(
-                &plan,
-                &service,
-                placed_at.elapsed() >= earlier::OBSTACLE_PATIENCE,
-                *has_canary.borrow(),
-            ),
-        };
-        if let Some((status, failure)) = result {
+        let ended = service.outcome.clone().filter(|outcome| outcome.status != PlanStatus::Running);
+        if let Some(ServiceOutcome { status, failure }) = ended {
             service
                 .warnings
                 .iter()

@@ -1,5 +1,7 @@
 //! The facts behind `/health`, `/ready` and the gauges, read from the parts on request.
 
+use std::sync::Arc;
+
 use fleet_core::{Clock, SiteName, SystemClock};
 use fleet_http_server::{FactsSource, HealthFacts};
 use fleet_membership::{Membership, NodeState};
@@ -27,6 +29,7 @@ pub(crate) struct NodeFacts {
     state: watch::Receiver<NodeState>,
     sites: SiteLinks,
     removal: RemovalWarning,
+    services: Arc<fleet_services::Local>,
 }
 
 impl NodeFacts {
@@ -38,7 +41,16 @@ impl NodeFacts {
         removal: RemovalWarning,
     ) -> Self {
         let (site, membership, sites) = (parts.site.clone(), parts.membership.clone(), parts.sites.clone());
-        Self { site, load, membership, reserve_bytes, state, sites, removal }
+        Self {
+            site,
+            load,
+            membership,
+            reserve_bytes,
+            state,
+            sites,
+            removal,
+            services: Arc::clone(&parts.local_services),
+        }
     }
 
     fn robots_online(&self) -> u32 {
@@ -109,6 +121,10 @@ impl FactsSource for NodeFacts {
             failure: None,
             now: SystemClock.now(),
         }
+    }
+
+    fn forewarnings(&self) -> Vec<Check> {
+        Vec::from_iter(self.services.earlier_host_check())
     }
 
     fn refresh_gauges(&self) {

@@ -152,7 +152,11 @@ impl FactsSource for ProcessStatus {
     }
 
     fn forewarnings(&self) -> Vec<Check> {
-        self.credential_checks().into_iter().filter(|check| !check.is_ok()).collect()
+        let of_node = match &*self.now.borrow() {
+            Now::Up(facts, ..) => facts.forewarnings(),
+            Now::Down(_) => Vec::new(),
+        };
+        self.credential_checks().into_iter().filter(|check| !check.is_ok()).chain(of_node).collect()
     }
 
     fn refresh_gauges(&self) {
