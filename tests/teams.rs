@@ -9,6 +9,7 @@ mod fixture;
 mod folders;
 mod queues;
 mod references;
+mod routes;
 mod secrets;
 mod services;
 mod sites;

@@ -4,12 +4,15 @@ mod downloads;
 
 use std::fs;
 
+use fleet_core::JobId;
+use fleet_protocol::pb::v1;
+use fleet_protocol::{ClientOptions, FleetConnection};
 use serde_json::{Value, json};
 
-use super::manage_pages::start;
+use super::manage_pages::{Visitor, start};
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::output_of;
-use crate::harness::tool::{Operator, admin, text, words};
+use crate::harness::tool::{Operator, admin, text, until_api, words};
 
 const BAD_ROWS: &[u8] = b"invoice;amount\nA;2854,64\nB;soon\nA;1\n;5\n";
 
@@ -84,13 +87,55 @@ async fn late_fault_stops_a_file_but_not_a_stream() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn caller_who_cannot_read_the_schema_is_warned() {
-    let cluster = Cluster::start_secured("op-batch-robot", 1, 4).await;
+async fn feeder_adds_items_that_are_converted_and_checked() {
+    let cluster = Cluster::start_secured("op-batch-feeder", 2, 4).await;
     let admin = admin(&cluster, 0);
     create_bills(&admin).await;
-    let robot = admin.with_key(&admin.create_key("feeder", &["--role", "robot"]).await);
-    let blind = robot.run_with(&words("queue add bills --data -"), b"invoice,amount\nA,1\n").await;
-    assert!(blind.code == Some(0) && blind.stderr.contains("neither converted nor checked"), "{blind:?}");
-    let named = robot.run_with(&words("queue add bills --workflow shop/bill --data -"), b"invoice,amount\nA,x\n").await;
-    assert!(named.code == Some(2) && !named.stderr.contains("warning"), "{named:?}");
+    admin.must(&words("role create feeder --allow queue.add --deployed-only")).await;
+    let assert_converted = async |job: &Value| {
+        assert_eq!(output_of(&cluster.client(), &text(&job["jobId"])).await["amount"], 2854.64);
+    };
+
+    // The second node is not the leader.
+    let follower = Operator::at(cluster.nodes[1].endpoint()).with_credential(cluster.credential_file());
+    for (name, rights) in [("any", "--role feeder"), ("one", "--role feeder --queues bills"), ("robot", "--role robot")]
+    {
+        let feeder = follower.with_key(&admin.create_key(name, &words(rights)).await);
+        let run = feeder.run_with(&words("queue add bills --data - -o json"), b"id;amount\nA;2854,64\nB;soon\n").await;
+        let added = run.json(2);
+        assert_eq!(json!([added["added"], added["refused"]]), json!([1, 1]), "{name}: {run:?}");
+        assert!(!run.stderr.contains("warning"), "{name}: {run:?}");
+        assert_converted(added["jobs"].as_array().unwrap().iter().find(|job| job["line"] == 2).unwrap()).await;
+    }
+
+    let port = cluster.nodes[1].http_port;
+    until_api(port).await;
+    let user = admin.json(&words("user create ann --role feeder --queues bills")).await;
+    let visitor = Visitor::signed_in(port, "ann", &text(&user["password"])).await;
+    let (_, page) = visitor.add_jobs("bills", &[("text", str::from_utf8(BAD_ROWS).unwrap())]).await;
+    assert!(page.contains("1 of 4 items cannot be added"), "{page}");
+    let (status, page) = visitor.add_jobs("bills", &[("text", "id;amount\nC;2854,64\n")]).await;
+    assert_eq!((status, job_count(&admin).await), (200, 4), "{page}");
+    assert_converted(&admin.json(&words("job list --queue bills")).await["jobs"][0]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn feeder_neither_reads_nor_chooses_a_workflow() {
+    let cluster = Cluster::start_secured("op-batch-choice", 1, 4).await;
+    let admin = admin(&cluster, 0);
+    create_bills(&admin).await;
+    admin.must(&words("workflow deploy docs/examples/hello.yaml")).await;
+    admin.must(&words("role create feeder --allow queue.add --deployed-only")).await;
+    let key = admin.create_key("scanner", &words("--role feeder --queues bills")).await;
+
+    let refusal = admin.with_key(&key).try_run(&words("workflow get shop/bill")).await.unwrap_err();
+    assert!(refusal.contains("does not include workflow.get"), "{refusal}");
+
+    let endpoints = vec![cluster.nodes[0].endpoint()];
+    let options = ClientOptions { endpoints, api_key: Some(key.parse().unwrap()), ..ClientOptions::default() };
+    let items = vec![v1::JobItem { job_id: JobId::generate().as_bytes().to_vec(), ..Default::default() }];
+    let request =
+        v1::AddJobsRequest { queue: "bills".into(), deployed: "examples/hello".into(), items, ..Default::default() };
+    let refusal = FleetConnection::new(options).unwrap().add_jobs(request).await.unwrap_err();
+    assert!(refusal.message.contains("does not include workflow.get"), "{refusal}");
 }

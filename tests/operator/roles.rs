@@ -42,7 +42,8 @@ fn operations(document: &Value) -> Vec<Operation> {
                 continue;
             }
             let description = text(&operation["description"]);
-            let action = description.split('`').rev().nth(1).expect("it names its action");
+            let action = description.split("Action: `").nth(1).and_then(|rest| rest.split('`').next());
+            let action = action.expect("it names its action");
             let rules = Method::ALL.iter().map(|method| method.rules()).find(|rules| rules.action == action);
             let rules = rules.unwrap_or_else(|| panic!("{id}: {description}"));
             operations.push(Operation { id, verb: verb.to_uppercase(), path: path.clone(), rules });

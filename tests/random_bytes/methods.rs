@@ -168,7 +168,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             let rules = Some(v1::QueueRules { retries: Some(1), ..Default::default() });
             v1::PutQueueRequest { name: text("noise"), rules, clear: vec![text("key")], create: true }.encode_to_vec()
         }
-        Method::FleetListQueues | Method::FleetListBatches | Method::FleetListRows => {
+        Method::FleetListQueues | Method::FleetGetItemSchema | Method::FleetListBatches | Method::FleetListRows => {
             v1::ListQueuesRequest { name: text("noise"), namespaces: Vec::new() }.encode_to_vec()
         }
         Method::FleetControlQueue => v1::ControlQueueRequest { name: text("noise"), action: 1 }.encode_to_vec(),

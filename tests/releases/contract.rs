@@ -168,6 +168,7 @@ fn add_rules(names: &mut Names) {
         let lines = [
             format!("roles [{}]", roles.join(", ")),
             format!("action {}", rules.action),
+            format!("also-for [{}]", rules.also_for.join(", ")),
             format!("access {:?}", rules.access),
             format!("scoping {:?}", rules.scoping),
             format!("remote {:?}", rules.remote),

@@ -157,6 +157,7 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
         Method::FleetPutQueue => foreign(&v1::PutQueueRequest { name, ..Default::default() }),
         Method::FleetListQueues | Method::CatalogListWorkflows => Row::Filtered(Vec::new()),
         Method::FleetControlQueue => foreign(&v1::ControlQueueRequest { name, action: v1::QueueAction::Pause.into() }),
+        Method::FleetGetItemSchema => foreign(&v1::GetItemSchemaRequest { queue: name }),
         Method::FleetListBatches => {
             Row::Filtered(v1::ListBatchesRequest { queue: name, page: String::new() }.encode_to_vec())
         }

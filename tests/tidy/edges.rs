@@ -180,6 +180,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
 const SERVICES_USE: &[&str] = &[
     "semantics",
     "accounts",
+    "batch",
     "triggers",
     "contracts",
     "import",

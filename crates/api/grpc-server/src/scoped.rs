@@ -141,6 +141,7 @@ async fn check_further(call: &Call, method: Method) -> Answer {
     match method {
         Method::FleetGetStatus => call.status().await,
         Method::FleetPutQueue => call.put_queue().await,
+        Method::FleetGetItemSchema => call.item_schema().await,
         Method::FleetControlQueue => call.control_queue().await,
         Method::MonitorGetReport => call.report().await,
         Method::FleetPreviewObject | Method::FleetPreviewObjectWithSecret => Box::pin(call.preview_object()).await,

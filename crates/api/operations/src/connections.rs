@@ -5,6 +5,7 @@ mod testing;
 use std::collections::BTreeMap;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::connections_client::ConnectionsClient;
 use schemars::JsonSchema;
@@ -25,7 +26,7 @@ operations! {
     /// Store a server and its credential for the jobs of a namespace
     CREATE: NewConnection => Connection = "connection create", ConnectionsPutConnection, Put "/connections/{namespace}/{name}", create;
     /// Run a job that logs in at the server of a connection and changes nothing
-    TEST: Which => ConnectionTest = "connection test", FleetSubmit, Post "/connections/{namespace}/{name}/test", test;
+    TEST: Which => ConnectionTest = "connection test", FleetSubmit, Post "/connections/{namespace}/{name}/test", test, also_calling(&[Method::ConnectionsListConnections, Method::FleetGetJob, Method::CatalogDeploy]);
     /// Delete a connection
     DELETE: Which => Connection = "connection delete", ConnectionsDeleteConnection, Delete "/connections/{namespace}/{name}", delete;
     /// Get the provider's page at which a person signs in

@@ -35,6 +35,8 @@ pub struct Declaration {
     pub name: &'static str,
     /// The main RPC. Its rules say who may call it.
     pub method: Method,
+    /// The RPCs with other actions that every request also needs.
+    pub further: &'static [Method],
     /// The HTTP method.
     pub verb: Verb,
     /// The path below the prefix, with names in braces.
@@ -67,6 +69,10 @@ impl Declaration {
     /// The name as one word, for programs.
     pub fn id(&self) -> String {
         self.name.replace([' ', '-'], "_")
+    }
+
+    pub(crate) const fn also_calling(self, further: &'static [Method]) -> Self {
+        Self { further, ..self }
     }
 
     pub(crate) const fn at_all_sites(self) -> Self {
@@ -121,7 +127,7 @@ macro_rules! operations {
     ($(
         #[doc = $summary:literal]
         $constant:ident: $input:ty => $output:ty =
-            $name:literal, $method:ident, $verb:ident $path:literal, $run:expr $(, $adjust:ident)?;
+            $name:literal, $method:ident, $verb:ident $path:literal, $run:expr $(, $adjust:ident $(($argument:expr))?)?;
     )+) => {
         $(
             #[doc = $summary]
@@ -129,11 +135,12 @@ macro_rules! operations {
                 declaration: $crate::Declaration {
                     name: $name,
                     method: fleet_protocol::methods::Method::$method,
+                    further: &[],
                     verb: $crate::Verb::$verb,
                     path: $path,
                     summary: $summary.trim_ascii_start(),
                     is_at_all_sites: false,
-                }$(.$adjust())?,
+                }$(.$adjust($($argument)?))?,
                 run: |calls, input| {
                     let run = $run;
                     Box::pin(run(calls, input))

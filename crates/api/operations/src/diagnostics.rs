@@ -2,6 +2,7 @@
 
 use crate::views::{Checklist, Config, ConfigDiff, ReloadedConfig, SupportBundle};
 use fleet_core::Error;
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
 use schemars::JsonSchema;
@@ -21,7 +22,7 @@ operations! {
     /// Apply changed configuration files without a restart
     RELOAD: Reloaded => ReloadedConfig = "config reload", DiagnosticsReloadConfig, Post "/config/reload", reload;
     /// Go through a checklist for a deployment
-    CHECKLIST: Named => Checklist = "checklist", FleetRunDoctor, Get "/checklists/{name}", checklist;
+    CHECKLIST: Named => Checklist = "checklist", FleetRunDoctor, Get "/checklists/{name}", checklist, also_calling(&[Method::FleetGetStatus]);
     /// Collect the state of a site, without secrets and job data
     SUPPORT_BUNDLE: Nothing => SupportBundle = "support-bundle", DiagnosticsGetNodeDiagnostics, Get "/support-bundle", |calls, _| support::support_bundle(calls);
 }

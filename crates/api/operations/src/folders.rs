@@ -29,6 +29,7 @@ mod writing;
 use std::collections::BTreeMap;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -42,11 +43,11 @@ use crate::views::folder::FolderReport;
 
 operations! {
     /// Make sites match a folder of workflows, queues, schedules, triggers and variables
-    APPLY: Application => FolderReport = "apply", FleetPutOwnership, Post "/folder/apply", apply;
+    APPLY: Application => FolderReport = "apply", FleetPutOwnership, Post "/folder/apply", apply, also_calling(&[Method::FleetPreviewObject, Method::CatalogListWorkflows]);
     /// Show what applying a folder would change or refuse
-    PREVIEW: Application => FolderReport = "apply preview", FleetPreviewObject, Post "/folder/preview", preview;
+    PREVIEW: Application => FolderReport = "apply preview", FleetPreviewObject, Post "/folder/preview", preview, also_calling(&[Method::CatalogListWorkflows]);
     /// Return the workflows, queues, schedules, triggers and variables of a site as a folder, without secrets
-    EXPORT: Selection => ExportedFolder = "export", FleetListOwnerships, Get "/folder", export::export;
+    EXPORT: Selection => ExportedFolder = "export", FleetListOwnerships, Get "/folder", export::export, also_calling(&[Method::CatalogListWorkflows, Method::CatalogGetWorkflow]);
 }
 
 /// The content of a folder. An omitted setting has its default.
@@ -78,7 +79,8 @@ pub struct Folder {
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Application {
-    /// The content of the folder, as `export` returns it.
+    /// The content of the folder, as `export` returns it. Each object needs the actions that read it, and to apply it, those that
+    /// change it.
     pub folder: Folder,
     /// Names or patterns of sites, such as `plant-*`, instead of `site`.
     #[serde(default)]

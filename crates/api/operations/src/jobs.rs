@@ -39,7 +39,7 @@ operations! {
     /// Show a job and its tasks
     GET: Which => Job = "job get", FleetGetJob, Get "/jobs/{job}", get;
     /// Wait until a job ends, for up to a minute; `state` of the job tells whether it has ended
-    WAIT: Wait => Job = "job wait", FleetWatchJob, Get "/jobs/{job}/wait", wait;
+    WAIT: Wait => Job = "job wait", FleetWatchJob, Get "/jobs/{job}/wait", wait, also_calling(&[Method::FleetGetJob]);
     /// Show the journal of a job, and the input and output of its tasks
     JOURNAL: Journal => JobJournal = "job journal", FleetGetJournal, Get "/jobs/{job}/journal", journal;
     /// List each run of the tasks of a job, with the input, request and result of one
@@ -111,6 +111,7 @@ pub struct Submission {
     #[serde(default)]
     pub deadline: Moment,
     /// Respond when the job has ended, with its `state` and its `output` or `error`. After `timeoutMs`, `state` is the current one.
+    /// This needs the action `job.get`.
     #[serde(default)]
     pub wait: bool,
     /// Longest wait, milliseconds, at most a minute. The default is a minute.
@@ -296,7 +297,7 @@ async fn definition(calls: Calls, which: Which) -> Result<JobDefinition, Error> 
 pub struct Journal {
     /// Id of the job, or a unique prefix.
     pub job: String,
-    /// Omit the tasks. The node then does not replay the journal.
+    /// Omit the tasks. The node then does not replay the journal. Without the action `job.get`, they are always omitted.
     #[serde(default)]
     pub records_only: bool,
     /// Position of the first record: `next` of the previous response. The default is 0.
@@ -317,7 +318,14 @@ async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
         ..Default::default()
     };
     let records = pages::records(read, first).await?;
-    let tasks = if which.records_only { Vec::new() } else { whole(&calls, which.job).await?.tasks };
+    if which.records_only {
+        return Ok(JobJournal::new(&records, &[]));
+    }
+
+    let tasks = match whole(&calls, which.job).await {
+        Err(error) if error.kind == ErrorKind::PermissionDenied => Vec::new(),
+        job => job?.tasks,
+    };
     Ok(JobJournal::new(&records, &tasks))
 }
 

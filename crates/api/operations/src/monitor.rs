@@ -95,7 +95,8 @@ async fn streams(calls: Calls, Stream { name }: Stream) -> Result<Streams, Error
 
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct Reading {
-    /// `events`, a type of events, `RITUAL_EVENTS`, `GRAPH_COMMITS` or `GRAPH_TAGS`.
+    /// `events`, a type of events, `RITUAL_EVENTS`, `GRAPH_COMMITS` or `GRAPH_TAGS`. `RITUAL_EVENTS` needs the action
+    /// `job.journal`, and the last two need `graph.get`.
     pub name: String,
     /// Only events after this position: `next` of the previous page.
     #[serde(default)]

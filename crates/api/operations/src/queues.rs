@@ -2,6 +2,7 @@
 
 mod adding;
 mod rules;
+mod schema;
 
 use crate::views::{AddedJobs, DeletedQueue, Queue, Queues};
 use fleet_core::{Error, ErrorKind};
@@ -12,6 +13,7 @@ use serde::Deserialize;
 
 pub use self::adding::{AddedFile, Item, Items};
 pub use self::rules::{Clearable, Rules};
+pub use self::schema::item_schema;
 use crate::Nothing;
 use crate::calls::{Calls, partly_stored};
 use crate::declaration::operations;

@@ -67,6 +67,7 @@ mod tests {
         (Method::FleetGetJobFile, "its route returns bytes instead of JSON"),
         (Method::FleetCorrectJobs, "`job retry` and `job change` call it for a correction"),
         (Method::FleetCorrectRows, "`queue add` calls it for downloaded rows"),
+        (Method::FleetGetItemSchema, "`fleetctl` and the web UI call it to read a file for `queue add`"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::MonitorListRunEvents, "`streams read` calls it for `RITUAL_EVENTS`"),
         (Method::GraphsListGraphEvents, "`streams read` calls it for the streams of graphs"),

@@ -35,7 +35,7 @@ operations! {
 #[serde(default)]
 pub struct Source {
     /// The workflow: a deployed one as `namespace/name` (its latest release) or `namespace/name:version`, or a definition as a
-    /// JSON object.
+    /// JSON object. A name needs the action `workflow.get`.
     pub workflow: Value,
     /// The definition as text, JSON or YAML, instead of `workflow`.
     pub file: Option<String>,

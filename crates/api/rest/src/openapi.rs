@@ -117,7 +117,7 @@ fn described(operation: &AnyOperation, output: &Value) -> Value {
     let mut described = json!({
         "operationId": operation.id(),
         "summary": operation.summary,
-        "description": format!("{command}{}", access(operation.method)),
+        "description": format!("{command}{}", access(operation.method, operation.further)),
         "parameters": outside,
         "responses": responses("application/json", output),
     });
@@ -129,11 +129,14 @@ fn described(operation: &AnyOperation, output: &Value) -> Value {
     described
 }
 
-/// Who may call `method`.
-fn access(method: Method) -> String {
-    let rules = method.rules();
-    let roles: Vec<&str> = Role::ALL.into_iter().filter(|role| role.allows(rules)).map(Role::as_str).collect();
-    format!("Action: `{}`. Roles: {}.", rules.action, roles.join(", "))
+/// Who may call `method` and the `further` ones.
+fn access(method: Method, further: &[Method]) -> String {
+    let actions: Vec<String> = further.iter().map(|other| format!("`{}`", other.rules().action)).collect();
+    let also = if actions.is_empty() { String::new() } else { format!(", and also {}", actions.join(", ")) };
+
+    let may_call = |role: &Role| further.iter().chain([&method]).all(|method| role.allows(method.rules()));
+    let roles: Vec<&str> = Role::ALL.into_iter().filter(may_call).map(Role::as_str).collect();
+    format!("Action: `{}`{also}. Roles: {}.", method.rules().action, roles.join(", "))
 }
 
 fn responses(media_type: &str, schema: &Value) -> Value {
@@ -155,7 +158,7 @@ fn file_content() -> Value {
     json!({
         "operationId": "job_file_download",
         "summary": "Download a file of a job",
-        "description": access(Method::FleetGetJobFile),
+        "description": access(Method::FleetGetJobFile, &[]),
         "parameters": [
             { "name": "job", "in": "path", "required": true, "schema": text },
             { "name": "file", "in": "path", "required": true, "schema": text },

@@ -10,6 +10,8 @@ include!(concat!(env!("OUT_DIR"), "/methods.rs"));
 pub struct Rules {
     /// The action as `object.verb`, for roles and the audit log.
     pub action: &'static str,
+    /// Further actions that permit the method, because their operations must look up nodes, sites or their own progress with it.
+    pub also_for: &'static [&'static str],
     /// What it does.
     pub access: Access,
     /// Whether a node may call the method: for itself, or for a client whose call it forwards.
@@ -96,6 +98,17 @@ impl Method {
     }
 }
 
+/// The actions whose operations must find the sites first.
+const AT_ALL_SITES: [&str; 7] = [
+    "folder.apply",
+    "folder.preview",
+    "log.list",
+    "maintenance.disable",
+    "maintenance.enable",
+    "maintenance.status",
+    "node.list",
+];
+
 /// The rules of each method, in the order of the protocol. A row without a flag denies what the flag would allow. A method that
 /// changes something is `idempotent` if a second call with the same request does no harm, and else `mutating`.
 #[rustfmt::skip]
@@ -117,10 +130,10 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetControlJob, change("job.control").by_nodes().remote().idempotent().scoped()),
     (Method::FleetSendToJob, change("job.send").by_nodes().remote().idempotent().frequent().scoped()),
     (Method::FleetRetryJob, change("job.retry").by_nodes().remote().idempotent().scoped()),
-    (Method::FleetListNodes, read("node.list").by_nodes().remote().shared()),
+    (Method::FleetListNodes, read("node.list").by_nodes().remote().shared().also_for(&["fleet.diagnose", "fleet.doctor", "node.status"])),
     (Method::FleetDrainNode, change("node.drain").by_nodes().remote().idempotent()),
     (Method::FleetRemoveNode, admin("node.remove").by_nodes().decides_membership().mutating()),
-    (Method::FleetListSites, read("site.list").shared()),
+    (Method::FleetListSites, read("site.list").shared().also_for(&AT_ALL_SITES)),
     // The leader must see the operator's own certificate, so no node forwards the call.
     (Method::FleetRemoveSite, admin("site.remove").decides_membership().idempotent().at_leader()),
     (Method::FleetRecoverSite, admin("site.recover").decides_membership().mutating()),
@@ -159,6 +172,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListQueues, read("queue.list").by_nodes().remote().scoped()),
     (Method::FleetControlQueue, change("queue.control").by_nodes().remote().idempotent().scoped()),
     (Method::FleetAddJobs, change("queue.add").by_nodes().remote().idempotent().frequent().scoped().patient()),
+    (Method::FleetGetItemSchema, change("queue.add").by_nodes().remote().scoped().patient()),
     (Method::FleetCorrectRows, change("job.correct").by_nodes().remote().idempotent().scoped().patient()),
     (Method::FleetListBatches, read("job.list").by_nodes().remote().scoped()),
     (Method::FleetListRows, read("job.list").by_nodes().remote().scoped()),
@@ -217,7 +231,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::BackupPutBackupPart, admin("backup.verify").by_nodes().decides_membership().idempotent().frequent()),
     (Method::BackupVerifyBackup, admin("backup.verify").by_nodes().decides_membership().idempotent()),
     (Method::BackupImportBackup, admin("backup.restore").by_nodes().proven().decides_membership().idempotent()),
-    (Method::BackupGetBackupTask, read("backup.list").by_nodes()),
+    (Method::BackupGetBackupTask, read("backup.list").by_nodes().also_for(&["backup.create", "backup.verify"])),
     (Method::BackupListBackups, read("backup.list").by_nodes().remote()),
     (Method::BackupListBackupFiles, admin("backup.export").by_nodes().decides_membership()),
     (Method::BackupReleaseRestore, admin("backup.release").by_nodes().decides_membership().mutating()),
@@ -239,7 +253,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::MaintenanceGetPause, read("maintenance.status").remote().shared().patient()),
     (Method::MaintenanceStartPause, change("maintenance.enable").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceEndPause, change("maintenance.disable").by_nodes().remote().idempotent().patient()),
-    (Method::MaintenanceGetNodeProcess, read("node.status").by_nodes().remote().shared().patient()),
+    (Method::MaintenanceGetNodeProcess, read("node.status").by_nodes().remote().shared().patient().also_for(&["node.restart", "node.stop"])),
     (Method::MaintenanceGetNodeLoad, read("node.status").by_nodes().remote().shared().patient()),
     (Method::MaintenanceGetNodeChecks, read("node.status").by_nodes().remote().shared().patient()),
     (Method::MaintenanceRestartNode, change("node.restart").by_nodes().remote().idempotent().patient()),
@@ -341,6 +355,7 @@ const _: () = {
 const fn row(action: &'static str, access: Access) -> Rules {
     Rules {
         action,
+        also_for: &[],
         access,
         by_nodes: false,
         remote: Remote::Unsupported,
@@ -375,6 +390,10 @@ const fn node(action: &'static str) -> Rules {
 }
 
 impl Rules {
+    const fn also_for(self, actions: &'static [&'static str]) -> Self {
+        Self { also_for: actions, ..self }
+    }
+
     const fn by_nodes(self) -> Self {
         Self { by_nodes: true, ..self }
     }
@@ -435,6 +454,20 @@ mod tests {
         }
         assert_eq!(Method::of_path("/fleet.v1.Fleet/RenewCertificate"), None);
         assert_eq!(Method::of_path(""), None);
+    }
+
+    #[test]
+    fn only_lookups_are_permitted_by_other_actions() {
+        let shared: Vec<Method> =
+            Method::ALL.iter().copied().filter(|method| !method.rules().also_for.is_empty()).collect();
+        assert_eq!(
+            shared.iter().map(|method| method.name()).collect::<Vec<_>>(),
+            ["ListNodes", "ListSites", "GetBackupTask", "GetNodeProcess"]
+        );
+
+        for action in shared.iter().flat_map(|method| method.rules().also_for) {
+            assert!(Method::ALL.iter().any(|method| method.rules().action == *action), "{action}");
+        }
     }
 
     #[test]

@@ -126,7 +126,10 @@ impl Rights {
             Access::Anyone => true,
             Access::Node => false,
             _ if self.actions.is_empty() => Role::from_name(&self.role).is_some_and(|role| role.allows(rules)),
-            _ => self.actions.iter().any(|pattern| covers(pattern, rules.action)),
+            _ => {
+                let mut permitting = rules.also_for.iter().chain([&rules.action]);
+                permitting.any(|action| self.actions.iter().any(|pattern| covers(pattern, action)))
+            }
         }
     }
 }

@@ -38,19 +38,33 @@ impl Schema {
     /// # Errors
     /// The reason for [`unchecked`].
     pub fn of_workflow(file: &[u8]) -> Result<Option<Self>, String> {
+        Self::document_in(file)?.map(Self::of_document).transpose()
+    }
+
+    /// The same schema as JSON.
+    ///
+    /// # Errors
+    /// The reason for [`unchecked`].
+    pub fn document_in(file: &[u8]) -> Result<Option<Value>, String> {
         let parsed = fleet_import::parse_without_advice(file).map_err(|problems| {
             format!("the workflow is not valid: {}", problems.first().map_or("", |problem| &problem.message))
         })?;
         match parsed.workflow.input.and_then(|input| input.schema).map(|schema| schema.content) {
             None => Ok(None),
             Some(SchemaContent::Resource(_)) => Err("it is in another file, which only a job reads".to_owned()),
-            Some(SchemaContent::Document(document)) => {
-                Self::of_document(document).map(Some).map_err(|error| format!("it is not valid: {}", error.masked()))
-            }
+            Some(SchemaContent::Document(document)) => Ok(Some(document)),
         }
     }
 
-    fn of_document(mut document: Value) -> Result<Self, ValidationError<'static>> {
+    /// The schema that the JSON Schema `document` describes.
+    ///
+    /// # Errors
+    /// The reason for [`unchecked`].
+    pub fn of_document(document: Value) -> Result<Self, String> {
+        Self::compile(document).map_err(|error| format!("it is not valid: {}", error.masked()))
+    }
+
+    fn compile(mut document: Value) -> Result<Self, ValidationError<'static>> {
         let validator = jsonschema::options().offline().build(&document)?;
         let has_conditions = has_conditions(&document);
         if matches!(validator.draft(), Draft::Draft4 | Draft::Draft6 | Draft::Draft7) {

@@ -1,5 +1,6 @@
 //! The methods for queues: their rules, their state, and the jobs that clients add to them.
 
+mod feeding;
 mod preview;
 mod rows;
 mod rules;

@@ -75,6 +75,7 @@ impl Fleet for FleetService {
         list_tokens(ListTokensRequest) -> ListTokensResponse = |here, _| tokens::list(&here.site);
         revoke_token(RevokeTokenRequest) -> RevokeTokenResponse = |here, r| tokens::revoke(&here.site, &r.token_id);
         list_queues(ListQueuesRequest) -> ListQueuesResponse = |here, r| here.list_queues_here(r);
+        get_item_schema(GetItemSchemaRequest) -> ItemSchema = |here, r| here.item_schema_here(r);
         list_batches(ListBatchesRequest) -> ListBatchesResponse = |here, r| here.list_batches_here(r);
         list_rows(ListRowsRequest) -> ListRowsResponse = |here, r| here.list_rows_here(r);
         control_queue(ControlQueueRequest) -> Queue = |here, r| here.control_queue_here(r);
@@ -113,7 +114,7 @@ impl Fleet for FleetService {
         mut request: Request<v1::AddJobsRequest>,
     ) -> Result<Response<v1::AddJobsResponse>, Status> {
         let caller = PeerIdentity::of_request(request.extensions());
-        self.accept_name(&request.get_ref().deployed, &caller).await.map_err(|error| status_of(&error))?;
+        Box::pin(self.accept_items(request.get_ref(), &caller)).await.map_err(|error| status_of(&error))?;
         let here = self.for_sender(&mut request);
         let queue = audited_queue(&request.get_ref().queue);
         let added = answer(&self.site, request, |request| here.add_jobs_here(request), FleetClient::add_jobs).await?;
@@ -125,10 +126,10 @@ impl Fleet for FleetService {
         &self,
         mut request: Request<v1::AddJobsRequest>,
     ) -> Result<Response<v1::AddJobsResponse>, Status> {
-        let v1::AddJobsRequest { queue, deployed, items, .. } = request.get_ref();
+        let v1::AddJobsRequest { queue, items, .. } = request.get_ref();
         let object = format!("{}, rows: {}", audited_queue(queue), items.len());
         let caller = PeerIdentity::of_request(request.extensions());
-        self.accept_name(deployed, &caller).await.map_err(|error| status_of(&error))?;
+        Box::pin(self.accept_items(request.get_ref(), &caller)).await.map_err(|error| status_of(&error))?;
 
         let here = self.for_sender(&mut request);
         let local = |request| Box::pin(here.correct_rows_here(request));

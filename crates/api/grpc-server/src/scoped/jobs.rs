@@ -105,9 +105,7 @@ impl Call {
         self.queue(&name)?;
         let mut named = Some(request.deployed.clone()).filter(|deployed| !deployed.is_empty());
         if named.is_none() && request.workflow.is_empty() {
-            let found: v1::ListQueuesResponse =
-                self.read(Method::FleetListQueues, v1::ListQueuesRequest { name, namespaces: Vec::new() }).await?;
-            named = found.queues.into_iter().find_map(|queue| queue.rules?.workflow);
+            named = self.workflow_of_queue(name).await?;
         }
         if let Some(workflow) = named {
             request.workflow = self.named_file(&workflow).await?;
@@ -117,6 +115,21 @@ impl Call {
         request.items.iter_mut().for_each(|item| self.separate(&mut item.job_id));
         request.file.iter_mut().for_each(|file| self.separate(&mut file.batch_id));
         Ok(self.pass(&request.encode_to_vec()).await)
+    }
+
+    async fn workflow_of_queue(&self, name: String) -> Result<Option<String>, Error> {
+        let request = v1::ListQueuesRequest { name, namespaces: Vec::new() };
+        let found: v1::ListQueuesResponse = self.read(Method::FleetListQueues, request).await?;
+        Ok(found.queues.into_iter().find_map(|queue| queue.rules?.workflow))
+    }
+
+    pub(super) async fn item_schema(&self) -> Answer {
+        let name = or(&self.request::<v1::GetItemSchemaRequest>()?.queue, DEFAULT_QUEUE).to_owned();
+        self.queue(&name)?;
+        if let Some(workflow) = self.workflow_of_queue(name).await? {
+            self.namespace(&workflow)?;
+        }
+        Ok(self.pass(&self.message).await)
     }
 
     pub(super) async fn list_batches(&self) -> Answer {

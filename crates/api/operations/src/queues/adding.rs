@@ -31,7 +31,8 @@ pub struct Items {
     /// Add the items only once: a repeated request with the same key and items adds no more jobs. Also the header
     /// `Idempotency-Key`.
     pub idempotency_key: Option<Text>,
-    /// If a failed job has the reference of an item but other data, discard it, and run the item from the beginning.
+    /// If a failed job has the reference of an item but other data, discard it, and run the item from the beginning. This needs the
+    /// action `job.change`.
     #[serde(default)]
     pub replace_failed: bool,
     /// The file that the items come from. Its rows can then be downloaded with their results. Requests with the same

@@ -81,11 +81,10 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     session.client_at(flags.site.as_deref())?;
     let source = source_of(session, flags.workflow.as_deref(), flags.site.as_deref()).await?;
     let Data { reader, options, is_stream, name } = flags.data.open()?;
-    let (schema, warning) =
-        match workflow_file(session, &flags, &source).await?.and_then(|file| Schema::of_workflow(&file)) {
-            Ok(schema) => (schema, None),
-            Err(reason) => (None, Some(unchecked(&reason))),
-        };
+    let (schema, warning) = match schema_of(session, &flags, &source).await? {
+        Ok(schema) => (schema, None),
+        Err(reason) => (None, Some(unchecked(&reason))),
+    };
     let mut items = Items::read(reader, &options, schema.as_ref())?;
     let warnings: Vec<String> = warning.into_iter().chain(items.layout().warning.clone()).collect();
     render::warn(&warnings);
@@ -120,7 +119,24 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     report.print(session.format, &flags.queue)
 }
 
-/// The workflow that the items will run, or the reason why it is unknown. A caller may be allowed to add jobs only.
+/// The input schema of the workflow that the items will run, or the reason why it is unknown.
+async fn schema_of(
+    session: &Session,
+    flags: &AddFlags,
+    source: &Source,
+) -> Result<Result<Option<Schema>, String>, Error> {
+    match workflow_file(session, flags, source).await {
+        // A caller may be allowed to add jobs only.
+        Err(error) if error.kind == ErrorKind::PermissionDenied && flags.workflow.is_none() => {
+            let calls = session.calls_at(flags.site.as_deref(), true)?;
+            let document = session.call(Box::pin(queues::item_schema(calls, flags.queue.clone()))).await?;
+            Ok(document.and_then(|document| document.map(Schema::of_document).transpose()))
+        }
+        file => Ok(file?.and_then(|file| Schema::of_workflow(&file))),
+    }
+}
+
+/// The workflow that the items will run, or the reason why it is unknown.
 async fn workflow_file(session: &Session, flags: &AddFlags, source: &Source) -> Result<Result<Vec<u8>, String>, Error> {
     if let Some(file) = &source.bytes {
         return Ok(Ok(file.clone()));
@@ -129,15 +145,12 @@ async fn workflow_file(session: &Session, flags: &AddFlags, source: &Source) -> 
         return deployed_file(session, name).await.map(Ok);
     }
     let which = queues::Which { queue: flags.queue.clone() };
-    let workflow = match session.call(queues::GET.call(session.calls_at(flags.site.as_deref(), true)?, which)).await {
-        Err(error) if error.kind == ErrorKind::PermissionDenied => {
-            return Ok(Err("you may not read the queue; name its workflow with `--workflow`".to_owned()));
-        }
-        queue => queue?.rules.workflow,
+    let queue = session.call(queues::GET.call(session.calls_at(flags.site.as_deref(), true)?, which)).await?;
+    let Some(workflow) = queue.rules.workflow else {
+        return Ok(Err("the queue names no workflow that you can see".to_owned()));
     };
-    let Some(workflow) = workflow else { return Ok(Err("the queue names no workflow that you can see".to_owned())) };
     match deployed_file(session, &workflow).await {
-        Err(error) if matches!(error.kind, ErrorKind::PermissionDenied | ErrorKind::NotFound) => {
+        Err(error) if error.kind == ErrorKind::NotFound => {
             Ok(Err(format!("cannot read {workflow}: {}", error.message)))
         }
         file => file.map(Ok),

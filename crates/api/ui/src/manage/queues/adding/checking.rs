@@ -3,7 +3,8 @@
 use fleet_batch::{Batch, Entry, Items, Layout, Options, Preview, Schema, unchecked};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::Workflow;
-use fleet_operations::{queues, workflows};
+use fleet_operations::{Calls, queues, workflows};
+use serde_json::Value;
 
 use super::draft::{Draft, WORKFLOW};
 use super::existing::Existing;
@@ -38,11 +39,17 @@ pub(super) struct Checked {
 
 /// The next step begins after the line `added_until`.
 pub(super) async fn check(visit: &Visit, draft: &Draft, added_until: u64) -> Result<Checked, Error> {
-    let (data, options, workflow) = (draft.data()?, draft.options()?, workflow_of(visit, draft).await?);
-    let name = workflow.as_ref().ok().map(|found| workflows::without_version(&found.workflow).to_owned());
-    let file = workflow.map(|found| found.file.unwrap_or_default());
+    let data = draft.data()?;
+    let options = draft.options()?;
+    let source = schema_source(visit, draft).await?;
     heavy::run(move || {
-        let schema = file.and_then(|file| Schema::of_workflow(file.as_bytes()));
+        let (name, schema) = match source {
+            SchemaSource::Workflow(found) => {
+                let name = workflows::without_version(&found.workflow).to_owned();
+                (Some(name), Schema::of_workflow(found.file.unwrap_or_default().as_bytes()))
+            }
+            SchemaSource::Queue(found) => (None, found.and_then(|found| found.map(Schema::of_document).transpose())),
+        };
         let mut checked = read(&data, &options, schema.as_ref().ok().and_then(Option::as_ref), added_until)?;
         checked.warnings.extend(schema.err().map(|reason| unchecked(&reason)));
         Ok(Checked { workflow: name, ..checked })
@@ -50,29 +57,41 @@ pub(super) async fn check(visit: &Visit, draft: &Draft, added_until: u64) -> Res
     .await?
 }
 
-/// The workflow that the items will run, or the reason why the visitor cannot read it.
-async fn workflow_of(visit: &Visit, draft: &Draft) -> Result<Result<Workflow, String>, Error> {
-    let reading = async {
-        let workflow = match draft.setting(WORKFLOW) {
-            Some(given) => Some(given),
-            None => {
-                visit.read(queues::GET, queues::Which { queue: visit.segment("name").to_owned() }).await?.rules.workflow
-            }
-        };
-        let Some(workflow) = workflow else {
-            let error = Error::new(ErrorKind::FailedPrecondition, "the queue has no workflow for its items");
-            return Err(error.with_next_step("Enter one under `More settings`, or change the queue."));
-        };
-        let (path, version) = workflow.split_once(':').unwrap_or((&workflow, ""));
-        let wrong = || Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`");
-        let (namespace, name) = path.split_once('/').ok_or_else(wrong)?;
-        let [namespace, name, version] = [namespace, name, version].map(str::to_owned);
-        visit.read(workflows::GET, workflows::Which { namespace, name, version }).await
-    };
-    match reading.await {
-        Err(error) if error.kind == ErrorKind::PermissionDenied => Ok(Err(error.message)),
-        found => found.map(Ok),
+/// What the visitor may know about the schema of the items.
+enum SchemaSource {
+    Workflow(Box<Workflow>),
+    /// The result of [`queues::item_schema`].
+    Queue(Result<Option<Value>, String>),
+}
+
+async fn schema_source(visit: &Visit, draft: &Draft) -> Result<SchemaSource, Error> {
+    match workflow_of(visit, draft).await {
+        Err(error) if error.kind == ErrorKind::PermissionDenied && draft.setting(WORKFLOW).is_none() => {
+            let calls = visit.selected_site().into_iter().try_fold(visit.calls().clone(), Calls::at_site)?;
+            let reading = queues::item_schema(calls, visit.segment("name").to_owned());
+            visit.in_time(reading).await.map(SchemaSource::Queue)
+        }
+        found => Ok(SchemaSource::Workflow(Box::new(found?))),
     }
+}
+
+/// The workflow that the items will run.
+async fn workflow_of(visit: &Visit, draft: &Draft) -> Result<Workflow, Error> {
+    let workflow = match draft.setting(WORKFLOW) {
+        Some(given) => Some(given),
+        None => {
+            visit.read(queues::GET, queues::Which { queue: visit.segment("name").to_owned() }).await?.rules.workflow
+        }
+    };
+    let Some(workflow) = workflow else {
+        let error = Error::new(ErrorKind::FailedPrecondition, "the queue has no workflow for its items");
+        return Err(error.with_next_step("Enter one under `More settings`, or change the queue."));
+    };
+    let (path, version) = workflow.split_once(':').unwrap_or((&workflow, ""));
+    let wrong = || Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`");
+    let (namespace, name) = path.split_once('/').ok_or_else(wrong)?;
+    let [namespace, name, version] = [namespace, name, version].map(str::to_owned);
+    visit.read(workflows::GET, workflows::Which { namespace, name, version }).await
 }
 
 pub(super) fn line_of(entry: &Entry) -> u64 {
