@@ -3,7 +3,7 @@
 #   docker compose -f deploy/container/compose.yaml run --rm fleetctl node list
 name: fleet
 
-x-image: &image ${FLEET_IMAGE:-fleet:0.5.0}
+x-image: &image ${FLEET_IMAGE:-fleet:0.6.0}
 
 x-environment: &environment
   FLEET_FOUNDER: node-1

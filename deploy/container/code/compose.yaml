@@ -2,7 +2,7 @@
 #   export COMPOSE_FILE=deploy/container/compose.yaml:deploy/container/code/compose.yaml
 #   docker compose up --detach
 #   docker compose run --rm --volume /path/to/project:/project:ro fleetctl workflow deploy /project
-x-code-image: &image ${FLEET_IMAGE:-fleet:0.5.0-code}
+x-code-image: &image ${FLEET_IMAGE:-fleet:0.6.0-code}
 
 x-code-node: &node
   image: *image

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: fleet
 description: Workflow automation on equal nodes, without a central server
-version: 0.5.0
-appVersion: "0.5.0"
+version: 0.6.0
+appVersion: "0.6.0"
