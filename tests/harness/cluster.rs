@@ -282,6 +282,7 @@ impl Cluster {
     /// Like [`Self::client_of`], with time limits for a whole call and for each attempt.
     pub(crate) fn client_with(&self, indices: &[usize], deadline: Duration, try_timeout: Duration) -> FleetConnection {
         FleetConnection::new(ClientOptions {
+            checks_floor: false,
             endpoints: indices.iter().map(|index| self.nodes[*index].endpoint()).collect(),
             credential: self.credential.clone(),
             api_key: None,

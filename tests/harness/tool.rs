@@ -1,7 +1,7 @@
 //! `fleetctl` as a child process, and JSON over HTTP.
 
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{self, Command, Stdio};
 
 use serde_json::Value;
@@ -39,6 +39,7 @@ impl Output {
 /// directory of the project, so that arguments can name examples.
 #[derive(Clone)]
 pub(crate) struct Operator {
+    program: PathBuf,
     endpoint: String,
     credential: Option<PathBuf>,
     key: Option<String>,
@@ -48,7 +49,7 @@ pub(crate) struct Operator {
 impl Operator {
     /// An operator at the node with this endpoint, or at the first one that responds of several separated by commas.
     pub(crate) fn at(endpoint: String) -> Self {
-        Self { endpoint, credential: None, key: None, clock: None }
+        Self { program: binary("fleetctl"), endpoint, credential: None, key: None, clock: None }
     }
 
     /// The same operator with the credential in `file`.
@@ -59,6 +60,11 @@ impl Operator {
     /// The same operator with an API key.
     pub(crate) fn with_key(&self, key: &str) -> Self {
         Self { credential: None, key: Some(key.to_owned()), ..self.clone() }
+    }
+
+    /// The same operator with the `fleetctl` that lies beside the `fleetd` of an earlier release.
+    pub(crate) fn of_release(&self, fleetd: &Path) -> Self {
+        Self { program: fleetd.with_file_name("fleetctl"), ..self.clone() }
     }
 
     /// The same operator on a machine with `clock`.
@@ -73,7 +79,7 @@ impl Operator {
 
     /// The command line `fleetctl --endpoint … arguments`, ready to run.
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(binary("fleetctl"));
+        let mut command = Command::new(&self.program);
         command.args(["--endpoint", &self.endpoint]);
         if let Some(file) = &self.credential {
             command.arg("--credential").arg(file);

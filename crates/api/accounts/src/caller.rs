@@ -3,6 +3,7 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::roles::Role;
+use fleet_replication::command::COMMAND_VERSION;
 use fleet_trust::caller::{Origin, PeerIdentity};
 
 /// The sender of the request with these extensions.
@@ -18,6 +19,7 @@ pub fn describe(extensions: &tonic::Extensions) -> Result<v1::Caller, Error> {
         scope: None,
         expires_ms: until.0,
         key_id,
+        node_commands: COMMAND_VERSION,
     };
     match PeerIdentity::of_request(extensions) {
         PeerIdentity::Key(holder) => Ok(v1::Caller {
@@ -27,6 +29,7 @@ pub fn describe(extensions: &tonic::Extensions) -> Result<v1::Caller, Error> {
             scope: Some(holder.rights.scope.clone().into()),
             expires_ms: holder.key.grant.not_after().0,
             key_id: holder.key.grant.serial.clone(),
+            node_commands: COMMAND_VERSION,
         }),
         PeerIdentity::Admin(id) => Ok(admin(id.to_string(), "certificate")),
         PeerIdentity::Development => Ok(admin("developer".to_owned(), "development")),

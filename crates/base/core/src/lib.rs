@@ -9,6 +9,7 @@ pub mod duration;
 pub mod encoding;
 pub mod error;
 pub mod fence;
+pub mod floors;
 pub mod id;
 pub mod invariant;
 pub mod limits;

@@ -7,6 +7,7 @@
 //! [table of methods](crate::methods) says that this is safe.
 
 mod attempts;
+mod floor;
 mod forward;
 mod retry;
 mod watch;
@@ -65,6 +66,8 @@ pub struct ClientOptions {
     pub deadline: Duration,
     /// Timeout of one attempt, after which another node is tried.
     pub try_timeout: Duration,
+    /// Whether the client asks each node for its version first, and refuses one below the floor.
+    pub checks_floor: bool,
 }
 
 impl Default for ClientOptions {
@@ -76,6 +79,7 @@ impl Default for ClientOptions {
             api_key,
             deadline: DEADLINE_DEFAULT,
             try_timeout: DEADLINE_DEFAULT / 3,
+            checks_floor: false,
         }
     }
 }
@@ -108,6 +112,7 @@ struct Shared {
     /// Number of consecutive temporary failures.
     failures: AtomicUsize,
     has_credential: bool,
+    checks_floor: bool,
     /// The value of the header `authorization`.
     api_key: Option<AsciiMetadataValue>,
 }
@@ -133,6 +138,7 @@ impl FleetConnection {
             channels: Mutex::new(HashMap::new()),
             failures: AtomicUsize::new(0),
             has_credential: options.credential.is_some() || api_key.is_some(),
+            checks_floor: options.checks_floor,
             api_key,
         };
         let (deadline, try_timeout) = (options.deadline, options.try_timeout);
@@ -290,6 +296,15 @@ impl Shared {
         }
         let connector = self.connector.clone().with_timeout(timeout);
         let channel = connector.channel(address).await?;
+        if self.checks_floor {
+            match tokio::time::timeout(timeout, floor::reaches_floor(&channel, self.api_key.as_ref())).await {
+                Ok(Ok(true)) => {}
+                Ok(Ok(false)) => return Err(floor::refusal(address)),
+                // The call itself meets the same problem, and explains it. The next one asks again.
+                Ok(Err(_)) | Err(_) => return Ok(channel),
+            }
+        }
+
         self.channels.lock().insert(address.to_owned(), channel.clone());
         Ok(channel)
     }

@@ -48,6 +48,7 @@ impl Session {
         let path = path.filter(|_| api_key.is_none());
         let credential = path.map(|path| Credential::read(&path)).transpose()?;
         let options = ClientOptions {
+            checks_floor: true,
             endpoints: global.endpoints.clone(),
             credential,
             api_key,

@@ -225,7 +225,7 @@ pub struct Caller {
 
 impl From<&v1::Caller> for Caller {
     fn from(caller: &v1::Caller) -> Self {
-        let v1::Caller { name, kind, role, scope, expires_ms, key_id } = caller.clone();
+        let v1::Caller { name, kind, role, scope, expires_ms, key_id, node_commands: _ } = caller.clone();
         Self { name, kind, role, scope: scope.into(), expires_at: time(expires_ms), key_id: text(&key_id) }
     }
 }
