@@ -31,6 +31,6 @@ pub use driver::{LinkEvents, LinkRequests, SiteLink, serve};
 pub use frame::{FRAME_BYTES_MAX, Frame, GossipPacket, Hello, SiteReport, WanNode};
 pub use hubs::{FleetMap, HUBS, HubOffer, LinkChoice, SMALL_FLEET_MAX, SiteFacts, WantedLink, is_large};
 pub use news::{Hearsay, INFORMANTS, NEWS_PAGES_MAX, News, NewsBoard, NewsCursor, reading_pause};
-pub use protocol::{Command, LINK_VERSION, Protocol};
+pub use protocol::{BELOW_LINK_FLOOR, Command, LINK_VERSION, Protocol};
 pub use report::bounded;
 pub use stats::{LinkStats, Traffic, TrafficStats};

@@ -34,8 +34,8 @@ use tonic::server::NamedService;
 use tower::Service;
 
 pub(crate) use calls::ClientCalls;
-use message::{Call, good, is_unknown_format, named, only_message, write};
-use rules::method_of;
+use message::{Call, good, named, only_message, write};
+use rules::{check_floor, method_of};
 
 /// The method with a streamed response, which the called node creates itself.
 const WATCH: &str = "WatchJob";
@@ -87,17 +87,11 @@ impl OtherSites {
     }
 
     async fn ask_bytes(&self, site: &SiteName, call: &Call<'_>, patience: Duration) -> Result<Bytes, Error> {
-        let ask = |message| self.sites.ask(site.clone(), SiteTopic::Client, message);
-        let asked = async {
-            let message = write(call);
-            if let Some(sender) = self.sender.as_ref().filter(|_| call.method.rules().is_mutating) {
-                match ask(named(sender, &message)?).await {
-                    Err(error) if is_unknown_format(&error) => {}
-                    answer => return answer,
-                }
-            }
-            ask(message).await
+        let message = match self.sender.as_ref().filter(|_| call.method.rules().is_mutating) {
+            Some(sender) => named(sender, &write(call))?,
+            None => write(call),
         };
+        let asked = self.sites.ask(site.clone(), SiteTopic::Client, message);
         match tokio::time::timeout(patience, asked).await {
             Ok(answer) => Ok(answer?.0),
             Err(_) => {
@@ -192,6 +186,8 @@ fn without_wait(method: Method, message: Vec<u8>) -> Vec<u8> {
 
 async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -> Result<Bytes, Error> {
     let method = method_of(request.uri().path())?;
+    check_floor(site, others.sites.command_version(site), method)?;
+
     let timeout = request.headers().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
     let caller = PeerIdentity::of_request(request.extensions());
     let others = others.for_sender(Sender::of_identity(&caller));

@@ -41,6 +41,11 @@ pub trait Sites: Send + Sync + 'static {
     /// The known state of the other sites, with updates.
     fn known(&self) -> watch::Receiver<Arc<KnownSites>>;
 
+    /// The version of commands that all nodes of `site` know, if it has reported.
+    fn command_version(&self, _site: &SiteName) -> Option<u32> {
+        None
+    }
+
     /// Names all unreachable sites for which work waits. This matters only if not all sites are dialled anyway.
     fn wait_for(&self, _sites: BTreeSet<SiteName>) {}
 }

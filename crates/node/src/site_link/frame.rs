@@ -12,6 +12,7 @@ use fleet_core::encoding::Format;
 use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
 use fleet_store::record::Payload;
+use fleet_workflow::FILE_WORD;
 
 use super::hubs::HubOffer;
 use crate::ports::{RobotOffer, SiteObstacle, SiteTopic};
@@ -94,9 +95,24 @@ pub struct SiteReport {
     /// Why it does no new work. This follows the names.
     #[serde(skip)]
     pub obstacle: Option<SiteObstacle>,
+    /// The version of commands that all its nodes know. This follows the obstacle, from the release after 0.5.0 on.
+    #[serde(skip)]
+    pub commands: Option<u32>,
 }
 
 impl SiteReport {
+    /// The version of commands that all nodes of the site know. Releases up to 0.5.0 do not state it, but show it: 0.5.0 is the
+    /// first with hubs, and 0.4.0 the first whose robots offer files. A site without robots counts as 0.4.0.
+    pub fn command_version(&self) -> u32 {
+        let offers_files = |robot: &RobotOffer| robot.capabilities.iter().any(|word| word == FILE_WORD);
+        match self.commands {
+            Some(stated) => stated,
+            None if self.hub != HubOffer::Unsupported => 19,
+            None if self.robots.is_empty() || self.robots.iter().any(offers_files) => 18,
+            None => 17,
+        }
+    }
+
     /// The report in an encoded frame.
     ///
     /// # Errors
@@ -207,7 +223,9 @@ impl Frame {
     pub fn encode(&self) -> Result<Bytes, Error> {
         let failed = || Error::new(ErrorKind::Internal, "encode a frame for another site");
         let bytes = match self {
-            Self::Report(report) => FORMAT.encode(&(self, report.hub, &report.names, report.obstacle))?,
+            Self::Report(report) => {
+                FORMAT.encode(&(self, report.hub, &report.names, report.obstacle, report.commands))?
+            }
             _ => FORMAT.encode(self)?,
         };
         if bytes.len() > FRAME_BYTES_MAX {
@@ -233,6 +251,10 @@ impl Frame {
             // An obstacle that only a later release knows must not hide the offer.
             let whole = FORMAT.decode::<(Self, HubOffer, Vec<(NodeId, String)>, Option<SiteObstacle>)>(bytes);
             report.obstacle = whole.ok().and_then(|(.., obstacle)| obstacle);
+
+            // The obstacle is read as a number here, for the same reason.
+            let whole = FORMAT.decode::<(Self, HubOffer, Vec<(NodeId, String)>, Option<u32>, Option<u32>)>(bytes);
+            report.commands = whole.ok().and_then(|(.., commands)| commands);
         }
         Ok(frame)
     }
@@ -243,9 +265,30 @@ mod tests {
     use super::*;
 
     #[test]
+    fn report_shows_the_version_of_its_site() {
+        let version = |report: SiteReport| {
+            SiteReport::decode(&Frame::Report(report).encode().unwrap()).unwrap().command_version()
+        };
+        let with_robot = |word: &str| {
+            let robot =
+                RobotOffer { node: "r".to_owned(), tags: Vec::new(), capabilities: vec![word.to_owned()], slots: 1 };
+            SiteReport { hub: HubOffer::Unsupported, robots: vec![robot], ..SiteReport::default() }
+        };
+
+        assert_eq!(
+            version(SiteReport { commands: Some(21), obstacle: Some(SiteObstacle::DiskFull), ..with_robot("http") }),
+            21
+        );
+        assert_eq!(version(SiteReport { hub: HubOffer::Declined, ..with_robot("http") }), 19);
+        assert_eq!(version(with_robot(FILE_WORD)), 18);
+        assert_eq!(version(SiteReport { robots: Vec::new(), ..with_robot("http") }), 18);
+        assert_eq!(version(with_robot("http")), 17);
+    }
+
+    #[test]
     fn report_without_an_offer_comes_from_an_earlier_release() {
         let report = SiteReport { hub: HubOffer::Declined, ..SiteReport::default() };
-        assert_eq!(*Frame::Report(report.clone()).encode().unwrap(), [1, 1, 0, 0, 0, 0, 2, 0, 0]);
+        assert_eq!(*Frame::Report(report.clone()).encode().unwrap(), [1, 1, 0, 0, 0, 0, 2, 0, 0, 0]);
         assert_eq!(SiteReport::decode(&[1, 1, 0, 0, 0, 0, 2, 0]).unwrap(), report);
         assert_eq!(SiteReport::decode(&[1, 1, 0, 0, 0, 0]).unwrap().hub, HubOffer::Unsupported);
     }

@@ -124,7 +124,6 @@ impl FleetMap<'_> {
         // A new site takes itself for a hub until it has heard of the older ones.
         let knows_most = 2 * self.sites.values().filter(|facts| facts.was_heard).count() >= self.sites.len();
         let is_hub = choice.hubs.contains(self.own) && (knows_most || self.own == self.first);
-        let is_upgrading = self.sites.get(self.own).is_some_and(|own| own.offer == HubOffer::Unsupported);
         let lacks_hubs = choice.hubs.len() < HUBS;
 
         for (site, facts) in self.sites.iter().filter(|(site, _)| *site != self.own) {
@@ -133,7 +132,7 @@ impl FleetMap<'_> {
                 if facts.has_tunnel { RARE } else { URGENT }
             } else if !is_large {
                 if facts.was_heard && !is_seen { URGENT } else { PATIENT }
-            } else if is_upgrading || facts.is_authority || facts.offer == HubOffer::Unsupported {
+            } else if facts.is_authority || facts.offer == HubOffer::Unsupported {
                 PATIENT
             } else if is_hub {
                 if is_seen { RARE } else { PATIENT }

@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use fleet_core::floors::LINK_FLOOR;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_store::record::Payload;
 
@@ -23,6 +24,9 @@ use crate::ports::SiteTopic;
 pub const LINK_VERSION: u16 = 2;
 /// The first version with hubs and rests.
 const HUBS_VERSION: u16 = 2;
+/// Why a link to a site below [`LINK_FLOOR`] is closed.
+pub const BELOW_LINK_FLOOR: &str = "it runs a release before 0.4.0; its jobs wait until it is upgraded";
+const _: () = assert!(LINK_FLOOR == 18, "name the new release in `BELOW_LINK_FLOOR`");
 /// Largest message, bytes.
 pub(super) const MESSAGE_BYTES_MAX: usize = fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 /// Most pending calls per topic and direction.
@@ -97,6 +101,8 @@ pub struct Protocol {
     /// The site authenticated by the other side's certificate.
     certified_site: SiteName,
     peer: Option<Hello>,
+    /// The hello of a side whose release is not known yet. The link opens with its first report.
+    unjudged: Option<Hello>,
     pending: BTreeMap<CallNumber, Pending>,
     serving: BTreeMap<CallNumber, SiteTopic>,
     last_call: CallNumber,
@@ -122,6 +128,7 @@ impl Protocol {
             own_site,
             certified_site,
             peer: None,
+            unjudged: None,
             pending: BTreeMap::new(),
             serving: BTreeMap::new(),
             last_call: 0,
@@ -266,7 +273,7 @@ impl Protocol {
             (None, Frame::Hello(hello)) => self.opened(hello, &mut commands),
             (None, _) => self.close("the first frame is not a hello", &mut commands),
             (Some(_), Frame::Hello(_)) => self.close("received a second hello", &mut commands),
-            (Some(_), Frame::Report(report)) => commands.push(Command::Reported(report)),
+            (Some(_), Frame::Report(report)) => self.reported(report, &mut commands),
             (Some(_), Frame::Piece(piece)) => self.piece(now, &piece, &mut commands),
             (Some(_), Frame::Received { bytes }) => {
                 if !self.outbox.acknowledged(now, bytes) {
@@ -293,8 +300,17 @@ impl Protocol {
             self.close("the hello names another site than the certificate", commands);
         } else {
             self.peer = Some(hello.clone());
-            commands.push(Command::Opened(hello));
+            // Releases 0.1.0 to 0.4.0 have the same hello. Only their first report tells them apart.
+            if self.peer_knows_hubs() { commands.push(Command::Opened(hello)) } else { self.unjudged = Some(hello) }
         }
+    }
+
+    fn reported(&mut self, report: SiteReport, commands: &mut Vec<Command>) {
+        if report.command_version() < LINK_FLOOR {
+            return self.close(BELOW_LINK_FLOOR, commands);
+        }
+        commands.extend(self.unjudged.take().map(Command::Opened));
+        commands.push(Command::Reported(report));
     }
 
     fn piece(&mut self, now: Duration, piece: &Piece, commands: &mut Vec<Command>) {

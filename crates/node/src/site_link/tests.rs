@@ -16,7 +16,7 @@ use super::driver::{LinkEvents, SiteLink, serve};
 use super::frame::{FRAME_BYTES_MAX, Frame, GossipPacket, Hello, Part, SiteReport};
 use super::protocol::{CALLS_MAX, Command, KEEP_ALIVE, MESSAGE_BYTES_MAX, Protocol, REST, SILENCE_MAX, STALLED_MAX};
 use super::window::{WINDOW_BYTES_MAX, WINDOW_BYTES_MIN};
-use crate::ports::SiteTopic;
+use crate::ports::{RobotOffer, SiteTopic};
 
 fn site(name: &str) -> SiteName {
     name.parse().unwrap()
@@ -117,6 +117,21 @@ fn earlier_release_gets_no_frame_that_it_does_not_know() {
         assert_eq!(north.ask(millis(0), topic, Payload::default()).unwrap_err().kind, ErrorKind::Unsupported);
     }
     assert_eq!(north.next_frame(KEEP_ALIVE), Some(Frame::KeepAlive));
+}
+
+#[test]
+fn link_to_an_earlier_release_opens_only_at_the_floor() {
+    let after_report = |capability: &str| {
+        let mut north = Protocol::new(millis(0), hello("north"), site("south"));
+        assert!(north.take(millis(0), Frame::Hello(Hello { version: 1, ..hello("south") })).is_empty());
+        let robot =
+            RobotOffer { node: "r".to_owned(), tags: Vec::new(), capabilities: vec![capability.to_owned()], slots: 1 };
+        let report = SiteReport { hub: super::HubOffer::Unsupported, robots: vec![robot], ..SiteReport::default() };
+        north.take(millis(0), Frame::Report(report))
+    };
+
+    assert!(matches!(after_report("file").as_slice(), [Command::Opened(_), Command::Reported(_)]));
+    assert!(matches!(after_report("http").as_slice(), [Command::Close(super::BELOW_LINK_FLOOR)]));
 }
 
 #[test]

@@ -147,6 +147,10 @@ impl Sites for SiteLinks {
         self.shared.known.subscribe()
     }
 
+    fn command_version(&self, site: &SiteName) -> Option<u32> {
+        self.table().heard.0.get(site).map(|heard| heard.report.command_version())
+    }
+
     fn wait_for(&self, sites: BTreeSet<SiteName>) {
         let mut table = self.table();
         if table.awaited != sites {

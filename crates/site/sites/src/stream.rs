@@ -7,7 +7,8 @@ use bytes::Bytes;
 use fleet_core::{Clock, Error, ErrorKind, GroupId, NodeId, SiteName, SystemClock, Timestamp};
 use fleet_node::ports::SiteTopic;
 use fleet_node::site_link::{
-    FRAME_BYTES_MAX, GossipPacket, Hello, LinkEvents, LinkRank, LinkRequests, Protocol, SiteLink, SiteReport, serve,
+    BELOW_LINK_FLOOR, FRAME_BYTES_MAX, GossipPacket, Hello, LinkEvents, LinkRank, LinkRequests, Protocol, SiteLink,
+    SiteReport, serve,
 };
 use fleet_protocol::pb::peer::SiteFrame;
 use fleet_protocol::pb::peer::sites_client::SitesClient;
@@ -72,8 +73,11 @@ pub(super) async fn dial(links: SiteLinks, site: SiteName, channel: Channel) -> 
         let (opened, is_open) = oneshot::channel();
         let end = LinkEnd { links, node: None, site: site.clone(), through: None, opened: Some(opened) };
         // The task ends with its stream, or when the node closes its links.
-        tokio::spawn(end.run(payloads(frames), outgoing));
-        is_open.await.map_err(|_| refused("the other side sent no identity, or a different one"))
+        let running = tokio::spawn(end.run(payloads(frames), outgoing));
+        if is_open.await.is_ok() {
+            return Ok(());
+        }
+        Err(refused(running.await.unwrap_or("its task has ended")))
     };
     tokio::time::timeout(OPEN_TIMEOUT, opening).await.unwrap_or_else(|_| Err(refused("timed out")))
 }
@@ -98,13 +102,17 @@ pub(super) struct LinkEnd {
 }
 
 impl LinkEnd {
-    /// Runs the link until it ends.
-    pub(super) async fn run(self, frames: impl Stream<Item = Bytes> + Send + Unpin, outgoing: mpsc::Sender<Bytes>) {
+    /// Runs the link until it ends, and returns the reason.
+    pub(super) async fn run(
+        self,
+        frames: impl Stream<Item = Bytes> + Send + Unpin,
+        outgoing: mpsc::Sender<Bytes>,
+    ) -> &'static str {
         let Self { links, node, site, through, opened } = self;
         let is_dialled = node.is_none();
         let (link, requests): (SiteLink, LinkRequests) = SiteLink::channel();
         let own = links.home().hello();
-        let protocol = Protocol::new(Duration::ZERO, own.clone(), site);
+        let protocol = Protocol::new(Duration::ZERO, own.clone(), site.clone());
         let protocol = if through.is_some() { protocol.in_tunnel() } else { protocol };
         let number = Arc::new(std::sync::OnceLock::new());
         let events = Events {
@@ -126,8 +134,14 @@ impl LinkEnd {
         };
         match number.get() {
             Some(number) => links.let_go(*number, reason),
+            // This side may be unable to dial, and would then never show the reason.
+            None if reason == BELOW_LINK_FLOOR && !is_dialled => {
+                let refusal = Error::new(ErrorKind::Unavailable, format!("accept a link from site {site}: {reason}"));
+                links.dialled(&site, String::new(), &Err(refusal));
+            }
             None => tracing::debug!(reason, is_dialled, "cannot open a link to another site"),
         }
+        reason
     }
 }
 

@@ -56,12 +56,6 @@ pub(super) fn named(sender: &Sender, call: &Payload) -> Result<Payload, Error> {
     Ok(Payload::from([[FORMAT_NAMED].as_slice(), &length.to_be_bytes(), &json, call.as_slice()].concat()))
 }
 
-/// Whether `error` is the response of an earlier release to a call that names its client. It has not executed the call.
-pub(super) fn is_unknown_format(error: &Error) -> bool {
-    error.kind == ErrorKind::Unsupported
-        && error.message.ends_with(&format!("read a call of another site of format {FORMAT_NAMED}"))
-}
-
 /// The client that a `message` of another site names, if any, and the encoded call.
 pub(super) fn unnamed(message: &Payload) -> Result<(Option<Sender>, Payload), Error> {
     let [FORMAT_NAMED, rest @ ..] = message.as_slice() else { return Ok((None, message.clone())) };

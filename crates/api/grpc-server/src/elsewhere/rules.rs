@@ -1,6 +1,7 @@
 //! The calls that are forwarded to another site, and the reason why others are refused. Pure.
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::floors::{FLOOR, FLOOR_RELEASE};
+use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_protocol::methods::{Method, Remote};
 
 /// The method in `path`, if it may be called at another site.
@@ -21,4 +22,29 @@ pub(super) fn method_of(path: &str) -> Result<Method, Error> {
     };
     Err(Error::new(ErrorKind::Unsupported, format!("cannot call {named} at another site: {why}"))
         .with_next_step("Call a node of that site, with `--endpoint`."))
+}
+
+/// Refuses a client's call of `method` at a `site` whose `version` is below the floor, because that site would ignore parts of
+/// requests. Only its versions can be read, so that operators find the sites to upgrade.
+pub(super) fn check_floor(site: &SiteName, version: Option<u32>, method: Method) -> Result<(), Error> {
+    let reads_versions = matches!(method, Method::FleetListNodes | Method::MaintenanceGetCommandVersions);
+    if reads_versions || version.is_none_or(|version| version >= FLOOR) {
+        return Ok(());
+    }
+    Err(Error::new(ErrorKind::FailedPrecondition, format!("site {site} runs a release before {FLOOR_RELEASE}"))
+        .with_next_step("Upgrade that site. Until then, call one of its nodes with the `fleetctl` of its release."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn site_below_the_floor_tells_only_its_versions() {
+        let is_allowed = |version, method| check_floor(&SiteName::default(), version, method).is_ok();
+        assert!(!is_allowed(Some(FLOOR - 1), Method::FleetPutQueue));
+        assert!(!is_allowed(Some(FLOOR - 1), Method::FleetListJobs));
+        assert!(is_allowed(Some(FLOOR - 1), Method::FleetListNodes));
+        assert!(is_allowed(Some(FLOOR), Method::FleetPutQueue));
+    }
 }
