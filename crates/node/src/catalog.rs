@@ -25,6 +25,7 @@
 //! changes to the store, `comparison` compares with another replica step by step, `driver` syncs the nodes of a site,
 //! `site_sync` the sites. `freshness` compares on request.
 
+mod adoption;
 mod comparison;
 mod driver;
 mod exchange;

@@ -41,7 +41,7 @@ const CHECKS_MAX: usize = 4;
 pub struct Catalog {
     shared: Arc<OpenCatalog>,
     /// Without it, the catalog signs nothing and trusts everything.
-    trust: Option<Arc<CatalogTrust>>,
+    pub(super) trust: Option<Arc<CatalogTrust>>,
     /// The other site whose rows this handle merges; `None` for nodes of this site.
     source: Option<SiteName>,
 }
@@ -82,7 +82,7 @@ pub struct WorkflowRow {
     pub deployed_at: Timestamp,
     /// The deploying node.
     pub deployed_by: NodeId,
-    /// The sites that have deployed it; empty if an earlier release did.
+    /// The sites that have deployed it; empty if a release up to 0.3.0 did.
     pub sites: Vec<SiteName>,
     /// Whether this site trusts it: it is from a trusted site or from an earlier release.
     pub is_trusted: bool,
@@ -204,7 +204,7 @@ impl Catalog {
                 let key = CatalogKey::Workflow(name.clone());
                 let is_signed_again = |(_, entry): &Row| {
                     let known = replica.head(&key).filter(|head| matches!(head.kind, Kind::Workflow { .. }));
-                    known.is_some_and(|head| head.signers != super::signatures::signers(&entry.content))
+                    known.is_some_and(|head| !head.is_signed_like(&entry.content))
                 };
                 change.put.iter().any(|row| row.0 == key && !is_signed_again(row))
             };
@@ -270,7 +270,7 @@ impl Catalog {
             file_bytes,
             deployed_at: head.stamp.time.at,
             deployed_by: head.stamp.node,
-            sites: head.signers.clone(),
+            sites: if head.is_adopted { Vec::new() } else { head.signers.clone() },
             is_trusted: self.trust.as_ref().is_none_or(|trust| head.is_trusted(&trust.rules)),
         })
     }
@@ -511,7 +511,7 @@ impl Catalog {
 
     /// Executes the change that `plan` returns. It completes even if the caller is cancelled, so that the replica
     /// always matches the store.
-    async fn change<T: Send + 'static>(
+    pub(super) async fn change<T: Send + 'static>(
         &self,
         plan: impl FnOnce(&Replica, Timestamp) -> Result<(CatalogChange, T), Error> + Send + 'static,
     ) -> Result<T, Error> {

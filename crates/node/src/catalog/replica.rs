@@ -23,7 +23,7 @@ use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp
 pub(super) use self::admission::{Admission, Claim};
 use super::held_back::HeldChange;
 use super::row::{Row, hash_of, measure};
-use super::signatures::signers;
+use super::signatures::{is_adopted, signers};
 use super::sums::{Sums, bounds, short};
 
 /// Most deletions removed in one step.
@@ -45,6 +45,8 @@ pub(super) struct EntrySummary {
     pub(super) kind: Kind,
     /// The sites that have signed a workflow.
     pub(super) signers: Vec<SiteName>,
+    /// Whether the signature comes from an adoption.
+    pub(super) is_adopted: bool,
 }
 
 /// Content of an entry without the file.
@@ -65,7 +67,14 @@ impl EntrySummary {
             CatalogContent::Deleted { digest } => Kind::Deleted { digest: *digest },
             CatalogContent::Revocation => Kind::Revocation,
         };
-        Ok(Self { stamp: entry.stamp, digest, bytes, kind, signers: signers(&entry.content) })
+        Ok(Self {
+            stamp: entry.stamp,
+            digest,
+            bytes,
+            kind,
+            signers: signers(&entry.content),
+            is_adopted: is_adopted(&entry.content),
+        })
     }
 
     /// Declared size of the file, bytes.
@@ -74,6 +83,11 @@ impl EntrySummary {
             Kind::Workflow { file_bytes, .. } => file_bytes as usize,
             _ => 0,
         }
+    }
+
+    /// Whether `content` has the same signers, for the same reason.
+    pub(super) fn is_signed_like(&self, content: &CatalogContent) -> bool {
+        self.signers == signers(content) && self.is_adopted == is_adopted(content)
     }
 
     fn is_deletion(&self) -> bool {

@@ -2,6 +2,8 @@
 //!
 //! They follow the compressed file in its entry. Earlier releases refuse other signed workflows, but ignore bytes after the
 //! file, and store and forward them unchanged. The form: file, signatures (postcard), their length (4 bytes), [`MARK`].
+//!
+//! An *adopted* workflow has [`ADOPTED`] between its file and its signatures: see `adoption`.
 
 use fleet_core::{Digest, Error, ErrorKind, SiteName};
 use fleet_store::record::{CatalogContent, CatalogKey, Payload};
@@ -9,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 /// The last bytes of a signed file. No text contains them, and the last one is the version of the form.
 const MARK: &[u8] = b"\xff\xfesigned\x01";
+/// Follows the file of an adopted workflow.
+const ADOPTED: &[u8] = b"\xff\xfeadopted";
 /// Most signatures of an entry. Further ones replace the oldest.
 const SIGNATURES_MAX: usize = 32;
 
@@ -25,15 +29,30 @@ pub(super) fn signed_bytes(key: &CatalogKey, digest: Digest, site: &SiteName) ->
     [b"fleet workflow 1\0".as_slice(), &key.to_bytes(), &digest.0, site.as_str().as_bytes()].concat()
 }
 
+/// The bytes of `content` before its signatures, and the encoded signatures.
+fn split(content: &CatalogContent) -> Option<(&[u8], &[u8])> {
+    let CatalogContent::Workflow { deflated, .. } = content else { return None };
+    let (rest, length) = deflated.as_slice().strip_suffix(MARK)?.split_last_chunk::<4>()?;
+    rest.split_at_checked(rest.len().checked_sub(u32::from_be_bytes(*length) as usize)?)
+}
+
 /// The signatures of `content`. Malformed ones count as none.
 pub(super) fn read(content: &CatalogContent) -> Vec<Signature> {
-    let CatalogContent::Workflow { deflated, .. } = content else { return Vec::new() };
-    let parse = |bytes: &[u8]| {
-        let (rest, length) = bytes.strip_suffix(MARK)?.split_last_chunk::<4>()?;
-        let start = rest.len().checked_sub(u32::from_be_bytes(*length) as usize)?;
-        postcard::from_bytes::<Vec<Signature>>(rest.get(start..)?).ok()
-    };
-    parse(deflated.as_slice()).filter(|signatures| signatures.len() <= SIGNATURES_MAX).unwrap_or_default()
+    let signatures = split(content).and_then(|(_, encoded)| postcard::from_bytes::<Vec<Signature>>(encoded).ok());
+    signatures.filter(|signatures| signatures.len() <= SIGNATURES_MAX).unwrap_or_default()
+}
+
+/// Whether `content` was signed by an adoption, and not by a deployment.
+pub(super) fn is_adopted(content: &CatalogContent) -> bool {
+    split(content).is_some_and(|(file, _)| file.ends_with(ADOPTED))
+}
+
+/// The unsigned workflow `content` with the note of an adoption.
+pub(super) fn note_adoption(mut content: CatalogContent) -> CatalogContent {
+    if let CatalogContent::Workflow { deflated, .. } = &mut content {
+        *deflated = Payload::from([deflated.as_slice(), ADOPTED].concat());
+    }
+    content
 }
 
 /// The sites that `content` names as its signers.

@@ -55,6 +55,8 @@ impl CatalogTrust {
     ) -> Result<CatalogContent, Error> {
         let SiteRules { own, first, .. } = &self.rules;
         let known = known.filter(|known| matches!(known, CatalogContent::Workflow { digest: of, .. } if *of == digest));
+        // A deployment at the first site ends an adoption: somebody has reviewed the file.
+        let known = known.filter(|known| own != first || !signatures::is_adopted(known));
         let mut all = known.as_ref().map(signatures::read).unwrap_or_default();
         // All sites trust an unsigned workflow. With the signature of another site than the first, they would not.
         let stays = if all.is_empty() { own != first } else { all.iter().any(|one| self.rules.trusts(&one.site)) };

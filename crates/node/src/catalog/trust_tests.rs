@@ -178,3 +178,50 @@ async fn deletion_through_an_untrusted_hub_is_checked_with_the_signer() {
     plant.sync(&edge).await;
     assert_eq!(plant.runs("own"), None);
 }
+
+impl Site {
+    /// The workflows that `report security` lists.
+    fn without_author(&self) -> Vec<String> {
+        self.1.workflows(None).into_iter().filter(|row| row.sites.is_empty()).map(|row| row.name.name).collect()
+    }
+}
+
+#[tokio::test]
+async fn first_site_adopts_unsigned_workflows() {
+    let (hq, edge) = (Site::released("hq"), Site::released("edge"));
+    hq.deploy("pay 1.0.0 with a secret").await;
+    hq.sync(&edge).await;
+    let (hq, edge) = (hq.signing("hq", "hq"), edge.signing("edge", "edge"));
+    assert_eq!(edge.1.adopt_unsigned().await.unwrap(), 0);
+    assert_eq!([hq.1.adopt_unsigned().await.unwrap(), hq.1.adopt_unsigned().await.unwrap()], [1, 0]);
+
+    // An untrusted site can pass on a workflow with secrets only with the signature of a trusted one.
+    let plant = Site::new("plant");
+    edge.sync(&hq).await;
+    plant.sync(&edge).await;
+    for site in [&hq, &edge, &plant] {
+        assert_eq!(site.runs("pay"), trusted("pay 1.0.0 with a secret"));
+        assert_eq!(site.without_author(), ["pay"]);
+    }
+
+    assert!(!hq.deploy("pay 1.0.0 with a secret").await);
+    edge.sync(&hq).await;
+    assert_eq!([hq.without_author(), edge.without_author()], [[""; 0]; 2]);
+}
+
+#[tokio::test]
+async fn adoption_brings_no_deleted_workflow_back() {
+    let (hq, returning) = (Site::released("hq"), Site::released("hq"));
+    hq.deploy("pay 1.0.0").await;
+    hq.sync(&returning).await;
+    let deployed_at = hq.1.workflows(None)[0].deployed_at;
+    while fleet_core::Clock::now(&SystemClock) <= deployed_at {
+        tokio::task::yield_now().await;
+    }
+    hq.1.delete(name("pay 1.0.0")).await.unwrap();
+
+    let returning = returning.signing("hq", "hq");
+    assert_eq!(returning.1.adopt_unsigned().await.unwrap(), 1);
+    returning.sync(&hq).await;
+    assert_eq!([hq.runs("pay"), returning.runs("pay")], [None, None]);
+}

@@ -8,7 +8,6 @@ use fleet_store::record::{
 };
 
 use super::super::row::{Row, measure};
-use super::super::signatures::signers;
 use super::{CatalogSize, Kind, Replica, is_ahead};
 
 impl Replica {
@@ -46,7 +45,7 @@ impl Replica {
         match &head.kind {
             // Other nodes defer an entry stamped by a wrong clock; deploying it again corrects its stamp.
             Kind::Workflow { digest, .. } if digest == new => {
-                Ok(is_ahead(head.stamp.time, now) || head.signers != signers(content))
+                Ok(is_ahead(head.stamp.time, now) || !head.is_signed_like(content))
             }
             Kind::Workflow { .. } => Err(conflict(name, "already exists with")),
             Kind::Deleted { digest } if digest != new => Err(conflict(name, "was deleted and had")),
@@ -74,6 +73,20 @@ impl Replica {
         let news = revoked.into_iter().filter(|(key, _)| self.head(key).is_none());
         let put = news.map(|(key, signed_by)| self.row(key, CatalogContent::Revocation, signed_by, now)).collect();
         CatalogChange { put, remove: Vec::new() }
+    }
+
+    /// The change that replaces unsigned entries by their `adopted` rows, which still have the old stamps. Each gets the very next
+    /// stamp, so that it replaces nothing else: a deletion that this replica has not seen yet still wins.
+    pub(in super::super) fn plan_adoption(&self, adopted: Vec<Row>) -> Result<CatalogChange, Error> {
+        let mut change = CatalogChange::default();
+        for (key, mut entry) in adopted {
+            let is_current = self.head(&key).is_some_and(|head| head.stamp == entry.stamp);
+            entry.stamp.time = next(entry.stamp.time);
+            if is_current && measure(&key, &entry)?.1 <= CATALOG_ENTRY_BYTES_MAX {
+                change.put.push((key, entry));
+            }
+        }
+        Ok(change)
     }
 
     /// The next row of this node for `key`. Its stamp is later than the known entry, regardless of clocks.

@@ -24,6 +24,8 @@ use fleet_trust::renewal::EXPIRED_MAX;
 use crate::daemon::clock;
 use crate::daemon::start::parts::{Parts, Tls};
 
+/// The fact in the store that this node has adopted the unsigned workflows.
+const ADOPTED_FACT: &str = "workflows_adopted";
 /// Interval at which the leader checks for new revocations.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// How long it waits after a failure.
@@ -38,13 +40,31 @@ const _: () = {
 /// Opens the catalog in `store` on a blocking thread, and applies its revocations.
 pub(crate) async fn open(store: &Store, tls: &Tls, rules: SiteRules) -> Result<Catalog, Error> {
     let signatures = Arc::new(AuthoritySignatures::of(&tls.trust.root)?);
-    let store = store.clone();
-    let opened = tokio::task::spawn_blocking(move || Catalog::open(store, clock(), signatures)).await;
+    let rows = store.clone();
+    let opened = tokio::task::spawn_blocking(move || Catalog::open(rows, clock(), signatures)).await;
     let catalog =
         opened.map_err(|source| Error::new(ErrorKind::Internal, "open the catalog").with_source(source))??;
     tls.revocations.extend(catalog.revoked().iter().filter_map(revocation_of));
     let keys = Arc::new(NodeSignatures::new(tls.certificate.clone(), tls.trust.root.clone(), rules.first.clone())?);
-    Ok(catalog.with_trust(CatalogTrust { rules, keys, describe: fleet_job_runtime::describe }))
+    let catalog = catalog.with_trust(CatalogTrust { rules, keys, describe: fleet_job_runtime::describe });
+    adopt_once(store, &catalog).await?;
+    Ok(catalog)
+}
+
+/// Adopts the unsigned workflows at the first start with this release. Those that another site sends later stay unsigned.
+async fn adopt_once(store: &Store, catalog: &Catalog) -> Result<(), Error> {
+    let failed = |source: fleet_store::Error| {
+        Error::new(source.kind(), "sign the workflows of an earlier release").with_source(source)
+    };
+    if store.meta(ADOPTED_FACT).map_err(failed)?.is_some() {
+        return Ok(());
+    }
+
+    let count = catalog.adopt_unsigned().await?;
+    if count > 0 {
+        tracing::info!(count, "signed workflows without an author; `fleetctl report security` lists them");
+    }
+    store.put_meta(ADOPTED_FACT, Vec::new()).await.map_err(failed)
 }
 
 /// What resolves the names of workflows in `catalog`.
