@@ -73,10 +73,7 @@ async fn release(calls: Calls, _: Nothing) -> Result<Restore, Error> {
 
 async fn plan(calls: Calls, _: Nothing) -> Result<BackupPlan, Error> {
     let plan = calls.fleet(BackupClient::list_backups, v1::ListBackupsRequest {}).await?.plan;
-    plan.as_ref().map(BackupPlan::from).ok_or_else(|| {
-        Error::new(ErrorKind::Unsupported, "the site's leader runs a release without backup plans")
-            .with_next_step("Upgrade it. Until then, `fleetctl config show` has its section `backup`.")
-    })
+    Ok(BackupPlan::from(&plan.unwrap_or_default()))
 }
 
 /// Changes of the plan. It has no `Debug`, which would print the passphrase.

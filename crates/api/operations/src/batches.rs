@@ -48,7 +48,7 @@ pub struct Listing {
 async fn list(calls: Calls, listing: Listing) -> Result<Batches, Error> {
     let mut request = v1::ListBatchesRequest { queue: listing.queue, page: listing.page.0 };
     loop {
-        let page = calls.fleet(FleetClient::list_batches, request.clone()).await.map_err(too_old)?;
+        let page = calls.fleet(FleetClient::list_batches, request.clone()).await?;
         // A page may have only the batches of other teams.
         if !page.batches.is_empty() || page.next.is_empty() {
             return Ok(Batches::from(&page));
@@ -165,15 +165,6 @@ async fn download(calls: Calls, wanted: Download) -> Result<DownloadedRows, Erro
     };
     let written = tokio::task::spawn_blocking(write).await;
     written.map_err(|source| Error::new(ErrorKind::Internal, "write the rows").with_source(source))?
-}
-
-/// Explains the `error` of a node that lacks the methods for batches.
-pub(crate) fn too_old(error: Error) -> Error {
-    match error.kind {
-        ErrorKind::Unsupported => Error::new(error.kind, "the site is too old to keep the rows of files")
-            .with_next_step("Upgrade fleetd on all nodes."),
-        _ => error,
-    }
 }
 
 fn too_large(limit: &str) -> Error {

@@ -32,18 +32,6 @@ pub type Transport = BoxCloneSyncService<HttpRequest<Body>, HttpResponse<Body>, 
 /// Creates the calls of the sender of a request, from the extensions of the request.
 pub type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
 
-/// The error for a request of which an older node has ignored a part, with this `result`.
-pub(crate) fn outdated(result: &str) -> Error {
-    Error::new(ErrorKind::Unavailable, format!("{result}, because a node has an older program"))
-        .with_next_step("Upgrade fleetd on all nodes, and try again.")
-}
-
-/// The same for a queue or schedule that was stored without a setting. It exists now, so a second `create` would fail.
-pub(crate) fn partly_stored(kind: &str, name: &str, result: &str) -> Error {
-    outdated(&format!("{kind} `{name}` {result}"))
-        .with_next_step(format!("Upgrade fleetd on all nodes, and add the setting with `fleetctl {kind} set {name}`."))
-}
-
 /// The calls of one caller. Cheap to clone.
 #[derive(Clone)]
 pub struct Calls {
@@ -228,40 +216,6 @@ fn received<Res>(result: Result<Response<Res>, Status>) -> Result<Res, Error> {
     result.map(Response::into_inner).map_err(|status| match status.code() {
         // From the limits of this client.
         Code::OutOfRange => Error::new(ErrorKind::InvalidInput, "the request has more bytes than a node accepts"),
-        _ => explain_unknown_method(error_of(&status)),
+        _ => error_of(&status),
     })
-}
-
-/// A leader of release 0.1 denies the forwarding node a method that it does not know. The caller lacks no right.
-fn explain_unknown_method(error: Error) -> Error {
-    let is_about_node = error.message.starts_with("node ") && error.message.contains(" may not call /fleet.v1.");
-    if error.kind != ErrorKind::PermissionDenied || !is_about_node {
-        return error;
-    }
-
-    Error::new(ErrorKind::Unsupported, "the site's leader is too old for this request")
-        .with_next_step("Upgrade fleetd on all nodes.")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn partly_stored_object_is_completed_with_set() {
-        let error = partly_stored("queue", "orders", "holds no keys");
-        assert_eq!(error.message, "queue `orders` holds no keys, because a node has an older program");
-        assert!(error.next_step.is_some_and(|step| step.contains("`fleetctl queue set orders`")));
-    }
-
-    #[test]
-    fn method_that_the_leader_lacks_is_no_denied_access() {
-        let kind = |caller: &str| {
-            let message = format!("{caller} may not call /fleet.v1.Fleet/ListQueues");
-            let status = fleet_protocol::status::status_of(&Error::new(ErrorKind::PermissionDenied, message));
-            received::<()>(Err(status)).unwrap_err().kind
-        };
-        assert_eq!(kind("node 01a2d4fb-ee83-7014-824b-2e9a2d8bf77e"), ErrorKind::Unsupported);
-        assert_eq!(kind("key reader"), ErrorKind::PermissionDenied);
-    }
 }

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::filter::Conditions;
-use super::retries::{Corrections, Options, warn_if_unchecked};
+use super::retries::{Corrections, Options};
 use crate::calls::Calls;
 use crate::declaration::operations;
 
@@ -146,45 +146,8 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
     let request = retries::with_options(request, options.read()?);
     let response = match request.retry.is_some() {
         true => calls.fleet(FleetClient::correct_jobs, request).await?,
-        false => calls.fleet(FleetClient::change_jobs, request).await.map_err(|error| of_old_node(action, error))?,
+        false => calls.fleet(FleetClient::change_jobs, request).await?,
     };
 
-    let may_repeat = matches!(action, v1::JobsAction::Retry | v1::JobsAction::Resolve | v1::JobsAction::DiscardAndFree);
-    let response = if may_repeat { warn_if_unchecked(response) } else { response };
     Ok(ChangedJobs::from(&calls.reworded(response)))
-}
-
-/// A node of a release does not know the action that frees references, and takes it for a missing one.
-fn of_old_node(action: v1::JobsAction, error: Error) -> Error {
-    if action == v1::JobsAction::ForceCancel {
-        return explain_unknown_force(error);
-    }
-    if action != v1::JobsAction::DiscardAndFree || !error.message.ends_with("no action given") {
-        return error;
-    }
-    Error::new(ErrorKind::FailedPrecondition, "change jobs: the program of this node cannot free references")
-        .with_next_step("Upgrade fleetd on all nodes.")
-}
-
-/// The same for a forced cancellation.
-pub(crate) fn explain_unknown_force(error: Error) -> Error {
-    if !error.message.ends_with("no action given") {
-        return error;
-    }
-    Error::new(ErrorKind::FailedPrecondition, "the program of this node cannot force a cancellation")
-        .with_next_step("Cancel without force. At this site, that stops a job at once.")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn refusal_of_a_release_asks_for_the_upgrade() {
-        // The answer of release 0.3.0 to an action that it does not know.
-        let kind =
-            |action| of_old_node(action, Error::new(ErrorKind::InvalidInput, "change jobs: no action given")).kind;
-        assert_eq!(kind(v1::JobsAction::DiscardAndFree), ErrorKind::FailedPrecondition);
-        assert_eq!(kind(v1::JobsAction::Unspecified), ErrorKind::InvalidInput);
-    }
 }

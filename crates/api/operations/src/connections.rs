@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use self::testing::test;
 use crate::Nothing;
-use crate::calls::{Calls, outdated};
+use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::views::connection::{Connection, ConnectionTest, Connections, Connector, Connectors, SignInPage};
 
@@ -70,7 +70,11 @@ async fn list(calls: Calls, _: Nothing) -> Result<Connections, Error> {
 
 async fn get(calls: Calls, which: Which) -> Result<Connection, Error> {
     let mut found = calls.fleet(ConnectionsClient::list_connections, which.request()).await?;
-    found.connections.pop().map(Connection::from).ok_or_else(|| outdated("the connection"))
+    found
+        .connections
+        .pop()
+        .map(Connection::from)
+        .ok_or_else(|| Error::new(ErrorKind::NotFound, "the connection does not exist"))
 }
 
 #[derive(Clone, Deserialize, JsonSchema)]
@@ -150,7 +154,11 @@ async fn connectors(calls: Calls, _: Nothing) -> Result<Connectors, Error> {
 
 async fn connector(calls: Calls, which: Which) -> Result<Connector, Error> {
     let mut found = calls.fleet(ConnectionsClient::list_connectors, which.request()).await?;
-    found.connectors.pop().map(Connector::from).ok_or_else(|| outdated("the connector"))
+    found
+        .connectors
+        .pop()
+        .map(Connector::from)
+        .ok_or_else(|| Error::new(ErrorKind::NotFound, "the connector does not exist"))
 }
 
 #[derive(Clone, Debug, Deserialize, JsonSchema)]

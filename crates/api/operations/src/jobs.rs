@@ -10,14 +10,12 @@ use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::outbox_client::OutboxClient;
-use futures_util::FutureExt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use super::changes::explain_unknown_force;
 use super::filter::Conditions;
 use super::workflows::Source;
 use crate::calls::{Calls, PATIENCE};
@@ -129,15 +127,10 @@ pub(crate) fn wait_ms(timeout_ms: Option<u64>) -> u32 {
 /// # Errors
 /// As the site responds.
 pub async fn send(calls: &Calls, source: Source, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
-    if let Some(name) = source.name() {
-        name.clone_into(&mut request.deployed);
-        match calls.fleet(FleetClient::submit, request.clone()).await {
-            // An older node refuses a request without a file. A newer one repeats its own reason.
-            Err(error) if error.kind == ErrorKind::InvalidInput => {}
-            response => return response,
-        }
+    match source.name() {
+        Some(name) => name.clone_into(&mut request.deployed),
+        None => request.workflow = source.required(calls).await?,
     }
-    request.workflow = source.required(calls).await?;
     calls.fleet(FleetClient::submit, request).await
 }
 
@@ -162,7 +155,7 @@ pub(crate) async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob
     };
     let mut response = send(&calls, job.source, request).await?;
     if job.wait && response.job.is_none() && response.warnings.is_empty() {
-        let reason = "the node is too old to wait, or passed the request to another site";
+        let reason = "the node passed the request to another site";
         response.warnings.push(format!("the job was accepted, but its state is unknown: {reason}"));
     }
     Ok(SubmittedJob::from(&response))
@@ -206,24 +199,9 @@ async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
         contents: page.contents,
         search: page.search.0,
     };
-    let has_search = !request.search.is_empty();
-    let list = |request| calls.fleet(FleetClient::list_jobs, request).map(move |found| searched(has_search, found?));
-    let jobs = if page.partial {
-        let jobs = list(request.clone()).await?;
-        pages::check_filtered(&request, &jobs).map(|()| jobs)?
-    } else {
-        pages::jobs(request, list).await?
-    };
+    let list = |request| calls.fleet(FleetClient::list_jobs, request);
+    let jobs = if page.partial { list(request).await? } else { pages::jobs(request, list).await? };
     Ok(Jobs::from(&jobs))
-}
-
-/// The jobs that were `found`, unless an older node has ignored the search.
-fn searched(has_search: bool, found: v1::ListJobsResponse) -> Result<v1::ListJobsResponse, Error> {
-    if has_search && !found.searched {
-        return Err(Error::new(ErrorKind::Unsupported, "list jobs: a node is too old to search")
-            .with_next_step("Upgrade fleetd on all nodes."));
-    }
-    Ok(found)
 }
 
 async fn whole(calls: &Calls, job: String) -> Result<v1::Job, Error> {
@@ -247,8 +225,7 @@ pub struct Wait {
 async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
     let until = Instant::now() + Duration::from_millis(u64::from(wait_ms(wait.timeout_ms)));
     let (mut job, mut failing_since) = (wait.job, None);
-    // The wait is a request of its own, so that it holds no permit. An election ends it early, and so do earlier releases
-    // and other sites.
+    // The wait is a request of its own, so that it holds no permit. An election ends it early, and so do other sites.
     loop {
         let left = u64::try_from(until.saturating_duration_since(Instant::now()).as_millis()).ok();
         let request = v1::GetJobRequest {
@@ -343,14 +320,11 @@ pub struct RunChoice {
 
 async fn runs(calls: Calls, RunChoice { job, task, run }: RunChoice) -> Result<TaskRuns, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
-    // An older node then returns no records.
+    // The response needs no records.
     let (from, runs) = (u32::MAX, Some(v1::TaskRunChoice { task, number: run }));
     let response =
         calls.fleet(FleetClient::get_journal, v1::GetJournalRequest { job, from, runs, ..Default::default() });
-    response.await?.runs.as_ref().map(TaskRuns::from).ok_or_else(|| {
-        Error::new(ErrorKind::Unsupported, "list the runs of tasks: the site's leader is too old for this")
-            .with_next_step("Upgrade fleetd on all nodes.")
-    })
+    Ok(TaskRuns::from(&response.await?.runs.unwrap_or_default()))
 }
 
 async fn logs(calls: Calls, which: Which) -> Result<JobLogs, Error> {
@@ -368,7 +342,7 @@ async fn files(calls: Calls, which: Which) -> Result<JobFiles, Error> {
 
 pub(crate) async fn cancel(calls: Calls, CancelOrder { job, force }: CancelOrder) -> Result<Job, Error> {
     let action = if force { v1::JobAction::ForceCancel } else { v1::JobAction::Cancel };
-    control(&calls, Which { job }, action).await.map_err(explain_unknown_force)
+    control(&calls, Which { job }, action).await
 }
 
 async fn pause(calls: Calls, which: Which) -> Result<Job, Error> {
@@ -391,17 +365,4 @@ async fn recall(calls: Calls, which: Which) -> Result<MovedJob, Error> {
 
 async fn abandon(calls: Calls, which: Which) -> Result<MovedJob, Error> {
     Ok(MovedJob::from(&calls.fleet_once(OutboxClient::abandon, v1::AbandonRequest { job: which.job }).await?))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ignored_search_is_named() {
-        let found = |searched| v1::ListJobsResponse { searched, ..Default::default() };
-        assert!(searched(true, found(false)).unwrap_err().message.contains("too old to search"));
-        assert!(searched(true, found(true)).is_ok());
-        assert!(searched(false, found(false)).is_ok());
-    }
 }

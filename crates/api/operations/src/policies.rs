@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::Nothing;
-use crate::calls::{Calls, outdated};
+use crate::calls::Calls;
 use crate::declaration::operations;
 
 operations! {
@@ -65,37 +65,11 @@ async fn set(calls: Calls, limits: Limits) -> Result<Policy, Error> {
         priority_max: limits.max_priority,
         ..v1::Policy::default()
     };
-    let stored = calls.fleet(FleetClient::put_policy, policy.clone()).await?;
-    check_stored(&policy, &stored)?;
-    Ok(Policy::from(&stored))
-}
-
-/// Fails if an older node has dropped limits.
-fn check_stored(asked: &v1::Policy, stored: &v1::Policy) -> Result<(), Error> {
-    let lacks_slots = asked.slots_max.is_some() && stored.slots_max.is_none();
-    let lacks_priority = asked.priority_max.is_some() && stored.priority_max.is_none();
-    if lacks_slots || lacks_priority {
-        return Err(outdated("the policy was stored but limits neither slots nor priority"));
-    }
-    Ok(())
+    Ok(Policy::from(&calls.fleet(FleetClient::put_policy, policy).await?))
 }
 
 async fn delete(calls: Calls, Which { namespace, capability }: Which) -> Result<Policy, Error> {
     Ok(Policy::from(
         &calls.fleet_once(FleetClient::delete_policy, v1::DeletePolicyRequest { namespace, capability }).await?,
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn dropped_limits_of_a_policy_are_reported() {
-        for (slots_max, priority_max) in [(Some(2), None), (None, Some(0))] {
-            let asked = v1::Policy { slots_max, priority_max, ..Default::default() };
-            assert!(check_stored(&asked, &v1::Policy::default()).is_err());
-            assert!(check_stored(&asked, &asked).is_ok());
-        }
-    }
 }

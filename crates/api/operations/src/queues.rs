@@ -15,7 +15,7 @@ pub use self::adding::{AddedFile, Item, Items};
 pub use self::rules::{Clearable, Rules};
 pub use self::schema::item_schema;
 use crate::Nothing;
-use crate::calls::{Calls, partly_stored};
+use crate::calls::Calls;
 use crate::declaration::operations;
 
 operations! {
@@ -70,25 +70,7 @@ async fn create(calls: Calls, new: New) -> Result<Queue, Error> {
 }
 
 async fn put(calls: &Calls, request: v1::PutQueueRequest) -> Result<Queue, Error> {
-    let asked = request.rules.clone().unwrap_or_default();
-    let queue = calls.fleet(FleetClient::put_queue, request).await?;
-    check_stored(&queue.name, &asked, &queue.rules.clone().unwrap_or_default())?;
-    Ok(Queue::from(&queue))
-}
-
-/// Fails if an older node has dropped rules.
-fn check_stored(name: &str, asked: &v1::QueueRules, stored: &v1::QueueRules) -> Result<(), Error> {
-    let effects = [
-        (!asked.namespaces.is_empty() && stored.namespaces.is_empty()).then_some("accepts every namespace"),
-        (asked.hold_key() && !stored.hold_key()).then_some("holds no keys"),
-        (!asked.no_retry_statuses.is_empty() && stored.no_retry_statuses.is_empty()).then_some("retries every status"),
-    ];
-    let effects: Vec<&str> = effects.into_iter().flatten().collect();
-    if effects.is_empty() {
-        return Ok(());
-    }
-
-    Err(partly_stored("queue", name, &format!("has the other rules but {}", effects.join(" and "))))
+    Ok(Queue::from(&calls.fleet(FleetClient::put_queue, request).await?))
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -140,25 +122,4 @@ async fn resume(calls: Calls, which: Which) -> Result<Queue, Error> {
 async fn control(calls: &Calls, which: Which, action: v1::QueueAction) -> Result<v1::Queue, Error> {
     let request = v1::ControlQueueRequest { name: which.queue, action: action.into() };
     calls.fleet(FleetClient::control_queue, request).await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_dropped_rule_is_reported() {
-        let plain = v1::QueueRules::default();
-        let limited = v1::QueueRules {
-            namespaces: vec!["shop".to_owned()],
-            hold_key: Some(true),
-            no_retry_statuses: vec![404],
-            ..Default::default()
-        };
-
-        let error = check_stored("orders", &limited, &plain).unwrap_err();
-        assert!(error.message.contains("accepts every namespace and holds no keys and retries every status"));
-        assert!(check_stored("orders", &limited, &limited).is_ok());
-        assert!(check_stored("orders", &plain, &limited).is_ok());
-    }
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::changes::Action;
 use super::filter::Conditions;
-use crate::calls::{Calls, outdated};
+use crate::calls::Calls;
 use crate::declaration::operations;
 
 operations! {
@@ -81,41 +81,15 @@ pub struct Retry {
     pub options: Options,
 }
 
-/// Release 0.1.0 does not read `from`, and so misses the id in it.
-fn explain_unknown_start(error: Error) -> Error {
-    if error.message.ends_with("the new id is not 16 bytes") {
-        outdated("the job can only be retried from the beginning")
-    } else {
-        error
-    }
-}
-
-const UNCHECKED: &str = "a node has an older program, so the site has not checked whether child jobs repeat their work";
-
-/// Adds a warning to the `response` to a decision about jobs if an older node has not checked their child jobs.
-pub(crate) fn warn_if_unchecked(mut response: v1::ChangeJobsResponse) -> v1::ChangeJobsResponse {
-    if response.matched > 0 && !response.checked_children {
-        response.warnings.push(UNCHECKED.to_owned());
-        for plan in &mut response.plans {
-            plan.warnings.push(UNCHECKED.to_owned());
-        }
-    }
-    response
-}
-
 async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
     let options = v1::RetryOptions { new_job_id: JobId::generate().as_bytes().to_vec(), ..retry.options.read()? };
     if !retries::is_correcting(&options) {
         let request = retries::plain_request(retry.job, options);
-        let mut response = calls.fleet(FleetClient::retry_job, request).await.map_err(explain_unknown_start)?;
-        if !response.checked_children {
-            response.warnings.push(UNCHECKED.to_owned());
-        }
-        return Ok(SubmittedJob::from(&response));
+        return Ok(SubmittedJob::from(&calls.fleet(FleetClient::retry_job, request).await?));
     }
 
     let response = calls.fleet(FleetClient::correct_jobs, retries::request(retry.job, options)).await?;
-    let plan = retries::only_plan(warn_if_unchecked(response))?;
+    let plan = retries::only_plan(response)?;
     let job_id = job_id(&plan.new_job_id).unwrap_or_default();
     Ok(SubmittedJob {
         job_id,
@@ -149,29 +123,5 @@ async fn preview(calls: Calls, preview: Preview) -> Result<RetryPlans, Error> {
         retry: Some(preview.options.read()?),
         ..v1::ChangeJobsRequest::default()
     };
-    Ok(RetryPlans::from(&calls.reworded(warn_if_unchecked(calls.fleet(FleetClient::preview_retries, request).await?))))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn node_that_cannot_continue_jobs_needs_an_upgrade() {
-        let advice = |message: &str| {
-            explain_unknown_start(Error::new(fleet_core::ErrorKind::InvalidInput, message.to_owned())).next_step
-        };
-        assert!(advice("retry a job: the new id is not 16 bytes").is_some_and(|step| step.starts_with("Upgrade")));
-        assert_eq!(advice("retry a job: it has no such task"), None);
-    }
-
-    #[test]
-    fn decision_of_an_old_node_has_a_warning() {
-        for (matched, checked_children, expected) in [(1, false, 1), (1, true, 0), (0, false, 0)] {
-            let plans = vec![v1::RetryPlan::default()];
-            let response =
-                warn_if_unchecked(v1::ChangeJobsResponse { matched, checked_children, plans, ..Default::default() });
-            assert_eq!([response.warnings.len(), response.plans[0].warnings.len()], [expected; 2]);
-        }
-    }
+    Ok(RetryPlans::from(&calls.reworded(calls.fleet(FleetClient::preview_retries, request).await?)))
 }

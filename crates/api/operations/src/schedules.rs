@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::workflows::Source;
-use crate::calls::{Calls, outdated, partly_stored};
+use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::input::Moment;
 
@@ -178,11 +178,10 @@ async fn create(calls: Calls, new: New) -> Result<PutSchedule, Error> {
 }
 
 async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedule, Error> {
-    let (name, must_follow) =
-        (request.name.clone(), request.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest));
+    let name = request.name.clone();
     let asked = request.plan.clone().unwrap_or_default();
     // Notes are only advice, and the caller may lack the right to read schedules or queues.
-    let before = if request.create { None } else { get(calls.clone(), Which { schedule: name.clone() }).await.ok() };
+    let before = if request.create { None } else { get(calls.clone(), Which { schedule: name }).await.ok() };
     let mut put = PutSchedule::from(&calls.fleet(FleetClient::put_schedule, request).await?);
     if let Some(schedule) = &put.schedule {
         put.notes.extend(schedule.change_notes(before.as_ref(), asked.zone.as_deref()));
@@ -193,9 +192,6 @@ async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedu
             .await;
         let rules = found.ok().and_then(|found| found.queues.into_iter().next()?.rules).unwrap_or_default();
         put.notes.extend(crate::queues::ignored_by_schedules(&queue, &rules));
-    }
-    if must_follow && !put.schedule.as_ref().is_some_and(|schedule| schedule.plan.follow_latest) {
-        return Err(partly_stored("schedule", &name, "has the other settings but keeps its version"));
     }
     Ok(put)
 }
@@ -242,14 +238,7 @@ async fn control(calls: &Calls, which: Which, action: v1::ScheduleAction) -> Res
 
 async fn send(calls: &Calls, request: v1::ControlScheduleRequest) -> Result<ControlledSchedule, Error> {
     let name = request.name.clone();
-    match calls.fleet(FleetClient::control_schedule, request).await {
-        Ok(response) => Ok(ControlledSchedule::new(&name, &response)),
-        // This is how a node refuses an action that it does not know.
-        Err(error) if error.kind == ErrorKind::InvalidInput && error.message.ends_with("no action given") => {
-            Err(outdated("the site has no backfills"))
-        }
-        Err(error) => Err(error),
-    }
+    Ok(ControlledSchedule::new(&name, &calls.fleet(FleetClient::control_schedule, request).await?))
 }
 
 /// A past range of a schedule.

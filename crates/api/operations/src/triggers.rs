@@ -159,15 +159,6 @@ impl Settings {
             (None, None) => "webhook",
         }
     }
-
-    /// Whether a node of a release would ignore one of them.
-    fn are_unknown_to_releases(&self) -> bool {
-        self.public == Some(true)
-            || self.custom_response == Some(true)
-            || self.sender.as_ref().is_some_and(|sender| sender != "none")
-            || self.input.as_ref().is_some_and(|input| input != Self::EVENTS)
-            || self.keep_headers.as_ref().is_some_and(|headers| !headers.is_empty())
-    }
 }
 
 impl From<Settings> for v1::TriggerSettings {
@@ -219,13 +210,8 @@ async fn get(calls: Calls, which: Which) -> Result<Trigger, Error> {
     let request = v1::ListTriggersRequest { name: which.trigger.clone() };
     let response = calls.fleet(FleetClient::list_triggers, request).await?;
     let trigger = response.triggers.iter().find(|trigger| trigger.name == which.trigger).ok_or_else(missing)?;
-    let deliveries = has_all_settings(trigger).then(|| trigger.deliveries.iter().map(Delivery::from).collect());
+    let deliveries = Some(trigger.deliveries.iter().map(Delivery::from).collect());
     Ok(Trigger { deliveries, ..trigger.into() })
-}
-
-/// Whether `trigger` is a webhook or form, and no node of a release has dropped the fields that it does not know.
-fn has_all_settings(trigger: &v1::Trigger) -> bool {
-    trigger.settings.as_ref().is_some_and(|settings| settings.public.is_some() || settings.per_hour.is_some())
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -278,22 +264,11 @@ async fn put(
     if let Some(deployed) = settings.poll.take() {
         settings.poll_file = Some(Source::deployed(deployed).required(calls).await?);
     }
-    let (workflow, needs_upgrade) = (source.optional(calls).await?, settings.are_unknown_to_releases());
+    let workflow = source.optional(calls).await?;
     let settings = v1::TriggerSettings::from(settings);
     let settings = Some(v1::TriggerSettings { source: kind.map(str::to_owned).or(settings.source), ..settings });
     let request = v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow, schedule };
-    let trigger = calls.fleet(FleetClient::put_trigger, request).await?;
-    if needs_upgrade && !has_all_settings(&trigger) {
-        let message = format!(
-            "trigger `{}` is stored without some of its settings, because a node has an older program",
-            trigger.name
-        );
-        let error = Error::new(ErrorKind::FailedPrecondition, message);
-        return Err(
-            error.with_next_step("Upgrade fleetd on all nodes, and repeat the settings with `fleetctl trigger set`.")
-        );
-    }
-    Ok(Trigger::from(&trigger))
+    Ok(Trigger::from(&calls.fleet(FleetClient::put_trigger, request).await?))
 }
 
 async fn delete(calls: Calls, which: Which) -> Result<Trigger, Error> {

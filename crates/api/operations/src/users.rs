@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::Nothing;
-use crate::calls::{Calls, outdated};
+use crate::calls::Calls;
 use crate::declaration::operations;
 
 operations! {
@@ -140,12 +140,7 @@ pub struct Change {
 async fn set(calls: Calls, change: Change) -> Result<ChangedUser, Error> {
     let Change { user: name, role, disabled, scope, use_provider } = change;
     let scope = scope.map(Into::into);
-    let changed =
-        put(&calls, v1::PutUserRequest { name, role, disabled, scope, use_provider, ..Default::default() }).await?;
-    if use_provider && !changed.user.uses_provider {
-        return Err(outdated("the user still has the password"));
-    }
-    Ok(changed)
+    put(&calls, v1::PutUserRequest { name, role, disabled, scope, use_provider, ..Default::default() }).await
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -179,20 +174,7 @@ pub struct RoleActions {
 
 async fn set_role(calls: Calls, role: RoleActions) -> Result<Role, Error> {
     let request = v1::PutRoleRequest { name: role.name, actions: role.actions, deployed_only: role.deployed_only };
-    let stored = calls.fleet(FleetClient::put_role, request).await?;
-    check_limit(role.deployed_only, &stored)?;
-    Ok(Role::from(&stored))
-}
-
-/// Fails if an older node has dropped the limit to deployed workflows.
-fn check_limit(deployed_only: Option<bool>, stored: &v1::Role) -> Result<(), Error> {
-    if deployed_only == Some(true) && !stored.deployed_only {
-        return Err(outdated(&format!(
-            "role `{}` has its actions but is not limited to deployed workflows",
-            stored.name
-        )));
-    }
-    Ok(())
+    Ok(Role::from(&calls.fleet(FleetClient::put_role, request).await?))
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -205,17 +187,4 @@ async fn delete_role(calls: Calls, which: Which) -> Result<DeletedRole, Error> {
     let request = v1::DeleteRoleRequest { name: which.name };
     calls.fleet_once(FleetClient::delete_role, request.clone()).await?;
     Ok(DeletedRole::from(&request))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn dropped_limit_of_a_role_is_reported() {
-        let role = |deployed_only| v1::Role { deployed_only, ..Default::default() };
-        assert!(check_limit(Some(true), &role(false)).is_err());
-        assert!(check_limit(Some(true), &role(true)).is_ok());
-        assert!(check_limit(None, &role(false)).is_ok());
-    }
 }

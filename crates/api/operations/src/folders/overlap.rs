@@ -7,7 +7,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 
-use crate::calls::{Calls, outdated};
+use crate::calls::Calls;
 use crate::views::folder::{ObjectId, ObjectKind};
 
 pub(super) async fn counts(calls: &Calls, id: &ObjectId) -> Result<v1::EditCounts, Error> {
@@ -16,7 +16,7 @@ pub(super) async fn counts(calls: &Calls, id: &ObjectId) -> Result<v1::EditCount
         return Ok(v1::EditCounts::default());
     }
     let request = v1::ListOwnershipsRequest { page: String::new(), edits_of: id.key() };
-    calls.fleet(FleetClient::list_ownerships, request).await?.edits.ok_or_else(|| outdated("edits are not counted"))
+    Ok(calls.fleet(FleetClient::list_ownerships, request).await?.edits.unwrap_or_default())
 }
 
 /// Fails unless only the `own_edits` of this run have set `id` since the counts were `before`. A deletion is no edit.

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::Nothing;
 use crate::calls::Calls;
-use crate::nodes::{Which, warnings_before_drain};
+use crate::nodes::Which;
 
 /// Interval between two looks at a node.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -22,8 +22,6 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 const WAIT_DEFAULT: Duration = Duration::from_secs(60);
 /// Longest wait.
 const WAIT_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// The first version of commands whose nodes can restart their services.
-const SERVICES_RESTART_VERSION: u32 = 19;
 /// Nodes that are called concurrently.
 const CALLED_AT_ONCE_MAX: usize = 16;
 
@@ -128,27 +126,11 @@ async fn begin_restart(
     if services && compact {
         return Err(Error::new(ErrorKind::InvalidInput, "a compaction restarts the node itself, and not its services"));
     }
-    if services {
-        check_restart_of_services(calls).await?;
-    }
 
     let process = calls.fleet(MaintenanceClient::get_node_process, v1::NamedNode { node: node.clone() }).await?;
     let request =
         v1::RestartNodeRequest { node, started_ms: process.started_ms, force: force || services, compact, services };
     Ok(NamedNode { node: calls.fleet(MaintenanceClient::restart_node, request).await?.node, warnings: Vec::new() })
-}
-
-/// Refuses the restart of services at a site in which a node would restart itself instead.
-///
-/// # Errors
-/// That refusal, or if the site does not respond.
-pub async fn check_restart_of_services(calls: &Calls) -> Result<(), Error> {
-    let versions = calls.fleet(MaintenanceClient::get_command_versions, v1::GetCommandVersionsRequest {}).await?;
-    if versions.gate >= SERVICES_RESTART_VERSION {
-        return Ok(());
-    }
-    Err(Error::new(ErrorKind::FailedPrecondition, "cannot restart services: some nodes may have an earlier release")
-        .with_next_step("Complete the upgrade with `fleetctl node restart --all`, and try again."))
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -168,9 +150,8 @@ pub(super) async fn stop(calls: Calls, Stop { node, force }: Stop) -> Result<Nam
 }
 
 pub(super) async fn isolate(calls: Calls, Which { node }: Which) -> Result<NamedNode, Error> {
-    let warnings = Box::pin(warnings_before_drain(&calls, &node)).await;
     let isolated = calls.fleet(MaintenanceClient::isolate_node, v1::NamedNode { node }).await?;
-    Ok(NamedNode { node: isolated.node, warnings })
+    Ok(NamedNode { node: isolated.node, warnings: Vec::new() })
 }
 
 pub(super) async fn stores(calls: Calls, _: Nothing) -> Result<Stores, Error> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::views::maintenance::{NodeVersion, Pause, Pauses, UnreachedSite, Versions};
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::maintenance_client::MaintenanceClient;
@@ -100,15 +100,10 @@ pub(super) async fn versions(calls: Calls, _: Nothing) -> Result<Versions, Error
 
 async fn versions_at(calls: Calls) -> Result<Vec<NodeVersion>, Error> {
     let nodes = calls.fleet_once(FleetClient::list_nodes, v1::ListNodesRequest {}).await?.nodes;
-    let commands =
-        match calls.fleet_once(MaintenanceClient::get_command_versions, v1::GetCommandVersionsRequest {}).await {
-            // An older release reports only the versions of the programs.
-            Err(error) if error.kind == ErrorKind::Unsupported => None,
-            commands => Some(commands?),
-        };
+    let commands = calls.fleet_once(MaintenanceClient::get_command_versions, v1::GetCommandVersionsRequest {}).await?;
     let view = |node: v1::Node| NodeVersion {
-        command_version: commands.as_ref().and_then(|commands| commands.nodes.get(&node.name).copied()),
-        gate: commands.as_ref().map(|commands| commands.gate),
+        command_version: commands.nodes.get(&node.name).copied(),
+        gate: Some(commands.gate),
         site: node.site,
         node: node.name,
         state: node.state.as_str().into(),

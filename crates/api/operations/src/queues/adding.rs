@@ -12,7 +12,6 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::batches::too_old;
 use crate::calls::Calls;
 use crate::input::{Moment, Text};
 use crate::views::queue::AddedJob;
@@ -164,7 +163,7 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
     }
 
     if !corrections.items.is_empty() {
-        let mut added = calls.fleet(FleetClient::correct_rows, corrections.clone()).await.map_err(too_old)?.jobs;
+        let mut added = calls.fleet(FleetClient::correct_rows, corrections.clone()).await?.jobs;
         if replace_failed && let Some(discarded) = discard_outdated(&calls, &added).await? {
             added = calls.fleet(FleetClient::correct_rows, corrections).await?.jobs;
             refuse_unreplaced(&mut added, &discarded);
@@ -177,28 +176,13 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
         let added = add_new(&calls, &new, replace_failed).await?;
         results.extend(new.items.iter().zip(&added.jobs).map(|(item, job)| AddedJob::new(item.line, job)));
         batch_id = job_id(&added.batch_id);
-        warning = warning_about(&added, new.file.is_some());
+        warning = (new.file.is_some() && batch_id.is_none()).then(|| NOT_KEPT.to_owned());
     }
     results.sort_by_key(|result| result.line);
     Ok(AddedJobs { batch_id, warning, ..AddedJobs::new(&queue, results) })
 }
 
-const NOT_KEPT: &str = "these rows cannot be downloaded later: the site is not fully upgraded, or the queue \
-                        already keeps a million rows without a job";
-const NOT_COMPARED: &str = "items that count as existing were not added, even if they have other data, because a node has \
-                            an older program";
-
-/// What the site has not done with the `added` items. All parts of a file get the same text, so clients may keep any one.
-fn warning_about(added: &v1::AddJobsResponse, is_file: bool) -> Option<String> {
-    let is_unkept = is_file && added.batch_id.is_empty();
-    let is_uncompared = !added.compared && (is_file || added.jobs.iter().any(|job| job.existing));
-    match (is_unkept, is_uncompared) {
-        (true, true) => Some(format!("{NOT_KEPT}; {NOT_COMPARED}")),
-        (true, false) => Some(NOT_KEPT.to_owned()),
-        (false, true) => Some(NOT_COMPARED.to_owned()),
-        (false, false) => None,
-    }
-}
+const NOT_KEPT: &str = "these rows cannot be downloaded later: the queue already keeps a million rows without a job";
 
 fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, bad_rows: Vec<BadRow>) {
     let message = |BadRow { line, cells, error }| v1::BadRow { line, cells: cells.to_string().into_bytes(), error };
@@ -225,14 +209,7 @@ async fn add_new(
     request: &v1::AddJobsRequest,
     replace_failed: bool,
 ) -> Result<v1::AddJobsResponse, Error> {
-    let has_only_bad_rows = request.items.is_empty() && !request.bad_rows.is_empty();
-    let added = match calls.fleet(FleetClient::add_jobs, request.clone()).await {
-        // A site without batches sees an empty request. The caller gets a warning.
-        Err(error) if has_only_bad_rows && error.message.starts_with("add jobs: 0 items") => {
-            v1::AddJobsResponse::default()
-        }
-        added => added?,
-    };
+    let added = calls.fleet(FleetClient::add_jobs, request.clone()).await?;
     if replace_failed && let Some(discarded) = discard_outdated(calls, &added.jobs).await? {
         let mut replaced = calls.fleet(FleetClient::add_jobs, request.clone()).await?;
         refuse_unreplaced(&mut replaced.jobs, &discarded);
@@ -278,17 +255,6 @@ mod tests {
         assert_eq!(id(None, "a", 1), id(None, "a", 1));
         for other in [id(None, "a", 2), id(None, "b", 1), id(Some("plant"), "a", 1)] {
             assert_ne!(id(None, "a", 1), other);
-        }
-    }
-
-    #[test]
-    fn item_that_an_old_node_skips_has_a_warning() {
-        for (existing, compared, expected) in
-            [(true, false, Some(NOT_COMPARED)), (true, true, None), (false, false, None)]
-        {
-            let jobs = vec![v1::AddedJob { existing, ..Default::default() }];
-            let added = v1::AddJobsResponse { jobs, compared, ..Default::default() };
-            assert_eq!(warning_about(&added, false).as_deref(), expected);
         }
     }
 }

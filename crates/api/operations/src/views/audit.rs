@@ -77,8 +77,7 @@ impl From<&v1::AuditCopy> for AuditCopy {
             last: copy.last,
             hash: digest(&copy.hash),
             problem: text(&copy.problem),
-            // An older node says it only in words.
-            unchecked: copy.unchecked.unwrap_or_else(|| copy.problem.starts_with("not checked")),
+            unchecked: copy.unchecked(),
         }
     }
 }

@@ -49,7 +49,7 @@ pub struct Job {
     pub failed_attempts: Vec<FailedAttempt>,
     pub open_approvals: u32,
     pub resolution: Option<Resolution>,
-    /// The caller that submitted it, or that created its schedule or trigger; `null` if that was before the upgrade.
+    /// The caller that submitted it, or that created its schedule or trigger; `null` if that was before release 0.4.0.
     pub principal: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub row: Option<JobRow>,
@@ -68,13 +68,13 @@ pub struct Job {
     pub continued_as: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub current_job: Option<String>,
-    /// The time at which it continues, if `reason` names one. Older nodes send only `reason`.
+    /// The time at which it continues, if `reason` names one.
     #[serde(skip)]
     pub continues_ms: Option<u64>,
     /// While it cleans up: the end of the time limit for that.
     #[serde(skip)]
     pub cleanup_until_ms: Option<u64>,
-    /// The title of the approval that `reason` names. Older nodes send only `reason`.
+    /// The title of the approval that `reason` names.
     #[serde(skip)]
     pub approval_title: Option<String>,
 }
@@ -511,9 +511,6 @@ pub struct JournalRecord {
 impl From<&v1::JournalRecord> for JournalRecord {
     fn from(record: &v1::JournalRecord) -> Self {
         let event = document(&record.event);
-        // An older node says it only in words.
-        let is_stand_in = |result: &str| result.ends_with("`fleetctl job journal` shows them)");
-        let shortened = record.shortened.unwrap_or_else(|| event["outcome"]["ok"].as_str().is_some_and(is_stand_in));
-        Self { position: record.position, node: text(&record.node), event, shortened }
+        Self { position: record.position, node: text(&record.node), event, shortened: record.shortened() }
     }
 }

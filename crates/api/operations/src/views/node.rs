@@ -30,7 +30,7 @@ pub struct Node {
     pub platform: String,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub load_is_old: bool,
-    /// In the response to a drain, the data that it may delete.
+    /// Always empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }

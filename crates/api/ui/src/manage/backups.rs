@@ -163,12 +163,7 @@ fn plan(visit: &Visit, found: &Backups) -> Markup {
                 @if plan.is_stored() || plan.hides_stored { (DELETE_PLAN.button(visit, &[], Look::Small)) }
             }
         },
-        // The leader runs an earlier release.
-        (None, Some(place)) => {
-            let schedule = found.schedule.as_deref().unwrap_or("none");
-            parts::facts([("Place", text::name(place)), ("Schedule", text::name(schedule)), next])
-        }
-        (None, None) => html! {
+        (None, _) => html! {
             p.quiet { "The site has no plan, so it creates no backups by itself." }
             div.buttons.below { (SET_PLAN.labelled(visit, "Set up backups", &[], Look::Main)) }
         },

@@ -5,7 +5,7 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::shortlist::{Shortlist, problems_first};
 use fleet_operations::views::Node;
 use fleet_operations::views::states::NodeState;
-use fleet_operations::{jobs, monitor, nodes, services};
+use fleet_operations::{jobs, monitor, nodes};
 use maud::{Markup, html};
 use serde_json::json;
 
@@ -79,22 +79,6 @@ fn switch(visit: &Visit, node: &Node, look: Look) -> Markup {
     }
 }
 
-/// The warning about those of the `shown` nodes whose drain may delete data.
-async fn drain_notice(visit: &Visit, shown: &[Node]) -> Markup {
-    if !shown.iter().any(nodes::deletes_volumes) {
-        return html! {};
-    }
-
-    let listed = Box::pin(visit.glance(services::LIST, services::Listing::default())).await;
-    let warnings: Vec<String> = shown.iter().filter_map(|node| nodes::drain_warning(node, listed.as_ref())).collect();
-    if warnings.is_empty() {
-        return html! {};
-    }
-
-    let reasons = html! { @for warning in &warnings { p { (text::message(&text::capital(warning))) } } };
-    notice::warning(html! { "A drain may delete data" }, reasons, html! {})
-}
-
 /// A site creates its own join tokens.
 fn add_machine(visit: &Visit) -> Markup {
     action::button_of("add_machine", visit, &[], Look::Main)
@@ -104,7 +88,6 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let mut rows = visit.read(nodes::LIST, Shortlist::default()).await?.nodes;
     rows.sort_by_cached_key(|node| (node.state == NodeState::Left, node.name.clone()));
     let rows: Vec<Node> = problems_first(&rows).into_iter().cloned().collect();
-    let data_at_risk = drain_notice(&visit, &rows).await;
 
     let columns = vec![
         Column::new("Node", "name", |node: &Node| json!(node.name)),
@@ -133,7 +116,6 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&title, site, add_machine(&visit)))
         @if let Some(trouble) = visit.trouble() { (notice::error(&trouble, html! {})) }
-        (data_at_risk)
         section.sheet { (table.render(&rows)) }
     };
     Ok(Page::new("Nodes", content).live(&["node", "job"]))
@@ -146,7 +128,6 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         Box::pin(running_jobs(&visit, name)),
         Box::pin(visit.glance(monitor::HEALTH, monitor::Nodes { all: true })),
     );
-    let data_at_risk = drain_notice(&visit, std::slice::from_ref(&node)).await;
     let health = health.as_ref().and_then(|health| health.nodes.iter().find(|one| one.node == name));
     let used = |percent: Option<f64>| html! { @if let Some(percent) = percent { (format!("{percent:.0} % used")) } };
     let buttons = html! {
@@ -177,7 +158,6 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&format!("Node {name}"), state::badge(&node.state), buttons))
         (situation(&visit, &node))
-        (data_at_risk)
         div.columns { (running) (parts::sheet("Details", facts)) }
     };
     Ok(Page::new(format!("Node {name}"), content).live(&["node", "job"]))

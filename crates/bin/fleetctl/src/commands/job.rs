@@ -226,8 +226,8 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
 async fn definition(session: &Session, which: Which) -> Result<(), Failure> {
     let found = which.run(session, jobs::DEFINITION).await?;
     if found.definition.is_null() {
-        let error = Error::new(ErrorKind::NotFound, "the site does not have the definition, or its leader is too old");
-        return Err(error.with_next_step(format!("Add `--site {}`, or upgrade fleetd.", found.site)).into());
+        let error = Error::new(ErrorKind::NotFound, "the site does not have the definition");
+        return Err(error.with_next_step(format!("Add `--site {}`.", found.site)).into());
     }
     Ok(render::data(session.format, &found, || format!("{:#}", found.definition))?)
 }

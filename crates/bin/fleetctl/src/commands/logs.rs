@@ -4,7 +4,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use clap::Args;
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{self, Job, JobLogs};
 use fleet_protocol::output::{Selection, last_lines, unanswered_warning};
@@ -64,18 +64,7 @@ pub(super) fn warn_about(unanswered: &[String]) {
 
 /// All output so far, and the nodes whose output may be missing.
 pub(super) async fn all(client: &FleetConnection, job: &str) -> Result<(Vec<v1::LogChunk>, Vec<String>), Error> {
-    match pages::output(|request| client.get_live_logs(request), job.to_owned()).await {
-        // The leader may have an older release.
-        Err(error) if is_unknown_call(&error) => {
-            Ok((pages::recorded_output(|request| client.get_logs(request), job.to_owned()).await?, Vec::new()))
-        }
-        output => output,
-    }
-}
-
-/// Whether a node of an older release may have refused the call: directly, or for another node.
-fn is_unknown_call(error: &Error) -> bool {
-    matches!(error.kind, ErrorKind::Unsupported | ErrorKind::PermissionDenied)
+    pages::output(|request| client.get_live_logs(request), job.to_owned()).await
 }
 
 pub(super) fn section(chunk: &v1::LogChunk) -> String {
@@ -220,6 +209,8 @@ impl Printer {
 #[cfg(test)]
 mod tests {
     use std::future::ready;
+
+    use fleet_core::ErrorKind;
 
     use super::*;
 

@@ -13,7 +13,7 @@ use fleet_operations::shortlist::{Shortlist, problems_first};
 use fleet_operations::views::Node;
 use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
 use fleet_operations::views::states::NodeState;
-use fleet_operations::{Operation, maintenance, services};
+use fleet_operations::{Operation, maintenance};
 
 use super::shortlist;
 use crate::error::Failure;
@@ -59,7 +59,7 @@ pub(crate) enum Command {
         /// Move running jobs to other nodes after this time, such as 10m [default: let them finish]
         #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
         deadline: Option<Duration>,
-        /// Do not ask for confirmation if the node has release 0.4 and may lose volumes
+        /// Has no effect, because the command asks for no confirmation
         #[arg(long, short)]
         yes: bool,
     },
@@ -105,7 +105,7 @@ pub(crate) enum Command {
     Isolate {
         #[command(flatten)]
         target: Target,
-        /// Do not ask for confirmation if the node has release 0.4 and may lose volumes
+        /// Has no effect, because the command asks for no confirmation
         #[arg(long, short)]
         yes: bool,
     },
@@ -146,33 +146,6 @@ impl Target {
         progress::during(operation.name, operation.call(calls, input)).await
     }
 
-    /// Warns if a drain of the node may delete data, and then asks for confirmation at a terminal.
-    pub(super) async fn confirm_drain(&self, session: &Session, yes: bool) -> Result<(), Failure> {
-        let Some(warning) = Box::pin(self.drain_warning(session)).await else { return Ok(()) };
-        render::say(&format!("warning: {warning}"));
-        super::confirm(yes, "Continue?")
-    }
-
-    /// If the node cannot be read, it only says so: that is no reason to stop a script.
-    async fn drain_warning(&self, session: &Session) -> Option<String> {
-        let site = self.site.as_deref();
-        match session.run(nodes::GET, site, self.which()).await {
-            Ok(node) if nodes::deletes_volumes(&node) => {
-                let listed = session.run(services::LIST, site, services::Listing::default()).await;
-                nodes::drain_warning(&node, listed.as_ref().ok())
-            }
-            Err(error) if !also_stops_drain(error.kind) => {
-                let node = &self.node;
-                render::say(&format!(
-                    "warning: cannot check whether node {node} keeps its anonymous volumes: {}",
-                    error.message
-                ));
-                None
-            }
-            _ => None,
-        }
-    }
-
     /// Waits until the node runs no jobs.
     pub(super) async fn wait(&self, session: &Session, timeout: Duration) -> Result<NamedNode, Error> {
         let wait = Wait { node: self.node.clone(), timeout_ms: Some(milliseconds(timeout)) };
@@ -198,8 +171,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Get { node, site } => {
             show(find(session.run(nodes::LIST, site.as_deref(), Shortlist::default()).await?.nodes, &node)?)
         }
-        Command::Drain { target, deadline, yes } => {
-            target.confirm_drain(session, yes).await?;
+        Command::Drain { target, deadline, .. } => {
             let Target { node, site } = target;
             let drain = Drain { node, deadline_ms: deadline.map(milliseconds) };
             show(session.run(nodes::DRAIN, site.as_deref(), drain).await?)
@@ -216,8 +188,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(render::data(session.format, &named, || format!("Node {} is stopping.", named.node))?)
         }
         Command::Verify(flags) => verify::run(session, &flags).await,
-        Command::Isolate { target, yes } => {
-            target.confirm_drain(session, yes).await?;
+        Command::Isolate { target, .. } => {
             let isolated = target.run(session, maintenance::ISOLATE, target.which()).await?;
             let node = &isolated.node;
             let text = || format!("Node {node} is isolated.\nTo end that, run `fleetctl node resume {node}`.");
@@ -268,11 +239,6 @@ fn find(nodes: Vec<Node>, wanted: &str) -> Result<Node, Error> {
             Err(error.with_next_step("Run `fleetctl node list`; add `--site SITE` for another site."))
         }
     }
-}
-
-/// Whether a drain fails for the same reason as the reading of its node. It then reports that itself.
-fn also_stops_drain(kind: ErrorKind) -> bool {
-    matches!(kind, ErrorKind::NotFound | ErrorKind::InvalidInput | ErrorKind::Unauthenticated)
 }
 
 fn id(node: &Node) -> String {
@@ -330,12 +296,6 @@ mod tests {
         assert_eq!(find(nodes(), "11").unwrap().name, "11", "a name takes precedence over an id");
         assert_eq!(find(nodes(), "1").unwrap_err().kind, ErrorKind::InvalidInput);
         assert_eq!(find(nodes(), "zz").unwrap_err().kind, ErrorKind::NotFound);
-    }
-
-    #[test]
-    fn wrong_name_or_key_needs_no_warning_about_volumes() {
-        assert_eq!([ErrorKind::InvalidInput, ErrorKind::Unauthenticated].map(also_stops_drain), [true; 2]);
-        assert_eq!([ErrorKind::PermissionDenied, ErrorKind::Unavailable].map(also_stops_drain), [false; 2]);
     }
 
     #[test]

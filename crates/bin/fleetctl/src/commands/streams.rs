@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use fleet_contracts::RITUAL_EVENTS;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::monitor::{EventStream, StreamConsumer};
 use fleet_operations::{monitor, views};
@@ -97,8 +96,6 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
         Command::Read { stream, from, limit, follow } => {
             return Ok(read(session, flags.site.as_deref(), stream, (*from, limit.unwrap_or(u64::MAX)), *follow).await?);
         }
-        // An earlier release showed all consumers under this name.
-        Command::Consumer { stream, name } if stream == RITUAL_EVENTS && name != "ttl-worker" => "events".to_owned(),
         Command::Info { stream } | Command::Count { stream } | Command::Consumer { stream, .. } => stream.clone(),
     };
     let found = session.run(monitor::STREAMS, flags.site.as_deref(), monitor::Stream { name }).await?;

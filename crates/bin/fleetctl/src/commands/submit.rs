@@ -1,11 +1,9 @@
 //! `submit`: runs a workflow on the fleet, and optionally waits for its end.
 
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::JobId;
 use fleet_operations::jobs;
 use fleet_operations::views::{self, SubmittedJob};
 use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::terms::has_terms;
 
 use crate::cli::SubmitFlags;
 use crate::commands::follow::{Shown, completed, follow};
@@ -37,20 +35,13 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
         wait_ms: 0,
         ..v1::SubmitRequest::default()
     };
-    if has_terms(&request) {
-        check_terms_known(session).await?;
-    }
 
-    // With an idempotency key, the job always has another id. Otherwise, another id means that the reference is in use,
-    // which an older leader does not state.
-    let has_only_reference = !request.reference.is_empty() && request.idempotency_key.is_empty();
-    let own_id = has_only_reference.then(|| request.job_id.clone());
     let client = session.patient_client();
     interruption::advise("The job may exist. Check `fleetctl job list` before you submit it again.".to_owned())?;
     let response = session.call(Box::pin(jobs::send(&session.calls_at(None, true)?, source, request))).await?;
     let job_id = views::job_id(&response.job_id).unwrap_or_default();
     interruption::advise(format!("Job {job_id} continues. Run `fleetctl job watch {job_id}` to follow it."))?;
-    if response.existing || own_id.is_some_and(|own_id| own_id != response.job_id) {
+    if response.existing {
         render::say(&format!("No job was added: job {job_id} has this reference."));
     }
     for warning in &response.warnings {
@@ -68,31 +59,4 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
         render::output(session.format, &job.output)?;
     }
     Ok(())
-}
-
-/// Refuses a node of release 0.1.0, which would run the job at once. Only that release lacks `GetCaller`, which needs no right.
-async fn check_terms_known(session: &Session) -> Result<(), Error> {
-    let calls = session.calls_at(None, true)?;
-    let caller = session.call(Box::pin(calls.fleet(FleetClient::get_caller, v1::GetCallerRequest {}))).await;
-    caller.map(drop).map_err(explain_unknown_terms)
-}
-
-fn explain_unknown_terms(error: Error) -> Error {
-    if error.kind != ErrorKind::Unsupported {
-        return error;
-    }
-    Error::new(error.kind, "the node is too old for `--queue`, `--reference`, `--not-before` and `--deadline`")
-        .with_next_step("Upgrade fleetd on all nodes, and try again.")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_unknown_request_means_that_the_node_ignores_terms() {
-        let message = |kind| explain_unknown_terms(Error::new(kind, "refused")).message;
-        assert!(message(ErrorKind::Unsupported).contains("`--not-before`"));
-        assert_eq!(message(ErrorKind::Unavailable), "refused");
-    }
 }

@@ -58,7 +58,7 @@ pub(crate) struct Flags {
     /// Restart even if the site is then unavailable until the node is back
     #[arg(long, requires = "restart")]
     force: bool,
-    /// Do not ask for confirmation if the node has release 0.4 and may lose volumes
+    /// Has no effect, because the command asks for no confirmation
     #[arg(long, short)]
     yes: bool,
     /// Time for the node's jobs to end, and for the node to pass its checks
@@ -108,7 +108,6 @@ pub(super) async fn run(session: &Session, flags: &Flags) -> Result<(), Failure>
         let next_step = format!("Run `fleetctl node resume {}` first.", target.node);
         return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step).into());
     }
-    target.confirm_drain(session, flags.yes).await?;
 
     let procedure = Procedure { session, flags, target };
     let mut steps = Vec::new();

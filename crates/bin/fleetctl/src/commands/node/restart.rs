@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::maintenance::nodes::{Restart, Wait, check_restart_of_services};
+use fleet_operations::maintenance::nodes::{Restart, Wait};
 use fleet_operations::shortlist::Shortlist;
 use fleet_operations::views::Service;
 use fleet_operations::views::maintenance::NamedNode;
@@ -98,8 +98,6 @@ async fn restart_services(
     target: &Target,
     timeout: Duration,
 ) -> Result<NamedNode, Error> {
-    // Before the drain, because a leader of release 0.4 moves replicas away from their data.
-    check_restart_of_services(&session.calls_at(target.site.as_deref(), false)?).await?;
     let listed = target.run(session, nodes::LIST, Shortlist::default()).await?.nodes;
     let before = target.run(session, services::LIST, services::Listing::default()).await?.services;
     let was_drained = matches!(super::find(listed, &target.node)?.state, NodeState::Draining | NodeState::Isolated);

@@ -4,7 +4,6 @@ A request that is not repeatable is sent again only if it certainly had no effec
 """
 
 import json
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -33,7 +32,7 @@ def failure_of(endpoint: Endpoint, status: int, retry_after: str, body: bytes) -
         problem = json.loads(body)
         error = FleetError(problem["kind"], problem["detail"], problem.get("nextStep"), status)
         error.job_id = problem.get("jobId")
-        leader = problem["leader"] if "leader" in problem else _leader_of_older_node(error)
+        leader = problem.get("leader")
     except (ValueError, KeyError, TypeError):
         text = " ".join(body[:200].decode(errors="replace").split())
         detail = f"{endpoint.text} responded with status {status}" + (f": {text}" if text else "")
@@ -41,12 +40,6 @@ def failure_of(endpoint: Endpoint, status: int, retry_after: str, body: bytes) -
         leader = None
     delay = float(retry_after) if retry_after.isdecimal() else 0.0
     return Failure(error, status >= 500 and error.kind != "not_leader", delay, leader)
-
-
-def _leader_of_older_node(error: FleetError) -> str | None:
-    """A node before version 0.5 names the leader only in a sentence."""
-    found = re.fullmatch(r"Send the request to the leader, (\S+)\.", error.next_step or "")
-    return found[1] if found else None
 
 
 class Retries:

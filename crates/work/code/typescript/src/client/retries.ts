@@ -31,7 +31,7 @@ export class Failure extends Error {
   /** The address of the leader, if the request must go there. */
   get leader(): string | undefined {
     // A node before version 0.5 names it only in a sentence.
-    return this.error.leader ?? /^Send the request to the leader, (\S+)\.$/.exec(this.error.nextStep ?? '')?.[1];
+    return this.error.leader;
   }
 }
 
