@@ -5,6 +5,7 @@
 mod breaks;
 mod contract;
 mod data;
+mod floors;
 mod interfaces;
 mod jobs;
 mod making;

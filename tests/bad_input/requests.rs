@@ -75,8 +75,7 @@ async fn check_reads(fixture: &mut Fixture) {
     let request = v1::GetJournalRequest { job: unknown.clone(), from: u32::MAX, ..Default::default() };
     let response = fixture.operator.get_journal(request).await;
     fixture.expect_error("get journal: an unknown id", response, NotFound, &unknown).await;
-    let response =
-        fixture.operator.get_logs(v1::GetLogsRequest { job: unknown.clone(), ..v1::GetLogsRequest::default() }).await;
+    let response = fixture.operator.get_live_logs(v1::GetLiveLogsRequest { job: unknown.clone(), from: None }).await;
     fixture.expect_error("get logs: an unknown id", response, NotFound, &unknown).await;
     let base = v1::ListJobsRequest::default;
     for (name, request, word) in [

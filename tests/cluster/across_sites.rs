@@ -48,8 +48,8 @@ async fn job_at_another_site_is_controlled_from_its_source() {
     until_state(&there, &waits, "waiting").await;
     let records = journal(&here, &waits).await.expect("the other site has the job");
     assert!(!records.is_empty() && records == journal(&there, &waits).await.expect("it has it"));
-    let logs = v1::GetLogsRequest { job: waits.clone(), from: 0 };
-    here.get_logs(logs).await.expect("the other site has the logs");
+    let logs = v1::GetLiveLogsRequest { job: waits.clone(), from: None };
+    here.get_live_logs(logs).await.expect("the other site has the logs");
 
     let watching = tokio::spawn({
         let (here, waits) = (here.clone(), waits.clone());

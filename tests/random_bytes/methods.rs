@@ -88,7 +88,6 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetGetJournal => {
             v1::GetJournalRequest { job, from: 3, offset: Some(1), outline: true, runs: None }.encode_to_vec()
         }
-        Method::FleetGetLogs => v1::GetLogsRequest { job, from: 0 }.encode_to_vec(),
         Method::FleetGetLiveLogs => {
             let nodes = vec![v1::NodeLogPosition { node_id: id(), position: 7 }];
             v1::GetLiveLogsRequest { job, from: Some(v1::LogPosition { records: 1, nodes }) }.encode_to_vec()

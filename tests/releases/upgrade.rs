@@ -1,11 +1,12 @@
-//! A rolling upgrade from the program of an earlier release, under load and with killed nodes.
+//! A rolling upgrade from the program of the previous release, under load and with killed nodes.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fleet_protocol::pb::v1;
 use fleet_replication::autopilot::COPIES;
-use fleet_store::{SCHEMA_VERSION, Store};
+use fleet_store::state::tables::{JOB_SPECS, JOBS, JOURNAL, QUEUES};
+use fleet_store::{Record, SCHEMA_VERSION, StateKey, StateRead, StateReader, StateTable, Store, codec};
 
 use crate::harness::cluster::{Cluster, START_BOUND, voter_count};
 use crate::harness::history::History;
@@ -14,24 +15,24 @@ use crate::harness::judge::finish_and_judge;
 use crate::harness::node::{TestNode, binary};
 use crate::harness::recorder::Recorder;
 use crate::harness::seed::sized;
-use crate::harness::tool::Operator;
+use crate::harness::tool::{admin, words};
 use crate::harness::wait::until;
 use crate::harness::workflows::set_only;
 
-/// Names the `fleetd` of an earlier release. `tests/releases/build.sh` builds one.
+/// Names the `fleetd` of the previous release, which has its `fleetctl` beside it. `tests/releases/build.sh` builds one.
 const EARLIER: &str = "FLEET_EARLIER_FLEETD";
 const NODES: [usize; 3] = [0, 1, 2];
-const STOP_BOUND: Duration = Duration::from_secs(40);
+pub(super) const STOP_BOUND: Duration = Duration::from_secs(40);
 
-struct Run {
-    cluster: Cluster,
+pub(super) struct Run {
+    pub(super) cluster: Cluster,
     recorder: Recorder,
     history: History,
 }
 
 impl Run {
     /// `count` nodes with tokens and certificates that run `program`.
-    async fn start(program: &Path, count: usize) -> Self {
+    pub(super) async fn start(program: &Path, count: usize) -> Self {
         let mut cluster = Cluster::new_secured("upgrade", 4);
         for index in 0..count {
             let token = if index == 0 { None } else { Some(cluster.token(1).await) };
@@ -82,7 +83,30 @@ fn earlier_program() -> PathBuf {
 }
 
 async fn until_marked(node: &TestNode) {
-    node.until_logged("older programs now refuse", START_BOUND).await;
+    let marked = format!("older programs now refuse this data directory gate={SCHEMA_VERSION}");
+    until(&format!("{} to mark its store", node.name), START_BOUND, || async {
+        node.all_logs().contains(&marked).then_some(()).ok_or_else(|| node.log_tail())
+    })
+    .await;
+}
+
+/// The encoded jobs, journals and queues of the stopped `node`. They no longer change after all jobs have ended.
+fn settled_rows(node: &TestNode) -> Vec<Vec<u8>> {
+    fn encoded<Key: StateKey, Row: Record>(state: &StateReader, table: &StateTable<Key, Row>) -> Vec<Vec<u8>> {
+        let rows = state.scan(table, &(), None, usize::MAX).expect("the table is readable");
+        rows.iter().map(|(_, row)| codec::encode(row).expect("it was decoded")).collect()
+    }
+
+    let identity = std::fs::read(node.data_dir.join("identity.json")).expect("the node has joined");
+    let identity: serde_json::Value = serde_json::from_slice(&identity).expect("it is JSON");
+    let group = serde_json::from_value(identity["groupId"].clone()).expect("it names the group");
+    let store = Store::open(&node.data_dir.join("fleet.redb")).expect("this release opens its own store");
+    let state = store.reader(group).expect("it has the state");
+    let rows =
+        [encoded(&state, &JOBS), encoded(&state, &JOB_SPECS), encoded(&state, &JOURNAL), encoded(&state, &QUEUES)];
+    drop(state);
+    store.close();
+    rows.concat()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -91,9 +115,11 @@ async fn rolling_upgrade_under_load_loses_nothing() {
     let earlier = earlier_program();
     let mut run = Run::start(&earlier, NODES.len()).await;
     run.replace(1, binary("fleetd"), false).await;
-    let upgraded = Operator::at(run.cluster.nodes[1].endpoint()).with_credential(run.cluster.credential_file());
-    let refusal = upgraded.try_run(&["state", "set", "shop", "a", "1"]).await.expect_err("other nodes lack state");
-    assert!(refusal.to_lowercase().contains("upgrade"), "{refusal}");
+    // Both programs lead and follow while a queue gets rules, which each node writes itself.
+    let upgraded = admin(&run.cluster, 1);
+    upgraded.must(&words("queue create orders --concurrency 2 --no-retry-statuses 404")).await;
+    upgraded.of_release(&earlier).must(&words("state set shop a 1")).await;
+    admin(&run.cluster, 0).must(&words("queue set orders --priority 3")).await;
     // A node can go back until the last one is upgraded.
     run.replace(1, earlier.clone(), false).await;
     for index in NODES {
@@ -106,14 +132,22 @@ async fn rolling_upgrade_under_load_loses_nothing() {
     println!("{} of {} jobs were accepted", run.history.accepted(), run.history.submits.len());
     assert!(run.history.accepted() * 10 >= run.history.submits.len() * 9);
 
-    // New functions work with the old credential, and the earlier program now refuses the data.
-    let operator = Operator::at(run.cluster.nodes[0].endpoint()).with_credential(run.cluster.credential_file());
+    // The previous `fleetctl` still works, all nodes have equal rows, and the previous `fleetd` now refuses the data.
+    let operator = admin(&run.cluster, 0).of_release(&earlier);
     operator.until_accepted(&["announce", "The upgrade is complete"]).await;
-    operator.until_accepted(&["state", "set", "shop", "a", "1"]).await;
-    let node = &mut run.cluster.nodes[0];
-    until_marked(node).await;
-    node.kill();
-    node.program = earlier;
+    assert_eq!(operator.json(&words("queue get orders")).await["rules"]["priority"], 3);
+    for node in &run.cluster.nodes {
+        until_marked(node).await;
+    }
+    let mut copies = Vec::new();
+    for node in &mut run.cluster.nodes {
+        assert_eq!(node.terminate(STOP_BOUND).await, Some(0));
+        copies.push(settled_rows(node));
+    }
+    assert!(copies[0].len() > run.history.accepted());
+    assert!(copies.iter().all(|copy| *copy == copies[0]), "the copies differ");
+
+    run.cluster.nodes[0].program = earlier;
     run.cluster.start_node(0);
     let node = &mut run.cluster.nodes[0];
     assert_ne!(node.exit_code(STOP_BOUND).await, Some(0));
@@ -122,7 +156,7 @@ async fn rolling_upgrade_under_load_loses_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs FLEET_EARLIER_FLEETD"]
-async fn ten_nodes_keep_all_copies_until_the_last_is_upgraded() {
+async fn ten_nodes_are_upgraded_with_seven_copies() {
     const COUNT: usize = 10;
     let mut run = Run::start(&earlier_program(), COUNT).await;
     let client = run.cluster.client_of(&[0]);
@@ -136,7 +170,7 @@ async fn ten_nodes_keep_all_copies_until_the_last_is_upgraded() {
     };
 
     for index in 0..COUNT {
-        until_copies(COUNT).await;
+        until_copies(COPIES).await;
         run.replace(index, binary("fleetd"), index % 3 == 1).await;
     }
     until_copies(COPIES).await;
@@ -145,13 +179,13 @@ async fn ten_nodes_keep_all_copies_until_the_last_is_upgraded() {
     assert!(run.history.accepted() * 10 >= run.history.submits.len() * 9);
 }
 
-/// Upgrades sites of one node, the first site in the middle. After each, jobs travel once around all sites.
-async fn upgrade_sites(sites: &[&str]) {
+/// Upgrades sites of one node from `earlier`, the first site in the middle. After each, jobs travel once around all sites.
+pub(super) async fn upgrade_sites(earlier: &Path, sites: &[&str]) {
     let mut cluster = Cluster::new_secured("upgrade-sites", 2);
     for (index, site) in sites.iter().enumerate() {
         let token = if index == 0 { None } else { Some(cluster.token_for(site, 1).await) };
         cluster.prepare_node(token);
-        cluster.nodes[index].program = earlier_program();
+        cluster.nodes[index].program = earlier.to_owned();
         cluster.nodes[index].extra_arguments = vec!["--site".to_owned(), (*site).to_owned()];
         cluster.start_node(index);
         cluster.wait_until_serving(index).await;
@@ -171,8 +205,8 @@ async fn upgrade_sites(sites: &[&str]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs FLEET_EARLIER_FLEETD"]
 async fn sites_of_two_releases_exchange_jobs() {
-    upgrade_sites(&["default", "mill", "mine"]).await;
-    upgrade_sites(&["default", "mill", "mine", "port", "east", "west"]).await;
+    upgrade_sites(&earlier_program(), &["default", "mill", "mine"]).await;
+    upgrade_sites(&earlier_program(), &["default", "mill", "mine", "port", "east", "west"]).await;
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use fleet_node::execution::EffectStart;
 use fleet_node::ports::{self, JobMachine};
 use fleet_replication::command::Submission;
 use fleet_sim::Random;
-use fleet_store::record::{Content, JobSpec, WorkflowName};
+use fleet_store::record::{Authorship, Content, JobSpec, WorkflowName};
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
@@ -207,7 +207,7 @@ pub(crate) fn submission(job: JobId, number: usize, priority: u8, site: SiteName
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
-        principal: None,
+        principal: Authorship::Unrecorded,
     };
     Submission {
         job,

@@ -118,7 +118,6 @@ fn about_jobs(method: Method, beta: &Objects) -> Option<Vec<Row>> {
         }
         Method::FleetWatchJob => foreign(&v1::WatchJobRequest { job, ..Default::default() }),
         Method::FleetGetJournal => foreign(&v1::GetJournalRequest { job, ..Default::default() }),
-        Method::FleetGetLogs => foreign(&v1::GetLogsRequest { job, ..Default::default() }),
         Method::FleetGetLiveLogs => foreign(&v1::GetLiveLogsRequest { job, ..Default::default() }),
         Method::FleetListJobFiles => foreign(&v1::ListJobFilesRequest { job, ..Default::default() }),
         Method::FleetGetJobFile => foreign(&v1::GetJobFileRequest { job, file: "1.1".to_owned(), offset: 0 }),

@@ -1,8 +1,5 @@
 //! References, idempotency keys and job ids: one team never takes those of another, and no conflict looks like success.
 
-use std::path::PathBuf;
-use std::time::Duration;
-
 use fleet_core::{ErrorKind, JobId, SiteName};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
@@ -11,11 +8,8 @@ use serde_json::{Value, json};
 
 use super::calls::{call, connect};
 use super::fixture::{Teams, listed, refused, submitted};
-use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::read;
-use crate::harness::node::binary;
-use crate::harness::tool::{Operator, text, until_api, words};
-use crate::harness::wait::until;
+use crate::harness::tool::{Operator, words};
 
 /// Adds the item with the reference `INV-1` to the queue `invoices`. Returns the numbers of added and existing items.
 async fn add(caller: &Operator, file: &str) -> (Value, Value) {
@@ -86,51 +80,4 @@ async fn keys_and_ids_of_other_jobs_are_conflicts() {
     let job = submitted(&teams.beta, &format!("submit {of_beta}")).await;
     assert_eq!(submit_as(job.parse().expect("an id")).await.expect_err("it is taken").kind, ErrorKind::Conflict);
     assert_eq!(read(&client, &job).await.expect("it exists").workflow, "beta/order:1.0.0");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the fleetd of release 69654e6f in FLEET_PRE_TEAMS_FLEETD"]
-async fn references_and_events_survive_an_upgrade() {
-    let earlier = PathBuf::from(std::env::var_os("FLEET_PRE_TEAMS_FLEETD").expect("FLEET_PRE_TEAMS_FLEETD is set"));
-    let mut cluster = Cluster::new_secured("teams-upgrade", 4);
-    for node in 0..2 {
-        let token = if node == 0 { None } else { Some(cluster.token(1).await) };
-        cluster.prepare_node(token);
-        cluster.nodes[node].program.clone_from(&earlier);
-        cluster.start_node(node);
-        cluster.wait_until_serving(node).await;
-    }
-    let mut teams = Teams::of(cluster).await;
-    let (of_alpha, of_beta) = (teams.echo("alpha/order"), teams.echo("beta/order"));
-    teams.admin.must(&words("queue create invoices")).await;
-    teams.create_webhook("pay", &format!("--workflow {of_beta}")).await;
-    teams.call_webhook("pay", "before").await;
-    assert_eq!(add(&teams.alpha, &of_alpha).await, counts(1, 0));
-
-    // The leader comes first, so that it serves while the other node has the earlier release.
-    upgrade(&mut teams, 0).await;
-    assert_eq!(add(&teams.alpha, &of_alpha).await, counts(0, 1));
-    let line = format!("submit {of_beta} --queue invoices --reference INV-1");
-    refused(&teams.beta, &line, "another namespace uses the reference").await;
-    teams.call_webhook("pay", "during").await;
-
-    upgrade(&mut teams, 1).await;
-    until("the site to use the new release", START_BOUND, || async { teams.beta.try_run(&words(&line)).await }).await;
-    assert_eq!([add(&teams.alpha, &of_alpha).await, add(&teams.beta, &of_beta).await], [counts(0, 1), counts(0, 1)]);
-    assert_eq!(listed(&teams.admin, "--queue invoices").await.len(), 2);
-    let job = text(&teams.call_webhook("pay", "after").await["jobId"]);
-    assert_eq!(teams.output(&job).await[0]["data"]["body"], "after");
-    let page = teams.admin.json(&words("event list --type io.fleet.trigger.pay")).await;
-    let events = page["events"].as_array().expect("a list").iter();
-    let seen: Vec<Value> = events.map(|one| json!([one["event"]["data"]["body"], one["origin"]["kind"]])).collect();
-    assert_eq!(json!(seen), json!([["before", null], ["during", "trigger"], ["after", "trigger"]]));
-}
-
-async fn upgrade(teams: &mut Teams, node: usize) {
-    assert_eq!(teams.cluster.nodes[node].terminate(Duration::from_secs(40)).await, Some(0));
-    teams.cluster.nodes[node].program = binary("fleetd");
-    teams.cluster.start_node(node);
-    teams.cluster.wait_until_serving(node).await;
-    assert_eq!(teams.cluster.leader(&[0, 1]).await, 0, "a site of two nodes has one voter");
-    until_api(teams.cluster.nodes[node].http_port).await;
 }

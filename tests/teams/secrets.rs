@@ -46,7 +46,11 @@ impl Bank {
     }
 
     pub(super) async fn store_secret(&self) {
-        let (admin, set) = (admin(&self.cluster, 0), words("secret set bank --namespace finance"));
+        self.store_secret_as(&admin(&self.cluster, 0)).await;
+    }
+
+    pub(super) async fn store_secret_as(&self, admin: &Operator) {
+        let set = words("secret set bank --namespace finance");
         until("the site to accept secrets", START_BOUND, || async {
             let run = admin.run_with(&set, b"from-store").await;
             if run.code == Some(0) { Ok(()) } else { Err(run.stderr) }

@@ -154,7 +154,7 @@ async fn changes_from_another_site_are_named_and_warned_of() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the fleetd of release 69654e6f in FLEET_PRE_TEAMS_FLEETD"]
-async fn upgrade_keeps_rights_and_works_with_an_older_site() {
+async fn upgrade_keeps_rights_and_refuses_a_site_below_the_floor() {
     let earlier = PathBuf::from(std::env::var_os("FLEET_PRE_TEAMS_FLEETD").expect("FLEET_PRE_TEAMS_FLEETD is set"));
     let mut bank = Bank::new("trust-upgrade").await;
     for (index, flags) in [format!("--config {}", bank.config("")), "--site edge".to_owned()].iter().enumerate() {
@@ -165,8 +165,8 @@ async fn upgrade_keeps_rights_and_works_with_an_older_site() {
         bank.cluster.start_node(index);
         bank.cluster.wait_until_serving(index).await;
     }
-    let [hq, edge] = [0, 1].map(|node| admin(&bank.cluster, node));
-    bank.store_secret().await;
+    let hq = admin(&bank.cluster, 0).of_release(&earlier);
+    bank.store_secret_as(&hq).await;
     let inline = bank.sending("finance/inline:1.0.0", "bank", "inline");
     hq.must(&["workflow", "deploy", &bank.sending("finance/pay:1.0.0", "bank", "pay")]).await;
     hq.must(&words(&format!("schedule create daily {inline} --every 1d"))).await;
@@ -178,6 +178,7 @@ async fn upgrade_keeps_rights_and_works_with_an_older_site() {
     assert_eq!(bank.cluster.nodes[0].terminate(Duration::from_secs(40)).await, Some(0));
     bank.cluster.nodes[0].program = binary("fleetd");
     bank.cluster.start_node(0);
+    let hq = admin(&bank.cluster, 0);
     hq.until_accepted(&words("role create feeder --allow queue.add --deployed-only")).await;
     let [_, report, _] = reports(&hq).await;
     assert!(["finance/pay:1.0.0", "secrets: daily", &waiting].iter().all(|name| report.contains(name)), "{report}");
@@ -187,16 +188,19 @@ async fn upgrade_keeps_rights_and_works_with_an_older_site() {
     bank.job(&robot, "submit finance/pay").await;
     assert_eq!((bank.received("inline").len(), bank.received("pay").len()), (2, 1), "released data keeps its rights");
 
-    hq.must(&words("workflow deploy docs/examples/hello.yaml")).await;
-    let rows = hq.json(&words("workflow list")).await["workflows"].as_array().cloned().expect("a list");
-    let signed = text(&rows.iter().find(|row| row["sites"] == json!(["default"])).expect("it is signed")["workflow"]);
-    until_known(&edge, &signed).await;
-    assert_eq!(bank.job(&hq, &format!("submit {signed} --site edge")).await["state"], "completed");
-    hq.until_accepted(&words("queue create remote --site edge")).await;
-    assert_eq!(callers(&edge, "queue.set").await, ["a client of site default"]);
-    let sent = bank.job(&edge, &format!("submit {inline} --site default")).await;
-    assert_gets_no_secret(&sent);
-    assert_eq!(sent["principal"], "a client of site edge");
+    // The job for the other site waits until that site is upgraded too.
+    let job = text(&hq.json(&words("submit docs/examples/hello.yaml --site edge")).await["jobId"]);
+    until("the reason for the missing link", START_BOUND, || async {
+        let findings = hq.run(&["doctor"]).await.stdout;
+        findings.contains("a release before 0.4.0").then_some(()).ok_or(findings)
+    })
+    .await;
+    assert_eq!(hq.json(&["job", "get", &job]).await["state"], "transferring");
+
+    assert_eq!(bank.cluster.nodes[1].terminate(Duration::from_secs(40)).await, Some(0));
+    bank.cluster.nodes[1].program = binary("fleetd");
+    bank.cluster.start_node(1);
+    assert_eq!(bank.ended(&job).await["state"], "completed");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

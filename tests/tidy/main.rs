@@ -3,6 +3,7 @@
 
 mod crates;
 mod edges;
+mod floors;
 mod honesty;
 mod interpreters;
 mod manual;

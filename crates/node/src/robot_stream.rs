@@ -131,7 +131,7 @@ pub enum WorkCommand {
         /// The job and fence.
         held_job: HeldJob,
     },
-    /// Run a job that a schedule has started for a certain time. Such jobs exist from gate 18 on.
+    /// Run a job that a schedule has started for a certain time.
     AssignScheduled {
         /// The assignment.
         assignment: Box<Assignment>,

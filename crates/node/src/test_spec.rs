@@ -1,7 +1,7 @@
 //! The specification of a job for unit tests.
 
 use fleet_core::{Digest, SiteName};
-use fleet_store::record::{JobSpec, WorkflowName};
+use fleet_store::record::{Authorship, JobSpec, WorkflowName};
 
 /// The specification of a job that any robot can run. Its definition is `{}`.
 pub(crate) fn job_spec() -> JobSpec {
@@ -15,6 +15,6 @@ pub(crate) fn job_spec() -> JobSpec {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
-        principal: None,
+        principal: Authorship::Unrecorded,
     }
 }

@@ -20,8 +20,9 @@ mod words;
 use std::time::Duration;
 
 use fleet_node::{JobAction, JobRequest};
-use fleet_replication::command::{Action, TIME_VERSION, TimeCommand};
+use fleet_replication::command::{Action, TimeCommand};
 use fleet_store::record::{CommandId, JobState};
+use fleet_store::since;
 use fleet_workflow::machine::event::Event;
 
 use support::{ENDED_JOB_RETENTION, Fleet, done, id};
@@ -287,7 +288,7 @@ async fn ended_job_is_deleted_after_its_retention() {
     let old = fleet.submit(1, "").await;
     fleet.log.reaches(old, JobState::Completed).await;
     let live = fleet.submit(1, "call").await;
-    fleet.log.commit(Action::Gate { version: TIME_VERSION }).await.unwrap();
+    fleet.log.commit(Action::Gate { version: since::TIME }).await.unwrap();
     tokio::time::sleep(Duration::from_secs(1)).await;
     let count = |from_ms, added_ms| fleet.log.commit(Action::Time(TimeCommand::Count { from_ms, added_ms }));
     let retention_ms = u64::try_from(ENDED_JOB_RETENTION.as_millis()).unwrap();

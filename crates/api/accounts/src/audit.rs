@@ -15,10 +15,10 @@ use std::time::Duration;
 use fleet_core::encoding::Format;
 use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SystemClock, Timestamp};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{ACCESS_VERSION, AccessCommand, Action};
+use fleet_replication::command::{AccessCommand, Action};
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::AuditEntry;
-use fleet_store::state::{access, jobs};
+use fleet_store::state::access;
 use fleet_trust::audit::AuditLog;
 pub use fleet_trust::audit::about;
 use futures_util::FutureExt;
@@ -130,9 +130,6 @@ pub async fn keep(
     (start, batch): (u64, u64),
     entries: Vec<AuditEntry>,
 ) -> Result<(), Error> {
-    if jobs::site(&site.reader()?).map_err(read_failed)?.gate < ACCESS_VERSION {
-        return Ok(());
-    }
     let (uses, entries): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.action == KEY_USE);
     let notes = uses.iter().map(|entry| super::keys::note_use(site, &entry.object, entry.at));
     // A note fails if another node reports the same key at the same time.

@@ -15,7 +15,7 @@ use fleet_core::limits::ACCESS_ROWS_MAX;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{AccessCommand, Action};
-use fleet_site_access::{Site, check_gate, read_failed};
+use fleet_site_access::{Site, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{AccessKind, AccessRow, Payload};
 use fleet_store::state::access;
@@ -73,7 +73,5 @@ async fn put(
 }
 
 async fn change(site: &Site, command: AccessCommand) -> Result<(), Error> {
-    let action = Action::Access(Box::new(command));
-    check_gate(&site.reader()?, action.version(), "knows API keys", "change the access to the site")?;
-    site.propose(action).await.map(drop)
+    site.propose(Action::Access(Box::new(command))).await.map(drop)
 }

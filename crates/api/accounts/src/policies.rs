@@ -6,9 +6,8 @@ use fleet_core::limits::{OBJECT_NAME_BYTES_MAX, PRIORITY_MAX};
 use fleet_core::names::is_name;
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
+use fleet_replication::command::AccessCommand;
 use fleet_schedule::Calendar;
-use fleet_site_access::forward::check_upgraded;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::record::policy::ANY;
 use fleet_store::record::{PolicyKey, Rate, Share};
@@ -23,15 +22,6 @@ const CAPABILITIES: [&str; 11] =
 const PERIOD_MS: RangeInclusive<u64> = 1_000..=366 * 86_400_000;
 /// Every start of a job reads the policies.
 const CALENDAR_BYTES_MAX: usize = 4 * 1024;
-
-/// Refuses limits for slots and priorities during an upgrade. The called node checks this, because an older leader would
-/// ignore them.
-pub fn check_supported(site: &Site, policy: &v1::Policy) -> Result<(), Error> {
-    if policy.slots_max.is_none() && policy.priority_max.is_none() {
-        return Ok(());
-    }
-    check_upgraded(site, TEAMS_VERSION, "limits slots and priorities", "set a policy")
-}
 
 /// Creates or replaces a policy.
 pub async fn set(site: &Site, policy: v1::Policy) -> Result<v1::Policy, Error> {

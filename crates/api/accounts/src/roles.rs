@@ -4,8 +4,8 @@ use fleet_core::names::is_name;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::roles::{DEPLOYED_ONLY, Rights, Role, granting, matching};
-use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
-use fleet_site_access::{Site, check_gate};
+use fleet_replication::command::AccessCommand;
+use fleet_site_access::Site;
 use fleet_store::StateReader;
 use fleet_store::record::AccessKind;
 
@@ -57,7 +57,6 @@ pub async fn set(site: &Site, request: v1::PutRoleRequest) -> Result<v1::Role, E
     // A client that does not know the limit must not remove it.
     let is_limited = known.as_ref().is_some_and(|(_, words)| words.iter().any(|word| word == DEPLOYED_ONLY));
     if deployed_only.unwrap_or(is_limited) {
-        check_gate(&site.reader()?, TEAMS_VERSION, "limits roles to deployed workflows", "set a role")?;
         actions.push(DEPLOYED_ONLY.to_owned());
     }
     put(site, (AccessKind::Role, &name), &actions, known.as_ref().map(|(row, _)| row)).await?;

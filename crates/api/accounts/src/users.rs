@@ -15,9 +15,8 @@ use fleet_protocol::api_key::Allowed;
 use fleet_protocol::pb::v1;
 use fleet_protocol::roles::Rights;
 use fleet_protocol::scope::Scope;
-use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::keeper::TrustKeeper;
-use fleet_site_access::{Site, check_gate, not_found, read_failed};
+use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::record::{AccessKind, AccessRow};
 use fleet_store::state::access;
 use fleet_trust::api_key::{self, Users};
@@ -115,9 +114,6 @@ pub async fn set(site: &Site, request: v1::PutUserRequest, has_provider: bool) -
     let state = site.current_reader().await?;
     if let Some(role) = &role {
         roles::rights(&state, role)?;
-    }
-    if create && is_email(&name) {
-        check_gate(&state, TEAMS_VERSION, "accepts an email address as a name", "create the user")?;
     }
     let known = row::<UserRow>(&state, AccessKind::User, &name)?;
     drop(state);

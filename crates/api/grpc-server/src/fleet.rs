@@ -5,7 +5,6 @@ mod batches;
 pub(crate) mod bulk;
 mod jobs;
 mod leases;
-mod listing;
 mod names;
 mod ownerships;
 mod pause;

@@ -37,6 +37,14 @@ const LOGS_READ_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// Characters of an error that are shown as a job's reason. `error` has the whole text.
 const REASON_CHARACTERS_MAX: usize = 500;
 
+/// A page of the output that a job's journal has.
+pub(super) struct RecordedOutput {
+    /// One chunk per effect and stream, in the order of the journal.
+    pub(super) chunks: Vec<v1::LogChunk>,
+    /// The position of the next page, if there is one.
+    pub(super) next: Option<u32>,
+}
+
 /// Reads jobs of one site.
 #[derive(Clone)]
 pub(super) struct Jobs {
@@ -327,25 +335,25 @@ impl Jobs {
     }
 
     /// The process output of a local job, from position `from` of its journal.
-    pub(super) async fn logs(&self, reader: &StateReader, id: JobId, from: u32) -> Result<v1::GetLogsResponse, Error> {
+    pub(super) async fn logs(&self, reader: &StateReader, id: JobId, from: u32) -> Result<RecordedOutput, Error> {
         let names = self.names()?;
         let (mut chunks, mut room, mut read_bytes) = (Vec::new(), Room::beside(0), 0);
         let mut journal = Records::from(reader, id, from);
         loop {
             let more = journal.more()?;
             if more.is_empty() {
-                return Ok(v1::GetLogsResponse { chunks, next: None });
+                return Ok(RecordedOutput { chunks, next: None });
             }
             for (position, record) in more {
                 if read_bytes > LOGS_READ_BYTES_MAX {
-                    return Ok(v1::GetLogsResponse { chunks, next: Some(position) });
+                    return Ok(RecordedOutput { chunks, next: Some(position) });
                 }
                 read_bytes += record.event.length();
                 let node = names.of_some(record.node);
                 let event = self.contents.event(record).await?;
                 let mut printed = printed(runner_of(reader, id, event.at_ms())?, event, &node);
                 if !room.takes(printed.iter().map(Message::encoded_len).sum()) {
-                    return Ok(v1::GetLogsResponse { chunks, next: Some(position) });
+                    return Ok(RecordedOutput { chunks, next: Some(position) });
                 }
                 chunks.append(&mut printed);
             }

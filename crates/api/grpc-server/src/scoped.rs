@@ -92,7 +92,6 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::FleetGetJob => call.about_job(|request: &mut v1::GetJobRequest| &mut request.job).await,
         Method::FleetWatchJob => call.about_job(|request: &mut v1::WatchJobRequest| &mut request.job).await,
         Method::FleetGetJournal => call.about_job(|request: &mut v1::GetJournalRequest| &mut request.job).await,
-        Method::FleetGetLogs => call.about_job(|request: &mut v1::GetLogsRequest| &mut request.job).await,
         Method::FleetGetLiveLogs => call.about_job(|request: &mut v1::GetLiveLogsRequest| &mut request.job).await,
         Method::FleetListJobFiles => call.about_job(|request: &mut v1::ListJobFilesRequest| &mut request.job).await,
         Method::FleetGetJobFile => call.about_job(|request: &mut v1::GetJobFileRequest| &mut request.job).await,

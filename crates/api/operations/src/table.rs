@@ -63,7 +63,6 @@ mod tests {
     /// Methods without an operation.
     const WITHOUT: &[(Method, &str)] = &[
         (Method::FleetGetProvider, "the page `/auth/oidc` calls it"),
-        (Method::FleetGetLogs, "`GetLiveLogs` returns more"),
         (Method::FleetGetJobFile, "its route returns bytes instead of JSON"),
         (Method::FleetCorrectJobs, "`job retry` and `job change` call it for a correction"),
         (Method::FleetCorrectRows, "`queue add` calls it for downloaded rows"),

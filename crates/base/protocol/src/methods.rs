@@ -123,7 +123,6 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListJobs, read("job.list").by_nodes().remote().scoped()),
     (Method::FleetWatchJob, read("job.watch").by_nodes().scoped()),
     (Method::FleetGetJournal, read("job.journal").by_nodes().remote().scoped()),
-    (Method::FleetGetLogs, read("job.logs").by_nodes().remote().scoped()),
     (Method::FleetGetLiveLogs, read("job.logs").by_nodes().remote().scoped()),
     (Method::FleetListJobFiles, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetGetJobFile, read("job.files").by_nodes().remote().scoped()),

@@ -5,8 +5,8 @@ pub mod limits;
 
 use std::future::Future;
 
+use fleet_core::Error;
 use fleet_core::limits::JOURNAL_PAGE_BYTES_MAX;
-use fleet_core::{Error, ErrorKind};
 
 use crate::output::{Selection, joined};
 use crate::pb::v1;
@@ -35,7 +35,7 @@ where
 /// none of them may match.
 ///
 /// # Errors
-/// `Unsupported` if the node is too old for the conditions of the request.
+/// Those of `list`.
 pub async fn jobs<Reply>(
     mut request: v1::ListJobsRequest,
     list: impl Fn(v1::ListJobsRequest) -> Reply,
@@ -44,7 +44,6 @@ where
     Reply: Future<Output = Result<v1::ListJobsResponse, Error>>,
 {
     let mut found = list(request.clone()).await?;
-    check_filtered(&request, &found)?;
     let wanted = request.limit;
     loop {
         request.limit = wanted.saturating_sub(u32::try_from(found.jobs.len()).unwrap_or(u32::MAX));
@@ -53,24 +52,9 @@ where
         }
         request.page = found.next;
         let page = list(request.clone()).await?;
-        check_filtered(&request, &page)?;
         found.jobs.extend(page.jobs);
         found.next = page.next;
     }
-}
-
-/// Fails if the node is too old for some fields of `request` and ignored them. The jobs of such a node have no queue.
-///
-/// # Errors
-/// `Unsupported`.
-pub fn check_filtered(request: &v1::ListJobsRequest, found: &v1::ListJobsResponse) -> Result<(), Error> {
-    let is_basic = request.filter.is_none() && !request.contents;
-    let is_searched = request.search.is_empty() || found.searched;
-    if is_searched && (is_basic || found.jobs.iter().all(|job| !job.queue.is_empty())) {
-        return Ok(());
-    }
-    let message = "list jobs: the site's leader is too old for this command, and filters only by state and workflow";
-    Err(Error::new(ErrorKind::Unsupported, message).with_next_step("Upgrade fleetd on all nodes."))
 }
 
 /// Whole records of a journal from the request `first` on, until they reach [`JOURNAL_PAGE_BYTES_MAX`].
@@ -106,27 +90,6 @@ where
             return Ok(v1::GetJournalResponse { records, total: page.total, runs: None });
         }
     }
-}
-
-/// All output of a job that the journal has.
-///
-/// # Errors
-/// Those of `get`.
-pub async fn recorded_output<Reply>(
-    get: impl Fn(v1::GetLogsRequest) -> Reply,
-    job: String,
-) -> Result<Vec<v1::LogChunk>, Error>
-where
-    Reply: Future<Output = Result<v1::GetLogsResponse, Error>>,
-{
-    let mut chunks = Vec::new();
-    let mut next = Some(0);
-    while let Some(from) = next {
-        let page = get(v1::GetLogsRequest { job: job.clone(), from }).await?;
-        chunks.extend(page.chunks);
-        next = page.next;
-    }
-    Ok(chunks)
 }
 
 /// All output of a job so far, with that of running processes: one chunk per process and stream.
@@ -194,17 +157,5 @@ mod tests {
             let found = jobs(v1::ListJobsRequest { limit, ..v1::ListJobsRequest::default() }, list).await.unwrap();
             assert_eq!((found.jobs.len(), found.next.as_str()), expected, "{limit}");
         }
-    }
-
-    #[test]
-    fn ignored_filter_is_an_error() {
-        let found = |queue: &str| {
-            let job = v1::Job { queue: queue.to_owned(), ..v1::Job::default() };
-            v1::ListJobsResponse { jobs: vec![job], next: String::new(), searched: false }
-        };
-        let plain = v1::ListJobsRequest::default();
-        let filtered = v1::ListJobsRequest { filter: Some(v1::JobFilter::default()), ..plain.clone() };
-        assert!(check_filtered(&plain, &found("")).is_ok() && check_filtered(&filtered, &found("default")).is_ok());
-        assert_eq!(check_filtered(&filtered, &found("")).unwrap_err().kind, ErrorKind::Unsupported);
     }
 }

@@ -1,4 +1,4 @@
-//! The terms of a submitted job, which release 0.1.0 ignores. Pure.
+//! The terms of a submitted job. Pure.
 
 use crate::pb::v1;
 

@@ -39,8 +39,8 @@ use crate::config::Settings;
 use health::facts::NodeFacts;
 use health::process_status::{HttpRoutes, ProcessStatus};
 use health::removal_warning::RemovalWarning;
-use identity::enrollment::Enrolled;
 use identity::founding_data::Foundation;
+use start::older_members::OlderMembers;
 use start::parts::{Outside, Parts};
 use start::started::Started;
 use tasks::observer::{Load, Observer};
@@ -127,10 +127,16 @@ async fn run_on(
 ) -> Result<End, Error> {
     let Around { settings, directory, peer, standing, store, .. } = around;
     let boot = start::parts::raise_boot_number(store).await?;
-    let Some(enrolled) = enroll_unless_stopped(around, beginning, &mut stop).await? else { return Ok(End::Stopped) };
+    // A later start repeats a join with the same keys.
+    let enrolling = identity::enrollment::enroll(settings, beginning, directory, store.node_id(), around.is_restart);
+    let Some(enrolled) = unless_stopped(Box::pin(enrolling), &mut stop).await? else { return Ok(End::Stopped) };
     let identity = enrolled.identity.clone();
     let tls = start::parts::tls(&enrolled, store)?;
     let peers = start::parts::peers(&tls, peer);
+    let older_members = OlderMembers::new(store, &peers, &identity, &enrolled.introduced);
+    let Some(()) = unless_stopped(older_members.wait_until_stopped(standing), &mut stop).await? else {
+        return Ok(End::Stopped);
+    };
     let listener = Listener::bind(settings.listen, start::parts::listener_options(&tls, identity.dev))?;
     let membership = start::parts::start_membership(settings, &identity, store).await?;
     started.membership = Some(membership.clone());
@@ -183,6 +189,7 @@ async fn run_on(
     let api = serve(&parts, started, listener, enrolled.foundation.as_ref(), around).await?;
     started.tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
     started.tasks.push(peer.spawn(fleet_watchers::mail_triggers::run(parts.watching_node(), effects.effects.clone())));
+    started.tasks.push(peer.spawn(older_members.watch(parts.restart.clone())));
     let reloads = around.process.settings.subscribe();
     started.tasks.push(peer.spawn(start::capabilities::follow(effects.effects, parts.node.clone(), reloads)));
     Ok(work(around, started, beginning, &parts, api, &mut stop).await)
@@ -230,17 +237,15 @@ async fn work(
     end
 }
 
-/// The identity of this node; `None` if a stop was requested first. A later start repeats a join with the same keys.
-async fn enroll_unless_stopped(
-    around: &Around,
-    beginning: &Beginning,
+/// The result of a `step` of the start; `None` if a stop was requested first.
+async fn unless_stopped<T>(
+    step: impl Future<Output = Result<T, Error>>,
     stop: &mut watch::Receiver<bool>,
-) -> Result<Option<Enrolled>, Error> {
-    let Around { settings, directory, store, is_restart, .. } = around;
+) -> Result<Option<T>, Error> {
     tokio::select! {
         biased;
         _ = stop.wait_for(|stop| *stop) => Ok(None),
-        enrolled = identity::enrollment::enroll(settings, beginning, directory, store.node_id(), *is_restart) => enrolled.map(Some),
+        result = step => result.map(Some),
     }
 }
 

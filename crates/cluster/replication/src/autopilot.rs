@@ -58,8 +58,6 @@ pub struct Picture {
     pub candidates: Vec<Candidate>,
     /// This node, the leader.
     pub leader: NodeId,
-    /// Whether all nodes can work without a copy. Until then, each one gets one.
-    pub limits_copies: bool,
 }
 
 /// The next change of the membership.
@@ -93,9 +91,8 @@ pub fn without_copy(picture: &Picture) -> BTreeSet<NodeId> {
     let future_members = picture.future_members();
     // While there is room, a node gets its copy as soon as gossip lists it.
     let is_full = picture.members().count() + future_members.len() >= COPIES;
-    let stays_outside = |candidate: &&Candidate| {
-        picture.limits_copies && (candidate.declines_vote || (is_full && !future_members.contains(&candidate.node)))
-    };
+    let stays_outside =
+        |candidate: &&Candidate| candidate.declines_vote || (is_full && !future_members.contains(&candidate.node));
     picture.outsiders().filter(stays_outside).map(|candidate| candidate.node).collect()
 }
 
@@ -161,12 +158,10 @@ impl Picture {
     /// The live nodes that get a copy next, in that order.
     fn future_members(&self) -> Vec<NodeId> {
         let mut waiting: Vec<&Candidate> = self.outsiders().filter(|candidate| candidate.is_alive).collect();
-        if self.limits_copies {
-            let has_room = self.members().count() < COPIES;
-            waiting.retain(|candidate| !candidate.declines_vote && (has_room || !candidate.is_isolated));
-            waiting.sort_by_key(|candidate| candidate.is_isolated);
-            waiting.truncate(COPIES.saturating_sub(self.copies().count()));
-        }
+        let has_room = self.members().count() < COPIES;
+        waiting.retain(|candidate| !candidate.declines_vote && (has_room || !candidate.is_isolated));
+        waiting.sort_by_key(|candidate| candidate.is_isolated);
+        waiting.truncate(COPIES.saturating_sub(self.copies().count()));
         waiting.into_iter().map(|candidate| candidate.node).collect()
     }
 
@@ -243,7 +238,7 @@ fn grow(picture: &Picture, current: &BTreeSet<NodeId>) -> Option<Change> {
 fn shed(picture: &Picture) -> Option<Change> {
     let is_surplus = |learner: &&Candidate| {
         let others = picture.copies().filter(|copy| copy.node != learner.node && copy.is_caught_up).count();
-        picture.limits_copies && (learner.declines_vote || others >= COPIES)
+        learner.declines_vote || others >= COPIES
     };
     let surplus = picture.learners.iter().filter_map(|node| picture.candidate(node)).filter(is_surplus);
     let least_useful = surplus.min_by_key(|learner| (learner.is_alive, learner.may_vote(), learner.is_caught_up))?;
@@ -287,7 +282,7 @@ mod tests {
     }
 
     fn picture(voters: &[u8], learners: &[u8], candidates: Vec<Candidate>) -> Picture {
-        Picture { voters: vec![set(voters)], learners: set(learners), candidates, leader: node(1), limits_copies: true }
+        Picture { voters: vec![set(voters)], learners: set(learners), candidates, leader: node(1) }
     }
 
     #[test]
@@ -303,16 +298,12 @@ mod tests {
     }
 
     #[test]
-    fn large_site_keeps_seven_copies_once_it_is_upgraded() {
+    fn large_site_keeps_seven_copies() {
         let of_ten = |learners: &[u8]| picture(&[1, 2, 3, 4, 5], learners, (1..=10).map(alive).collect());
         assert_eq!(decide(&of_ten(&[6])), Some(Change::AddLearner(node(7))));
         assert_eq!(without_copy(&of_ten(&[6])), set(&[8, 9, 10]));
         assert_eq!(decide(&of_ten(&[6, 7])), None);
         assert_eq!(decide(&of_ten(&[6, 7, 8])), Some(Change::RemoveLearner(node(6))));
-
-        let upgrading = Picture { limits_copies: false, ..of_ten(&[6, 7, 8]) };
-        assert_eq!(decide(&upgrading), Some(Change::AddLearner(node(9))));
-        assert_eq!(without_copy(&upgrading), set(&[]));
     }
 
     #[test]

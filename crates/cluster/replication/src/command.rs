@@ -23,9 +23,8 @@ mod time;
 
 pub use access::AccessCommand;
 pub use action::{
-    ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, OPERATIONS_VERSION, Records,
-    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, Succession, TEAMS_VERSION,
-    TIME_VERSION, TOOLS_VERSION, TokenGrant, TrustEntry,
+    Action, Next, NodeAdmission, Records, Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal,
+    Submission, Succession, TokenGrant, TrustEntry,
 };
 pub use batch::Batch;
 pub use document::{DocumentChange, DocumentCommand};
@@ -44,20 +43,21 @@ pub use time::{PatienceCommand, TimeCommand};
 
 use fleet_core::Timestamp;
 use fleet_store::record::CommandId;
+use fleet_store::since;
 use serde::{Deserialize, Serialize};
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = TIME_VERSION;
+pub const COMMAND_VERSION: u32 = since::TIME;
 
 /// The interpreter version to which a site with this gate of command versions pins jobs at their first start. All its
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
 pub fn interpreter_of(gate: u32) -> u32 {
     match gate {
-        TIME_VERSION.. => 10,
-        TEAMS_VERSION.. => 9,
-        OPERATIONS_VERSION.. => 8,
-        TOOLS_VERSION.. => 7,
-        CONTINUE_VERSION.. => 6,
+        since::TIME.. => 10,
+        since::TEAMS.. => 9,
+        since::DOCUMENTS.. => 8,
+        since::TOOLS.. => 7,
+        since::QUEUES.. => 6,
         _ => 1,
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fleet_core::encoding::CodecError;
+use fleet_core::floors::FLOOR;
 use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Digest, GroupId, JobId, NodeId};
@@ -22,7 +23,7 @@ use tokio::task::JoinHandle;
 use crate::autopilot::{self, Change};
 use crate::blob_keeper::BlobKeeper;
 use crate::blobs;
-use crate::command::{BASELINE_VERSION, COMMAND_VERSION, Command, Outcome};
+use crate::command::{COMMAND_VERSION, Command, Outcome};
 use crate::consensus::{Raft, VoterId};
 use crate::copies::briefing::Briefer;
 use crate::copies::following::{self, Attention};
@@ -200,7 +201,7 @@ impl Group {
         ];
         let server = Server::new(Arc::clone(&member), raft.clone(), store.clone(), status.clone(), watchers.clone());
         let tasks = Mutex::new(tasks);
-        let gate = AtomicU32::new(BASELINE_VERSION);
+        let gate = AtomicU32::new(FLOOR);
         let specs = HeldSpecs::default();
         let inner =
             Inner { member, raft, store, server, status, site, proposals, questions, gate, watchers, specs, tasks };

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use fleet_core::floors::FLOOR;
 use fleet_core::{BootInstant, Clock, NodeId};
 use fleet_store::ExcerptMark;
 use fleet_store::record::CommandId;
@@ -65,13 +66,12 @@ impl Leadership {
         self.stop();
     }
 
-    /// Proposes this leader's first entry. Sends `done` the term, and whether the entry was applied in it.
+    /// Proposes this leader's first entry, which also raises the gate to the floor. Sends `done` the term, and whether the entry was applied in it.
     fn commit_first_entry(&self, term: u64, done: mpsc::Sender<(u64, bool)>) {
         let (raft, member) = (self.raft.clone(), Arc::clone(&self.member));
         tokio::spawn(async move {
-            let applied = propose_own(&raft, &member, Action::Lead { node: member.node })
-                .await
-                .is_some_and(|committed| committed == term);
+            let actions = [Action::Lead { node: member.node }, Action::Gate { version: FLOOR }];
+            let applied = propose_own(&raft, &member, actions).await.is_some_and(|committed| committed == term);
             // The receiver is gone only after the group has stopped.
             let _ = done.send((term, applied)).await;
         });
@@ -111,10 +111,14 @@ impl Leadership {
     }
 }
 
-/// Commits and applies an entry with only `action`. Returns the term in which that happened.
-pub(crate) async fn propose_own(raft: &Raft, member: &Member, action: Action) -> Option<u64> {
-    let command = Command { id: CommandId(NodeId::generate().0.as_u128()), at: member.clock.now(), action };
-    let bytes = Batch { commands: vec![command] }.encode().ok()?;
+/// Commits and applies an entry with only `actions`. Returns the term in which that happened.
+pub(crate) async fn propose_own<const COUNT: usize>(
+    raft: &Raft,
+    member: &Member,
+    actions: [Action; COUNT],
+) -> Option<u64> {
+    let command = |action| Command { id: CommandId(NodeId::generate().0.as_u128()), at: member.clock.now(), action };
+    let bytes = Batch { commands: actions.map(command).into() }.encode().ok()?;
     let write = raft.client_write(EntryData(bytes.into()));
     match tokio::time::timeout(member.timing().group_lease * 2, write).await {
         Ok(Ok(response)) => Some(response.log_id.leader_id.term),

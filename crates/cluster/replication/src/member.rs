@@ -1,5 +1,6 @@
 //! This node as a member of its group, and the state that its tasks share.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -57,6 +58,8 @@ pub(crate) struct Member {
     pub(crate) audience: Mutex<Audience>,
     pub(crate) lent: Mutex<LentStates>,
     pub(crate) demand: Demand,
+    /// The nodes that may get entries, each with the term in which this leader has checked its version.
+    pub(crate) checked_followers: Mutex<BTreeMap<NodeId, u64>>,
     /// Changes with each message of a leader to a node without a copy.
     pub(crate) briefed: watch::Sender<()>,
 }
@@ -102,6 +105,7 @@ impl Member {
             audience: Mutex::default(),
             lent: Mutex::default(),
             demand: Demand::default(),
+            checked_followers: Mutex::default(),
             briefed: watch::Sender::default(),
         }
     }

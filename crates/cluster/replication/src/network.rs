@@ -21,6 +21,7 @@ use openraft::storage::Snapshot;
 use openraft::{EmptyNode, OptionalSend, Vote};
 
 use crate::consensus::{self, StoredError, TypeConfig, VoterId};
+use crate::floor;
 use crate::member::Member;
 use crate::snapshot::SnapshotData;
 use crate::wire::{Envelope, Refusal, Request, Response};
@@ -51,6 +52,9 @@ pub enum CallError {
     /// No reply in time. The node may have handled the request.
     #[error("call a node of the group: no reply in time")]
     Deadline,
+    /// The node cannot decode the request, because its program is older.
+    #[error("call a node of the group: it does not know the request")]
+    Unknown,
 }
 
 /// A failed exchange with another node of the group.
@@ -81,16 +85,29 @@ pub(crate) async fn exchange(
 ) -> Result<Response, ExchangeError> {
     let envelope =
         Envelope { group: member.group, epoch: member.epoch, sender: member.node, target, run: member.run, request };
+    let response = send(member.network.as_ref(), envelope, deadline).await;
+    match &response {
+        Err(ExchangeError::Refused(Refusal::OtherEpoch(epoch))) => member.notice_epoch(*epoch),
+        // The node may return with another program.
+        Err(ExchangeError::Call(CallError::Unreachable(_) | CallError::Deadline)) => {
+            member.checked_followers.lock().remove(&target);
+        }
+        _ => {}
+    }
+    response
+}
+
+/// Sends `envelope` to its target.
+pub(crate) async fn send(
+    network: &dyn GroupNetwork,
+    envelope: Envelope,
+    deadline: Duration,
+) -> Result<Response, ExchangeError> {
     let bytes = Bytes::from(consensus::encode("message of the group", &envelope)?);
-    let call = member.network.call(target, bytes, deadline);
+    let call = network.call(envelope.target, bytes, deadline);
     let answer = tokio::time::timeout(deadline, call).await.map_err(|_| CallError::Deadline)??;
     match consensus::decode("answer of the group", &answer)? {
-        Response::Refused(refusal) => {
-            if let Refusal::OtherEpoch(epoch) = refusal {
-                member.notice_epoch(epoch);
-            }
-            Err(ExchangeError::Refused(refusal))
-        }
+        Response::Refused(refusal) => Err(ExchangeError::Refused(refusal)),
         response => Ok(response),
     }
 }
@@ -159,7 +176,10 @@ impl RaftNetwork<TypeConfig> for Client {
         rpc: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<AppendEntriesResponse<VoterId>, RPCError<VoterId, EmptyNode, RaftError<VoterId>>> {
-        let (sent_at, term) = (self.member.clock.boot_now(), rpc.vote.leader_id.term);
+        let term = rpc.vote.leader_id.term;
+        floor::check_follower(&self.member, self.target, term).await.map_err(|error| rpc_error(&error))?;
+
+        let sent_at = self.member.clock.boot_now();
         if self.member.is_stepping_down(term) {
             return Err(rpc_error(&CallError::Unreachable("this leader steps down".to_owned()).into()));
         }
@@ -217,6 +237,8 @@ pub(crate) async fn send_snapshot(
     snapshot: Snapshot<TypeConfig>,
 ) -> Result<SnapshotResponse<VoterId>, ExchangeError> {
     let SnapshotData::Outgoing(state) = *snapshot.snapshot else { return Err(ExchangeError::Unreadable) };
+    floor::check_follower(member, target, vote.leader_id.term).await?;
+
     let transfer = member.next_transfer();
     let pieces = send_pieces(member, target, transfer, state, StateReader::chunk).await?;
 

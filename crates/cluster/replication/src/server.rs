@@ -14,6 +14,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::storage::Snapshot;
 use tokio::sync::{Mutex, MutexGuard, broadcast, watch};
 
+use crate::command::COMMAND_VERSION;
 use crate::consensus::{self, Raft, TypeConfig, VoterId};
 use crate::contact::Reign;
 use crate::copies::{following, lending};
@@ -125,6 +126,7 @@ impl Server {
                 Ok(content) => Response::Blob(content.map(Bytes::from)),
                 Err(error) => failed(&error),
             },
+            Request::CommandVersion => Response::CommandVersion(COMMAND_VERSION),
             Request::BlobsHeld => Response::BlobsHeld(self.member.blobs().held),
             Request::WallClock => Response::WallClock(self.member.clock.machine_reading().time),
             Request::SiteTime => Response::SiteTime(self.site_time()),

@@ -26,7 +26,7 @@ use fleet_store::state::{jobs, time};
 use fleet_store::{Error, StateRead};
 use serde::{Deserialize, Serialize};
 
-use crate::command::{TIME_VERSION, TimeCommand};
+use crate::command::TimeCommand;
 pub use witnesses::Witnesses;
 
 /// Clocks that differ by at most this much agree.
@@ -51,15 +51,13 @@ pub struct LoggedTime {
     pub latest: Timestamp,
     /// The site's timeline, if it has begun.
     pub timeline: Option<Timeline>,
-    /// Whether all nodes know the commands about time.
-    pub is_supported: bool,
 }
 
 impl LoggedTime {
     /// Reads it from the state.
     pub fn read(state: &impl StateRead) -> Result<Self, Error> {
         let site = jobs::site(state)?;
-        Ok(Self { latest: site.latest, timeline: time::timeline(state)?, is_supported: site.gate >= TIME_VERSION })
+        Ok(Self { latest: site.latest, timeline: time::timeline(state)? })
     }
 
     fn gap(&self) -> Option<Gap> {
@@ -107,7 +105,7 @@ pub struct Timekeeper {
     /// Since when the wall clock has been behind by an amount that an unconfirmed gap explains.
     behind_since: Option<BootInstant>,
     /// A gap at the start that the log cannot hold yet, because it has no timeline: its beginning, and the moment of the start.
-    first_gap: Option<(Timestamp, BootInstant)>,
+    first_gap: Option<Timestamp>,
     /// The counted time of the log, and when this node first saw it.
     counted: Option<(u64, BootInstant)>,
     /// When another voter's clock has last contradicted the gap on probation.
@@ -141,7 +139,7 @@ impl Timekeeper {
             majority: None,
             steady_since: logged.latest,
             behind_since: None,
-            first_gap: (logged.latest >= EARLIEST_POSSIBLE).then_some((logged.latest, own.at)),
+            first_gap: (logged.latest >= EARLIEST_POSSIBLE).then_some(logged.latest),
             counted: None,
             contradicted_at: None,
             wrong_clocks: BTreeMap::new(),
@@ -179,7 +177,8 @@ impl Timekeeper {
         !self.site.is_set
             || self.site.reading.distance_to(own) > SAME_TIME_WITHIN
             || is_on_probation
-            || logged.is_supported && (logged.timeline.is_none() || is_log_ahead)
+            || logged.timeline.is_none()
+            || is_log_ahead
     }
 
     /// Whether only a second opinion can make the site believe this node's wall clock.
@@ -207,7 +206,7 @@ impl Timekeeper {
 
         self.site.is_set = true;
         self.wrong_clocks = witnesses.others_than(self.site.reading).take(NAMED_MAX).collect();
-        self.note_silence(witnesses, logged);
+        self.note_silence(witnesses);
         self.observe(own.at, logged);
         if self.site.probation_from.is_some_and(|from| witnesses.contradict(from, self.site.reading)) {
             self.contradicted_at = Some(own.at);
@@ -236,21 +235,10 @@ impl Timekeeper {
         self.unheard_since.clear();
     }
 
-    /// The leader has not told its time. That of an earlier release cannot, and then every node has its own time.
-    pub fn follow_silence(&mut self, own: Reading, logged: &LoggedTime) {
-        if !logged.is_supported {
-            self.believe(own);
-            self.first_gap = None;
-            self.site.probation_from = None;
-            self.site.is_set = true;
-        }
-    }
-
-    /// A node of an earlier release does not tell its time, so nobody counts as silent beside it.
-    fn note_silence(&mut self, witnesses: &Witnesses, logged: &LoggedTime) {
+    fn note_silence(&mut self, witnesses: &Witnesses) {
         let now = witnesses.own.at;
         let since = |node: NodeId| (node, self.unheard_since.get(&node).copied().unwrap_or(now));
-        self.unheard_since = witnesses.unheard().filter(|_| logged.is_supported).map(since).collect();
+        self.unheard_since = witnesses.unheard().map(since).collect();
 
         let silent = self.unheard_since.iter().filter(|(_, since)| now.saturating_since(**since) >= SILENT_AFTER);
         self.silent = silent.map(|(node, _)| *node).collect();
@@ -303,7 +291,7 @@ impl Timekeeper {
 
     /// Updates what follows from the log: the start of the count, and the probation.
     fn observe(&mut self, now: BootInstant, logged: &LoggedTime) {
-        let Some(timeline) = logged.timeline else { return self.observe_first_gap(now, logged) };
+        let Some(timeline) = logged.timeline else { return self.observe_first_gap(now) };
         self.first_gap = None;
         if self.counted.is_none_or(|(counted_ms, _)| counted_ms != timeline.counted_ms) {
             self.counted = Some((timeline.counted_ms, now));
@@ -315,12 +303,10 @@ impl Timekeeper {
     }
 
     /// Keeps the probation after the first start with data of an earlier release. With a timeline, the log takes it over.
-    fn observe_first_gap(&mut self, now: BootInstant, logged: &LoggedTime) {
-        self.first_gap = self.first_gap.filter(|(from, started_at)| {
-            let is_over = !logged.is_supported && now.saturating_since(*started_at) >= self.probation;
-            !self.is_confirmed && !is_over && Gap::between(*from, self.site.reading.time_at(now)).is_some()
-        });
-        self.site.probation_from = self.first_gap.map(|(from, _)| from);
+    fn observe_first_gap(&mut self, now: BootInstant) {
+        let is_gap = |from: &Timestamp| Gap::between(*from, self.site.reading.time_at(now)).is_some();
+        self.first_gap = self.first_gap.filter(|from| !self.is_confirmed && is_gap(from));
+        self.site.probation_from = self.first_gap;
     }
 
     /// Whether more than one reading of one wall clock says that the time since `from` has passed.
@@ -330,8 +316,8 @@ impl Timekeeper {
 
     fn command(&self, own: Reading, logged: &LoggedTime) -> Option<TimeCommand> {
         let Some((counted_ms, counted_at)) = self.counted else {
-            let after_gap = self.first_gap.map(|(from, _)| TimeCommand::BeginAfterGap { from });
-            return logged.is_supported.then_some(after_gap.unwrap_or(TimeCommand::Count { from_ms: 0, added_ms: 0 }));
+            let after_gap = self.first_gap.map(|from| TimeCommand::BeginAfterGap { from });
+            return Some(after_gap.unwrap_or(TimeCommand::Count { from_ms: 0, added_ms: 0 }));
         };
 
         let now = self.site.now(own);

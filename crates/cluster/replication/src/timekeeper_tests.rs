@@ -15,7 +15,7 @@ fn node(number: usize) -> NodeId {
 
 fn logged(gap: Option<Gap>) -> LoggedTime {
     let latest = gap.map_or(LATEST, |gap| gap.to);
-    LoggedTime { latest, timeline: Some(Timeline { gap, ..Timeline::default() }), is_supported: true }
+    LoggedTime { latest, timeline: Some(Timeline { gap, ..Timeline::default() }) }
 }
 
 /// Clocks that showed `time` at the start of the process, `seconds` later.
@@ -161,7 +161,6 @@ fn frozen_process_needs_no_probation_and_counts_little() {
 fn follower_takes_the_leaders_time_before_it_runs_jobs() {
     let own = clock(Timestamp(0), 4);
     let mut follower = Timekeeper::start(PROBATION, own, &logged(None));
-    follower.follow_silence(own, &logged(None));
     assert!(!follower.site_time().is_set);
 
     let reply = LeaderTime { time: LATEST.saturating_add(HOUR), ..running().report(clock(LATEST, 0)) };
@@ -173,18 +172,11 @@ fn follower_takes_the_leaders_time_before_it_runs_jobs() {
 #[test]
 fn first_start_after_an_upgrade_has_a_probation() {
     let ahead = |seconds| clock(LATEST.saturating_add(YEAR), seconds);
-    let earlier = LoggedTime { latest: LATEST, timeline: None, is_supported: false };
+    let earlier = LoggedTime { latest: LATEST, timeline: None };
     let started = || Timekeeper::start(PROBATION, ahead(0), &earlier);
     assert_eq!(started().site_time().probation_from, Some(LATEST));
 
-    let upgraded = LoggedTime { latest: ahead(1).time, is_supported: true, ..earlier };
+    let upgraded = LoggedTime { latest: ahead(1).time, ..earlier };
     let verdict = started().lead(&voters(&[ahead(2)]), None, &upgraded);
     assert_eq!(verdict.command, Some(TimeCommand::BeginAfterGap { from: LATEST }));
-
-    // While the site has older nodes, a majority, a correction or the end of the probation ends it.
-    for clocks in [vec![ahead(2); 3], vec![clock(LATEST, 2)], vec![ahead(PROBATION.as_secs())]] {
-        let mut keeper = started();
-        keeper.lead(&voters(&clocks), None, &earlier);
-        assert_eq!((keeper.site_time().probation_from, keeper.report(clocks[0]).time), (None, clocks[0].time));
-    }
 }

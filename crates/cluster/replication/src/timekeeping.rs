@@ -132,7 +132,7 @@ impl Timekeeping {
         };
         announce(command, &logged, self.member.clock.now());
         // A failed proposal is repeated in the next round.
-        let is_applied = propose_own(&self.raft, &self.member, Action::Time(command)).await.is_some();
+        let is_applied = propose_own(&self.raft, &self.member, [Action::Time(command)]).await.is_some();
         // The index of the last applied entry may not be published yet.
         self.remembered = Remembered::default();
         is_applied && self.logged().is_ok_and(|later| later.timeline != logged.timeline)
@@ -142,12 +142,9 @@ impl Timekeeping {
         let asked_at = self.member.clock.boot_now();
         let reply = exchange(&self.member, leader, Request::SiteTime, self.member.timing().group_lease).await;
         let own = self.member.clock.machine_reading();
-        let Ok(logged) = self.logged() else { return };
-        self.member.keep_time(|keeper| match reply {
-            Ok(Response::SiteTime(Some(reply))) => keeper.follow(reply, asked_at, own, &logged),
-            Ok(Response::SiteTime(None)) => {}
-            _ => keeper.follow_silence(own, &logged),
-        });
+        if let (Ok(Response::SiteTime(Some(reply))), Ok(logged)) = (reply, self.logged()) {
+            self.member.keep_time(|keeper| keeper.follow(reply, asked_at, own, &logged));
+        }
     }
 
     /// The wall clocks of the members and of the nodes `without_copy` that reply in time.

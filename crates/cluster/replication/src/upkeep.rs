@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 
 use crate::autopilot::{self, Candidate, Change, Picture};
 use crate::blobs::Held;
-use crate::command::{Action, COMMAND_VERSION, TIME_VERSION};
+use crate::command::{Action, COMMAND_VERSION};
 use crate::consensus::{Raft, StoredError, VoterId, applied_index};
 use crate::error::Error;
 use crate::gate;
@@ -114,7 +114,7 @@ impl Upkeep {
             }
         };
 
-        let picture = self.picture(stated.gate, behind);
+        let picture = self.picture(behind);
         if let Some(picture) = &picture {
             self.member.audience.lock().without_copy = autopilot::without_copy(picture);
         }
@@ -132,11 +132,11 @@ impl Upkeep {
 
         // A failed proposal is repeated at the next check.
         if let Some(node) = stated.unawaited {
-            let _ = propose_own(&self.raft, &self.member, Action::Reconciled { node }).await;
+            let _ = propose_own(&self.raft, &self.member, [Action::Reconciled { node }]).await;
         }
         if let Some(version) = self.next_gate(stated.gate) {
             tracing::info!(version, "all members know newer commands");
-            let _ = propose_own(&self.raft, &self.member, Action::Gate { version }).await;
+            let _ = propose_own(&self.raft, &self.member, [Action::Gate { version }]).await;
         }
     }
 
@@ -251,7 +251,7 @@ impl Upkeep {
     }
 
     /// The input of the autopilot; `None` without data from gossip.
-    fn picture(&self, gate: u32, behind: &mut Behind) -> Option<Picture> {
+    fn picture(&self, behind: &mut Behind) -> Option<Picture> {
         let metrics = self.raft.metrics().borrow().clone();
         let (replication, last_log) = (metrics.replication?, metrics.last_log_index?);
         let now = self.member.clock.boot_now();
@@ -282,7 +282,6 @@ impl Upkeep {
             voters: status.voter_sets,
             learners: status.learners,
             leader: self.member.node,
-            limits_copies: gate >= TIME_VERSION,
         })
     }
 }

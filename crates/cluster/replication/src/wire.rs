@@ -89,6 +89,8 @@ pub(crate) enum Request {
     Lookups { index: Option<u64>, lookups: Vec<Lookup> },
     /// A request to the leader for the events of the entries `after` this index, or for an index to begin with.
     Entries { after: Option<u64> },
+    /// A request for the newest version of commands that the node knows.
+    CommandVersion,
 }
 
 impl Request {
@@ -137,6 +139,8 @@ pub(crate) enum Response {
     Rows(Answers),
     /// To [`Request::Entries`].
     Entries(Entries),
+    /// To [`Request::CommandVersion`].
+    CommandVersion(u32),
 }
 
 /// Why a request was refused.

@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
+use fleet_core::floors::FLOOR;
 use fleet_core::timing::Timing;
 use fleet_replication::autopilot::Change;
-use fleet_replication::command::BASELINE_VERSION;
 use tokio::time::Instant;
 
 use crate::support::{GROUP, Site, applied_commands, command, is_not_leader, wait};
@@ -249,8 +249,8 @@ async fn durations_that_cannot_keep_leases_are_refused() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_wait_until_the_gate_has_their_version() {
     let site = Site::found().await;
-    let (group, next) = (&site.nodes[site.leader().await].group, BASELINE_VERSION + 1);
-    group.check_gate(BASELINE_VERSION).unwrap();
+    let (group, next) = (&site.nodes[site.leader().await].group, FLOOR + 1);
+    group.check_gate(FLOOR).unwrap();
     assert_eq!(group.check_gate(next).unwrap_err().kind(), fleet_core::ErrorKind::FailedPrecondition);
     let raised = site.nodes[0].store.apply(GROUP, move |state| {
         state.put(&SITE, &(), &fleet_store::record::Site { gate: next, ..Default::default() })

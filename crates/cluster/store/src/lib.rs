@@ -24,6 +24,7 @@ mod own_journal;
 mod pending;
 pub mod record;
 mod reserve;
+pub mod since;
 mod snapshot;
 pub mod state;
 mod store;

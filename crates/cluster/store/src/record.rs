@@ -1,7 +1,7 @@
 //! The records in the state of a group: plain data, one file per topic.
 //!
-//! `state` finds the rows, the state machine of `fleet-replication` changes them, and `codec` encodes them. A released
-//! record never changes its shape: a change needs a new version and a migration.
+//! `state` finds the rows, the state machine of `fleet-replication` changes them, and `codec` encodes them. The fields
+//! of a released record never change; it grows by [numbered fields](crate::numbered).
 
 pub mod access;
 pub mod approval;
@@ -64,7 +64,7 @@ pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use patience::Patience;
 pub use pause::Pause;
 pub use policy::{Policy, PolicyKey, Share};
-pub use principal::JobPrincipal;
+pub use principal::{Authorship, JobPrincipal};
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueNamespaces, QueueRules, Rate, Resolution, ResolutionKind,
     Retries, RetryStart, ScheduledBy, Terms, TermsUse,

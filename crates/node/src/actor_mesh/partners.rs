@@ -5,7 +5,6 @@
 
 use fleet_core::NodeId;
 use fleet_membership::{Metadata, View, is_small_site};
-use fleet_replication::command::TIME_VERSION;
 
 /// The nodes of `site` that the owner of `view` links to, with the addresses of their listeners.
 pub fn partners(view: &View, site: &str) -> Vec<(NodeId, String)> {
@@ -14,15 +13,10 @@ pub fn partners(view: &View, site: &str) -> Vec<(NodeId, String)> {
 
     let is_small = is_small_site(peers.len() + 1);
     let own_votes = view.get(view.own_node()).and_then(|own| own.metadata.as_deref()).is_some_and(votes);
-    let partners = peers.into_iter().filter(|(_, peer)| is_small || links_to_all(peer) || own_votes && votes(peer));
+    let partners = peers.into_iter().filter(|(_, peer)| is_small || own_votes && votes(peer));
     partners.map(|(node, peer)| (node, peer.grpc_address.clone())).collect()
 }
 
 fn votes(node: &Metadata) -> bool {
     node.group.is_some_and(|group| group.is_voter)
-}
-
-/// Whether `node` is of an earlier release, which would dial again and again.
-fn links_to_all(node: &Metadata) -> bool {
-    node.group.is_some() && u32::from(node.protocols.commands) < TIME_VERSION
 }

@@ -24,7 +24,7 @@ pub(crate) struct Reach {
 impl Reach {
     /// For the jobs with `spec`.
     pub(crate) fn of(spec: &JobSpec) -> Self {
-        let is_vouched = spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets);
+        let is_vouched = spec.principal.may_use_secrets();
         Self { namespace: spec.workflow.namespace.clone(), is_vouched, scopes: None }
     }
 

@@ -7,7 +7,6 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use fleet_core::{SessionId, SiteName};
-use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_store::StateReader;
 use fleet_store::record::{JobSpec, NodeStanding, PeerSite};
 use fleet_store::state::members;
@@ -80,18 +79,6 @@ fn leave_out_programs(needs: &mut Vec<String>, robots: &[RobotOffer]) {
     if robots.iter().any(|robot| !robot.capabilities.iter().any(|word| word.starts_with(PLATFORM_WORD))) {
         needs.retain(|word| !is_dispensable(word));
     }
-}
-
-/// Removes the needs that members of an earlier release do not know, while the site's `gate` says that it may have some.
-pub fn fit_to_site(spec: &mut JobSpec, gate: u32) {
-    if gate < TIME_VERSION {
-        spec.capabilities.retain(|word| word != ANY_HOST_WORD && !is_dispensable(word));
-    }
-}
-
-/// Whether all nodes of a site with this `gate` can read the principal of a job.
-pub fn knows_principals(gate: u32) -> bool {
-    gate >= TEAMS_VERSION
 }
 
 /// All robots of this site, connected or not.

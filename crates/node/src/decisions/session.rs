@@ -88,7 +88,7 @@ pub enum LeaseDecision {
     },
     /// The session has ended. The robot must abort its jobs and open a new session.
     Dead,
-    /// Like `Renewed`, at a site with patience. Such sites exist from gate 19 on.
+    /// Like `Renewed`, at a site with patience.
     RenewedFor {
         /// As in [`Self::Renewed`].
         held_jobs: Vec<HeldJob>,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::SiteName;
-use fleet_store::record::JobPrincipal;
+use fleet_store::record::{Authorship, JobPrincipal};
 
 /// Some or all sites.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,12 +62,14 @@ impl SiteRules {
 
     /// The principal here of a job that `site` has sent with the principal `named`. The job of a trusted site without a
     /// principal keeps the rights of its release.
-    pub fn principal(&self, site: &SiteName, named: Option<JobPrincipal>) -> Option<JobPrincipal> {
+    pub fn principal(&self, site: &SiteName, named: Option<JobPrincipal>) -> Authorship {
         let is_trusted = self.trusts(site);
         let unnamed = || (!is_trusted).then(|| JobPrincipal { name: "a client".to_owned(), may_use_secrets: false });
-        let JobPrincipal { name, may_use_secrets } = named.or_else(unnamed)?;
+        let Some(JobPrincipal { name, may_use_secrets }) = named.or_else(unnamed) else {
+            return Authorship::Unrecorded;
+        };
         let name = site.name_of_client(&name);
-        Some(JobPrincipal { name, may_use_secrets: may_use_secrets && is_trusted })
+        Authorship::Recorded(JobPrincipal { name, may_use_secrets: may_use_secrets && is_trusted })
     }
 }
 
@@ -87,7 +89,7 @@ mod tests {
         ] {
             let named = named.map(|may_use_secrets| JobPrincipal { name: "ann".to_owned(), may_use_secrets });
             let principal = rules.principal(&site.parse().unwrap(), named);
-            assert_eq!(principal.map(|principal| principal.may_use_secrets), expected, "{site}");
+            assert_eq!(principal.recorded().map(|principal| principal.may_use_secrets), expected, "{site}");
         }
         assert!(SiteSet::parse(&["*".to_owned(), "hq".to_owned()]).is_err());
     }

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use fleet_core::limits::{CHILD_DEPTH_MAX, OUTPUT_BYTES_MAX, QUEUE_JOBS_MAX};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
-use fleet_replication::command::{CONTINUE_VERSION, Next, TIME_VERSION};
 use fleet_store::StateReader;
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, Ending, EscalationLevel, JobState};
 use fleet_store::state::children::{self, ChildState};
@@ -21,7 +20,7 @@ use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::event::{CHILD_CANCELLED, ErrorObject, Outcome};
 
 use super::cleanup_order;
-use super::site_events::{SiteEvents, assigned, read_json};
+use super::site_events::{SiteEvents, read_json};
 use crate::decisions::session::HeldJob;
 use crate::ports::Effects;
 
@@ -157,15 +156,13 @@ pub(super) async fn prepare(
     child: JobId,
     request: WorkflowRequest,
 ) -> Result<PreparedChild, ErrorObject> {
-    let gate = admit(&site, held_job, "workflow not begun", |reader| check(reader, held_job.job).map(Some)).await?;
+    admit(&site, held_job, "workflow not begun", |reader| check(reader, held_job.job)).await?;
     let child = effects.find_workflow(child, request).await?;
 
-    // A leader of an earlier release runs no cleanups, and cannot read the record that waits for one.
-    let has_cleanup = gate >= TIME_VERSION && child.is_awaited && child.spec.cleanup_ms().is_some();
+    let has_cleanup = child.is_awaited && child.spec.cleanup_ms().is_some();
     if has_cleanup {
-        let check_order = |reader: &StateReader| {
-            cleanup_order::check(reader, held_job.job, &child.spec.workflow).map(Some).map_err(failed)
-        };
+        let check_order =
+            |reader: &StateReader| cleanup_order::check(reader, held_job.job, &child.spec.workflow).map_err(failed);
         admit(&site, held_job, "workflow not begun", check_order).await?;
     }
     Ok(PreparedChild { child, has_cleanup })
@@ -179,14 +176,8 @@ pub(super) async fn prepare_approval(
     task: String,
     question: ApprovalQuestion,
 ) -> Result<ApprovalRequest, ErrorObject> {
-    admit(&site, held_job, "approval not opened", check_gate).await?;
+    admit(&site, held_job, "approval not opened", |_| Ok(Ok(()))).await?;
     Ok(request_of(approval, task, question))
-}
-
-/// Whether all nodes can read a record that opens an approval. During an upgrade, the job waits for that.
-fn check_gate(reader: &StateReader) -> Result<Option<Result<(), ErrorObject>>, Error> {
-    let gate = jobs::site(reader).map_err(failed)?.gate;
-    Ok((gate >= CONTINUE_VERSION).then_some(Ok(())))
 }
 
 fn request_of(approval: JobId, task: String, question: ApprovalQuestion) -> ApprovalRequest {
@@ -203,13 +194,13 @@ async fn admit<T>(
     site: &SiteEvents,
     held_job: HeldJob,
     title: &str,
-    check: impl Fn(&StateReader) -> Result<Option<Result<T, ErrorObject>>, Error>,
+    check: impl Fn(&StateReader) -> Result<Result<T, ErrorObject>, Error>,
 ) -> Result<T, ErrorObject> {
     let unreadable = |error: &Error| ErrorObject::standard("runtime", 500, title, fleet_core::error::chain(error));
     let mut revision = site.revision();
     loop {
         revision.borrow_and_update();
-        match site.read_assigned(held_job, |state, _| check(state)).await.map(Option::flatten) {
+        match site.read_assigned(held_job, |state, _| check(state)).await {
             Ok(Some(admitted)) => return admitted,
             Ok(None) => {}
             // A node without a copy waits for the next leader.
@@ -221,8 +212,8 @@ async fn admit<T>(
     }
 }
 
-/// Whether `job` may start a child job. If so, returns the site's gate.
-fn check(reader: &StateReader, job: JobId) -> Result<Result<u32, ErrorObject>, Error> {
+/// Whether `job` may start a child job.
+fn check(reader: &StateReader, job: JobId) -> Result<Result<(), ErrorObject>, Error> {
     if children::depth(reader, job).map_err(failed)? >= CHILD_DEPTH_MAX {
         let detail = format!(
             "workflows are nested more than {CHILD_DEPTH_MAX} levels deep; one of them may run itself (code can continue as new instead)"
@@ -235,23 +226,10 @@ fn check(reader: &StateReader, job: JobId) -> Result<Result<u32, ErrorObject>, E
         let detail = format!("the site's queue is full: {queued} jobs");
         return Ok(Err(ErrorObject::standard("runtime", 503, "workflow not begun", detail)));
     }
-    Ok(Ok(site.gate))
+    Ok(Ok(()))
 }
 
 impl SiteEvents {
-    /// Makes `next` readable for a leader with older software. Before the assignment of `held_job` is applied on this
-    /// node, the gate may be outdated here; then only a new leader adapts it.
-    pub(super) fn adapt(&self, held_job: HeldJob, next: &mut Next) {
-        if matches!(next, Next::Fault { .. })
-            && let Some(Ok(reader)) = self.group.as_ref().map(|group| group.reader())
-            && let Ok(false) = reader.is_excerpt()
-            && let Ok(Some(_)) = assigned(&reader, held_job)
-            && let Ok(site) = jobs::site(&reader)
-        {
-            next.adapt_to(site.gate);
-        }
-    }
-
     /// The earliest end among the child jobs and approvals in `awaited`.
     pub(super) async fn first_end(
         &self,

@@ -355,7 +355,6 @@ impl Execution<'_> {
                     }
                 }
                 ExecutionCommand::Send(mut records) => {
-                    self.deps.site_events.adapt(self.held_job, &mut records.next);
                     self.add_succession(&mut records.next);
                     // The job may run elsewhere once it is handed back, so nothing of it may continue here.
                     if records.next == Next::HandBack {

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_replication::Attention;
-use fleet_replication::command::TIME_VERSION;
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Envelope, EventOrigin, Job, JobSpec, KeptEvent, Milestone, TaskMilestone};
 use fleet_store::state::{chains, events, jobs};
@@ -267,7 +266,7 @@ impl Unread {
         };
         let deleted = events::deleted(state, listener.types.as_ref())?;
         let missed = deleted.iter().filter(|event| event.place > listener.read && event.jobs >= number);
-        let may_demand = listener.read == 0 && jobs::site(state)?.gate >= TIME_VERSION;
+        let may_demand = listener.read == 0;
 
         let stored = StoredPage::read(state, listener.types.as_ref(), from)?;
         let consumed = match (chain, stored.events.first(), stored.events.last()) {

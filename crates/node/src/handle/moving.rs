@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fleet_core::{JobId, SiteName};
 use fleet_replication::command::{Moving, Submission};
-use fleet_store::record::{JobPrincipal, JobSpec, PeerSite};
+use fleet_store::record::{Authorship, JobSpec, PeerSite};
 use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{jobs, moves};
 
@@ -28,7 +28,7 @@ impl Node {
     }
 
     /// Submits the ended job `job` again as `new_job`, at the site where it ran, with this `principal`.
-    pub async fn retry(&self, job: JobId, new_job: JobId, principal: Option<JobPrincipal>) -> Result<JobId, Error> {
+    pub async fn retry(&self, job: JobId, new_job: JobId, principal: Authorship) -> Result<JobId, Error> {
         self.check_leading("retry a job")?;
         let reader = self.group().reader()?;
         let row = listed(&reader, job).map_err(Error::store("read a job"))?;

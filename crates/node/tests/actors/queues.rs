@@ -11,8 +11,9 @@ use fleet_core::{Clock, Error, ErrorKind, GroupId, JobId, SiteName};
 use fleet_node::JobRequest;
 use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
 use fleet_node::ports::{KnownSite, KnownSites, RobotOffer, SiteTopic, Sites};
-use fleet_replication::command::{Action, QueueCommand, TIME_VERSION, TimeCommand, interpreter_of};
+use fleet_replication::command::{Action, QueueCommand, TimeCommand, interpreter_of};
 use fleet_store::record::{DEFAULT_QUEUE, JobState, Payload, QueueRules, Rate, Terms};
+use fleet_store::since;
 
 use crate::actors::support::{Fleet, SharedLog, TestClock, done, id};
 
@@ -147,12 +148,12 @@ async fn rate_holds_while_the_log_is_ahead() {
     let mut fleet = Fleet::start(2, &[]).await;
     fleet.kill(2).await;
     fleet.restore(2);
-    let newest = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(TIME_VERSION));
+    let newest = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(since::TIME));
     fleet.start_node_with(2, 2, 2, &["http", "interpreter:1", &newest]).await;
 
     let rate = Rate { count: 1, per_ms: 60_000 };
     create_queue(&fleet, QueueRules { rate: Some(rate), ..QueueRules::default() }).await;
-    fleet.log.commit(Action::Gate { version: TIME_VERSION }).await.unwrap();
+    fleet.log.commit(Action::Gate { version: since::TIME }).await.unwrap();
     fleet.clock.set_ahead(600_000);
     fleet.log.commit(Action::Time(TimeCommand::Count { from_ms: 0, added_ms: 0 })).await.unwrap();
     fleet.clock.set_ahead(0);

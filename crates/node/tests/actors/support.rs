@@ -20,13 +20,12 @@ use fleet_node::ports::{
 use fleet_node::robot_stream::RobotReport;
 use fleet_node::{JobRequest, Node, NodeConfig, NodePorts};
 use fleet_replication::AppliedEntry;
-use fleet_replication::command::{
-    Action, BASELINE_VERSION, Command as GroupCommand, NodeAdmission, Outcome, Submission,
-};
+use fleet_replication::command::{Action, Command as GroupCommand, NodeAdmission, Outcome, Submission};
 use fleet_replication::fsm::{self, EntryPosition};
 use fleet_store::record::{
-    CommandId, Content, Founding, Job, JobSpec, JobState, JournalRecord, NodeProfile, Payload, WorkflowName,
+    Authorship, CommandId, Content, Founding, Job, JobSpec, JobState, JournalRecord, NodeProfile, Payload, WorkflowName,
 };
+use fleet_store::since;
 use fleet_store::state::jobs;
 use fleet_store::{StateReader, Store};
 use fleet_workflow::machine::effect::Effect;
@@ -303,7 +302,7 @@ impl Group for NodeGroup {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
             // Like the real group. Tests use newer commands of clients without a gate.
-            let gate = jobs::site(&log.reader()).unwrap().gate.max(BASELINE_VERSION);
+            let gate = jobs::site(&log.reader()).unwrap().gate.max(since::BASELINE);
             if matches!(action, Action::Record(_)) && action.version() > gate {
                 return Err(Error::new(ErrorKind::FailedPrecondition, "propose a command: older nodes cannot read it"));
             }
@@ -680,7 +679,7 @@ pub(crate) fn definition_of(words: &str) -> (Payload, JobSpec) {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
-        principal: None,
+        principal: Authorship::Unrecorded,
     };
     (definition, spec)
 }

@@ -1,12 +1,10 @@
-//! Jobs while the nodes of a site are upgraded one after the other: their interpreter version, and their failures.
+//! Jobs while the nodes of a site are upgraded one after the other: their interpreter version.
 
 use std::time::Duration;
 
 use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
 use fleet_replication::command::{Action, COMMAND_VERSION};
-use fleet_store::record::JobState;
 use fleet_workflow::machine::INTERPRETER_VERSION;
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
 use crate::actors::support::{Fleet, done, id};
 
@@ -41,13 +39,4 @@ async fn jobs_get_a_new_interpreter_after_the_last_upgrade() {
     let run = fleet.effects.next().await;
     assert_eq!(run.interpreter, INTERPRETER_VERSION, "`interpreter_of` names the newest version");
     assert_eq!(run.node, id(3), "an outdated robot gets no jobs");
-}
-
-#[tokio::test(start_paused = true)]
-async fn failed_job_ends_before_all_nodes_know_retries() {
-    let fleet = Fleet::start(1, &[1]).await;
-    let job = fleet.submit(1, "call").await;
-    let error = ErrorObject::standard("communication", 500, "down", "it is down");
-    fleet.effects.next().await.end.send(Outcome::Err(error)).unwrap();
-    fleet.log.reaches(job, JobState::Failed).await;
 }

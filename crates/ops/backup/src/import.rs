@@ -2,9 +2,9 @@
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
 use fleet_core::{Error, JobId};
-use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome, QueueCommand, TIME_VERSION};
+use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome, QueueCommand};
 use fleet_site_access::{Site, blocking, read_failed};
-use fleet_store::record::{Content, Ending, Job, JobState, JournalRecord};
+use fleet_store::record::{Content, Ending, Job, JournalRecord};
 use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{chains, jobs, queues};
 use fleet_store::{StateReader, codec};
@@ -27,10 +27,6 @@ const COMMAND_BYTES_MAX: u64 = ENTRY_BYTES_MAX as u64 / 2;
 /// It omits jobs that have continued as new: without their chains, their outputs would pass for final results.
 pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<(u64, Vec<String>), Error> {
     let state = backup.state()?;
-    if fleet_site_access::has_principals(&state)? {
-        let version = fleet_replication::command::TEAMS_VERSION;
-        fleet_site_access::check_gate(&context.site.reader()?, version, "can read these jobs", "import a backup")?;
-    }
     let survey = blocking("read the archive", move || Survey::of(&state)).await?;
     let warnings = survey.warnings(&context.site.reader()?)?;
     for warning in &warnings {
@@ -113,10 +109,8 @@ async fn import_resolution(site: &Site, backup: &Unpacked, id: JobId, job: &Job)
     let reader = site.reader()?;
     let is_copy = jobs::job(&reader, id).map_err(read_failed)?.is_some_and(|known| ImportedJob::is_copy(&known, job));
     let is_decided = queues::resolution(&reader, id).map_err(read_failed)?.is_some();
-    // Members of an earlier release cannot note the retry of a cancelled job.
-    let can_note = job.state != JobState::Cancelled || jobs::site(&reader).map_err(read_failed)?.gate >= TIME_VERSION;
     drop(reader);
-    if !is_copy || is_decided || !can_note {
+    if !is_copy || is_decided {
         return Ok(false);
     }
 
@@ -197,6 +191,7 @@ fn required<T>(row: Result<Option<T>, fleet_store::Error>) -> Result<T, Error> {
 mod tests {
     use fleet_core::{GroupId, Timestamp};
     use fleet_store::Store;
+    use fleet_store::record::JobState;
     use fleet_store::record::chain::{Chain, ChainLink};
     use fleet_store::state::tables::{CHAIN_LINKS, CHAINS, JOBS, WORKFLOW_STATES};
 

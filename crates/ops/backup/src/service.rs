@@ -10,8 +10,7 @@ use fleet_archives::{Origin, Passphrase};
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::backup::PART_BYTES_MAX;
 use fleet_protocol::pb::v1;
-use fleet_replication::command::OPERATIONS_VERSION;
-use fleet_site_access::{Site, check_gate, not_found};
+use fleet_site_access::{Site, not_found};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 use uuid::Uuid;
@@ -96,7 +95,6 @@ impl Service {
     }
 
     fn import(&self, request: &v1::OpenBackupRequest) -> Result<v1::BackupTask, Error> {
-        check_gate(&self.site().reader()?, OPERATIONS_VERSION, "imports jobs", "import a backup")?;
         self.open(request, Work::Import)
     }
 

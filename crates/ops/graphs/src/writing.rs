@@ -6,8 +6,8 @@ use fleet_contracts::graph::{Code, check_name};
 use fleet_core::limits::DOCUMENT_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{Action, GraphCommand, GraphEdit, Outcome, TEAMS_VERSION};
-use fleet_site_access::{blocking, check_gate, check_reserve, read_failed};
+use fleet_replication::command::{Action, GraphCommand, GraphEdit, Outcome};
+use fleet_site_access::{blocking, check_reserve, read_failed};
 use fleet_store::record::graph::{GraphDraft, GraphMutation};
 use fleet_store::state::graphs;
 use fleet_store::state::tables::DELETED_GRAPHS;
@@ -73,12 +73,6 @@ impl Shared {
         self.site.propose(Action::Graph(Box::new(command))).await.map_err(again)
     }
 
-    /// The current state, if the site can have graphs.
-    async fn current(&self) -> Result<StateReader, Error> {
-        let state = self.site.current_reader().await?;
-        check_gate(&state, TEAMS_VERSION, "has graphs", "change a graph").map(|()| state)
-    }
-
     /// Commits an `edit` of `graph` that was decided on `state`, and returns its position.
     async fn change(&self, state: StateReader, graph: &str, by: String, edit: GraphEdit) -> Result<u64, Error> {
         self.change_once(state, graph, by, edit, None).await
@@ -120,7 +114,7 @@ impl Shared {
         let mutations = blocking("read the changes of a graph", move || Mutations::parse(&json, if_empty)).await?;
 
         let _writing = self.writing.lock().await;
-        let state = self.current().await?;
+        let state = self.site.current_reader().await?;
         let request = asked.clone();
         let Prepared { state, plan, warnings, mut parts } =
             blocking("change a graph", move || prepare(state, &request, &mutations)).await?;
@@ -153,7 +147,7 @@ impl Shared {
             return Err(Code::InvalidName.error("a tag must not look like the id of a commit"));
         }
         let _writing = self.writing.lock().await;
-        let state = self.current().await?;
+        let state = self.site.current_reader().await?;
         let found = Found::new(&state, &asked.graph, &asked.within, Code::CommitNotFound)?;
         let (commit, known) = (found.resolve(&asked.commit, Code::CommitNotFound)?, found.tag(&asked.tag)?);
         if known.is_none() && found.graph.size.tags >= TAGS_MAX {
@@ -170,7 +164,7 @@ impl Shared {
 
     pub(crate) async fn delete_tag(&self, asked: v1::GraphTagRequest, by: String) -> Result<v1::GraphTag, Error> {
         let _writing = self.writing.lock().await;
-        let state = self.current().await?;
+        let state = self.site.current_reader().await?;
         let tag = Found::new(&state, &asked.graph, &asked.within, Code::TagNotFound)?.existing_tag(&asked.tag)?;
         self.change(state, &asked.graph, by, GraphEdit::Tag { name: asked.tag.clone(), commit: None }).await?;
         let at = Found::new(&self.site.reader()?, &asked.graph, &[], Code::GraphNotFound)?.graph.changed_at;
@@ -179,7 +173,7 @@ impl Shared {
 
     pub(crate) async fn delete(&self, asked: v1::DeleteGraphRequest, by: String) -> Result<v1::GraphInfo, Error> {
         let _writing = self.writing.lock().await;
-        let state = self.current().await?;
+        let state = self.site.current_reader().await?;
         let graph = Found::new(&state, &asked.graph, &asked.within, Code::GraphNotFound)?.graph;
         self.change(state, &asked.graph, by, GraphEdit::Delete).await?;
         self.deleted.notify_one();

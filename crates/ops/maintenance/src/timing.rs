@@ -5,10 +5,10 @@ use std::time::Duration;
 use fleet_core::timing::Timing;
 use fleet_core::{Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{Action, PatienceCommand, TIME_VERSION};
+use fleet_replication::command::{Action, PatienceCommand};
 use fleet_replication::timekeeper::{TOLERANCE, is_possible};
 use fleet_site_access::site_time::TimeFacts;
-use fleet_site_access::{Site, check_gate, read_failed};
+use fleet_site_access::{Site, read_failed};
 use fleet_store::state::{jobs, time};
 
 /// Longest time until the log has a confirmed time.
@@ -76,7 +76,6 @@ pub(crate) async fn set_patience(site: &Site, factor: u32) -> Result<v1::SiteTim
     }
 
     let state = site.current_reader().await?;
-    check_gate(&state, TIME_VERSION, "can change its times", "set the patience")?;
     let known = time::patience(&state).map_err(read_failed)?;
     drop(state);
     if known.factor != factor {

@@ -6,8 +6,6 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::schemas_client::SchemasClient as Client;
 use fleet_protocol::pb::v1::schemas_server;
-use fleet_replication::command::TEAMS_VERSION;
-use fleet_site_access::check_gate;
 use fleet_site_access::documents::{self, Changes, Stored};
 use fleet_site_access::forward::{answer, trusted_sender};
 use fleet_site_access::{Site, not_found};
@@ -61,7 +59,6 @@ impl Schemas {
     async fn publish(&self, asked: v1::PublishContractRequest) -> Result<v1::Contract, Error> {
         let (content, _writing) = (Content::of(&asked)?, self.writing.lock().await);
         let (state, name) = (self.site.current_reader().await?, key(&asked.name, &asked.version));
-        check_gate(&state, TEAMS_VERSION, "has contracts", "publish a contract")?;
         if let Some(known) = documents::get::<Contract>(&state, &name)? {
             if !asked.request_id.is_empty() && known.request_id == asked.request_id {
                 return Ok(known.message(known.changed_at.0, true));

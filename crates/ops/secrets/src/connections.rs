@@ -20,10 +20,9 @@ use fleet_effects::AllowedSecrets;
 use fleet_effects::connections::{Auth, Settings};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
-use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::{self, Changes, Stored};
-use fleet_site_access::{Site, check_gate, next_beat, not_found};
+use fleet_site_access::{Site, next_beat, not_found};
 use fleet_store::StateReader;
 use fleet_workflow::dsl::call::connection::{NAME_RULE, is_name};
 
@@ -96,7 +95,6 @@ impl ConnectionKeeper {
         let v1::PutConnectionRequest { name, r#type: kind, settings, secret, replace, within } = request;
         let namespace = check_name(&name, within)?;
         let state = self.site().current_reader().await?;
-        check_gate(&state, TIME_VERSION, "supports connections", "store a connection")?;
 
         let connector = connectors::newest(&state, &format!("{namespace}/{kind}"))?;
         let settings = Settings::complete(&kind, connector.as_ref(), settings.into_iter().collect())?;

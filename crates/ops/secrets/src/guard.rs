@@ -42,9 +42,7 @@ impl AuthorGuard {
     async fn check_author(&self, job: JobId) -> Result<(), Error> {
         let spec = until_led(ARRIVES_WITHIN, || self.spec(job)).await?;
         let (workflow, site) = (spec.workflow.clone(), self.site.name());
-        // A job from before the upgrade has no principal, and keeps its rights.
-        if spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets) || (self.is_deployed)(spec).await?
-        {
+        if spec.principal.may_use_secrets() || (self.is_deployed)(spec).await? {
             return Ok(());
         }
         let message = format!(

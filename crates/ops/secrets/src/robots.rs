@@ -9,7 +9,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_effects::{AllowedSecrets, SecretProvider};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::secrets_client::SecretsClient;
-use fleet_site_access::{TIME_VERSION, gate, nodes};
+use fleet_site_access::nodes;
 use fleet_store::record::NodeRecord;
 
 use crate::{SecretKeeper, rules};
@@ -65,8 +65,7 @@ impl SecretKeeper {
 
     /// Corrects the robots of each of `secrets`, and notes those that hide it or do not respond.
     pub(crate) async fn ask_robots(&self, secrets: &mut [v1::SecretInfo]) -> Result<(), Error> {
-        // An older node would pass the question back to the leader.
-        if secrets.is_empty() || gate(&self.site.reader()?)? < TIME_VERSION {
+        if secrets.is_empty() {
             return Ok(());
         }
         let names: Vec<String> = secrets.iter().map(|secret| secret.name.clone()).collect();

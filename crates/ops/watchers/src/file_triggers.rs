@@ -19,10 +19,9 @@ use fleet_membership::Membership;
 use fleet_os::disk::Writers;
 use fleet_protocol::pb::v1;
 use fleet_replication::Remembered;
-use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::{Site, next_beat, read_failed};
 use fleet_store::record::{FileWatch, SeenFile, Trigger, TriggerSource};
-use fleet_store::state::{jobs, triggers};
+use fleet_store::state::triggers;
 use fleet_triggers::{Hooks, WARNING_MARK, report_about, shown_warning};
 use fleet_workflow::platform::Platform;
 use futures_util::future::join_all;
@@ -158,7 +157,7 @@ impl Watcher {
                 // This doubt must not replace the error of another robot.
                 let is_free = trigger.stats.error.is_empty() || trigger.stats.error.starts_with(&prefix);
                 let unsettled = directory.memory.unsettled(watch, now.1).filter(|_| is_free || has_warning);
-                let warning = self.warning(&directory.memory, watch, now.1)?.filter(|_| is_free);
+                let warning = Self::warning(&directory.memory, watch, now.1).filter(|_| is_free);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
                 self.report(&about, trigger, &new, &removed)
                     .await
@@ -193,11 +192,9 @@ impl Watcher {
         Ok(())
     }
 
-    /// The warning about remote writers. It waits for the upgrade of all nodes, because older ones would show it as an error.
-    fn warning(&self, memory: &FileMemory, watch: &FileWatch, now: BootInstant) -> Result<Option<String>, Error> {
-        let Some(risk) = memory.remote_risk(watch, now) else { return Ok(None) };
-        let gate = jobs::site(&self.site.reader()?).map_err(read_failed)?.gate;
-        Ok((gate >= TIME_VERSION).then(|| format!("{WARNING_MARK}{risk}")))
+    /// The warning about remote writers.
+    fn warning(memory: &FileMemory, watch: &FileWatch, now: BootInstant) -> Option<String> {
+        memory.remote_risk(watch, now).map(|risk| format!("{WARNING_MARK}{risk}"))
     }
 
     /// Whether the directory belongs to the other operating system, and a responding node of that system watches it.

@@ -15,7 +15,7 @@ use fleet_store::state::tables::DOCUMENT_COUNTS;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{Site, check_gate, read_failed};
+use crate::{Site, read_failed};
 
 /// The kind and name of the document that a site has from its restore until its release.
 pub const RESTORE_KEY: (&str, &str) = ("restore", "site");
@@ -112,13 +112,12 @@ impl Changes {
     /// Returns when a majority has stored the changes. `operation` names them in errors.
     ///
     /// # Errors
-    /// `Conflict` if a document has changed since it was read; `Unavailable` until all nodes are upgraded; `NotLeader`.
-    pub async fn commit(self, site: &Site, operation: &str) -> Result<(), Error> {
+    /// `Conflict` if a document has changed since it was read; `NotLeader`.
+    pub async fn commit(self, site: &Site, _operation: &str) -> Result<(), Error> {
         if self.0.changes.is_empty() {
             return Ok(());
         }
         let action = Action::Documents(Box::new(self.0));
-        check_gate(&site.reader()?, action.version(), "supports this", operation)?;
         site.propose(action).await.map(drop)
     }
 }

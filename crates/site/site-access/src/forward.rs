@@ -17,7 +17,8 @@ use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Extensions, Request, Response};
 
-use crate::{Purpose, Site, check_gate, new_fields};
+use crate::new_fields::{self, NewField};
+use crate::{Purpose, Site, check_gate};
 
 /// Marks a request that a node forwarded for a client, so that it is forwarded only once.
 const FORWARDED: &str = "fleet-forwarded";
@@ -206,7 +207,7 @@ where
 
 /// Refuses a `message` with a field that the `leader` may not know.
 fn check_fields(site: &Site, leader: NodeId, message: &dyn Any) -> Result<(), Error> {
-    let Some((version, can)) = new_fields::need_of(message) else { return Ok(()) };
+    let Some(&NewField { version, can, .. }) = new_fields::newest_in(message) else { return Ok(()) };
     // Such a leader decides itself: this node's gate may be stale, and some fields need no other node.
     if site.group().command_version_of(leader).is_some_and(|known| known >= version) {
         return Ok(());

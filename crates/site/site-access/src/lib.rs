@@ -30,12 +30,11 @@ pub use actors::{ActorDialer, NodeAnswerer, ServiceAnswerer, cookie};
 pub use beat::next_beat;
 pub use catalog::CatalogPort;
 pub use fleet_replication::BRIEFED_EVERY;
-pub use fleet_replication::command::TIME_VERSION;
 pub use link::{LinkPort, pump};
 pub use memory::StoreMemory;
 pub use network::NetworkPort;
 pub use peers::{Peers, Purpose, put_to_use};
-pub use site::{Roster, Site, check_gate, check_reserve, gate, has_principals, not_found, read_failed, refused};
+pub use site::{Roster, Site, check_gate, check_reserve, gate, not_found, read_failed, refused};
 pub use threads::blocking;
 
 /// The tag of a node that gets no vote, and so does not get the keys of its site.

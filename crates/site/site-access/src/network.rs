@@ -35,6 +35,7 @@ impl GroupNetwork for NetworkPort {
                 Err(status) if matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled) => {
                     Err(CallError::Deadline)
                 }
+                Err(status) if status.code() == Code::InvalidArgument => Err(CallError::Unknown),
                 Err(status) => Err(CallError::Unreachable(status.message().to_owned())),
             }
         })

@@ -16,7 +16,7 @@ use crate::{Purpose, Site};
 
 /// Marks a request that the called node must not pass on.
 const THIS_NODE: &str = "fleet-this-node";
-/// Marks a request for the status whose caller reads only the time and the version. An earlier release sends all of it.
+/// Marks a request for the status whose caller reads only the time and the version.
 pub const ONLY_CLOCK: &str = "fleet-only-clock";
 /// Nodes that are called concurrently.
 const CALLED_AT_ONCE_MAX: usize = 16;

@@ -180,6 +180,10 @@ impl Site {
             fleet_replication::Error::NotLeader { leader, .. } => *leader,
             _ => None,
         };
+        if matches!(error, fleet_replication::Error::Gate { .. }) {
+            return not_upgraded("some nodes of this site may not have a program that supports this")
+                .with_source(error);
+        }
         let mut explained = Error::new(kind, error.to_string()).with_source(error);
         if let Some(address) = leader.and_then(|leader| self.peers.address(leader)) {
             explained = explained.with_leader_hint(address);
@@ -240,9 +244,12 @@ pub fn check_gate(state: &StateReader, version: u32, can: &str, operation: &str)
     if jobs::site(state).map_err(read_failed)?.gate >= version {
         return Ok(());
     }
-    let message = format!("{operation}: some nodes of this site may not have a program that {can}");
-    Err(Error::new(ErrorKind::Unavailable, message)
-        .with_next_step("Upgrade fleetd on all nodes, and start or remove nodes that are down."))
+    Err(not_upgraded(&format!("{operation}: some nodes of this site may not have a program that {can}")))
+}
+
+fn not_upgraded(message: &str) -> Error {
+    Error::new(ErrorKind::Unavailable, message.to_owned())
+        .with_next_step("Upgrade fleetd on all nodes, and start or remove nodes that are down.")
 }
 
 /// Refuses new work if the disk has less free space than the reserve. Accepted jobs continue.
@@ -260,14 +267,6 @@ pub fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
         "Free space on that disk. In a site with three voters, try again: another one with space takes over.";
     let error = Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(Duration::from_secs(10));
     Err(error.with_next_step(next_step))
-}
-
-/// Whether all nodes of the site can read the principal of a job.
-///
-/// # Errors
-/// If the store failed.
-pub fn has_principals(state: &StateReader) -> Result<bool, Error> {
-    gate(state).map(fleet_node::decisions::routing::knows_principals)
 }
 
 /// The version of the commands that all nodes of the site know.

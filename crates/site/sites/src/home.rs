@@ -44,8 +44,6 @@ pub trait Home: Send + Sync + 'static {
     fn hello(&self) -> Hello;
     /// Whether this node is the serving leader of the site's group.
     fn is_leading(&self) -> bool;
-    /// Whether all nodes of the site have a release with hubs.
-    fn knows_hubs(&self) -> bool;
     /// The leader, if it is another node.
     fn other_leader(&self) -> Option<NodeId>;
     /// Whether `node` belongs to the site.

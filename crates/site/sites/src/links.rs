@@ -385,13 +385,7 @@ impl SiteLinks {
     }
 
     pub(super) fn own_offer(&self) -> HubOffer {
-        if !self.shared.home.knows_hubs() {
-            HubOffer::Unsupported
-        } else if self.shared.settings.may_be_hub {
-            self.table().offer(self.own())
-        } else {
-            HubOffer::Declined
-        }
+        if self.shared.settings.may_be_hub { self.table().offer(self.own()) } else { HubOffer::Declined }
     }
 
     /// Sends `report` to every linked site. Returns false if the queue of a link was full.

@@ -82,10 +82,6 @@ impl Home for FakeHome {
         self.is_leading.load(Ordering::SeqCst)
     }
 
-    fn knows_hubs(&self) -> bool {
-        true
-    }
-
     fn other_leader(&self) -> Option<NodeId> {
         *self.leader.lock().unwrap()
     }

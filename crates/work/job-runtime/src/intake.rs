@@ -14,7 +14,7 @@ use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, limits};
 use fleet_node::JobRequest;
 use fleet_node::catalog::FileFacts;
 use fleet_protocol::pb::v1;
-use fleet_store::record::{JobSpec, Payload, WorkflowName};
+use fleet_store::record::{Authorship, JobSpec, Payload, WorkflowName};
 use fleet_workflow::dsl::document::{FleetSettings, OnDisconnect};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use fleet_workflow::{Problem, Workflow};
@@ -210,7 +210,7 @@ impl Intake {
             lost_max: settings.max_lost.unwrap_or(limits::LOST_MAX_DEFAULT),
             finish_within_ms: finish_within_ms(settings),
             retry_of: None,
-            principal: None,
+            principal: Authorship::not_admitted(),
         };
         spec.set_cleanup_ms(settings.cleanup.map(|cleanup| cleanup.limit_ms));
         Ok(spec)

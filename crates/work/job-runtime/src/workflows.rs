@@ -1,12 +1,10 @@
 //! The deployed workflows of jobs and child jobs, from this node's copy of the catalog, once that is up to date.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_node::catalog::{Catalog, Freshness, WorkflowRow};
-use fleet_node::decisions::routing::{fit_to_site, knows_principals};
-use fleet_store::record::{ChildJob, JobPrincipal, JobSpec};
+use fleet_store::record::{Authorship, ChildJob, JobPrincipal, JobSpec};
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::event::ErrorObject;
 
@@ -17,26 +15,17 @@ const ARRIVES_WITHIN: Duration = Duration::from_secs(3);
 /// The pause of a robot that cannot confirm its catalog.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// Returns the version of the commands that all nodes of the site know.
-type Gate = dyn Fn() -> Result<u32, Error> + Send + Sync;
-
 /// Finds workflows. A cheap handle.
 #[derive(Clone)]
 pub struct Workflows {
     freshness: Freshness,
     intake: Intake,
-    gate: Arc<Gate>,
 }
 
 impl Workflows {
-    /// The workflows of the catalog that `freshness` keeps up to date, checked by `intake`. Child jobs get only what the nodes
-    /// of a site with this `gate` can read.
-    pub fn new(
-        freshness: Freshness,
-        intake: Intake,
-        gate: impl Fn() -> Result<u32, Error> + Send + Sync + 'static,
-    ) -> Self {
-        Self { freshness, intake, gate: Arc::new(gate) }
+    /// The workflows of the catalog that `freshness` keeps up to date, checked by `intake`.
+    pub fn new(freshness: Freshness, intake: Intake) -> Self {
+        Self { freshness, intake }
     }
 
     /// What keeps the catalog up to date.
@@ -85,13 +74,9 @@ impl Workflows {
                 }
             };
             let mut child = self.intake.child(file, job, request.clone()).await?;
-            let gate = (self.gate)()?;
-            fit_to_site(&mut child.spec, gate);
-            if knows_principals(gate) {
-                let may_use_secrets = self.deployment(&child.spec).await?.is_some_and(|row| row.is_trusted);
-                // The log adds the name of the parent's principal.
-                child.spec.principal = Some(JobPrincipal { name: String::new(), may_use_secrets });
-            }
+            let may_use_secrets = self.deployment(&child.spec).await?.is_some_and(|row| row.is_trusted);
+            // The log adds the name of the parent's principal.
+            child.spec.principal = Authorship::Recorded(JobPrincipal { name: String::new(), may_use_secrets });
             Ok::<_, Error>(child)
         };
         found.await.map_err(|error| not_begun(&request, &error))

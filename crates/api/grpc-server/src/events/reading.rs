@@ -10,7 +10,7 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_replication::command::Action;
 use fleet_site_access::forward::answer;
-use fleet_site_access::{check_gate, read_failed};
+use fleet_site_access::read_failed;
 use fleet_store::record::{Audience, Envelope, EventOrigin, Milestone, TaskMilestone};
 use fleet_store::state::events;
 use fleet_store::state::tables::{AUDIENCE, TASK_AUDIENCE};
@@ -46,11 +46,11 @@ impl Events {
         }
         let types: BTreeSet<String> = request.types.into_iter().collect();
         if types.iter().any(|name| Milestone::of_type(name).is_some()) {
-            self.attend(&AUDIENCE, Action::Attend, "stores events about jobs").await?;
+            self.attend(&AUDIENCE, Action::Attend).await?;
         }
         let wants_tasks = types.iter().any(|name| TaskMilestone::of_type(name).is_some());
         if wants_tasks {
-            self.attend(&TASK_AUDIENCE, Action::AttendTasks, "stores events about tasks").await?;
+            self.attend(&TASK_AUDIENCE, Action::AttendTasks).await?;
         }
         let reader = self.site.current_reader().await?;
         let last = events::log(&reader).map_err(read_failed)?.last;
@@ -85,16 +85,9 @@ impl Events {
         v1::ListEventsResponse { events, next, last, group_id, epoch, warnings }
     }
 
-    /// Makes the site store the events of `audience`, by proposing `action`. `can` describes a program that knows this
-    /// action.
-    async fn attend(
-        &self,
-        audience: &StateTable<(), Audience>,
-        action: Action,
-        can: &'static str,
-    ) -> Result<(), Error> {
+    /// Makes the site store the events of `audience`, by proposing `action`.
+    async fn attend(&self, audience: &StateTable<(), Audience>, action: Action) -> Result<(), Error> {
         let reader = self.site.reader()?;
-        check_gate(&reader, action.version(), can, "list events")?;
         let until = reader.get(audience, &()).map_err(read_failed)?.unwrap_or_default().until;
         drop(reader);
         if until.saturating_since(site_clock().now()) + RENEWED_EVERY >= EVENT_RETENTION {

@@ -72,9 +72,7 @@ fn no_majority(site: &Site, failures: &[(NodeId, Error)]) -> Error {
     let names = Contents::new(site.clone()).names().unwrap_or_default();
     let mut message = format!("no majority of the voters of site {} stored it", site.name());
     for (voter, error) in failures {
-        let is_old = error.kind == ErrorKind::Unsupported;
-        let reason = if is_old { "its fleetd is too old; upgrade it".to_owned() } else { chain(error) };
-        message.push_str(&format!("; node {}: {reason}", names.of(*voter)));
+        message.push_str(&format!("; node {}: {}", names.of(*voter), chain(error)));
     }
     Error::new(ErrorKind::Unavailable, message)
 }

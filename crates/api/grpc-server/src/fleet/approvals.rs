@@ -9,10 +9,9 @@ use fleet_protocol::pages::limits::{Room, page_items, page_name, page_start};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::roles::Role;
-use fleet_protocol::status::status_of;
-use fleet_replication::command::{ACCESS_VERSION, Action, ApprovalCommand, Outcome};
+use fleet_replication::command::{Action, ApprovalCommand, Outcome};
 use fleet_site_access::forward::answer;
-use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Approval, Content, DEFAULT_QUEUE, Payload};
 use fleet_store::state::listing::Found;
@@ -37,11 +36,6 @@ impl FleetService {
         request: Request<v1::DecideApprovalRequest>,
     ) -> Result<Response<v1::DecideApprovalResponse>, Status> {
         let (here, caller) = (self.clone(), PeerIdentity::of_request(request.extensions()));
-        if matches!(caller, PeerIdentity::Key(_)) {
-            // An older leader would not check the approvers.
-            let check = |reader| check_gate(&reader, ACCESS_VERSION, "knows API keys", "decide an approval");
-            self.site.reader().and_then(check).map_err(|error| status_of(&error))?;
-        }
         let local = |request| here.decide_here(caller, request);
         answer(&self.site, request, local, FleetClient::decide_approval).await
     }
@@ -80,7 +74,6 @@ impl FleetService {
             is_override: request.r#override,
         };
         let action = Action::Approval(Box::new(command));
-        check_gate(&reader, action.version(), "knows approvals", "decide an approval")?;
         let changed = self.site.propose(action).await? == Outcome::Done;
         let reader = self.site.reader()?;
         let decided = state::approval(&reader, id).map_err(read_failed)?.unwrap_or(approval);

@@ -9,8 +9,8 @@ use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_protocol::pages::limits::{PAGE_ITEMS_MAX, page_items, page_name};
 use fleet_protocol::pb::v1;
 use fleet_protocol::retries::add_warnings;
-use fleet_replication::command::{Action, CONTINUE_VERSION, Outcome, QueueCommand, TEAMS_VERSION};
-use fleet_site_access::{check_gate, read_failed};
+use fleet_replication::command::{Action, Outcome, QueueCommand};
+use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{Resolution, ResolutionKind};
 use fleet_store::state::children;
@@ -105,12 +105,6 @@ impl FleetService {
         let limit = page_items(request.limit, PAGE_ITEMS_MAX, "jobs").map_err(refused)?;
         let reader = self.site.current_reader().await?;
         let order = Order { action, note: request.note, retry };
-        if matches!(action, v1::JobsAction::Retry | v1::JobsAction::Resolve | v1::JobsAction::Discard) {
-            // These decisions are recorded at the jobs.
-            check_gate(&reader, CONTINUE_VERSION, "can resolve jobs", "change jobs")?;
-        } else if action == v1::JobsAction::DiscardAndFree {
-            check_gate(&reader, TEAMS_VERSION, "can free references", "change jobs")?;
-        }
         if !request.jobs.is_empty() {
             let ids = request.jobs.iter().map(|name| self.jobs.id(&reader, name));
             let ids = ids.collect::<Result<Vec<JobId>, Error>>()?;
@@ -273,7 +267,6 @@ impl FleetService {
 
     async fn record_resolution(&self, command: QueueCommand) -> Result<bool, Error> {
         let action = Action::Queue(Box::new(command));
-        check_gate(&self.site.reader()?, action.version(), "can resolve jobs", "resolve a job")?;
         Ok(self.site.propose(action).await? != Outcome::Unchanged)
     }
 }

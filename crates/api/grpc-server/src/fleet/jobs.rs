@@ -10,7 +10,6 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::rpc::{Messages, Stub};
 use fleet_protocol::status::{error_of, status_of};
-use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::forward::{Place, TIMEOUT_HEADER, passed_on, place};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
@@ -109,10 +108,6 @@ impl FleetService {
             return self.others_for_sender().ask(&site, "ControlJob", &there).await;
         }
 
-        // Until all nodes are upgraded, no job cleans up.
-        let is_plain = action == JobAction::ForceCancel
-            && jobs::site(&self.site.reader()?).map_err(read_failed)?.gate < TIME_VERSION;
-        let action = if is_plain { JobAction::Cancel } else { action };
         self.node
             .control_as(command_id(&request.request_id)?, id, action)
             .await
@@ -128,17 +123,6 @@ impl FleetService {
             (_, id, Some(site)) => {
                 let there = v1::GetJournalRequest { job: id.to_string(), ..request };
                 self.others.ask(&site, "GetJournal", &there).await
-            }
-        }
-    }
-
-    /// A job's process output, from the site that has the job.
-    pub(super) async fn logs_here(self, request: v1::GetLogsRequest) -> Result<v1::GetLogsResponse, Error> {
-        match self.find(&request.job).await? {
-            (reader, id, None) => self.jobs.logs(&reader, id, request.from).await,
-            (_, id, Some(site)) => {
-                let there = v1::GetLogsRequest { job: id.to_string(), ..request };
-                self.others.ask(&site, "GetLogs", &there).await
             }
         }
     }

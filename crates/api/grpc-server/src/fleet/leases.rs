@@ -9,7 +9,7 @@ use fleet_core::{Clock, Error, ErrorKind, Fence, JobId, site_clock};
 use fleet_node::decisions::policies::Policies;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, LeaseChange, LeaseCommand, Outcome};
-use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, JobState, Payload};
 use fleet_store::state::listing::ROWS_PER_PAGE_MAX;
 use fleet_store::state::tables::JOBS_BY_QUEUE;
@@ -133,7 +133,6 @@ impl FleetService {
 
     async fn propose_lease(&self, command: LeaseCommand) -> Result<Outcome, Error> {
         let action = Action::Lease(Box::new(command));
-        check_gate(&self.site.reader()?, action.version(), "knows external workers", "lease a job")?;
         self.site.propose(action).await
     }
 

@@ -6,8 +6,6 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_node::JobRequest;
 use fleet_operations::AnyOperation;
-use fleet_replication::command::OPERATIONS_VERSION;
-use fleet_site_access::check_gate;
 use fleet_store::record::{JobSpec, WorkflowName};
 use fleet_trust::principal::{Mandate, Requester};
 use fleet_workflow::dsl::call::playbook::PLAYBOOKS_NAMESPACE;
@@ -72,7 +70,6 @@ impl FleetService {
             return Err(Error::new(ErrorKind::InvalidInput, message)
                 .with_next_step("Call a node of that site with `--endpoint`, or pass `site` to the functions."));
         }
-        check_gate(&self.site.reader()?, OPERATIONS_VERSION, "has built-in functions", "accept a playbook")?;
         let is_admin = matches!(self.requester, Requester::Admin(_));
         self.assign(&mut job.spec, is_admin && functions.iter().any(|function| function.is_for_admins()))
     }

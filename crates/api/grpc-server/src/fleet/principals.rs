@@ -6,10 +6,7 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_node::JobRequest;
-use fleet_node::decisions::routing::fit_to_site;
-use fleet_replication::command::TIME_VERSION;
-use fleet_site_access::{check_gate, gate, has_principals};
-use fleet_store::record::{JobPrincipal, JobSpec};
+use fleet_store::record::{Authorship, JobPrincipal, JobSpec};
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
 use fleet_workflow::GRAPH_WORD;
@@ -42,25 +39,18 @@ impl FleetService {
 
     /// Checks a job with a definition that the sender has brought or chosen, and makes the sender its principal.
     pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
-        if job.spec.capabilities.iter().any(|word| word == STATE) {
-            check_gate(&self.site.reader()?, TIME_VERSION, "has state between jobs", "accept this workflow")?;
-        }
-        if job.spec.cleanup_ms().is_some() {
-            check_gate(&self.site.reader()?, TIME_VERSION, "lets jobs clean up", "accept this workflow")?;
-        }
         // A client that runs a deployed workflow is not its author, even if it sends the file.
         let is_trusted = self.trust_of(&job.spec).await?;
         self.admit_playbook(job, is_trusted == Some(false)).await?;
         let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
-        job.spec.principal = self.principal(may_use_secrets)?;
-        fit_to_site(&mut job.spec, gate(&self.site.reader()?)?);
+        job.spec.principal = self.principal(may_use_secrets);
         Ok(())
     }
 
     /// Checks that the sender may choose another input for the definition of `spec`. Nobody has reviewed what a definition
     /// that is not deployed does with its input.
     pub(super) async fn admit_input(&self, spec: &JobSpec) -> Result<(), Error> {
-        let gets_secrets = spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets)
+        let gets_secrets = spec.principal.may_use_secrets()
             && spec
                 .capabilities
                 .iter()
@@ -89,19 +79,18 @@ impl FleetService {
     /// Makes the sender the principal of a retry with `spec`, a copy from the earlier job.
     pub(super) fn take_over(&self, spec: &mut JobSpec) -> Result<(), Error> {
         self.take_over_mandate(spec)?;
-        spec.principal = self.principal_of_retry(spec)?;
+        spec.principal = self.principal_of_retry(spec);
         Ok(())
     }
 
     /// The principal of a job that runs the definition of the job with `earlier` again.
-    pub(super) fn principal_of_retry(&self, earlier: &JobSpec) -> Result<Option<JobPrincipal>, Error> {
-        self.principal(earlier.principal.as_ref().is_none_or(|principal| principal.may_use_secrets))
+    pub(super) fn principal_of_retry(&self, earlier: &JobSpec) -> Authorship {
+        self.principal(earlier.principal.may_use_secrets())
     }
 
-    /// The sender as a principal; `None` until all nodes of the site can read one.
-    pub(super) fn principal(&self, may_use_secrets: bool) -> Result<Option<JobPrincipal>, Error> {
-        let principal = || JobPrincipal { name: self.sender.name.clone(), may_use_secrets };
-        Ok(has_principals(&self.site.reader()?)?.then(principal))
+    /// The sender as a principal.
+    fn principal(&self, may_use_secrets: bool) -> Authorship {
+        Authorship::Recorded(JobPrincipal { name: self.sender.name.clone(), may_use_secrets })
     }
 
     /// Refuses a deployment at an untrusted site that would replace or remove the schedule `name` of a trusted workflow.

@@ -9,9 +9,8 @@ use fleet_core::{Clock, Error, ErrorKind, JobId, limits, site_clock};
 use fleet_node::{JobRequest, Node};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
-use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION, TIME_VERSION};
-use fleet_site_access::forward::check_upgraded;
-use fleet_site_access::{Site, check_gate, not_found, read_failed};
+use fleet_replication::command::{Action, QueueCommand, Refusal};
+use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::batch::RowPlace;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
@@ -36,19 +35,6 @@ type Taken = Result<(JobRequest, Terms), Error>;
 type Row = (RowPlace, Option<Content>);
 
 impl FleetService {
-    /// Refuses new rules during an upgrade. The called node checks this, because an older leader would ignore them.
-    pub(super) fn check_queue_supported(&self, request: &v1::PutQueueRequest) -> Result<(), Error> {
-        let can = match &request.rules {
-            Some(rules) if !rules.no_retry_statuses.is_empty() => {
-                return check_upgraded(&self.site, TIME_VERSION, "skips retries by status", "change a queue");
-            }
-            Some(rules) if !rules.namespaces.is_empty() => "limits queues to namespaces",
-            Some(rules) if rules.hold_key() => "holds keys",
-            _ => return Ok(()),
-        };
-        check_upgraded(&self.site, TEAMS_VERSION, can, "change a queue")
-    }
-
     pub(super) async fn put_queue_here(self, request: v1::PutQueueRequest) -> Result<v1::Queue, Error> {
         let v1::PutQueueRequest { name, rules: asked, clear, create } = request;
         let edit = self.site.edits().begin(&format!("queue/{name}"));
@@ -87,7 +73,8 @@ impl FleetService {
             }
             (None, false) => QueueCommand::Put { name: name.clone(), rules, is_new: create },
         };
-        self.propose_about_queue(reader, command).await.map_err(|error| match error.kind {
+        drop(reader);
+        self.site.propose(Action::Queue(Box::new(command))).await.map_err(|error| match error.kind {
             ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
             _ => error,
         })?;
@@ -137,7 +124,8 @@ impl FleetService {
                 return Err(Error::new(ErrorKind::InvalidInput, "control a queue: no action given"));
             }
         };
-        let done = self.propose_about_queue(reader, command).await;
+        drop(reader);
+        let done = self.site.propose(Action::Queue(Box::new(command))).await;
         if action != v1::QueueAction::Delete {
             done?;
             return self.queue_view(&self.site.reader()?, &name);
@@ -151,15 +139,8 @@ impl FleetService {
                 );
                 Err(error.with_next_step(next_step))
             }
-            done => done.map(|()| before),
+            done => done.map(|_| before),
         }
-    }
-
-    async fn propose_about_queue(&self, reader: StateReader, command: QueueCommand) -> Result<(), Error> {
-        let action = Action::Queue(Box::new(command));
-        check_gate(&reader, action.version(), "has queues", "change a queue")?;
-        drop(reader);
-        self.site.propose(action).await.map(drop)
     }
 
     fn queue_view(&self, reader: &StateReader, name: &str) -> Result<v1::Queue, Error> {
@@ -281,10 +262,9 @@ impl FleetService {
         Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings, ..Default::default() })
     }
 
-    /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.
+    /// The rules of a queue. An empty name means the default queue.
     fn rules_of(&self, name: &str) -> Result<QueueRules, Error> {
         let reader = self.site.reader()?;
-        check_gate(&reader, CONTINUE_VERSION, "has queues", "submit a job")?;
         Ok(queue(&reader, if name.is_empty() { DEFAULT_QUEUE } else { name })?.rules)
     }
 }
@@ -410,11 +390,10 @@ async fn accept(
                 .with_job(earlier)
                 .with_next_step("Use another reference or queue."))
         }
-        // All namespaces share the references of a queue until the site is upgraded.
+        // Before release 0.4.0, all namespaces shared the references of a queue.
         Some(_) => {
             let message = format!("submit: another namespace uses the reference `{reference}` in queue `{queue}`");
-            Err(Error::new(ErrorKind::Conflict, message)
-                .with_next_step("Use another reference or queue, or upgrade fleetd on all nodes of the site."))
+            Err(Error::new(ErrorKind::Conflict, message).with_next_step("Use another reference or queue."))
         }
         None => {
             let message = format!("submit: the job with the reference `{reference}` was just deleted");

@@ -7,8 +7,8 @@ use fleet_node::Interest;
 use fleet_operations::views::document;
 use fleet_operations::views::states::RequestState;
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{Action, TIME_VERSION};
-use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_replication::command::Action;
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::chain::SentRequest;
 use fleet_store::record::{JobSpec, JobState, Payload};
@@ -36,7 +36,6 @@ impl FleetService {
             return self.others_for_sender().ask(&site, "SendToJob", &there).await;
         }
 
-        check_gate(&reader, TIME_VERSION, "takes requests to jobs", "send a request")?;
         let spec = self.jobs.rows(&reader, chains::receiver(&reader, job).map_err(read_failed)?)?.spec;
         self.check_change(&spec)?;
         if chains::of(&reader, job).map_err(read_failed)?.is_none() {
@@ -44,7 +43,7 @@ impl FleetService {
         }
 
         let id = Digest::of(request.idempotency_key.as_bytes());
-        let sender = self.principal(false)?.map(|principal| principal.name);
+        let sender = Some(self.sender.name.clone());
         let payload = Payload::from(event_of(id, &request, sender)?.to_json().to_string().into_bytes());
         let mut event = event_of(id, &request, None)?.to_json();
         event.sort_all_objects();

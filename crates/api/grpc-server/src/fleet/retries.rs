@@ -18,8 +18,8 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
 use fleet_protocol::retries::add_warnings;
-use fleet_replication::command::{Action, DraftCommand, QueueCommand, TEAMS_VERSION};
-use fleet_site_access::{check_gate, read_failed};
+use fleet_replication::command::{Action, DraftCommand, QueueCommand};
+use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{JobState, JournalMark, ResolutionKind};
 use fleet_store::state::listing::listed;
@@ -157,7 +157,6 @@ impl FleetService {
     /// Ends the job with `rows`, which waits for its next attempt. Returns its id.
     async fn end_attempts(&self, rows: &Rows) -> Result<JobId, Error> {
         let action = Action::Queue(Box::new(QueueCommand::EndAttempts { job: rows.id, attempt: rows.job.attempt }));
-        check_gate(&self.site.reader()?, action.version(), "can correct a waiting job", "retry a job")?;
         self.site.propose(action).await.map(|_| rows.id)
     }
 
@@ -252,10 +251,9 @@ impl FleetService {
         let (new_job, failed) = (submission.job, |error| self.site.node_failed(error));
         self.discard_draft(new_job).await?;
         let stays = rows.other_site().is_none() && rows.job.declined_by().is_none();
-        let has_drafts = state::site(&self.site.reader()?).map_err(read_failed)?.gate >= TEAMS_VERSION;
         let how = match how {
             // With an empty draft, one command creates the job and notes it, so no second retry gets in between.
-            Continuation::None if has_drafts && stays && rows.job.state != JobState::Completed => {
+            Continuation::None if stays && rows.job.state != JobState::Completed => {
                 let plan = draft_plan(new_job, rows.id, submission.spec.definition, submission.spec.interpreter);
                 let own = Box::new(NewJournal { job: new_job, plan, events: Vec::new() });
                 Continuation::Drafts { own, children: Vec::new() }
@@ -265,7 +263,6 @@ impl FleetService {
         let action = match (how, terms) {
             (Continuation::Drafts { mut own, children }, terms) => {
                 own.plan.ended = last.unwrap_or(rows.id);
-                check_gate(&self.site.reader()?, TEAMS_VERSION, "can continue this job", "retry a job")?;
                 for child in children {
                     self.write_draft(child).await?;
                 }
@@ -273,18 +270,15 @@ impl FleetService {
                 let is_only_retry = order.start != Start::Beginning && last.is_some();
                 Action::Draft(Box::new(DraftCommand::Begin { submission, terms, token, length, is_only_retry }))
             }
-            (how, Some(terms)) => {
-                let kept_records = if let Continuation::Records(length) = how { Some(length) } else { None };
-                Action::Queue(Box::new(QueueCommand::Submit { submission, terms, kept_records }))
+            (Continuation::None, Some(terms)) => {
+                Action::Queue(Box::new(QueueCommand::Submit { submission, terms, kept_records: None }))
             }
-            (Continuation::Records(length), None) => Action::Continue { submission: Box::new(submission), length },
             // This job runs at the site where the ended one ran.
             (Continuation::None, None) if !order.has_correction() && rows.spec.mandate().is_none() => {
                 return self.node.retry(rows.id, new_job, submission.spec.principal).await.map(drop).map_err(failed);
             }
             (Continuation::None, None) => Action::Submit(Box::new(submission)),
         };
-        check_gate(&self.site.reader()?, action.version(), "can continue ended jobs", "retry a job")?;
         self.node.propose("retry a job", action).await.map(drop).map_err(failed)
     }
 
@@ -295,8 +289,7 @@ impl FleetService {
         let has_failed = state::job(&reader, id)
             .map_err(read_failed)?
             .is_some_and(|job| matches!(job.state, JobState::Failed | JobState::TimedOut | JobState::DeadLettered));
-        let can_note = state::site(&reader).map_err(read_failed)?.gate >= fleet_replication::command::CONTINUE_VERSION;
-        if !has_failed || !can_note || queues::resolution(&reader, id).map_err(read_failed)?.is_some() {
+        if !has_failed || queues::resolution(&reader, id).map_err(read_failed)?.is_some() {
             return Ok(());
         }
         drop(reader);

@@ -57,7 +57,6 @@ fn for_anyone<T>(service: &FleetService, _: &mut Request<T>) -> FleetService {
 impl Fleet for FleetService {
     at_leader! { for_anyone:
         get_journal(GetJournalRequest) -> GetJournalResponse = |here, r| here.journal_here(r);
-        get_logs(GetLogsRequest) -> GetLogsResponse = |here, r| here.logs_here(r);
         get_live_logs(GetLiveLogsRequest) -> GetLiveLogsResponse = |here, r| here.get_live_logs_here(r);
         list_job_files(ListJobFilesRequest) -> ListJobFilesResponse = |here, r| here.files_here(r);
         get_job_file(GetJobFileRequest) -> GetJobFileResponse = |here, r| here.file_here(r);
@@ -137,7 +136,8 @@ impl Fleet for FleetService {
     }
 
     async fn list_jobs(&self, request: Request<v1::ListJobsRequest>) -> Result<Response<v1::ListJobsResponse>, Status> {
-        self.list_at_leader(request).await
+        let local = |asked: v1::ListJobsRequest| async move { self.list_here(&asked).await };
+        answer(&self.site, request, local, FleetClient::list_jobs).await
     }
 
     async fn get_job(&self, request: Request<v1::GetJobRequest>) -> Result<Response<v1::Job>, Status> {
@@ -232,7 +232,6 @@ impl Fleet for FleetService {
     }
 
     async fn put_policy(&self, request: Request<v1::Policy>) -> Result<Response<v1::Policy>, Status> {
-        policies::check_supported(&self.site, request.get_ref()).map_err(|error| status_of(&error))?;
         let response = answer(&self.site, request, |r| policies::set(&self.site, r), FleetClient::put_policy).await?;
         Ok(audit::about(response, policies::described))
     }
@@ -315,7 +314,6 @@ impl Fleet for FleetService {
     }
 
     async fn put_queue(&self, request: Request<v1::PutQueueRequest>) -> Result<Response<v1::Queue>, Status> {
-        self.check_queue_supported(request.get_ref()).map_err(|error| status_of(&error))?;
         let here = self.clone();
         answer(&self.site, request, |r| here.put_queue_here(r), FleetClient::put_queue).await
     }

@@ -14,13 +14,15 @@ use fleet_protocol::pages::limits::{PAGE_ITEMS_MAX, Room, page_items};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
-use fleet_replication::command::{ACCESS_VERSION, Action, CONTINUE_VERSION, ScheduleCommand};
-use fleet_schedule::{Calendar, Recurrence};
+use fleet_replication::command::{Action, ScheduleCommand};
+use fleet_schedule::Recurrence;
 use fleet_site_access::forward::answer;
-use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{CatchUp, Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName};
+use fleet_store::record::{
+    Authorship, CatchUp, Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName,
+};
 use fleet_store::state::{jobs, queues, schedules};
 use prost::Message;
 use tonic::{Request, Response};
@@ -102,7 +104,7 @@ pub(super) fn no_jobs() -> JobSpec {
         lost_max: 0,
         finish_within_ms: None,
         retry_of: None,
-        principal: None,
+        principal: Authorship::not_admitted(),
     }
 }
 
@@ -179,7 +181,7 @@ impl FleetService {
         existing.iter().try_for_each(|existing| self.check_change(&existing.plan.spec))?;
         let is_here = other_site.is_none() && file.as_ref().is_some_and(WorkflowSchedule::has_timing);
         if request.deployed && !is_here {
-            return self.remove_deployed(&reader, request.name, existing.as_ref(), &operation).await;
+            return self.remove_deployed(request.name, existing.as_ref(), &operation).await;
         }
         if existing.is_none() && !request.create && !request.deployed {
             return Err(not_found("schedule", &request.name)
@@ -195,7 +197,7 @@ impl FleetService {
             return Err(Error::new(ErrorKind::InvalidInput, message));
         }
         if follows && !(followed && request.workflow.is_empty()) {
-            self.check_follower(&reader, &plan, !request.workflow.is_empty()).await.map_err(during(&operation))?;
+            self.check_follower(&plan, !request.workflow.is_empty()).await.map_err(during(&operation))?;
         }
         let command =
             put_command(&reader, &request, existing.as_ref(), plan, definition).map_err(during(&operation))?;
@@ -211,7 +213,7 @@ impl FleetService {
             commands.reverse();
         }
         for command in commands.into_iter().flatten() {
-            self.propose_schedule(&reader, command, &operation).await?;
+            self.propose_schedule(command, &operation).await?;
         }
         if follows {
             self.update_follower(&self.catalogs.catalog().workflows(None), &request.name).await?;
@@ -225,7 +227,6 @@ impl FleetService {
     /// Removes the schedule that an earlier version of a workflow created.
     async fn remove_deployed(
         &self,
-        reader: &StateReader,
         name: String,
         existing: Option<&Schedule>,
         operation: &str,
@@ -233,7 +234,7 @@ impl FleetService {
         if !existing.is_some_and(|existing| existing.is_deployed) {
             return Ok(v1::PutScheduleResponse { schedule: None, result: "none".to_owned() });
         }
-        self.propose_schedule(reader, ScheduleCommand::Delete { name, only_deployed: true }, operation).await?;
+        self.propose_schedule(ScheduleCommand::Delete { name, only_deployed: true }, operation).await?;
         Ok(v1::PutScheduleResponse { schedule: None, result: "removed".to_owned() })
     }
 
@@ -258,9 +259,6 @@ impl FleetService {
         let has_new_times = changed.is_none() || changes.cron.is_some();
         let zone = self.preferences.zone.as_deref().filter(|_| has_new_times);
         let settings = plan::in_zone(plan::merged(base, changes), zone);
-        if Calendar::from_json(settings.calendar()).is_ok_and(|calendar| calendar.is_at_night()) {
-            check_gate(reader, ACCESS_VERSION, "knows hours that pass midnight", "use this calendar")?;
-        }
         let queue = settings.queue.as_deref().filter(|queue| !queue.is_empty()).unwrap_or(SCHEDULES_QUEUE);
         let can_be_missing = [DEFAULT_QUEUE, SCHEDULES_QUEUE].contains(&queue);
         if !can_be_missing && queues::queue(reader, queue).map_err(read_failed)?.is_none() {
@@ -303,15 +301,8 @@ impl FleetService {
         Ok((job.spec, self.site.store_content(job.definition).await?))
     }
 
-    async fn propose_schedule(
-        &self,
-        reader: &StateReader,
-        command: ScheduleCommand,
-        operation: &str,
-    ) -> Result<(), Error> {
+    async fn propose_schedule(&self, command: ScheduleCommand, operation: &str) -> Result<(), Error> {
         let action = Action::Schedule(Box::new(command));
-        let can = if action.version() == CONTINUE_VERSION { "can run schedules" } else { "can do this" };
-        check_gate(reader, action.version(), can, operation)?;
         self.site.propose(action).await.map(drop).map_err(|error| {
             let error = during(operation)(error);
             match error.kind {
@@ -396,7 +387,7 @@ impl FleetService {
                 return Err(Error::new(ErrorKind::InvalidInput, "control a schedule: no action given"));
             }
         };
-        self.propose_schedule(&reader, command, &format!("{word} schedule `{name}`")).await?;
+        self.propose_schedule(command, &format!("{word} schedule `{name}`")).await?;
         let is_deleted = action == v1::ScheduleAction::Delete;
         let schedule = if is_deleted { None } else { Some(self.schedule_now(name).await?) };
         let job_id = if action == v1::ScheduleAction::Backfill { Vec::new() } else { request.job_id };
@@ -464,7 +455,7 @@ fn put_command(
 /// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its
 /// principal.
 fn is_repeat(request: &v1::PutScheduleRequest, known: &JobSpec, spec: &JobSpec) -> bool {
-    let rights = |spec: &JobSpec| spec.principal.as_ref().map(|principal| principal.may_use_secrets);
+    let rights = |spec: &JobSpec| spec.principal.recorded().map(|principal| principal.may_use_secrets);
     known.definition == spec.definition && (request.create || request.deployed && rights(known) == rights(spec))
 }
 

@@ -1,13 +1,14 @@
-//! The checks about the site's time and the limit of dead letters.
+//! The checks about the site's time, the releases of its nodes, and the limit of dead letters.
 
 use std::time::Duration;
 
+use fleet_core::floors::{FLOOR, FLOOR_RELEASE};
 use fleet_core::limits::{DEAD_LETTERS_MAX, DEAD_LETTERS_WARNING};
 use fleet_core::time::age;
 use fleet_protocol::check::Check;
 use fleet_site_access::Site;
 use fleet_site_access::site_time::TimeFacts;
-use fleet_store::record::WrongGuess;
+use fleet_store::record::{NodeRecord, WrongGuess};
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, time};
 
@@ -21,7 +22,18 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
         Ok(facts) => judge_time(&facts),
         Err(error) => vec![Check::fail(TIME, error.to_string(), "Check the disk of the data directory.")],
     };
-    time.into_iter().chain(dead_letters(site)).map(move |check| check.at(own))
+    time.into_iter().chain(releases(site)).chain(dead_letters(site)).map(move |check| check.at(own))
+}
+
+/// The warning about running nodes that the site leaves out, because their programs are below the floor.
+fn releases(site: &Site) -> Option<Check> {
+    let roster = site.roster().ok()?;
+    let is_outdated =
+        |node: &&NodeRecord| site.group().command_version_of(node.id).is_some_and(|version| version < FLOOR);
+    let names: Vec<&str> = roster.nodes.iter().filter(is_outdated).map(|node| node.profile.name.as_str()).collect();
+    let detail =
+        format!("these nodes run a release before {FLOOR_RELEASE}, and get no data or jobs: {}", names.join(", "));
+    (!names.is_empty()).then(|| Check::warn("releases", detail, "Upgrade `fleetd` on their machines, and restart it."))
 }
 
 fn judge_time(facts: &TimeFacts) -> Vec<Check> {

@@ -14,7 +14,7 @@ use fleet_core::error::chain;
 use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, TriggerCommand};
-use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Trigger, TriggerSource};
 use fleet_store::state::{schedules, triggers};
@@ -89,14 +89,13 @@ impl FleetService {
             },
             None => TriggerCommand::Put { name: name.clone(), trigger, is_new: create },
         };
-        check_supported(&reader, &Action::Trigger(Box::new(put(wanted.clone()))))?;
         let is_renamed = known.is_some_and(|known| known.event_type != wanted.event_type);
         let schedule = match schedule {
             Some(id) if workflow.is_empty() && !is_renamed => Some(id),
             None if workflow.is_empty() => None,
             known => Some(self.put_own_schedule(&name, workflow, plan, &wanted.event_type, known.is_none()).await?),
         };
-        self.propose_trigger(&reader, put(Trigger { schedule, ..wanted })).await?;
+        self.propose_trigger(put(Trigger { schedule, ..wanted })).await?;
         self.trigger_now(&name)
     }
 
@@ -158,9 +157,8 @@ impl FleetService {
         schedule.map(|schedule| schedule.id).ok_or_else(|| not_found("schedule", name))
     }
 
-    async fn propose_trigger(&self, reader: &StateReader, command: TriggerCommand) -> Result<(), Error> {
+    async fn propose_trigger(&self, command: TriggerCommand) -> Result<(), Error> {
         let action = Action::Trigger(Box::new(command));
-        check_supported(reader, &action)?;
         self.site.propose(action).await.map(drop)
     }
 
@@ -234,7 +232,7 @@ impl FleetService {
             v1::TriggerAction::Disable => TriggerCommand::Enable { name: name.clone(), is_enabled: false },
             v1::TriggerAction::Delete => {
                 let deleted = self.trigger_message(&reader, &name, &known)?;
-                self.propose_trigger(&reader, TriggerCommand::Delete { name: name.clone() }).await?;
+                self.propose_trigger(TriggerCommand::Delete { name: name.clone() }).await?;
                 if let Err(error) = deliveries::delete(&self.site, &name).await {
                     tracing::warn!(trigger = name, error = %chain(&error), "the deliveries of a deleted trigger remain stored");
                 }
@@ -244,7 +242,7 @@ impl FleetService {
                 return Err(Error::new(ErrorKind::InvalidInput, "control a trigger: no action given"));
             }
         };
-        self.propose_trigger(&reader, command).await?;
+        self.propose_trigger(command).await?;
         self.trigger_now(&name)
     }
 
@@ -274,10 +272,6 @@ fn check_without_workflow(trigger: &Trigger) -> Result<(), Error> {
         TriggerSource::Form(_) => "a form needs `--workflow`, whose input schema gives it its fields",
         TriggerSource::Webhook(_) | TriggerSource::Files(_) | TriggerSource::Mail(_) => return Ok(()),
     }))
-}
-
-fn check_supported(reader: &StateReader, action: &Action) -> Result<(), Error> {
-    check_gate(reader, action.version(), "supports these settings", "change a trigger")
 }
 
 fn unknown(name: &str) -> Error {

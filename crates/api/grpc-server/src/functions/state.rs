@@ -6,18 +6,15 @@ use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_operations::Calls;
 use fleet_operations::state::{Which, find};
 use fleet_operations::views::document;
-use fleet_protocol::client::until_led;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::state_client::StateClient;
 use fleet_protocol::roles::Rights;
 use fleet_protocol::scope::Scope;
-use fleet_replication::command::TIME_VERSION;
-use fleet_site_access::check_gate;
 use fleet_trust::principal::{ActingJob, Principal};
 use fleet_workflow::dsl::call::state::{STATE, StateFunction, VARIABLES};
 use serde_json::{Value, json};
 
-use super::{ARRIVES_WITHIN, BuiltInFunctions};
+use super::BuiltInFunctions;
 
 const ACTIONS: [&str; 3] = ["state.get", "state.change", "variable.list"];
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
@@ -32,9 +29,6 @@ impl BuiltInFunctions {
         arguments: Value,
     ) -> Result<Value, Error> {
         let (_, spec) = until_answered(|| self.rows(job)).await?;
-        let check_upgraded =
-            || async { check_gate(&self.site.reader()?, TIME_VERSION, "has state between jobs", "use a key") };
-        until_led(ARRIVES_WITHIN, check_upgraded).await?;
 
         let namespace = spec.workflow.namespace.clone();
         let scope = Scope { namespaces: vec![namespace.clone()], ..Scope::default() };

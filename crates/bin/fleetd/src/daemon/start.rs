@@ -3,6 +3,7 @@
 pub(super) mod capabilities;
 mod http_routes;
 pub(super) mod job_rights;
+pub(super) mod older_members;
 pub(super) mod parts;
 pub(super) mod process;
 pub(super) mod restart_loop;

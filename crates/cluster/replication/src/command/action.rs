@@ -8,29 +8,13 @@ use fleet_store::record::{
     Absence, Awaited, Content, Founding, JobSpec, JournalMark, JournalRecord, Keyring, NodeCertificate, NodeProfile,
     Payload, PeerSite, SiteRecord, StopCause, TokenId, TrustKind,
 };
+use fleet_store::since;
 use serde::{Deserialize, Serialize};
 
 use super::{
     AccessCommand, ApprovalCommand, DocumentCommand, DraftCommand, GraphCommand, ImportedJob, LeaseCommand, Moving,
     PatienceCommand, Publication, QueueCommand, ScheduleCommand, StateCommand, Taken, TimeCommand, TriggerCommand,
 };
-
-/// The version of all commands in the first release. Every program knows them.
-///
-/// A later command gets the next version: see `docs/reference/compatibility.md`.
-pub const BASELINE_VERSION: u32 = 13;
-/// The version that introduced [`Action::Continue`] and the commands about queues, schedules, triggers and approvals.
-pub const CONTINUE_VERSION: u32 = 14;
-/// The version that introduced [`Action::Access`] and [`Action::Lease`].
-pub const ACCESS_VERSION: u32 = 15;
-/// The version of nodes that have interpreter 7, with tool servers and the files of jobs.
-pub const TOOLS_VERSION: u32 = 16;
-/// The version that introduced [`Action::Documents`] and [`Action::Import`].
-pub const OPERATIONS_VERSION: u32 = 17;
-/// The version of nodes that have interpreter 9, keep teams apart, and continue any failed job.
-pub const TEAMS_VERSION: u32 = 18;
-/// The version of nodes that count time, doubt wall clocks, and have a patience.
-pub const TIME_VERSION: u32 = 19;
 
 /// The change that a command requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -281,25 +265,76 @@ pub enum Action {
 }
 
 impl Action {
-    /// The version that introduced this command. The command may be proposed after the group's gate has reached that
-    /// version.
+    /// The newest version among this command and the numbered fields that it sets. The command may be proposed after the group's
+    /// gate has reached that version.
     pub fn version(&self) -> u32 {
+        self.first_version()
+    }
+
+    /// The version that introduced this command.
+    fn first_version(&self) -> u32 {
         match self {
-            Self::Queue(command) => command.version(),
-            Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
-            Self::Trigger(command) if command.is_about_polling() || command.is_about_form() => TIME_VERSION,
-            Self::Trigger(command) if command.is_unknown_to_releases() => TEAMS_VERSION,
-            Self::Schedule(command) => command.version(),
-            Self::Continue { .. } | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
-            Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
-            Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
-            Self::Graph(command) if matches!(**command, GraphCommand::ChangeOnce { .. }) => TIME_VERSION,
-            Self::Draft(_) | Self::Graph(_) => TEAMS_VERSION,
-            Self::Time(_) | Self::Patience(_) | Self::ForgetJobs { .. } | Self::State(_) | Self::Send { .. } => {
-                TIME_VERSION
-            }
             Self::Record(records) => records.version(),
-            _ => BASELINE_VERSION,
+            Self::Queue(command) => command.version(),
+            Self::Schedule(command) => command.version(),
+            Self::Continue { .. } => since::QUEUES,
+            Self::Trigger(command) if command.is_about_polling() || command.is_about_form() => since::POLLING_AND_FORMS,
+            Self::Trigger(command) if command.is_unknown_to_releases() => since::WEBHOOK_OPTIONS,
+            Self::Trigger(_) => since::TRIGGERS,
+            Self::Approval(_) => since::APPROVALS,
+            Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => since::TEAMS,
+            Self::Access(_) => since::ACCESS,
+            Self::Lease(_) => since::WORKERS,
+            Self::Documents(_) | Self::Import(_) => since::DOCUMENTS,
+            Self::Draft(_) => since::DRAFTS,
+            Self::Graph(command) if matches!(**command, GraphCommand::ChangeOnce { .. }) => since::GUARDED_COMMITS,
+            Self::Graph(_) => since::GRAPHS,
+            Self::Time(_) | Self::ForgetJobs { .. } => since::TIME,
+            Self::Patience(_) => since::PATIENCE,
+            Self::State(_) => since::STATE,
+            Self::Send { .. } => since::LONG_JOBS,
+            Self::Found(_)
+            | Self::Lead { .. }
+            | Self::Submit(_)
+            | Self::Assign { .. }
+            | Self::Stop { .. }
+            | Self::Release { .. }
+            | Self::Resume { .. }
+            | Self::Deliver { .. }
+            | Self::FireTimers
+            | Self::PutNode(_)
+            | Self::DrainNode { .. }
+            | Self::UndrainNode { .. }
+            | Self::RemoveNode { .. }
+            | Self::CreateToken(_)
+            | Self::RedeemToken(_)
+            | Self::RevokeToken { .. }
+            | Self::PutTrust { .. }
+            | Self::PutKeyring(_)
+            | Self::Gate { .. }
+            | Self::Hold { .. }
+            | Self::Reconciled { .. }
+            | Self::EndHold
+            | Self::NoteAbsence { .. }
+            | Self::SubmitAssigned { .. }
+            | Self::Forget { .. }
+            | Self::Admit { .. }
+            | Self::GrantFounding(_)
+            | Self::FoundSite(_)
+            | Self::NoteSites { .. }
+            | Self::Moving(_)
+            | Self::Rebind { .. }
+            | Self::ReleaseAbsent { .. }
+            | Self::RenewAuthority { .. }
+            | Self::RenewSite(_)
+            | Self::RemoveSite(_)
+            | Self::ExpelSite(_)
+            | Self::Publish(_)
+            | Self::PublishAll(_)
+            | Self::Attend
+            | Self::Subscribe { .. }
+            | Self::TakeOver(_)
+            | Self::AttendTasks => since::BASELINE,
         }
     }
 }
@@ -350,14 +385,14 @@ impl Records {
                 )
             })
         {
-            return TIME_VERSION;
+            return since::LONG_JOBS;
         }
         if self.records.iter().any(|record| record.mark == JournalMark::Checkpoint) {
-            return TEAMS_VERSION;
+            return since::LARGE_JOBS;
         }
         let opens_approval = |record: &JournalRecord| matches!(record.mark, JournalMark::ApprovalAsked(_));
         let is_new = matches!(self.next, Next::Fault { .. }) || self.records.iter().any(opens_approval);
-        if is_new { CONTINUE_VERSION } else { BASELINE_VERSION }
+        if is_new { since::QUEUES } else { since::BASELINE }
     }
 }
 
@@ -397,7 +432,7 @@ pub enum Next {
         /// The awaited events and the read positions.
         awaited: Vec<Awaited>,
     },
-    /// The workflow ended with an uncaught error that another attempt may avoid. See [`Next::adapt_to`].
+    /// The workflow ended with an uncaught error that another attempt may avoid.
     Fault {
         /// The error, a JSON object of RFC 7807.
         error: Content,
@@ -433,18 +468,6 @@ impl Succession {
             *place = place.saturating_add(*distance);
             Some(*place)
         })
-    }
-}
-
-impl Next {
-    /// Replaces [`Next::Fault`] if the group's gate is below [`CONTINUE_VERSION`], because some members cannot read it.
-    /// Until then no job has terms, so every failure is final.
-    pub fn adapt_to(&mut self, gate: u32) {
-        if let Self::Fault { error, .. } = self
-            && gate < CONTINUE_VERSION
-        {
-            *self = Self::Fail { error: error.clone() };
-        }
     }
 }
 

@@ -5,9 +5,10 @@ use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace};
 use fleet_store::record::{
     Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
 };
+use fleet_store::since;
 use serde::{Deserialize, Serialize};
 
-use super::{CONTINUE_VERSION, PollStep, Publication, Submission, TEAMS_VERSION};
+use super::{PollStep, Publication, Submission};
 
 /// A command about queues and their jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,15 +134,13 @@ impl QueueCommand {
             | Self::Pause { .. }
             | Self::Delete { .. }
             | Self::Submit { .. }
-            | Self::Resolve { .. } => CONTINUE_VERSION,
-            Self::PutLimited { .. } | Self::ResolveAndFree { .. } => TEAMS_VERSION,
-            Self::SetKeys(_)
-            | Self::PutWithStatuses { .. }
-            | Self::EndAttempts { .. }
-            | Self::ForceCancel { .. }
-            | Self::OpenBatch { .. }
-            | Self::SubmitRow { .. }
-            | Self::LeaveOutRow { .. } => super::TIME_VERSION,
+            | Self::Resolve { .. } => since::QUEUES,
+            Self::PutLimited { .. } | Self::ResolveAndFree { .. } => since::TEAMS,
+            Self::SetKeys(_) | Self::PutWithStatuses { .. } => since::RETRY_RULES,
+            Self::ForceCancel { .. } => since::CLEANUPS,
+            Self::EndAttempts { .. } | Self::OpenBatch { .. } | Self::SubmitRow { .. } | Self::LeaveOutRow { .. } => {
+                since::BATCHES
+            }
         }
     }
 }
@@ -273,11 +272,11 @@ impl ScheduleCommand {
             | Self::Delete { .. }
             | Self::Trigger { .. }
             | Self::Tick { .. }
-            | Self::Events { .. } => CONTINUE_VERSION,
+            | Self::Events { .. } => since::SCHEDULES,
             Self::Backfill { .. } | Self::CancelBackfill { .. } | Self::Follow { .. } | Self::ChangeVersion { .. } => {
-                TEAMS_VERSION
+                since::BACKFILLS
             }
-            Self::Rewind { .. } => super::TIME_VERSION,
+            Self::Rewind { .. } => since::TIME,
         }
     }
 }

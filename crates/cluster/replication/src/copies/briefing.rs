@@ -8,7 +8,6 @@ use std::time::Duration;
 use fleet_core::NodeId;
 use fleet_core::error::chain;
 use fleet_core::timing::doubled;
-use fleet_store::state::jobs;
 use fleet_store::{ExcerptMark, ExcerptUpdate, StateReader, Store};
 use openraft::Vote;
 use tokio::sync::watch;
@@ -16,7 +15,6 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 use super::BRIEFED_EVERY;
-use crate::command::TIME_VERSION;
 use crate::consensus::{Raft, StoredError, VoterId, applied_index};
 use crate::member::Member;
 use crate::network::{ExchangeError, INSTALL_TIMEOUT, exchange, send_pieces, send_snapshot};
@@ -75,16 +73,10 @@ impl Briefer {
     async fn lead(&self, term: u64) {
         let mut tasks = JoinSet::new();
         let mut running: BTreeMap<NodeId, AbortHandle> = BTreeMap::new();
-        let mut is_upgraded = false;
         let nodes = u32::try_from(self.recipients().len()).unwrap_or(u32::MAX);
         let updates_from = Instant::now() + (ANNOUNCING_PER_NODE * nodes).min(BRIEFED_EVERY);
         loop {
-            let mut wanted = self.recipients();
-            is_upgraded = is_upgraded || (!wanted.is_empty() && self.is_upgraded());
-            if !is_upgraded {
-                wanted.clear();
-            }
-
+            let wanted = self.recipients();
             while tasks.try_join_next().is_some() {}
             running.retain(|node, task| {
                 if !wanted.contains(node) {
@@ -97,12 +89,6 @@ impl Briefer {
             }
             tokio::time::sleep(TICK).await;
         }
-    }
-
-    /// Whether all nodes understand briefings. A store that cannot be read ends the group.
-    fn is_upgraded(&self) -> bool {
-        let site = self.store.reader(self.member.group).and_then(|state| jobs::site(&state));
-        site.is_ok_and(|site| site.gate >= TIME_VERSION)
     }
 
     fn recipients(&self) -> BTreeSet<NodeId> {

@@ -7,7 +7,9 @@
 
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId};
-use fleet_store::record::{ChildJob, Content, JobPrincipal, JobState, JournalMark, JournalRecord, Parent, Reason};
+use fleet_store::record::{
+    Authorship, ChildJob, Content, JobPrincipal, JobState, JournalMark, JournalRecord, Parent, Reason,
+};
 use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::tables::{CHILDREN, LEFT_ALONE, PARENTS};
 use fleet_store::state::{chains, jobs};
@@ -53,10 +55,12 @@ fn begin(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
         return adopt(scope, parent, child);
     }
     let mut spec = child.spec.clone();
-    if let Some(principal) = jobs::spec(scope.transaction, parent.id)?.and_then(|parent| parent.principal) {
+    if let Some(Authorship::Recorded(principal)) =
+        jobs::spec(scope.transaction, parent.id)?.map(|parent| parent.principal)
+    {
         // Secrets depend on the child's own definition, which the robot has taken from the catalog.
-        let may_use_secrets = spec.principal.is_some_and(|own| own.may_use_secrets);
-        spec.principal = Some(JobPrincipal { may_use_secrets, ..principal });
+        let may_use_secrets = spec.principal.recorded().is_some_and(|own| own.may_use_secrets);
+        spec.principal = Authorship::Recorded(JobPrincipal { may_use_secrets, ..principal });
     }
     let submission = Submission {
         job: child.job,

@@ -11,17 +11,18 @@ use fleet_core::{JobId, Timestamp};
 use fleet_store::Error;
 use fleet_store::record::cleanup::{FORCED, TIMED_OUT, report_in, unfinished_error, unfinished_reason};
 use fleet_store::record::{Cleanup, Content, Ending, Job, JobState, JournalRecord, Reason, StopCause};
+use fleet_store::since;
 use fleet_store::state::tables::{CLEANUP_TIMES, CLEANUPS};
 use fleet_store::state::{chains, jobs, schedules};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{children, control, terms};
-use crate::command::{Outcome, Refusal, TIME_VERSION};
+use crate::command::{Outcome, Refusal};
 
 /// The time limit of the job's cleanup. `None` if it has none, or no robot can have done anything for it.
 pub(super) fn limit_ms(scope: &Scope<'_, '_>, id: JobId, job: &Job) -> Result<Option<u64>, Error> {
-    if scope.site.gate < TIME_VERSION || job.state.is_ended() {
+    if scope.site.gate < since::CLEANUPS || job.state.is_ended() {
         return Ok(None);
     }
     let Some(spec) = jobs::spec(scope.transaction, id)? else { return Ok(None) };

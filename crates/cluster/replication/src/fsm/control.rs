@@ -2,13 +2,14 @@
 
 use fleet_core::JobId;
 use fleet_store::record::{Content, JobState, Reason, StopCause};
+use fleet_store::since;
 use fleet_store::state::tables::INBOX;
 use fleet_store::state::{chains, jobs};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{children, cleanup, moves, schedules, terms};
-use crate::command::{Outcome, Refusal, TIME_VERSION};
+use crate::command::{Outcome, Refusal};
 
 /// Stops `job`: immediately if no robot holds it, otherwise after its robot has stopped it. A cleanup comes first.
 pub(super) fn stop(scope: &mut Scope<'_, '_>, job: JobId, cause: StopCause) -> Result<Outcome, Halt> {
@@ -100,7 +101,7 @@ pub(super) fn resume(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, H
             terms::postpone(scope, job, &mut transition.job)?;
             schedules::await_cleanups(scope, job, &mut transition.job)?;
         }
-        _ if transition.job.retry_due().is_some() && scope.site.gate >= TIME_VERSION => {
+        _ if transition.job.retry_due().is_some() && scope.site.gate >= since::BATCHES => {
             transition.rest(JobState::Queued, None)
         }
         (JobState::Stopping, Some(StopCause::Pause)) => transition.job.stop = Some(StopCause::Drain),

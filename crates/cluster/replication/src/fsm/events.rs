@@ -12,6 +12,7 @@ use fleet_store::record::{
     Awaited, Content, DeletedEvent, EventLog, EventOrigin, EventPlace, JobState, KeptEvent, Listening, OriginKind,
     Reason, TaskMilestone,
 };
+use fleet_store::since;
 use fleet_store::state::chains;
 use fleet_store::state::events::{self, EVERY_TYPE};
 use fleet_store::state::tables::{
@@ -23,7 +24,7 @@ use super::holder::park;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{Event, lifecycle};
-use crate::command::{Outcome, Publication, TEAMS_VERSION, TIME_VERSION};
+use crate::command::{Outcome, Publication};
 
 /// Types in the reason of a listening job.
 const TYPES_NAMED_MAX: usize = 4;
@@ -79,7 +80,7 @@ pub(super) fn keep_of_job(
     content: &Content,
 ) -> Result<(), Halt> {
     let place = keep(scope, type_name, None, content)?;
-    if scope.site.gate >= TEAMS_VERSION {
+    if scope.site.gate >= since::TEAMS {
         let origin = EventOrigin { kind, name: job.to_string(), namespace: scope.namespace_of(job)? };
         scope.transaction.put(&EVENT_ORIGINS, &place.0, &origin)?;
     }
@@ -153,7 +154,7 @@ fn forget_oldest(scope: &mut Scope<'_, '_>, log: &mut EventLog, oldest: KeptEven
     if let Some(key) = oldest.key {
         scope.transaction.remove(&EVENT_KEYS, &key)?;
     }
-    if scope.site.gate >= TIME_VERSION {
+    if scope.site.gate >= since::TIME {
         let deleted = DeletedEvent { place: log.first, jobs: oldest.jobs };
         scope.transaction.put(&DELETED_EVENTS, &DeletedEvent::group_of(&oldest.type_name), &deleted)?;
     }

@@ -5,13 +5,14 @@ use fleet_core::{JobId, Timestamp};
 use fleet_semantics::Semantics;
 use fleet_store::record::journal::journal_full;
 use fleet_store::record::{Ending, JobState, JournalMark, JournalRecord, OriginKind, Reason, Settled, StopCause};
+use fleet_store::since;
 use fleet_store::state::jobs;
 
 use super::release::{hand_back, let_go};
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{approvals, children, cleanup, events, retries, succession};
-use crate::command::{Next, Outcome, Records, Refusal, TEAMS_VERSION};
+use crate::command::{Next, Outcome, Records, Refusal};
 
 /// Appends records of the job's robot, at most once even if they are repeated, and continues the job.
 pub(super) fn record(scope: &mut Scope<'_, '_>, records: &Records) -> Result<Outcome, Halt> {
@@ -68,7 +69,7 @@ fn exceeded(scope: &Scope<'_, '_>, job: JobId, bytes: u64) -> Result<Option<u64>
         return Ok(None);
     }
     // Members of an earlier release apply the early limit.
-    let is_large = scope.site.gate >= TEAMS_VERSION
+    let is_large = scope.site.gate >= since::LARGE_JOBS
         && jobs::spec(scope.transaction, job)?.is_some_and(|spec| Semantics::of(spec.interpreter).large_data);
     let bytes_max = if is_large { JOURNAL_BYTES_MAX } else { EARLY_JOURNAL_BYTES_MAX };
     Ok((bytes > bytes_max).then_some(bytes_max))
@@ -86,7 +87,7 @@ fn begin(scope: &Scope<'_, '_>, transition: &mut Transition) {
     }
     if job.started_at.is_none() {
         // The first records may arrive only after the first tasks. Members of an earlier release take their time.
-        let assigned = job.assignment.as_ref().filter(|_| scope.site.gate >= TEAMS_VERSION).map(|held| held.at);
+        let assigned = job.assignment.as_ref().filter(|_| scope.site.gate >= since::GRAPHS).map(|held| held.at);
         job.started_at = Some(assigned.unwrap_or(scope.now).max(job.created_at));
     }
 }

@@ -12,6 +12,7 @@ use fleet_store::record::{
     Ending, Job, JobState, Mirror, Move, MoveWish, Outgoing, Peer, PeerSite, Reason, ReportedState, Serial, Verdict,
     moving,
 };
+use fleet_store::since;
 use fleet_store::state::tables::{MOVES, OUTBOX, PEERS, WISHES};
 use fleet_store::state::{children, index, moves, queues, sites, tables};
 
@@ -20,7 +21,7 @@ use super::scope::{Halt, Scope};
 use super::submit::{accept_new, is_known};
 use super::transition::Transition;
 use super::{Event, mirrors};
-use crate::command::{Outcome, Refusal, Submission, TEAMS_VERSION};
+use crate::command::{Outcome, Refusal, Submission};
 use crate::outgoing::Lane;
 
 /// Accepts `submission` for the site `to`. A repeat has the same outcome.
@@ -142,7 +143,7 @@ pub(super) fn settle(
             transition.end(scope, JobState::Cancelled, Some(Reason::CancelledByOperator));
         }
         // Its tasks may be meant only for the machines of that site.
-        Verdict::Declined(why) if is_named && scope.site.gate >= TEAMS_VERSION => {
+        Verdict::Declined(why) if is_named && scope.site.gate >= since::DECLINED_MOVES => {
             transition.leave(scope, &Ending::Error(moving::declined(&site, why)?))?;
             transition.end(scope, JobState::Failed, Some(Reason::Returned { site, why: why.clone() }));
         }

@@ -3,11 +3,12 @@
 //! Invariant: every command that starts a job checks the pause with its own time. So a pause ends without a command, and
 //! holds across changes of the leader.
 
+use fleet_store::since;
 use fleet_store::state::{chains, jobs, pause};
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use crate::command::{OPERATIONS_VERSION, Refusal};
+use crate::command::Refusal;
 
 /// Refuses the first start of a job, and another attempt after a failure. A job that has started continues.
 pub(super) fn check_assignment(scope: &Scope<'_, '_>, transition: &Transition) -> Result<(), Halt> {
@@ -31,7 +32,7 @@ pub(super) fn check_claim(scope: &Scope<'_, '_>, transition: &Transition) -> Res
 }
 
 fn is_held_back(scope: &Scope<'_, '_>, transition: &Transition) -> Result<bool, Halt> {
-    if scope.site.gate < OPERATIONS_VERSION || pause::at(scope.transaction, scope.due_until())?.is_none() {
+    if scope.site.gate < since::PAUSES || pause::at(scope.transaction, scope.due_until())?.is_none() {
         return Ok(false);
     }
     let Some(spec) = jobs::spec(scope.transaction, transition.id)? else { return Ok(false) };

@@ -13,6 +13,7 @@ use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, ResolutionKind, SchedulePlan, Terms,
 };
+use fleet_store::since;
 use fleet_store::state::tables::{KEY_HOLDING_QUEUES, NO_RETRY_STATUSES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS, TERMS};
 use fleet_store::state::{jobs, queues, schedules as stored_schedules};
 
@@ -21,7 +22,7 @@ use super::submit::{check_room, create, is_known, submit};
 use super::terms::free_reference;
 use super::transition::Transition;
 use super::{Event, batches, cleanup, continuation, retries, schedules};
-use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission, TEAMS_VERSION};
+use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission};
 
 /// Applies a command about queues and their jobs.
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result<Outcome, Halt> {
@@ -232,7 +233,7 @@ fn set_keys(scope: &mut Scope<'_, '_>, keys: &[(JobId, String)]) -> Result<Outco
 /// Refuses a reference that another job has. A retry takes over the reference of the ended job.
 fn check_reference(scope: &Scope<'_, '_>, submission: &Submission, terms: &Terms) -> Result<(), Halt> {
     let Some(reference) = &terms.reference else { return Ok(()) };
-    let holder = match scope.site.gate >= TEAMS_VERSION {
+    let holder = match scope.site.gate >= since::DRAFTS {
         true => queues::holder(scope.transaction, &terms.queue, &submission.spec.workflow.namespace, reference)?,
         false => queues::by_reference(scope.transaction, &terms.queue, reference)?,
     };
@@ -248,8 +249,7 @@ fn check_reference(scope: &Scope<'_, '_>, submission: &Submission, terms: &Terms
 fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Result<Outcome, Halt> {
     let state = Transition::load(scope, job)?.job.state;
     // An import brings the link from a cancelled job to its retry.
-    let is_link =
-        scope.site.gate >= crate::command::TIME_VERSION && matches!(resolution.kind, ResolutionKind::Retried(_));
+    let is_link = scope.site.gate >= since::CLEANUPS && matches!(resolution.kind, ResolutionKind::Retried(_));
     let has_failed = matches!(state, JobState::DeadLettered | JobState::Failed | JobState::TimedOut);
     if !(has_failed || is_link && state == JobState::Cancelled) {
         return Err(Refusal::WrongState { job, state, wanted: JobState::DeadLettered }.into());

@@ -3,12 +3,13 @@
 use fleet_core::{Fence, JobId, NodeId};
 use fleet_store::Error;
 use fleet_store::record::{JobState, Reason, StopCause};
+use fleet_store::since;
 use fleet_store::state::jobs;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{children, cleanup, losses};
-use crate::command::{Outcome, Refusal, ReleaseCause, TIME_VERSION};
+use crate::command::{Outcome, Refusal, ReleaseCause};
 
 /// Ends the assignment with `fence`.
 pub(super) fn release(
@@ -49,7 +50,7 @@ pub(super) fn lose(scope: &mut Scope<'_, '_>, transition: &mut Transition) -> Re
     cleanup::limit::stall(scope, transition.id)?;
 
     // A worker outside the fleet has no session, and earlier releases count every loss.
-    let assignment = transition.job.assignment.filter(|_| scope.site.gate >= TIME_VERSION);
+    let assignment = transition.job.assignment.filter(|_| scope.site.gate >= since::PATIENCE);
     let losses = assignment.map(|assignment| losses::count(scope, transition, assignment.session)).transpose()?;
     let lost_max = jobs::spec(scope.transaction, transition.id)?.map_or(0, |spec| spec.lost_max);
     let lost = match &losses {

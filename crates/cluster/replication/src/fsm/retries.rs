@@ -13,6 +13,7 @@ use fleet_store::record::run::RunStep;
 use fleet_store::record::{
     Content, Ending, FailedAttempt, JobState, JournalMark, Reason, Retries, RetryStart, StopCause,
 };
+use fleet_store::since;
 use fleet_store::state::tables::{CHILDREN, FAILED_ATTEMPTS, TERMS_USES};
 use fleet_store::state::{attempts, chains, children, jobs, queues};
 use fleet_store::{Error, StateRead};
@@ -21,7 +22,7 @@ use super::holder::obey;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use crate::command::{Outcome, Refusal, TEAMS_VERSION, TIME_VERSION};
+use crate::command::{Outcome, Refusal};
 
 /// Why a job with attempts left gets none. Every member writes this text into its state, so it must never change.
 const NEEDS_BEGINNING: &str = "the failed step cannot be repeated alone, as after a lost tool session or a cleanup, \
@@ -90,13 +91,13 @@ pub(super) fn fault(
     let failed = failed.filter(|position| *position < transition.job.journal_length);
     let random = random_of(id, failures);
     let Some(attempt) = next_attempt(&retries, failures, failed, random) else {
-        let is_explained = failures <= retries.max && scope.site.gate >= TIME_VERSION;
+        let is_explained = failures <= retries.max && scope.site.gate >= since::RETRY_RULES;
         return fail(scope, transition, error, is_explained.then(|| Reason::Text(NEEDS_BEGINNING.to_owned())));
     };
     if transition.job.stop >= Some(StopCause::TimeOut) {
         return let_go(scope, transition);
     }
-    if scope.site.gate >= TIME_VERSION
+    if scope.site.gate >= since::RETRY_RULES
         && let Some(reason) = decision_below(scope, id, attempt.failed.unwrap_or(0))?
     {
         return fail(scope, transition, error, Some(reason));
@@ -140,9 +141,12 @@ pub(super) fn fault(
 
 /// A child job of `id` that an attempt from the record `failed` would start again, although it may have had an effect.
 fn child_with_work(scope: &Scope<'_, '_>, id: JobId, failed: Option<u32>) -> Result<Option<JobId>, Error> {
-    let Some(failed) = failed.filter(|_| scope.site.gate >= TEAMS_VERSION) else { return Ok(None) };
-    let from =
-        if scope.site.gate >= TIME_VERSION { attempts::first_repeated(scope.transaction, id, failed)? } else { failed };
+    let Some(failed) = failed.filter(|_| scope.site.gate >= since::DRAFTS) else { return Ok(None) };
+    let from = if scope.site.gate >= since::RETRY_RULES {
+        attempts::first_repeated(scope.transaction, id, failed)?
+    } else {
+        failed
+    };
 
     // The robot writes few records after a failure: those of the tasks that it has stopped.
     for record in jobs::journal(scope.transaction, id, from, usize::MAX)? {
@@ -166,7 +170,7 @@ fn reason_against_restart(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<Str
 
 /// An awaited job below `id` that has a cleanup and unfinished work. Only a replay could show whether its sagas are undone.
 fn unfinished_child_with_cleanup(scope: &Scope<'_, '_>, id: JobId) -> Result<Option<JobId>, Error> {
-    if scope.site.gate < TIME_VERSION {
+    if scope.site.gate < since::RETRY_RULES {
         return Ok(None);
     }
 
@@ -221,7 +225,7 @@ fn decision_below(scope: &Scope<'_, '_>, id: JobId, from: u32) -> Result<Option<
 /// An operator has resolved or retried the job `child`. A job above it that waits for its next attempt would run it again,
 /// so that job ends.
 pub(super) fn stop_attempts_above(scope: &mut Scope<'_, '_>, child: JobId) -> Result<(), Halt> {
-    if scope.site.gate < TIME_VERSION {
+    if scope.site.gate < since::RETRY_RULES {
         return Ok(());
     }
 

@@ -6,12 +6,12 @@ use fleet_core::Timestamp;
 use fleet_core::limits::PURGED_ROWS_PER_ENTRY_MAX;
 use fleet_store::record::Milestone;
 use fleet_store::record::run::{RunMark, RunStep};
+use fleet_store::since;
 use fleet_store::state::runs;
 use fleet_store::state::tables::RUN_MARKS;
 use fleet_store::{Error, StateRead};
 
 use super::scope::Scope;
-use crate::command::TEAMS_VERSION;
 
 /// Appends the steps of the command that was just applied.
 pub(super) fn store_marks(scope: &mut Scope<'_, '_>) -> Result<(), Error> {
@@ -21,7 +21,7 @@ pub(super) fn store_marks(scope: &mut Scope<'_, '_>) -> Result<(), Error> {
         Milestone::Completed | Milestone::Faulted | Milestone::Cancelled => Some((*job, RunStep::Ended)),
         Milestone::Suspended | Milestone::Resumed => None,
     }));
-    if marks.is_empty() || scope.site.gate < TEAMS_VERSION {
+    if marks.is_empty() || scope.site.gate < since::GRAPHS {
         return Ok(());
     }
     // One command can start a job and open its approval, but it notes the start last.

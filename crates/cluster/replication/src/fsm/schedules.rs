@@ -22,6 +22,7 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules,
     Schedule, SchedulePlan, Timing,
 };
+use fleet_store::since;
 use fleet_store::state::tables::{
     BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS,
 };
@@ -32,7 +33,7 @@ use super::control::cancel;
 use super::definitions;
 use super::scope::{Halt, Scope};
 use super::site::check_site;
-use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, ScheduleCommand, TIME_VERSION};
+use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, ScheduleCommand};
 use starting::{Cause, Start, accept, begin, next_after_end, note, postpone_for_cleanups};
 
 /// Applies a command about schedules.
@@ -90,7 +91,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
         ScheduleCommand::Follow { name, follows } => follow(scope, name, *follows),
         ScheduleCommand::ChangeVersion { name, from, spec, definition } => {
             let known = load(scope, name)?;
-            let changes_only_needs = spec.definition == *from && scope.site.gate >= TIME_VERSION;
+            let changes_only_needs = spec.definition == *from && scope.site.gate >= since::TIME;
             if known.plan.spec.definition != *from
                 || !(changes_only_needs || schedules::follows(scope.transaction, name)?)
             {
@@ -306,7 +307,7 @@ fn miss(
     count: u64,
 ) -> Result<Outcome, Halt> {
     // The ticks of one long outage come in several commands. Members of an earlier release list each of them.
-    let joins = scope.site.gate >= TIME_VERSION;
+    let joins = scope.site.gate >= since::TIME;
     let recent =
         schedule.recent.last_mut().filter(|last| joins && scope.now.saturating_since(last.at) < SAME_OUTAGE_WITHIN);
     match recent {

@@ -6,6 +6,7 @@
 use fleet_core::JobId;
 use fleet_core::limits::{RETRIES_MAX, TIME_LIMITS_PER_ENTRY_MAX};
 use fleet_store::record::{DEFAULT_QUEUE, Job, JobState, Reason, StopCause, Terms};
+use fleet_store::since;
 use fleet_store::state::index::time_limit;
 use fleet_store::state::tables::{
     FAILED_ATTEMPTS, JOBS_BY_QUEUE, NAMESPACE_REFERENCES, QUEUE_COUNTERS, REFERENCES, RESOLUTIONS, SCHEDULED_JOBS,
@@ -17,7 +18,6 @@ use fleet_store::{Error, StateRead};
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{batches, cleanup, schedules};
-use crate::command::{TEAMS_VERSION, TIME_VERSION};
 
 /// Writes the terms of a new job, before its first save.
 pub(super) fn begin(scope: &mut Scope<'_, '_>, id: JobId, job: &mut Job, terms: &Terms) -> Result<(), Error> {
@@ -33,7 +33,7 @@ pub(super) fn begin(scope: &mut Scope<'_, '_>, id: JobId, job: &mut Job, terms: 
 
 /// Gives a reference to the job `id`, whose specification is stored. A job that it retries loses the reference.
 fn take_reference(scope: &mut Scope<'_, '_>, id: JobId, queue: &str, reference: &str) -> Result<(), Error> {
-    if scope.site.gate < TEAMS_VERSION {
+    if scope.site.gate < since::TEAMS {
         return scope.transaction.put(&REFERENCES, &(queue.to_owned(), reference.to_owned()), &id);
     }
     let namespace = scope.namespace_of(id)?;
@@ -139,7 +139,7 @@ fn change_limit(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, terms: &Terms) 
     let known = queues::terms_use(scope.transaction, id)?;
     let mut used = known;
     // Members of an earlier release count only the time at robots.
-    let is_at_worker = scope.site.gate >= TIME_VERSION && job.worker_lease().is_some();
+    let is_at_worker = scope.site.gate >= since::RETRY_RULES && job.worker_lease().is_some();
     used.held_since = job.assignment.map(|assignment| assignment.at).or(is_at_worker.then_some(scope.now));
     if let Some(since) = known.held_since.filter(|_| used.held_since != known.held_since) {
         used.ran_ms = used.ran_ms.saturating_add(scope.due_until().0.saturating_sub(since.0));

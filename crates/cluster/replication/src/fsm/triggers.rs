@@ -11,13 +11,14 @@ mod polling;
 use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, TRIGGERS_MAX};
 use fleet_core::{Digest, NodeId};
 use fleet_store::record::{Awaited, Content, Schedule, SeenFile, Trigger, TriggerStats};
+use fleet_store::since;
 use fleet_store::state::tables::{EVENT_KEYS, LEFT_FILES, SEEN_FILES, TRIGGERS};
 use fleet_store::state::{events as stored_events, schedules as stored_schedules, triggers};
 use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
 use super::{Event, events, schedules};
-use crate::command::{ManagedObject, Outcome, Publication, Refusal, ScheduleCommand, TEAMS_VERSION, TriggerCommand};
+use crate::command::{ManagedObject, Outcome, Publication, Refusal, ScheduleCommand, TriggerCommand};
 
 /// Applies a command about triggers.
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Result<Outcome, Halt> {
@@ -187,7 +188,7 @@ fn fire(
     }
     // The first node with the same file takes the place of the one that reported it before a restore.
     if let Some((row @ (id, _, path), file)) = &file
-        && scope.site.gate >= TEAMS_VERSION
+        && scope.site.gate >= since::TEAMS
         && scope.transaction.remove(&SEEN_FILES, &triggers::restored_row(*id, *path, *file))?
     {
         scope.transaction.put(&SEEN_FILES, row, file)?;

@@ -1,8 +1,9 @@
 //! Backfills: each time starts one job, in order, whatever else happens to the schedule.
 
 use fleet_core::{JobId, Timestamp};
-use fleet_replication::command::{Action, Outcome, ScheduleCommand, TEAMS_VERSION};
+use fleet_replication::command::{Action, Outcome, ScheduleCommand};
 use fleet_store::record::{Overlap, StopCause, Timing};
+use fleet_store::since;
 use fleet_store::state::schedules;
 use proptest::prelude::{ProptestConfig, prop, proptest};
 use proptest::sample::select;
@@ -15,7 +16,7 @@ const FIRST: u64 = 100;
 
 fn site_with(overlap: Overlap) -> TestSite {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     site.must(put(plan(Timing::Every(1), overlap), Some(FIRST), true));
     site
 }

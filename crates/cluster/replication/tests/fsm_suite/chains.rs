@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{Digest, Fence, JobId, Timestamp};
-use fleet_replication::command::{Action, Next, Outcome, Refusal, Succession, TIME_VERSION, TimeCommand};
+use fleet_replication::command::{Action, Next, Outcome, Refusal, Succession, TimeCommand};
 use fleet_store::StateRead;
 use fleet_store::record::chain::{BEFORE_REQUESTS, OPEN_REQUESTS_MAX, SentRequest};
 use fleet_store::record::{Awaited, Content, EventPlace, JobState, JournalMark, JournalRecord, StopCause};
+use fleet_store::since;
 use fleet_store::state::tables::{
     CHAIN_LINKS, CHAINS, CONSUMED_EVENTS, OPEN_REQUESTS, REQUEST_RECEIPTS, TAKEN_REQUESTS, WORKFLOW_STATES,
 };
@@ -17,7 +18,7 @@ use crate::fsm_suite::test_site::{TestSite, check_consistency, complete, job_id,
 
 fn running(cleanup_ms: Option<u64>) -> (TestSite, JobId, Fence) {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let mut submission = submission(1);
     submission.spec.set_cleanup_ms(cleanup_ms);
     site.must(Action::Submit(Box::new(submission)));

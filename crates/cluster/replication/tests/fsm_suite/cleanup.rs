@@ -1,11 +1,12 @@
 //! Jobs that clean up after a cancellation or a missed deadline.
 
 use fleet_core::{JobId, Timestamp};
-use fleet_replication::command::{Action, Next, QueueCommand, ReleaseCause, ScheduleCommand, TIME_VERSION};
+use fleet_replication::command::{Action, Next, QueueCommand, ReleaseCause, ScheduleCommand};
 use fleet_store::record::cleanup::has_failed_after_cancellation;
 use fleet_store::record::{
     Content, JobState, JournalMark, JournalRecord, Overlap, Reason, Retries, RetryStart, StopCause, Terms, Timing,
 };
+use fleet_store::since;
 use fleet_store::state::{jobs, queue};
 
 use crate::fsm_suite::children::{PARKED, begins, child, records};
@@ -20,7 +21,7 @@ const REPORT: &str = r#"{"type":"https://serverlessworkflow.io/spec/1.0.0/errors
 /// A site with a queued job that has a cleanup, retries and a deadline.
 fn queued() -> (TestSite, JobId) {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     site.must(put_queue("q"));
 
     let mut submission = submission(1);
@@ -284,7 +285,7 @@ fn attempt_from_the_beginning_does_not_repeat_an_unfinished_child_with_a_cleanup
 #[test]
 fn latest_tick_starts_after_the_cleanup_of_the_job_that_it_replaces() {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let mut plan = schedules::plan(Timing::Every(1_000), Overlap::CancelPrevious);
     plan.spec.set_cleanup_ms(Some(LIMIT_MS));
     site.must(schedules::put(plan, Some(2_000), true));
@@ -305,7 +306,7 @@ fn latest_tick_starts_after_the_cleanup_of_the_job_that_it_replaces() {
 #[test]
 fn job_of_an_event_waits_for_an_extended_cleanup() {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let mut plan = schedules::plan(schedules::on(&["paid"]), Overlap::CancelPrevious);
     plan.spec.set_cleanup_ms(Some(LIMIT_MS));
     site.must(schedules::put(plan, None, true));
@@ -333,7 +334,7 @@ fn job_of_an_event_waits_for_an_extended_cleanup() {
 fn job_of_an_operator_waits_for_a_cleanup_only_with_cancel_previous() {
     for (overlap, waits) in [(Overlap::CancelPrevious, true), (Overlap::Allow, false)] {
         let mut site = TestSite::new();
-        site.must(Action::Gate { version: TIME_VERSION });
+        site.must(Action::Gate { version: since::TIME });
         let mut plan = schedules::plan(schedules::on(&["paid"]), overlap);
         plan.spec.set_cleanup_ms(Some(LIMIT_MS));
         site.must(schedules::put(plan, None, true));

@@ -2,9 +2,10 @@
 
 use fleet_core::JobId;
 use fleet_core::limits::CONTINUED_RECORDS_MAX;
-use fleet_replication::command::{Action, CONTINUE_VERSION, Next, Outcome, Refusal};
+use fleet_replication::command::{Action, Next, Outcome, Refusal};
 use fleet_store::StateRead;
 use fleet_store::record::{Content, JobState, JournalMark, JournalRecord};
+use fleet_store::since;
 use fleet_store::state::tables::EVENTS;
 use fleet_store::state::{jobs, queue};
 
@@ -58,7 +59,7 @@ fn continued_job_has_the_first_records_and_completes() {
     check_consistency(&reader);
     drop(reader);
 
-    site.must(Action::Gate { version: CONTINUE_VERSION });
+    site.must(Action::Gate { version: since::QUEUES });
     let fence = site.assign(job, 2, 1);
     assert_eq!(jobs::spec(&site.reader(), job).unwrap().unwrap().interpreter, 1, "its records have this version");
     site.must(record(job, fence, 5, &["+y", "-y"], complete()));

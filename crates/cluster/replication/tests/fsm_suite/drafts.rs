@@ -4,6 +4,7 @@ use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, JOURNAL_BYTES_MAX};
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_replication::command::{Action, DraftCommand, Next, Outcome, Refusal, Submission};
 use fleet_store::record::{Content, Draft, DraftPlan, JobState};
+use fleet_store::since;
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, queues};
 
@@ -82,7 +83,7 @@ fn continued_dead_letter_is_no_longer_open() {
 #[test]
 fn new_job_has_the_higher_limit_of_journals() {
     let mut site = site();
-    site.must(Action::Gate { version: fleet_replication::command::TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     let job = site.submit(9);
     let fence = site.assign(job, 1, 1);
     for (from, (length, state)) in (0..).zip([(JOURNAL_BYTES_MAX, JobState::Running), (1, JobState::Failed)]) {

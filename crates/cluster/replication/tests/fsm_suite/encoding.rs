@@ -7,8 +7,8 @@
 use fleet_core::encoding::Problem;
 use fleet_core::{Digest, Fence, GroupId, SiteName, Timestamp};
 use fleet_replication::command::{
-    ACCESS_VERSION, Action, BASELINE_VERSION, Batch, CONTINUE_VERSION, Command, Next, Publication, Records, Redeeming,
-    ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Taken, TokenGrant, TrustEntry,
+    Action, Batch, Command, Next, Publication, Records, Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval,
+    SiteRenewal, Taken, TokenGrant, TrustEntry,
 };
 use fleet_store::codec::{self, Record};
 use fleet_store::record::journal::journal_full;
@@ -20,6 +20,7 @@ use fleet_store::record::{
     Progress, Reason, Redemption, RemovedSite, Settled, Site, SiteRecord, StopCause, Subscription, Sweep, TokenId,
     TokenRecord, TrustKind, TrustRow,
 };
+use fleet_store::since;
 
 use crate::fsm_suite::test_site::{
     admission, complete, founding, job_id, node_id, profile, record, session, submission,
@@ -264,19 +265,19 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
     let count = actions.len();
     for (name, action) in actions {
         let since = match action {
-            _ if name.starts_with("time-") => fleet_replication::command::TIME_VERSION,
-            _ if name.starts_with("teams-") => fleet_replication::command::TEAMS_VERSION,
-            Action::Trigger(_) if name == "advance" => fleet_replication::command::TEAMS_VERSION,
+            _ if name.starts_with("time-") => since::TIME,
+            _ if name.starts_with("teams-") => since::TEAMS,
+            Action::Trigger(_) if name == "advance" => since::TEAMS,
             Action::Continue { .. }
             | Action::Queue(_)
             | Action::Schedule(_)
             | Action::Trigger(_)
-            | Action::Approval(_) => CONTINUE_VERSION,
-            Action::Access(_) | Action::Lease(_) => ACCESS_VERSION,
-            Action::Documents(_) | Action::Import(_) => fleet_replication::command::OPERATIONS_VERSION,
-            Action::Draft(_) => fleet_replication::command::TEAMS_VERSION,
-            _ if ["record-fault", "record-approval-asked"].contains(&name) => CONTINUE_VERSION,
-            _ => BASELINE_VERSION,
+            | Action::Approval(_) => since::QUEUES,
+            Action::Access(_) | Action::Lease(_) => since::ACCESS,
+            Action::Documents(_) | Action::Import(_) => since::DOCUMENTS,
+            Action::Draft(_) => since::TEAMS,
+            _ if ["record-fault", "record-approval-asked"].contains(&name) => since::QUEUES,
+            _ => since::BASELINE,
         };
         assert_eq!(action.version(), since, "{name}");
         let batch = Batch { commands: vec![Command { id: CommandId(1 << 100), at: Timestamp(1_000), action }] };

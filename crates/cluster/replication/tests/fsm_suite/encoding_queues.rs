@@ -1,7 +1,7 @@
 //! The bytes of commands and records about queues; see `encoding`.
 
 use fleet_core::{Fence, Timestamp};
-use fleet_replication::command::{Action, CONTINUE_VERSION, Next, QueueCommand};
+use fleet_replication::command::{Action, Next, QueueCommand};
 use fleet_store::record::queue::retried;
 use fleet_store::record::{
     Content, FailedAttempt, Job, Queue, QueueCounters, QueueRules, Rate, Reason, Resolution, ResolutionKind, Retries,
@@ -76,17 +76,6 @@ fn queue_commands_keep_their_bytes() {
     let fault = Next::Fault { error: Content::inline("{}"), failed: Some(3) };
     actions.push(("record-fault", record(job, Fence::mint(2, 300, 4), 2, &[], fault)));
     check_commands(COMMANDS, actions);
-}
-
-#[test]
-fn failures_are_final_until_all_nodes_know_retries() {
-    let error = || Content::inline("{}");
-    let (fault, fail) = (Next::Fault { error: error(), failed: Some(3) }, Next::Fail { error: error() });
-    for (gate, expected) in [(CONTINUE_VERSION - 1, &fail), (CONTINUE_VERSION, &fault)] {
-        let mut next = fault.clone();
-        next.adapt_to(gate);
-        assert_eq!(next, *expected, "gate {gate}");
-    }
 }
 
 #[test]

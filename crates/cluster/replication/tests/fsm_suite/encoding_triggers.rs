@@ -1,11 +1,12 @@
 //! The bytes of commands and records about triggers; see `encoding`.
 
 use fleet_core::{Digest, Timestamp};
-use fleet_replication::command::{Action, CONTINUE_VERSION, Publication, TEAMS_VERSION, TriggerCommand};
+use fleet_replication::command::{Action, Publication, TriggerCommand};
 use fleet_store::record::{
     Content, FileWatch, MailWatch, Payload, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth,
     WebhookOptions, WebhookSender,
 };
+use fleet_store::since;
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
 use crate::fsm_suite::test_site::node_id;
@@ -124,8 +125,8 @@ fn new_sources_wait_for_the_upgrade_of_all_nodes() {
     let put = |source| TriggerCommand::Put { name: "t".to_owned(), trigger: trigger(source), is_new: true };
     let versions = [webhook(WebhookAuth::None), webhook_with_options(), mail()]
         .map(|one| Action::Trigger(Box::new(put(one))).version());
-    assert_eq!(versions, [CONTINUE_VERSION, TEAMS_VERSION, TEAMS_VERSION]);
+    assert_eq!(versions, [since::QUEUES, since::TEAMS, since::TEAMS]);
 
     let form = TriggerSource::Form(fleet_store::record::trigger::FormLimits { bytes_max: 300, per_hour: 2 });
-    assert_eq!(Action::Trigger(Box::new(put(form))).version(), fleet_replication::command::TIME_VERSION);
+    assert_eq!(Action::Trigger(Box::new(put(form))).version(), since::TIME);
 }

@@ -5,9 +5,10 @@ use crate::fsm_suite::test_site::{
 };
 use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, QUEUE_JOBS_MAX};
 use fleet_core::{Digest, Fence, Timestamp};
-use fleet_replication::command::{Action, CONTINUE_VERSION, Next, Outcome, Refusal, ReleaseCause, TEAMS_VERSION};
+use fleet_replication::command::{Action, Next, Outcome, Refusal, ReleaseCause};
 use fleet_replication::fsm::Event;
 use fleet_store::record::{Absence, Content, Ending, JobState, JournalRecord, Reason, StopCause};
+use fleet_store::since;
 use fleet_store::state::tables::SITE;
 use fleet_store::state::{jobs, queue};
 
@@ -296,7 +297,7 @@ fn first_start_pins_a_job_to_the_interpreter_of_its_site() {
     let version = |site: &TestSite, job| jobs::spec(&site.reader(), job).unwrap().unwrap().interpreter;
     let (started, fence) = site.job_in(1, Running);
     let earlier = site.submit(2);
-    site.must(Action::Gate { version: CONTINUE_VERSION });
+    site.must(Action::Gate { version: since::QUEUES });
     let later = site.submit(3);
     assert_eq!(version(&site, later), 1, "an older site may still run it");
     site.must(Action::Release { job: started, fence, cause: ReleaseCause::Lost });
@@ -616,7 +617,7 @@ fn full_queue_refuses_only_new_jobs() {
 #[test]
 fn duration_counts_from_the_assignment() {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     let job = site.submit(1);
     let (fence, assigned_at) = (site.assign(job, 2, 1), site.now);
     site.must(record(job, fence, 0, &["a"], complete()));

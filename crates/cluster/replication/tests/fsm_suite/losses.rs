@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use fleet_core::{JobId, SessionId};
-use fleet_replication::command::{Action, Next, Outcome, PatienceCommand, ReleaseCause, TIME_VERSION};
+use fleet_replication::command::{Action, Next, Outcome, PatienceCommand, ReleaseCause};
 use fleet_store::record::JobState;
+use fleet_store::since;
 
 use crate::fsm_suite::test_site::{TestSite, record, session, submission};
 
 fn site_with_job() -> (TestSite, JobId) {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let job = site.submit(1);
     (site, job)
 }
@@ -58,7 +59,7 @@ fn job_that_ends_six_processes_is_a_dead_letter() {
 #[test]
 fn job_that_allows_no_loss_is_a_dead_letter_after_a_stall() {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let mut careful = submission(1);
     careful.spec.lost_max = 0;
     let job = careful.job;

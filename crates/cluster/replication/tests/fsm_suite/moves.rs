@@ -6,6 +6,7 @@ use fleet_replication::command::{Action, Moving, Next, Outcome, Refusal};
 use fleet_replication::fsm::{EntryPosition, apply};
 use fleet_store::Store;
 use fleet_store::record::{CommandId, Content, Ending, JobState, MoveWish, Reason, Serial, StopCause, Verdict};
+use fleet_store::since;
 use fleet_store::state::listing::{Filter, Found, Listed, find, list};
 use fleet_store::state::tables::SITE;
 use fleet_store::state::{jobs, moves, queue};
@@ -86,7 +87,7 @@ fn only_a_never_assigned_job_moves_and_only_once() {
 fn declined_job_fails_only_if_it_named_its_site() {
     let mut world = world();
     world.unable[1] = true;
-    world.must(0, Action::Gate { version: fleet_replication::command::TEAMS_VERSION });
+    world.must(0, Action::Gate { version: since::TEAMS });
     let (named, routed) = (world.submit_to(0, 1, 1), world.submit(0, 2));
     world.begin(0, routed, 1).accepted().unwrap();
     world.exchange_until_quiet();

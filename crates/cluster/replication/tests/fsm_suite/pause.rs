@@ -1,17 +1,16 @@
 //! The pause of a site: no command starts a job during it, whatever the leader proposes.
 
 use fleet_core::Timestamp;
-use fleet_replication::command::{
-    Action, DocumentChange, DocumentCommand, OPERATIONS_VERSION, Outcome, Refusal, ReleaseCause,
-};
+use fleet_replication::command::{Action, DocumentChange, DocumentCommand, Outcome, Refusal, ReleaseCause};
 use fleet_store::record::{EXTERNAL_TAG, JobState, Payload};
+use fleet_store::since;
 
 use crate::fsm_suite::leases::claim;
 use crate::fsm_suite::test_site::{TestSite, job_id, session, submission};
 
 /// Pauses `site` for an hour, with the stored format. Returns the end.
 fn pause(site: &mut TestSite) -> Timestamp {
-    site.must(Action::Gate { version: OPERATIONS_VERSION });
+    site.must(Action::Gate { version: since::DOCUMENTS });
     let until = site.now.0 + 3_600_000;
     let value = Payload::from(format!(r#"{{"since":1,"until":{until},"reason":"","later":true}}"#).into_bytes());
     let change = DocumentChange { key: ("pause".to_owned(), "site".to_owned()), replaces: None, value: Some(value) };

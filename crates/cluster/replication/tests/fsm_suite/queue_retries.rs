@@ -1,11 +1,12 @@
 //! Failed jobs of queues: further attempts, and their end as dead letters.
 
 use fleet_core::{Fence, JobId, Timestamp};
-use fleet_replication::command::{Action, DraftCommand, Next, Outcome, QueueCommand, ReleaseCause, TIME_VERSION};
+use fleet_replication::command::{Action, DraftCommand, Next, Outcome, QueueCommand, ReleaseCause};
 use fleet_store::record::queue::{retried, title_of};
 use fleet_store::record::{
     Content, DraftPlan, Ending, JobState, Reason, Resolution, ResolutionKind, Retries, RetryStart, StopCause, Terms,
 };
+use fleet_store::since;
 use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::{attempts, chains, jobs, queue, queues};
 
@@ -274,7 +275,7 @@ impl TestSite {
 
 #[test]
 fn retry_of_a_child_ends_its_waiting_parent_once_the_gate_allows_it() {
-    for (version, expected) in [(TIME_VERSION - 1, JobState::Queued), (TIME_VERSION, JobState::DeadLettered)] {
+    for (version, expected) in [(since::TIME - 1, JobState::Queued), (since::TIME, JobState::DeadLettered)] {
         for retry in [TestSite::retry_with_draft, TestSite::retry_with_note] {
             let (mut site, job, fence) = running(RETRIES);
             site.must(Action::Gate { version });
@@ -292,7 +293,7 @@ fn retry_of_a_child_ends_its_waiting_parent_once_the_gate_allows_it() {
 #[test]
 fn parent_that_fails_after_the_retry_of_its_child_has_no_further_attempt() {
     let (mut site, job, fence) = running(RETRIES);
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let child = site.begin_failing_child(job, fence);
     site.retry_with_draft(child);
 
@@ -305,7 +306,7 @@ fn parent_that_fails_after_the_retry_of_its_child_has_no_further_attempt() {
 #[test]
 fn parent_that_continues_its_child_keeps_its_attempts() {
     let (mut site, job, fence) = running(RETRIES);
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let first = site.begin_failing_child(job, fence);
     site.must(records(job, fence, 1, vec![leaves(first)], Next::Fail { error: error() }));
 
@@ -324,7 +325,7 @@ fn parent_that_continues_its_child_keeps_its_attempts() {
 fn child_is_repeated_once_an_attempt_from_before_its_end_has_begun() {
     for (failed, is_repeated) in [(1, true), (2, false)] {
         let (mut site, job, fence) = running(RETRIES);
-        site.must(Action::Gate { version: TIME_VERSION });
+        site.must(Action::Gate { version: since::TIME });
         let child = site.begin_failing_child(job, fence);
         site.must(records(job, fence, 1, vec![leaves(child)], Next::Continue));
         site.must(record(job, fence, 2, &["later"], fault(Some(failed))));
@@ -340,7 +341,7 @@ fn child_is_repeated_once_an_attempt_from_before_its_end_has_begun() {
 #[test]
 fn retry_of_the_successor_of_a_child_ends_its_waiting_parent() {
     let (mut site, job, fence) = running(Retries { from: RetryStart::Beginning, ..RETRIES });
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let first = child(job, "/do/0/a", true);
     site.must(records(job, fence, 0, vec![begins(&first)], Next::Continue));
     for next in [as_new(), Next::Fail { error: error() }] {
@@ -373,7 +374,7 @@ fn code_has_no_attempt_that_repeats_a_child_with_work_or_a_retry() {
         (&handling, true, "attempt 2"),
     ] {
         let (mut site, job, fence) = running(RETRIES);
-        site.must(Action::Gate { version: TIME_VERSION });
+        site.must(Action::Gate { version: since::TIME });
         let child = child(job, "/do/0/a", true);
         site.must(records(job, fence, 0, vec![begins(&child)], Next::Continue));
         let child_fence = site.assign(child.job, 2, 1);
@@ -410,7 +411,7 @@ fn code_repeats_the_child_that_has_failed_during_its_last_request() {
 #[test]
 fn child_is_repeated_by_a_new_start_of_its_parent() {
     let (mut site, job, fence) = running(RETRIES);
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let child = site.begin_failing_child(job, fence);
     site.must(records(job, fence, 1, vec![leaves(child)], Next::Fail { error: error() }));
     assert_eq!(attempts::repeating_above(&site.reader(), child).unwrap(), None);
@@ -422,7 +423,7 @@ fn child_is_repeated_by_a_new_start_of_its_parent() {
 #[test]
 fn new_start_repeats_the_children_of_earlier_jobs_of_a_chain() {
     let (mut site, job, fence) = running(RETRIES);
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let first = child(job, "/do/0/a", true);
     site.must(records(job, fence, 0, vec![begins(&first)], Next::Continue));
     let first_fence = site.assign(first.job, 2, 1);

@@ -2,15 +2,14 @@
 
 use fleet_core::limits::{OCCURRENCES_KEPT_MAX, QUEUE_JOBS_MAX, SCHEDULED_JOBS_MAX};
 use fleet_core::{Digest, JobId, Timestamp};
-use fleet_replication::command::{
-    Action, ManagedObject, Outcome, Publication, QueueCommand, Refusal, ScheduleCommand, TEAMS_VERSION,
-};
+use fleet_replication::command::{Action, ManagedObject, Outcome, Publication, QueueCommand, Refusal, ScheduleCommand};
 use fleet_store::StateRead;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     CatchUp, Content, DEFAULT_QUEUE, EventPlace, JobState, Milestone, Occurrence, OccurrenceResult, Overlap,
     QueueRules, Schedule, SchedulePlan, StopCause, Terms, Timing,
 };
+use fleet_store::since;
 use fleet_store::state::tables::{DEFINITIONS, EVENT_SCHEDULES, EVENTS, QUEUES, SITE};
 use fleet_store::state::{jobs, queues, schedules};
 
@@ -140,7 +139,7 @@ fn job_and_its_retry_have_the_time_of_the_tick() {
     let time = |site: &TestSite, job| schedules::time_of(&site.reader(), job).unwrap();
     site.must(tick(2_000, Some(3_000)));
     assert_eq!(time(&site, of_tick(2_000)), None, "older members would not write the row");
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     site.must(tick(3_000, Some(4_000)));
     end(&mut site, of_tick(3_000));
     let mut retry = submission(2);
@@ -155,7 +154,7 @@ fn job_and_its_retry_have_the_time_of_the_tick() {
 #[test]
 fn event_is_no_scheduled_time() {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     site.must(put(plan(on(&["paid"]), Overlap::Allow), None, true));
     site.must(publish(1));
     site.must(events(0, 1, &[1]));
@@ -166,7 +165,7 @@ fn event_is_no_scheduled_time() {
 #[test]
 fn only_a_following_schedule_gets_another_version() {
     let mut site = site_with(every(Overlap::Allow));
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     let (mut spec, definition) = (submission(1).spec, Content::inline("[2]"));
     let from = std::mem::replace(&mut spec.definition, Digest::of(b"[2]"));
     let change =
@@ -184,7 +183,7 @@ fn only_a_following_schedule_gets_another_version() {
 #[test]
 fn renewed_needs_keep_the_time_of_the_last_change() {
     let mut site = site_with(every(Overlap::Allow));
-    site.must(Action::Gate { version: fleet_replication::command::TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     let before = schedule(&site);
     let mut spec = before.plan.spec;
     spec.capabilities.push("shell".to_owned());
@@ -286,7 +285,7 @@ fn missed_ticks_are_counted_and_start_nothing() {
 #[test]
 fn parts_of_one_outage_are_listed_together() {
     let mut site = site_with(every(Overlap::Queue));
-    site.must(Action::Gate { version: fleet_replication::command::TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     for (tick, missed, next) in [(2_000, 3, 5_000), (5_000, 4, 9_000)] {
         let next = Some(Timestamp(next));
         let name = NAME.to_owned();

@@ -4,12 +4,13 @@
 use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::{
-    AccessCommand, Action, Batch, Command, Next, Outcome, QueueCommand, Records, Refusal, TEAMS_VERSION,
+    AccessCommand, Action, Batch, Command, Next, Outcome, QueueCommand, Records, Refusal,
 };
 use fleet_store::record::{
     CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules, Resolution,
     ResolutionKind, Share, StopCause, Terms,
 };
+use fleet_store::since;
 use fleet_store::state::listing::{self, Filter};
 use fleet_store::state::tables::{EVENT_ORIGINS, NAMESPACE_REFERENCES, POLICY_SHARES, REFERENCES};
 use fleet_store::state::{events, queues};
@@ -23,7 +24,7 @@ const ALL: usize = usize::MAX;
 /// A site with the queue `q`, just before its last member is upgraded.
 fn site() -> TestSite {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TEAMS_VERSION - 1 });
+    site.must(Action::Gate { version: since::TEAMS - 1 });
     site.must(put_queue("q"));
     site
 }
@@ -75,7 +76,7 @@ fn only_a_discarded_job_frees_its_own_reference() {
     // The first job has its reference in the table of a release.
     let mut site = site();
     site.must(item(1, "alpha", None));
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     assert!(matches!(site.refused(discard_and_free(1)), Refusal::WrongState { .. }));
     fail(&mut site, 1);
     assert_eq!(site.must(discard_and_free(1)), Outcome::Done);
@@ -104,7 +105,7 @@ fn reference_of_a_release_stays_with_its_namespace() {
     assert_eq!(site.refused(item(2, "beta", None)), taken_by(1), "older members refuse it too");
     assert!(site.reader().scan(&NAMESPACE_REFERENCES, &(), None, ALL).unwrap().is_empty());
 
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     assert_eq!(site.refused(item(2, "alpha", None)), taken_by(1));
     site.must(item(2, "beta", None));
     assert_eq!(site.refused(item(3, "beta", None)), taken_by(2));
@@ -139,7 +140,7 @@ fn origins_are_stored_from_the_gate_and_expire() {
     };
     emit(&mut site, 1);
     assert_eq!(events::log(&site.reader()).unwrap().last, 2, "the emitted event, and the start of the job");
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     emit(&mut site, 2);
     let namespace = submission(2).spec.workflow.namespace;
     let of = |kind| EventOrigin { kind, name: job_id(2).to_string(), namespace: namespace.clone() };
@@ -154,7 +155,7 @@ fn origins_are_stored_from_the_gate_and_expire() {
 #[test]
 fn namespaces_of_a_queue_end_with_it() {
     let mut site = site();
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     assert!(matches!(site.refused(limit(&["beta"], true)), Refusal::ObjectExists { .. }));
     site.must(limit(&["beta"], false));
     site.must(put_queue("q"));
@@ -172,7 +173,7 @@ fn share_ends_with_the_next_change_of_its_policy() {
         [AccessCommand::PutPolicy { key: key(), quota: None, calendar: None }, AccessCommand::DeletePolicy(key())]
     {
         let mut site = site();
-        site.must(Action::Gate { version: TEAMS_VERSION });
+        site.must(Action::Gate { version: since::TEAMS });
         site.must(with_share());
         assert!(site.reader().get(&POLICY_SHARES, &key()).unwrap().is_some());
         site.must(Action::Access(Box::new(next)));
@@ -187,7 +188,7 @@ fn commands_and_rows_of_teams_keep_their_bytes() {
     let policy = [[0x30, 5, 1, b'a', 1, b'*', 0, 0].as_slice(), &share].concat();
     let freeing = [[0x2c, 6, 16].as_slice(), job_id(1).as_bytes(), &[1, 1, b'a', 7, 0]].concat();
     for (action, end) in [(limit(&["a"], true), limited), (with_share(), policy), (discard_and_free(1), freeing)] {
-        assert_eq!(action.version(), TEAMS_VERSION);
+        assert_eq!(action.version(), since::TEAMS);
         let batch = Batch { commands: vec![Command { id: CommandId(1), at: Timestamp(1), action }] };
         assert_eq!(batch.encode().unwrap()[4..], end[..]);
     }
@@ -200,7 +201,7 @@ fn commands_and_rows_of_teams_keep_their_bytes() {
 #[test]
 fn queue_holds_keys_until_it_is_changed_or_deleted() {
     let mut site = TestSite::new();
-    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(Action::Gate { version: since::TEAMS });
     let hold = |is_new| {
         let (name, rules) = ("q".to_owned(), QueueRules::default());
         command(QueueCommand::PutLimited { name, rules, is_new, namespaces: Vec::new(), holds_keys: true })

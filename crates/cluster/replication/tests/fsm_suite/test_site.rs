@@ -8,8 +8,8 @@ use fleet_replication::command::{
 };
 use fleet_replication::fsm::{Applied, EntryPosition, apply};
 use fleet_store::record::{
-    Approval, CommandId, Content, DEFAULT_QUEUE, Founding, Job, JobSpec, JobState, JournalMark, JournalRecord,
-    NodeProfile, QueueCounters, QueueRules, Site, StopCause, Terms, WorkflowName,
+    Approval, Authorship, CommandId, Content, DEFAULT_QUEUE, Founding, Job, JobSpec, JobState, JournalMark,
+    JournalRecord, NodeProfile, QueueCounters, QueueRules, Site, StopCause, Terms, WorkflowName,
 };
 use fleet_store::state::{jobs, listing, queue, queues};
 use fleet_store::{RawRow, StateRead, StateReader, Store};
@@ -219,7 +219,7 @@ pub(crate) fn submission(number: u8) -> Submission {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
-        principal: None,
+        principal: Authorship::Unrecorded,
     };
     let input = Content::inline("{}");
     Submission { job: job_id(number), spec, priority: 10, input, definition: Some(Content::inline(DEFINITION)) }

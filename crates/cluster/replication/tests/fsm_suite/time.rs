@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use fleet_core::{JobId, Timestamp};
-use fleet_replication::command::{Action, Outcome, QueueCommand, ScheduleCommand, TIME_VERSION, TimeCommand};
+use fleet_replication::command::{Action, Outcome, QueueCommand, ScheduleCommand, TimeCommand};
 use fleet_store::record::{
     JobState, OccurrenceResult, Overlap, Resolution, ResolutionKind, StopCause, Timeline, Timing,
 };
+use fleet_store::since;
 use fleet_store::state::retention::open_dead_letters;
 use fleet_store::state::{jobs, schedules, time};
 
@@ -16,7 +17,7 @@ use crate::fsm_suite::test_site::TestSite;
 const YEAR_MS: u64 = 365 * 86_400_000;
 
 pub(crate) fn begin_timeline(site: &mut TestSite) {
-    site.must(Action::Gate { version: TIME_VERSION });
+    site.must(Action::Gate { version: since::TIME });
     site.must(Action::Time(TimeCommand::Count { from_ms: 0, added_ms: 0 }));
 }
 

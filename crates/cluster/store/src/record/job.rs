@@ -8,7 +8,7 @@ use fleet_core::{Digest, Fence, JobId, NodeId, SessionId, SiteName, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
-use super::principal::{JobPrincipal, StoredSpec};
+use super::principal::{Authorship, StoredSpec};
 use super::reason::{EXTERNAL_TAG, Reason, WorkerLease};
 
 /// Identifies a command, so that repeats are recognized.
@@ -147,8 +147,8 @@ pub struct JobSpec {
     pub finish_within_ms: Option<u64>,
     /// The job that this one retries.
     pub retry_of: Option<JobId>,
-    /// Its principal. `None` if it was created before its site was upgraded: it then has the rights of that release.
-    pub principal: Option<JobPrincipal>,
+    /// Its principal.
+    pub principal: Authorship,
 }
 
 /// The prefix of the word that has the mandate of a playbook. It is stored among the capabilities, so every copy of a
@@ -165,7 +165,7 @@ impl JobSpec {
 
     /// The name of the principal; empty if there is none.
     pub fn principal_name(&self) -> String {
-        self.principal.as_ref().map(|principal| principal.name.clone()).unwrap_or_default()
+        self.principal.recorded().map(|principal| principal.name.clone()).unwrap_or_default()
     }
 
     /// The credential with which a playbook calls built-in functions. This crate does not interpret the text.

@@ -1,7 +1,8 @@
 //! The principal of a job, and the stored form of a specification that has one.
 //!
-//! Invariant: a specification without a principal has the bytes of earlier releases. Those releases cannot read one with a
-//! principal, so it is written only after all nodes of a site are upgraded, and it never crosses to another site.
+//! Releases up to 0.3.0 recorded no principal, and gave secrets to all jobs. Decoding makes that explicit, as
+//! [`Authorship::Unrecorded`]. So waiting jobs, retries, log entries and backups of that time keep their rights and their bytes,
+//! and nothing is rewritten. A new specification never has that value: it has no rights until it is admitted.
 
 use fleet_core::{Digest, JobId, SiteName};
 use serde::{Deserialize, Serialize};
@@ -9,13 +10,45 @@ use serde::{Deserialize, Serialize};
 use super::job::{JobSpec, WorkflowName};
 
 /// The caller that submitted a job, or that created its schedule or trigger.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobPrincipal {
     /// The caller as the audit log names it, such as `API key scanner`. Empty for the child of a job without a principal.
     pub name: String,
     /// Whether the site trusted the author of the definition when it accepted the job. If not, the job gets secrets only
     /// while a trusted site has deployed the same definition.
     pub may_use_secrets: bool,
+}
+
+/// What a specification says about its principal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Authorship {
+    /// A release up to 0.3.0 has stored the specification. It keeps the rights of that release.
+    Unrecorded,
+    /// The principal.
+    Recorded(JobPrincipal),
+}
+
+impl Authorship {
+    /// That of a specification that nobody has admitted. It gets no secrets.
+    pub fn not_admitted() -> Self {
+        Self::Recorded(JobPrincipal::default())
+    }
+
+    /// The principal, if one was recorded.
+    pub fn recorded(&self) -> Option<&JobPrincipal> {
+        match self {
+            Self::Unrecorded => None,
+            Self::Recorded(principal) => Some(principal),
+        }
+    }
+
+    /// Whether the definition gets secrets also if it is not deployed.
+    pub fn may_use_secrets(&self) -> bool {
+        match self {
+            Self::Unrecorded => true,
+            Self::Recorded(principal) => principal.may_use_secrets,
+        }
+    }
 }
 
 /// A [`JobSpec`] as it is encoded.
@@ -33,7 +66,7 @@ pub(super) struct StoredSpec {
 }
 
 /// The end of a specification. Earlier releases have an `Option<JobId>` here, which postcard encodes like the first two
-/// variants. Further fields need a new variant.
+/// variants.
 #[derive(Serialize, Deserialize)]
 enum LastFields {
     None,
@@ -46,9 +79,9 @@ impl From<JobSpec> for StoredSpec {
         let JobSpec { workflow, definition, interpreter, site, tags, capabilities, lost_max, finish_within_ms, .. } =
             spec;
         let last = match (spec.retry_of, spec.principal) {
-            (None, None) => LastFields::None,
-            (Some(job), None) => LastFields::RetryOf(job),
-            (retry_of, Some(principal)) => LastFields::WithPrincipal { retry_of, principal },
+            (None, Authorship::Unrecorded) => LastFields::None,
+            (Some(job), Authorship::Unrecorded) => LastFields::RetryOf(job),
+            (retry_of, Authorship::Recorded(principal)) => LastFields::WithPrincipal { retry_of, principal },
         };
         Self { workflow, definition, interpreter, site, tags, capabilities, lost_max, finish_within_ms, last }
     }
@@ -68,9 +101,9 @@ impl From<StoredSpec> for JobSpec {
             last,
         } = stored;
         let (retry_of, principal) = match last {
-            LastFields::None => (None, None),
-            LastFields::RetryOf(job) => (Some(job), None),
-            LastFields::WithPrincipal { retry_of, principal } => (retry_of, Some(principal)),
+            LastFields::None => (None, Authorship::Unrecorded),
+            LastFields::RetryOf(job) => (Some(job), Authorship::Unrecorded),
+            LastFields::WithPrincipal { retry_of, principal } => (retry_of, Authorship::Recorded(principal)),
         };
         Self {
             workflow,
@@ -108,9 +141,13 @@ mod tests {
         for retry_of in [None, Some(JobId::from_bytes([7; 16]))] {
             let released = postcard::to_allocvec(&(&head, retry_of)).unwrap();
             let mut spec: JobSpec = postcard::from_bytes(&released).unwrap();
-            assert_eq!((spec.retry_of, &spec.principal, encoded(&spec)), (retry_of, &None, released));
+            assert_eq!((spec.retry_of, &spec.principal, encoded(&spec)), (retry_of, &Authorship::Unrecorded, released));
+            assert!(spec.principal.may_use_secrets());
 
-            spec.principal = Some(JobPrincipal { name: "ann".into(), may_use_secrets: true });
+            spec.principal = Authorship::not_admitted();
+            assert!(!postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap().principal.may_use_secrets());
+
+            spec.principal = Authorship::Recorded(JobPrincipal { name: "ann".into(), may_use_secrets: true });
             assert_eq!(encoded(&spec), postcard::to_allocvec(&(&head, 2_u8, retry_of, "ann", true)).unwrap());
             assert_eq!(postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap(), spec);
         }

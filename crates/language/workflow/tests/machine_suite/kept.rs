@@ -178,18 +178,12 @@ fn latest_iteration_of_a_loop_is_repeated() {
 #[test]
 fn latest_attempt_decides_what_is_kept() {
     let tasks = json!([call("a"), call("b"), call("c")]);
-    for (failed, again, shared) in [(Some(2), &["b"][..], 2), (None, &["a", "b"], 6)] {
+    for (failed, again) in [(Some(2), &["b"][..]), (None, &["a", "b"])] {
         let job = Job::start(&tasks).completes(&["a"]).ends("b", status(500));
         let job = job.with(Event::Retried { failed, at_ms: START_MS + 5_000 });
         assert_eq!(job.continued(&tasks, None, &[]).running(), ["/do/1/b"], "cancelled before the next attempt");
         let job = job.with(Event::started(START_MS + 9_000)).completes(again).ends("c", status(500));
         assert_eq!(job.continued(&tasks, None, &[]).running(), ["/do/2/c"], "{failed:?}");
-        let length = |from| {
-            job.plan(&tasks, from, &[])
-                .unwrap()
-                .shared_length(machine("first", &job.workflow, &json!({})), &job.journal)
-        };
-        assert_eq!([length(None), length(Some("b"))], [u32::try_from(job.journal.len() - 1).ok(), Some(shared)]);
     }
 }
 
@@ -213,8 +207,6 @@ fn other_branches_keep_their_results_and_keys() {
         "/do/1/f/fork/branches/1/b/do/0/b1",
         "the whole fork"
     );
-    let old = machine("first", &job.workflow, &json!({}));
-    assert_eq!(job.plan(&tasks, None, &[]).unwrap().shared_length(old, &job.journal), None, "older nodes lose the key");
 }
 
 #[test]

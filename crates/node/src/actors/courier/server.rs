@@ -10,7 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use fleet_core::limits::COURIER_BATCH_ITEMS_MAX;
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_replication::command::{Moving, Outcome, TEAMS_VERSION};
+use fleet_replication::command::{Moving, Outcome};
 use fleet_store::record::{Payload, PeerSite, Serial};
 use fleet_store::state::{jobs, moves};
 
@@ -92,8 +92,7 @@ impl CourierServer {
     /// Processes a batch of site `from` as far as possible.
     async fn process(&self, from: SiteName, mut batch: CourierBatch) -> Result<BatchReply, Error> {
         let (source, robots) = self.check(from, &batch)?;
-        let has_principals = read_state(jobs::site(&self.group.reader()?))?.gate >= TEAMS_VERSION;
-        batch.attach_principals(|named| self.rules.principal(&source.site, named).filter(|_| has_principals))?;
+        batch.attach_principals(|named| self.rules.principal(&source.site, named))?;
         let passed = read_state(moves::peer(&self.group.reader()?, source.group))?.map(|peer| peer.passed);
         let receiver = BatchReceiver {
             group: Arc::clone(&self.group),

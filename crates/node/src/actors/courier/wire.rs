@@ -3,7 +3,7 @@
 use fleet_core::encoding::Format;
 use fleet_core::{Digest, Error, ErrorKind, GroupId, JobId, Timestamp};
 use fleet_replication::command::{Report, Submission};
-use fleet_store::record::{Content, JobPrincipal, Payload, Serial, Verdict};
+use fleet_store::record::{Authorship, Content, JobPrincipal, Payload, Serial, Verdict};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -49,7 +49,9 @@ impl CourierBatch {
     /// cannot read a job with a principal, but ignore a definition that no job uses.
     pub(super) fn detach_principals(&mut self) -> Result<(), Error> {
         for MovedJob { submission, .. } in &mut self.moves {
-            if let Some(principal) = submission.spec.principal.take() {
+            if let Authorship::Recorded(principal) =
+                std::mem::replace(&mut submission.spec.principal, Authorship::Unrecorded)
+            {
                 self.definitions.push((principal_key(submission.job), Content::Inline(encode(&principal)?)));
             }
         }
@@ -59,7 +61,7 @@ impl CourierBatch {
     /// Gives each job the principal that `judge` makes of the one that its site has sent.
     pub(super) fn attach_principals(
         &mut self,
-        judge: impl Fn(Option<JobPrincipal>) -> Option<JobPrincipal>,
+        judge: impl Fn(Option<JobPrincipal>) -> Authorship,
     ) -> Result<(), Error> {
         for MovedJob { submission, .. } in &mut self.moves {
             let key = principal_key(submission.job);

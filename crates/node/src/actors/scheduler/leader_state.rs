@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
-use fleet_replication::command::{PatienceCommand, TIME_VERSION, interpreter_of};
+use fleet_replication::command::{PatienceCommand, interpreter_of};
 use fleet_replication::fsm::Event;
 use fleet_store::StateReader;
 use fleet_store::record::{Assignment, Job, JobState, NodeStanding, Patience, StopCause};
@@ -179,7 +179,6 @@ impl LeaderState {
         self.node_standings = nodes.into_iter().map(|node| (node.id, node.standing)).collect();
         let site = jobs::site(reader).map_err(Error::store("read the site"))?;
         self.is_held = site.hold.is_some();
-        self.keyless.can_get_keys = site.gate >= TIME_VERSION;
         self.interpreter = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(site.gate));
         self.pinned_version = interpreter_of(site.gate);
         Ok(())

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use fleet_core::{NodeId, SessionId};
 use fleet_store::record::StopCause;
 
-use crate::decisions::placement::{INTERPRETER_CAPABILITY, tags_of_node};
+use crate::decisions::placement::tags_of_node;
 use crate::decisions::session::{HeartbeatResponse, HeldJob, LeaderTerm};
 use crate::robot_stream::RobotReport;
 
@@ -93,7 +93,7 @@ impl RobotConnections {
         let is_new = connection.report != report;
         if is_new {
             (connection.tags, connection.capabilities) =
-                (tags_of_node(&report.node_name, &report.tags), capabilities_of(&report));
+                (tags_of_node(&report.node_name, &report.tags), report.capabilities.as_slice().into());
             connection.report = report;
         }
         is_new
@@ -146,15 +146,4 @@ impl RobotConnection {
     pub fn accepts_orders(&self) -> bool {
         self.work.is_some()
     }
-}
-
-/// The complete capabilities of a robot. A robot that reports no interpreter runs an older version that only had the
-/// first one.
-fn capabilities_of(report: &RobotReport) -> Arc<[String]> {
-    let mut capabilities = report.capabilities.clone();
-    if !capabilities.iter().any(|word| word.starts_with(INTERPRETER_CAPABILITY)) {
-        capabilities.push(format!("{INTERPRETER_CAPABILITY}1"));
-        capabilities.sort();
-    }
-    capabilities.into()
 }

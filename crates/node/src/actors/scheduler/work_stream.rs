@@ -17,7 +17,6 @@ use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId, SessionId};
 use fleet_replication::command::{Action, Next, Outcome, Records, Refusal};
 use fleet_store::record::{Content, JournalMark, Payload};
-use fleet_store::state::jobs;
 use fleet_workflow::machine::event::ErrorObject;
 
 use super::actor::SchedulerMessage;
@@ -141,7 +140,6 @@ async fn propose(
 ) -> Result<Option<WorkCommand>, Error> {
     let held_job = HeldJob { job: records.job, fence: records.fence };
     let (from, leaves) = (records.from, records.next != Next::Continue);
-    adapt(&group, &mut records.next)?;
     let proposed = match store_blobs(&group, &mut records).await {
         Ok(()) => group.propose(Action::Record(records)).await,
         Err(error) => Err(error),
@@ -151,16 +149,6 @@ async fn propose(
         Err(error) if is_permanent(&error) => fail(&group, session, held_job, from, &error).await.map(Some),
         Err(error) => Err(error),
     }
-}
-
-/// Makes `next` readable for all members of the group.
-fn adapt(group: &Arc<dyn Group>, next: &mut Next) -> Result<(), Error> {
-    if matches!(next, Next::Fault { .. }) {
-        let site = jobs::site(&group.reader()?);
-        let site = site.map_err(|error| Error::new(error.kind(), "read the gate of versions").with_source(error))?;
-        next.adapt_to(site.gate);
-    }
-    Ok(())
 }
 
 /// The response for an outcome.

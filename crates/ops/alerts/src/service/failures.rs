@@ -2,8 +2,7 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::TEAMS_VERSION;
-use fleet_site_access::{check_gate, documents, not_found, read_failed};
+use fleet_site_access::{documents, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::queue::DEFAULT_QUEUE;
 use fleet_store::state::{queues, runs, schedules};
@@ -16,7 +15,6 @@ use crate::text::{invalid, required};
 pub(super) async fn put(alerting: &Alerting, request: v1::FailureRule) -> Result<v1::FailureRule, Error> {
     let rule = rule_of(request)?;
     let mut batch = alerting.batch().await?;
-    check_gate(&batch.state, TEAMS_VERSION, "notifies about failures", "add a notification")?;
     if let Some(missing) = missing_part(alerting, &batch.state, &rule)? {
         return Err(missing);
     }

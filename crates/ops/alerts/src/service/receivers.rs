@@ -2,9 +2,8 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::documents::{self, Stored};
-use fleet_site_access::{check_gate, not_found};
+use fleet_site_access::not_found;
 use fleet_store::StateReader;
 use serde_json::{Map, Value};
 
@@ -45,7 +44,6 @@ pub(super) async fn put(alerting: &Alerting, request: v1::PutReceiverRequest) ->
     let changes: Map<String, Value> =
         serde_json::from_slice(&settings).map_err(|_| invalid("the settings of a receiver must be a JSON object"))?;
     let mut batch = alerting.batch().await?;
-    check_gate(&batch.state, TEAMS_VERSION, "uses stored receivers", "store a receiver")?;
     check_not_configured(alerting, &name)?;
     let known = match (create, documents::get::<StoredReceiver>(&batch.state, &name)?) {
         (true, None) => Map::new(),

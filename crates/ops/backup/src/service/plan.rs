@@ -6,8 +6,6 @@ use fleet_archives::Place;
 use fleet_core::error::chain;
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::TEAMS_VERSION;
-use fleet_site_access::check_gate;
 use fleet_site_access::documents::{self, Changes};
 
 use crate::stored_plan::{PLAN, StoredPlan};
@@ -42,7 +40,6 @@ pub(super) async fn put(context: &Context, request: v1::PutBackupPlanRequest) ->
     check_not_configured(context)?;
     let known = {
         let state = context.site.current_reader().await?;
-        check_gate(&state, TEAMS_VERSION, "uses a stored plan", "set the backup plan")?;
         documents::get::<StoredPlan>(&state, PLAN)?
     };
     let before = known.as_ref().map(|known| known.value.clone()).unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
 use fleet_protocol::check::{Check, messages};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
@@ -55,11 +55,6 @@ impl Monitor {
         let request = v1::GetHealthRequest { all: false };
         match nodes::ask(&self.site, member.id, PATIENCE, MonitorClient::get_health, request).await {
             Ok(mut response) => response.nodes.pop().unwrap_or_else(|| down("its response is empty".to_owned())),
-            // Older programs refuse methods that they do not know.
-            Err(error) if matches!(error.kind, ErrorKind::Unsupported | ErrorKind::PermissionDenied) => {
-                let check = Check::warn("responds", "its program is too old for this request", "Upgrade its fleetd.");
-                without("unknown", check)
-            }
             Err(error) => down(error.to_string()),
         }
     }

@@ -5,7 +5,7 @@ use fleet_core::Error;
 use fleet_protocol::check::Check;
 use fleet_protocol::scope::Scope;
 use fleet_site_access::read_failed;
-use fleet_store::record::JobState;
+use fleet_store::record::{Authorship, JobState};
 use fleet_store::state::listing::{self, Filter, ROWS_PER_PAGE_MAX};
 use fleet_store::state::schedules;
 
@@ -49,9 +49,11 @@ impl Monitor {
             let page = schedules::list(&state, after.as_deref(), SCHEDULES_PER_READ).map_err(read_failed)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
-            risks
-                .schedules
-                .extend(page.into_iter().filter(|(_, one)| one.plan.spec.principal.is_none()).map(|(name, _)| name));
+            risks.schedules.extend(
+                page.into_iter()
+                    .filter(|(_, one)| one.plan.spec.principal == Authorship::Unrecorded)
+                    .map(|(name, _)| name),
+            );
         }
         let filter = Filter {
             states: JobState::ALL.into_iter().filter(|state| !state.is_ended()).collect(),
@@ -61,9 +63,12 @@ impl Monitor {
         let mut below = None;
         loop {
             let page = listing::list(&state, &filter, below, ROWS_PER_PAGE_MAX).map_err(read_failed)?;
-            risks
-                .jobs
-                .extend(page.jobs.iter().filter(|(.., spec)| spec.principal.is_none()).map(|(id, ..)| id.to_string()));
+            risks.jobs.extend(
+                page.jobs
+                    .iter()
+                    .filter(|(.., spec)| spec.principal == Authorship::Unrecorded)
+                    .map(|(id, ..)| id.to_string()),
+            );
             below = page.next;
             if below.is_none() {
                 return Ok(risks);

@@ -4,9 +4,8 @@
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
-use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::state::jobs;
 use fleet_workflow::connector::{Connector, FILE_BYTES_MAX, is_built_in};
@@ -64,7 +63,6 @@ impl ConnectionKeeper {
         check_name(&name, within)?;
 
         let state = self.site().current_reader().await?;
-        check_gate(&state, TIME_VERSION, "supports connectors", "deploy a connector")?;
         let known = documents::get::<Deployed>(&state, &name)?;
         // An earlier job may have been written for a deleted connector with this name, so it gets no first version either.
         let first_job = jobs::site(&state).map_err(read_failed)?.counters.submitted + 1;

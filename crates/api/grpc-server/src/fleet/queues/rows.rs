@@ -8,8 +8,8 @@ use fleet_core::{Error, ErrorKind, JobId};
 use fleet_node::JobRequest;
 use fleet_protocol::pb::v1;
 use fleet_protocol::text::job_id;
-use fleet_replication::command::{Action, QueueCommand, TIME_VERSION};
-use fleet_site_access::{check_gate, gate, read_failed};
+use fleet_replication::command::{Action, QueueCommand};
+use fleet_site_access::read_failed;
 use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace, RowState};
 use fleet_store::record::cleanup::has_failed_after_cancellation;
 use fleet_store::record::{Content, Terms};
@@ -42,7 +42,7 @@ impl FleetService {
             let rows = batches::batch(&reader, id).map_err(read_failed)?.unwrap_or_default().rows;
             jobless += rows[RowState::Refused as usize] + rows[RowState::Skipped as usize];
         }
-        Ok(gate(&reader)? >= TIME_VERSION && jobless < JOBLESS_ROWS_MAX)
+        Ok(jobless < JOBLESS_ROWS_MAX)
     }
 
     /// Adds the items of `request` as rows of `file`.
@@ -129,7 +129,7 @@ impl FleetService {
         request: v1::AddJobsRequest,
     ) -> Result<v1::AddJobsResponse, Error> {
         self.check_reserve()?;
-        check_gate(&self.site.current_reader().await?, TIME_VERSION, "has batches", "correct rows")?;
+        self.site.current_reader().await?;
         check_rows(&request)?;
         let taken = self.take_items(&request).await?;
 

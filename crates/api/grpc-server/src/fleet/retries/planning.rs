@@ -4,10 +4,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fleet_core::limits::{CONTINUED_JOURNAL_BYTES_MAX, CONTINUED_RECORDS_MAX};
+use fleet_core::limits::CONTINUED_JOURNAL_BYTES_MAX;
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{TEAMS_VERSION, TIME_VERSION};
 use fleet_site_access::read_failed;
 use fleet_store::record::{Ending, JobState, Resolution};
 use fleet_store::state::{chains, jobs as state, schedules};
@@ -35,8 +34,6 @@ const CHILD_ENDS_WITHIN: Duration = Duration::from_secs(2);
 pub(super) enum Continuation {
     /// An empty one.
     None,
-    /// This number of the ended job's records. Used until all nodes know drafts.
-    Records(u32),
     /// A new one. The child jobs that it continues have their own.
     Drafts { own: Box<NewJournal>, children: Vec<NewJournal> },
 }
@@ -46,7 +43,7 @@ impl Continuation {
     pub(super) fn continued_children(&self) -> BTreeSet<JobId> {
         match self {
             Self::Drafts { children, .. } => children.iter().map(|child| child.plan.ended).collect(),
-            Self::None | Self::Records(_) => BTreeSet::new(),
+            Self::None => BTreeSet::new(),
         }
     }
 }
@@ -203,22 +200,9 @@ impl FleetService {
         if !planning.view.choices.is_empty() && planning.view.refusal.is_empty() {
             planning.view.refusal = fleet_protocol::retries::open_choices(&planning.view.choices);
         }
-        let is_upgrading = state::site(&self.site.reader()?).map_err(read_failed)?.gate < TEAMS_VERSION;
         planning.view.from_beginning = planned.plan.is_empty();
-        if planned.plan.is_empty() && (is_upgrading || order.start != Start::Failure || !planned.plan.needs_journal()) {
+        if planned.plan.is_empty() && (order.start != Start::Failure || !planned.plan.needs_journal()) {
             return Ok(Planned { plan: planning.view, continuation: Continuation::None });
-        }
-        if is_upgrading && new.corrected.is_none() {
-            let Replay { machine, events, .. } =
-                self.replay_of(rows).await?.map_err(|unreadable| unreadable.refusal(rows.id))?;
-            let PlannedJob { plan, .. } = planned;
-            let shared = with_big_stack(rows.id, move || plan.shared_length(machine, &events)).await?;
-            let Some(length) = shared.filter(|length| *length as usize <= CONTINUED_RECORDS_MAX) else {
-                let message = format!("cannot continue job {} until all nodes of this site are upgraded", rows.id);
-                return Err(Error::new(ErrorKind::FailedPrecondition, message)
-                    .with_next_step("Upgrade fleetd on all nodes, and start or remove nodes that are down."));
-            };
-            return Ok(Planned { plan: planning.view, continuation: Continuation::Records(length) });
         }
         let own = Box::new(planning.journal(&pair, planned));
         Ok(Planned { plan: planning.view, continuation: Continuation::Drafts { own, children: planning.children } })
@@ -312,9 +296,6 @@ impl Planning<'_> {
             Ok::<_, String>(history)
         });
         let mut history = read.await?.map_err(|reason| cannot_continue(id, reason))?;
-        if state::site(&service.site.reader()?).map_err(read_failed)?.gate < TIME_VERSION {
-            history.limit_to_earlier_release();
-        }
 
         let new =
             service.machine(pair.job, pair.program.clone()).await?.map_err(|unreadable| unreadable.refusal(id))?;

@@ -12,11 +12,9 @@ use fleet_core::limits::SCHEDULES_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_node::JobRequest;
 use fleet_node::catalog::{WorkflowRow, latest, order};
-use fleet_node::decisions::routing::fit_to_site;
-use fleet_replication::command::{Action, ScheduleCommand, TEAMS_VERSION, TIME_VERSION};
-use fleet_site_access::{check_gate, gate, next_beat, read_failed};
-use fleet_store::StateReader;
-use fleet_store::record::{Content, JobPrincipal, Schedule, SchedulePlan, WorkflowName};
+use fleet_replication::command::{Action, ScheduleCommand};
+use fleet_site_access::{next_beat, read_failed};
+use fleet_store::record::{Authorship, Content, JobPrincipal, Schedule, SchedulePlan, WorkflowName};
 use fleet_store::state::schedules;
 
 use super::{find, job_request};
@@ -55,7 +53,7 @@ fn is_lasting(error: &Error) -> bool {
 /// Updates the schedules whenever this node leads. Ends with the service, which it does not keep alive.
 async fn run(shared: Weak<Shared>) {
     let Some(mut changes) = shared.upgrade().map(|shared| shared.catalogs.catalog().changes()) else { return };
-    // The term in which the schedules were compared with the present catalog, and whether all nodes were upgraded then.
+    // The term in which the schedules were compared with the present catalog.
     let mut compared = None;
     loop {
         tokio::select! {
@@ -67,14 +65,11 @@ async fn run(shared: Weak<Shared>) {
         }
         let Some(service) = shared.upgrade().map(FleetService::without_sender) else { return };
         let Some(term) = service.site.group().serving_term() else { continue };
-        // The gate never falls, so an idle leader need not read it again.
-        let is_upgraded = compared == Some((term, true))
-            || service.site.reader().and_then(|state| gate(&state)).is_ok_and(|gate| gate >= TIME_VERSION);
-        if compared == Some((term, is_upgraded)) {
+        if compared == Some(term) {
             continue;
         }
         match service.update_followers().await.and(service.update_needs().await) {
-            Ok(()) => compared = Some((term, is_upgraded)),
+            Ok(()) => compared = Some(term),
             Err(error) => {
                 let error = fleet_core::error::chain(&error);
                 tracing::warn!(%error, "cannot give schedules the latest release of their workflow");
@@ -110,13 +105,7 @@ impl FleetService {
     }
 
     /// Refuses to let a schedule with `plan` follow its workflow. `has_file`: the request names the workflow.
-    pub(super) async fn check_follower(
-        &self,
-        reader: &StateReader,
-        plan: &SchedulePlan,
-        has_file: bool,
-    ) -> Result<(), Error> {
-        check_gate(reader, TEAMS_VERSION, "can follow the latest release", "change a schedule")?;
+    pub(super) async fn check_follower(&self, plan: &SchedulePlan, has_file: bool) -> Result<(), Error> {
         let WorkflowName { namespace, name, .. } = &plan.spec.workflow;
         // Waits for a workflow that another node has just deployed.
         match self.deployed_file(&format!("{namespace}/{name}")).await {
@@ -193,8 +182,8 @@ impl FleetService {
         if let Some(site) = job.site.as_ref().filter(|site| **site != self.identity.site) {
             return Err(refused(format!("{} runs at site {site}", row.name)));
         }
-        job.spec.principal = Some(JobPrincipal { name: plan.spec.principal_name(), may_use_secrets: row.is_trusted });
-        fit_to_site(&mut job.spec, gate(&self.site.reader()?)?);
+        job.spec.principal =
+            Authorship::Recorded(JobPrincipal { name: plan.spec.principal_name(), may_use_secrets: row.is_trusted });
         Ok(Some(job).filter(|job| job.spec.definition != plan.spec.definition))
     }
 }

@@ -3,8 +3,8 @@
 
 use fleet_core::Error;
 use fleet_core::limits::SCHEDULES_MAX;
-use fleet_replication::command::{Action, ScheduleCommand, TIME_VERSION};
-use fleet_site_access::{gate, read_failed};
+use fleet_replication::command::{Action, ScheduleCommand};
+use fleet_site_access::read_failed;
 use fleet_store::record::JobSpec;
 use fleet_store::state::{jobs, schedules};
 use fleet_workflow::ANY_HOST_WORD;
@@ -25,11 +25,8 @@ fn may_lack_needs(spec: &JobSpec) -> bool {
 }
 
 impl FleetService {
-    /// Updates all schedules, once every node knows these needs.
+    /// Updates all schedules.
     pub(super) async fn update_needs(&self) -> Result<(), Error> {
-        if gate(&self.site.reader()?)? < TIME_VERSION {
-            return Ok(());
-        }
         let all = schedules::list(&self.site.reader()?, None, SCHEDULES_MAX as usize).map_err(read_failed)?;
         let mut result = Ok(());
         for (name, schedule) in all {

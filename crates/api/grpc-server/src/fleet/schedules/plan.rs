@@ -282,7 +282,7 @@ pub(super) fn message(plan: &SchedulePlan) -> v1::SchedulePlan {
 #[cfg(test)]
 mod tests {
     use fleet_core::{Digest, SiteName};
-    use fleet_store::record::WorkflowName;
+    use fleet_store::record::{Authorship, WorkflowName};
 
     use super::*;
 
@@ -298,7 +298,7 @@ mod tests {
             lost_max: 3,
             finish_within_ms: None,
             retry_of: None,
-            principal: None,
+            principal: Authorship::not_admitted(),
         }
     }
 

@@ -87,6 +87,8 @@ pub(crate) struct Enrolled {
     pub(crate) sealing_key: SealingKey,
     /// The data for founding this node's site, until that is done.
     pub(crate) foundation: Option<Foundation>,
+    /// The nodes of its site, if it has just joined them.
+    pub(crate) introduced: Vec<fleet_protocol::pb::v1::Node>,
 }
 
 /// This node's identity; founds or joins if the directory has none. After a restart within the process, the machine may
@@ -121,7 +123,13 @@ pub(crate) async fn enroll(
                 .with_next_step("The directory mixes the data of two nodes. Join again with an empty directory."));
         }
         tracing::info!(%node, fleet = %identity.fleet_id, site = %identity.site, "resuming");
-        return Ok(Enrolled { identity, key, sealing_key, foundation: Foundation::load(directory)? });
+        return Ok(Enrolled {
+            identity,
+            key,
+            sealing_key,
+            foundation: Foundation::load(directory)?,
+            introduced: Vec::new(),
+        });
     }
     match beginning {
         Beginning::Found => found(settings, directory, node, key, sealing_key),
@@ -207,7 +215,7 @@ fn found(
     };
     directory.save_identity(&identity)?;
     tracing::info!(%node, fleet = %fleet_id, site = %identity.site, "founded a fleet");
-    Ok(Enrolled { identity, key, sealing_key, foundation: Some(foundation) })
+    Ok(Enrolled { identity, key, sealing_key, foundation: Some(foundation), introduced: Vec::new() })
 }
 
 /// The local address that the kernel would use towards `seed`, or that of the machine if the seed cannot be

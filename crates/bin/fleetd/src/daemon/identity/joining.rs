@@ -69,13 +69,13 @@ pub(crate) async fn join_by(
             key.save(directory.path())?;
             foundation.save(directory)?;
             let identity = founder(settings, node, answer.advertise, &answer.response, &pending)?;
-            Enrolled { identity, key, sealing_key, foundation: Some(foundation) }
+            Enrolled { identity, key, sealing_key, foundation: Some(foundation), introduced: Vec::new() }
         }
         _ => {
             let key = accept(&answer.response, key, node, &entitlement)?;
             key.save(directory.path())?;
             let identity = joined(settings, node, answer.advertise, &answer.response)?;
-            Enrolled { identity, key, sealing_key, foundation: None }
+            Enrolled { identity, key, sealing_key, foundation: None, introduced: answer.response.members }
         }
     };
     directory.save_identity(&enrolled.identity)?;

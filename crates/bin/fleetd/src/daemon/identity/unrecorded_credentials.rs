@@ -12,7 +12,7 @@ use fleet_os::private;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::{ClientOptions, Credential, FleetConnection};
-use fleet_site_access::{Site, has_principals, next_beat};
+use fleet_site_access::{Site, next_beat};
 use fleet_trust::authority::validity_in_pem;
 
 use super::owner::{failed, files_in};
@@ -36,16 +36,13 @@ pub(crate) fn keep(data_dir: &Path, serial: &str, credential: &Credential) -> Re
 
 /// Records the copies as long as the node runs.
 pub(crate) async fn run(parts: Parts, data_dir: PathBuf) {
-    let mut has_seen_admin_file = false;
+    next_beat(LOOK_EVERY).await;
+    if let Err(error) = keep_admin_file(&parts, &data_dir) {
+        tracing::warn!(error = fleet_core::error::chain(&error), "the list of keys may lack `admin.json`");
+    }
+
     loop {
         next_beat(LOOK_EVERY).await;
-        // Until then, a node of the first release may lead, which has no list of keys.
-        if !has_seen_admin_file && parts.site.reader().and_then(|state| has_principals(&state)).unwrap_or(false) {
-            has_seen_admin_file = true;
-            if let Err(error) = keep_admin_file(&parts, &data_dir) {
-                tracing::warn!(error = fleet_core::error::chain(&error), "the list of keys may lack `admin.json`");
-            }
-        }
         if let Err(error) = record_all(&parts, &data_dir.join(FOLDER)).await {
             tracing::warn!(error = fleet_core::error::chain(&error), "a new credential is not in the list of keys yet");
             tokio::time::sleep(RETRY_AFTER).await;

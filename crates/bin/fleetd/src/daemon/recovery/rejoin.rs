@@ -178,7 +178,7 @@ mod tests {
             lost_max: 5,
             finish_within_ms: None,
             retry_of: None,
-            principal: None,
+            principal: fleet_store::record::Authorship::not_admitted(),
         };
         let definition = Some(Content::inline(DEFINITION));
         let input = Content::inline(r#"{"shelf":7}"#);

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::floors::FLOOR;
 use fleet_core::{BootInstant, Clock, GroupId, NodeId, SiteName, SystemClock};
 use fleet_membership::{
     Member, Membership, PacketRoute, View, WAN_NODES_MAX, WanPacket, WanTransport, site_hash, wan_nodes,
@@ -13,7 +14,6 @@ use fleet_membership::{
 use fleet_node::decisions::site_rules::SiteSet;
 use fleet_node::ports::{KnownSites, RobotOffer, SiteObstacle, Sites};
 use fleet_node::site_link::{GossipPacket, Hello, LINK_VERSION, SiteReport, WanNode, is_large};
-use fleet_replication::command::TIME_VERSION;
 use fleet_site_access::{Peers, Roster, Site};
 use fleet_sites::{Home, LinkSettings, SiteContact, SiteLinks};
 use fleet_store::record::{NodeRecord, NodeStanding, Payload, SiteRecord};
@@ -125,12 +125,6 @@ impl Home for OwnSite {
         self.site.group().serving_term().is_some()
     }
 
-    fn knows_hubs(&self) -> bool {
-        // A founder has its first link before it has raised the gate.
-        let is_own = |node: &NodeRecord| node.id == self.identity.node_id;
-        self.roster().is_some_and(|roster| roster.gate >= TIME_VERSION || roster.nodes.iter().all(is_own))
-    }
-
     fn other_leader(&self) -> Option<NodeId> {
         self.site.other_leader()
     }
@@ -173,6 +167,7 @@ impl Home for OwnSite {
                 .filter_map(|node| offer(&view, node))
                 .collect(),
             obstacle: self.obstacle(),
+            commands: Some(self.roster().map_or(FLOOR, |roster| roster.gate.max(FLOOR))),
             ..SiteReport::default()
         }
     }

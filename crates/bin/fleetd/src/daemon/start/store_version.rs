@@ -5,7 +5,8 @@
 use std::time::Duration;
 
 use fleet_core::Error;
-use fleet_replication::command::{COMMAND_VERSION, OPERATIONS_VERSION};
+use fleet_core::floors::FLOOR;
+use fleet_replication::command::COMMAND_VERSION;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::SCHEMA_VERSION;
 use fleet_store::state::jobs;
@@ -17,8 +18,7 @@ const _: () = assert!(SCHEMA_VERSION == COMMAND_VERSION);
 
 /// Raises the schema with the gate of command versions. Ends when both have reached the version of this program.
 pub(crate) async fn follow_gate(site: Site) {
-    // Releases before this version open only the first schema, although they know later commands.
-    let mut marked = OPERATIONS_VERSION - 1;
+    let mut marked = FLOOR - 1;
     while marked < COMMAND_VERSION {
         match mark(&site, marked).await {
             Ok(version) => marked = version,

@@ -12,7 +12,7 @@ use fleet_membership::Membership;
 use fleet_node::catalog::{self, Catalog, CatalogTrust, Freshness, SyncPolicy};
 use fleet_node::decisions::site_rules::SiteRules;
 use fleet_protocol::Revocation;
-use fleet_site_access::{CatalogPort, Roster, Site, gate, next_beat};
+use fleet_site_access::{CatalogPort, Roster, Site, next_beat};
 use fleet_sites::deployments::NodeSignatures;
 use fleet_sites::vouching::{AuthoritySignatures, key_of, revocation_of, vouch};
 use fleet_store::Store;
@@ -78,8 +78,7 @@ pub(crate) fn workflows(
     let port = CatalogPort::new(site.clone(), identity.site.clone(), membership.clone());
     let freshness = Freshness::new(catalog.clone(), Arc::new(port));
     let intake = Intake::new(identity.site.clone(), interpreter.clone());
-    let site = site.clone();
-    Workflows::new(freshness, intake, move || gate(&site.reader()?))
+    Workflows::new(freshness, intake)
 }
 
 /// Synchronizes the copy with those of the site's other nodes.

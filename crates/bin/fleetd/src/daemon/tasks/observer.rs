@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::floors::FLOOR;
 use fleet_core::{BootInstant, Clock, NodeId, SystemClock};
 use fleet_grpc_server::current_profile;
 use fleet_membership::{GroupStatus, Membership, Metadata, NodeState, Protocols, View, site_hash};
@@ -237,7 +238,8 @@ fn addresses(view: &View) -> Vec<(NodeId, String)> {
 /// The newest command version that a living node can apply.
 fn commands_of(view: &View, node: NodeId) -> Option<u32> {
     let metadata = view.get(node).filter(|member| view.is_active(member.node))?.metadata.as_ref()?;
-    Some(u32::from(metadata.protocols.commands))
+    // A node that is starting publishes its group and its versions later.
+    metadata.group.map(|_| u32::from(metadata.protocols.commands))
 }
 
 /// The admitted nodes as gossip reports them at `now`. `down_since` stores the start of each node's failure.
@@ -250,7 +252,9 @@ fn site_view(
     let nodes = nodes
         .iter()
         .map(|node| {
-            if view.is_active(node.id) {
+            let commands = commands_of(view, node.id);
+            // A node below the floor gets no entries, so it is of no more use to the group than one that is down.
+            if view.is_active(node.id) && commands.is_none_or(|version| version >= FLOOR) {
                 down_since.remove(&node.id);
             } else {
                 down_since.entry(node.id).or_insert(now);
@@ -261,7 +265,7 @@ fn site_view(
                 is_removed: node.standing == NodeStanding::Removed,
                 is_isolated: node.standing == NodeStanding::ISOLATED,
                 declines_vote: node.profile.tags.iter().any(|tag| tag == NO_VOTE_TAG),
-                commands: commands_of(view, node.id),
+                commands,
             }
         })
         .collect();

@@ -8,13 +8,14 @@
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::schedule::DroppedTimes;
 use fleet_store::record::{Backfill, OccurrenceResult, Overlap};
+use fleet_store::since;
 use fleet_store::state::tables::{BACKFILLS, DROPPED_TIMES, SCHEDULED_JOBS};
 use fleet_store::state::{chains, schedules};
 use fleet_store::{Error, StateRead};
 
 use super::starting::{Cause, Start, accept_or_note, note};
 use super::{check_room, load, save};
-use crate::command::{ManagedObject, Outcome, TIME_VERSION};
+use crate::command::{ManagedObject, Outcome};
 use crate::fsm::scope::{Halt, Scope};
 
 /// Stores the backfill `id` of a schedule, and starts its first job if it can.
@@ -36,7 +37,7 @@ pub(super) fn begin(scope: &mut Scope<'_, '_>, name: &str, id: u128, times: &[Ti
 pub(super) fn cancel(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
     load(scope, name)?;
     let Some(known) = unfinished(scope, name)? else { return Ok(Outcome::Unchanged) };
-    if scope.site.gate >= TIME_VERSION {
+    if scope.site.gate >= since::TIME {
         let dropped = DroppedTimes(u32::try_from(known.waiting.len()).unwrap_or(u32::MAX));
         scope.transaction.put(&DROPPED_TIMES, &name.to_owned(), &dropped)?;
     }

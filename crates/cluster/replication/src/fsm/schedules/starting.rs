@@ -9,11 +9,12 @@ use fleet_store::record::{
     Content, Job, JobState, Occurrence, OccurrenceResult, Overlap, Reason, Schedule, SchedulePlan, ScheduledBy, Terms,
     Timing,
 };
+use fleet_store::since;
 use fleet_store::state::tables::{SCHEDULED_JOBS, SCHEDULED_TIMES};
 use fleet_store::state::{jobs, queues as stored_queues, schedules};
 
 use super::{backfills, earlier_jobs, save};
-use crate::command::{Refusal, Submission, TEAMS_VERSION, TIME_VERSION};
+use crate::command::{Refusal, Submission};
 use crate::fsm::scope::{Halt, Scope};
 use crate::fsm::transition::Transition;
 use crate::fsm::{cleanup, queues};
@@ -88,7 +89,7 @@ fn longest_cleanup_ms(scope: &Scope<'_, '_>, name: &str) -> Result<Option<u64>, 
 
 /// Postpones the first start of the queued `job` while a job that it replaces cleans up, which may exceed the time limit.
 pub(in crate::fsm) fn await_cleanups(scope: &Scope<'_, '_>, id: JobId, job: &mut Job) -> Result<(), Error> {
-    if scope.site.gate < TIME_VERSION || job.attempt > 0 || job.wake_at.is_some() {
+    if scope.site.gate < since::TIME || job.attempt > 0 || job.wake_at.is_some() {
         return Ok(());
     }
     let Some(by) = stored_queues::terms(scope.transaction, id)?.and_then(|terms| terms.schedule) else { return Ok(()) };
@@ -169,7 +170,7 @@ pub(super) fn accept(
         definition: None,
     };
     queues::accept(scope, &submission, &terms, None)?;
-    if start.cause != Cause::Event && scope.site.gate >= TEAMS_VERSION {
+    if start.cause != Cause::Event && scope.site.gate >= since::BACKFILLS {
         scope.transaction.put(&SCHEDULED_TIMES, &start.job, &Timestamp(start.tick))?;
     }
     Ok(())

@@ -5,8 +5,8 @@ use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop, prop_oneof, p
 
 use super::*;
 use crate::record::{
-    Approval, ApprovalRequest, Content, Ending, Parent, Reason, Resolution, ResolutionKind, ScheduledBy, Terms,
-    WorkflowName,
+    Approval, ApprovalRequest, Authorship, Content, Ending, Parent, Reason, Resolution, ResolutionKind, ScheduledBy,
+    Terms, WorkflowName,
 };
 use crate::state::children::ChildState;
 use crate::state::index::state_key;
@@ -40,7 +40,7 @@ fn spec(name: &str, tags: &[&str]) -> JobSpec {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
-        principal: None,
+        principal: Authorship::Unrecorded,
     }
 }
 

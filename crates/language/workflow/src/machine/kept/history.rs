@@ -38,8 +38,6 @@ pub struct History {
     pub(super) cleaned_up: Option<String>,
     /// The results that steps have passed on, if a saga has undone any step.
     pub(super) passed_on: Vec<PassedOn>,
-    /// Whether all robots of the site know the [`Rule`](super::Rule)s.
-    pub(super) has_rules: bool,
 }
 
 /// A step with the data that only the plan needs.
@@ -480,19 +478,10 @@ impl History {
             runs: recorder.runs,
             repeats_task: false,
             compensated: None,
-            has_rules: true,
         };
         history.drop_undone_work(&recorder.cleanup);
         history.compensations = compensations(&history.steps);
         history
-    }
-
-    /// Plans only what robots of release `f3bf53e3` replay in the same way.
-    pub fn limit_to_earlier_release(&mut self) {
-        self.has_rules = false;
-        for recorded in &mut self.steps {
-            recorded.step.request.equal_items = None;
-        }
     }
 
     /// Lets all steps run again with new keys.

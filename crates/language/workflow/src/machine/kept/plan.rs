@@ -11,7 +11,6 @@ use super::{Choice, Choices, Fate, Inherited, KeptStep, Rule, are_concurrent};
 use crate::machine::Machine;
 use crate::machine::effect::WorkflowRequest;
 use crate::machine::event::{ErrorObject, Event};
-use crate::machine::retrying::effective;
 use crate::machine::state::Running;
 use crate::machine::tasks::Kind;
 
@@ -37,8 +36,8 @@ pub struct Plan {
     has_started: bool,
     /// See [`Event::Kept`]. `Some(None)` stands for the ended job itself.
     first_number: Option<Option<u64>>,
-    /// The rules for the new job; `None` if some robots do not know rules.
-    rules: Option<BTreeSet<Rule>>,
+    /// The rules for the new job.
+    rules: BTreeSet<Rule>,
 }
 
 /// A child job of the ended job that did not complete.
@@ -186,7 +185,7 @@ impl History {
         let mut steps = self.steps.clone();
         let mut choices = choices.clone();
         let change = Change::between(&self.machine, machine);
-        let rules = match self.has_rules && machine.workflow.has_code() {
+        let rules = match machine.workflow.has_code() {
             true => self.rules_for_code(machine, change, &mut steps, &mut choices),
             false => BTreeSet::new(),
         };
@@ -225,7 +224,6 @@ impl History {
         let children = unfinished_children(&trial.machine, &mut unused);
         let first_number = (!self.repeats_task).then(|| self.machine.first_number());
         let has_started = self.machine.state.started_ms.is_some();
-        let rules = self.has_rules.then_some(rules);
         let restarts_children =
             steps.iter().enumerate().any(|(number, step)| step.restarts_child() && !trial.used.contains(&number));
         Plan { preview, children, restarts_children, trial, unused, inserted, has_started, first_number, rules }
@@ -281,21 +279,6 @@ impl Plan {
         }
     }
 
-    /// The number of records with which the ended job's journal `events` gives the same job as this plan, if it does.
-    /// Programs without [`Event::Kept`] can continue a job only in that way. `machine` is that of the ended job.
-    pub fn shared_length(&self, mut machine: Machine, events: &[Event]) -> Option<u32> {
-        let last = self.trial.events.iter().filter_map(|(position, _)| *position).max()?;
-        let shared = effective(events.get(..=last as usize)?.to_vec()).events;
-        shared.iter().for_each(|(_, event)| drop(machine.apply(event)));
-        let open = machine.open_paths();
-        let is_same = open == self.trial.machine.open_paths()
-            && open
-                .iter()
-                .all(|path| machine.effect_at(path).is_some() == self.trial.machine.effect_at(path).is_some())
-            && !open.iter().any(|path| machine.is_started(path));
-        (is_same && !self.unused.values().any(KeptStep::matters)).then_some(last + 1)
-    }
-
     /// The journal of the new job, which continues the job `ended` with the number `number` at the time `at_ms`. Each event
     /// has the position of its record in the ended job's journal, if it has one.
     pub fn journal(self, ended: &str, number: u64, at_ms: u64) -> Vec<(Option<u32>, Event)> {
@@ -308,9 +291,7 @@ impl Plan {
         let old_items = self.trial.machine.state.reserve.iter().flat_map(|reserve| &reserve.old_items);
         let mut items: Vec<String> = old_items.filter(|_| is_in_loop).cloned().collect();
         let is_ahead = self.trial.machine.state.now_ms > at_ms.saturating_add(AHEAD_MIN_MS);
-        let with_time =
-            |rules: BTreeSet<Rule>| rules.into_iter().chain(is_ahead.then_some(Rule::FollowsTimeBack)).collect();
-        let mut rules: Vec<Rule> = self.rules.map(with_time).unwrap_or_default();
+        let mut rules: Vec<Rule> = self.rules.into_iter().chain(is_ahead.then_some(Rule::FollowsTimeBack)).collect();
 
         let mut unused = self.unused.into_values().peekable();
         loop {

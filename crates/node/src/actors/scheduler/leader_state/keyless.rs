@@ -10,8 +10,6 @@ const BATCH_MAX: usize = 64;
 /// The jobs, and the one batch of them that is in progress.
 #[derive(Debug, Default)]
 pub(in crate::actors::scheduler) struct Keyless {
-    /// Whether all nodes can apply the command that sets keys.
-    pub(super) can_get_keys: bool,
     /// By the number of their submission.
     waiting: BTreeMap<u64, JobId>,
     is_busy: bool,
@@ -22,7 +20,7 @@ pub(in crate::actors::scheduler) struct Keyless {
 impl Keyless {
     /// Keeps a job that has no key, unless it needs none. Returns whether the job must wait.
     pub(super) fn keep(&mut self, number: u64, job: JobId) -> bool {
-        let must_wait = self.can_get_keys && !self.done.contains(&job);
+        let must_wait = !self.done.contains(&job);
         if must_wait {
             self.waiting.insert(number, job);
         }
