@@ -320,7 +320,7 @@ pub(crate) const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "services", "fleetd", "email"]),
     ("rumqttc", &["effects"]),
     ("tokio-tungstenite", &["effects", "rest"]),
-    ("prost", &["protocol", "grpc-server"]),
+    ("prost", &["protocol", "grpc-server", "store"]),
     ("prost-reflect", &["effects"]),
     ("tonic", GRPC_USERS),
     ("ractor", &["node"]),

@@ -1,7 +1,7 @@
 //! The encoding of stored records and of messages between nodes: one version byte, then the value in postcard.
 //!
 //! postcard has no field names and numbers the variants of an enum. So a new variant goes at the end, and any other
-//! change of a released type needs a new version.
+//! change of a released type needs a new version. Records and commands grow by numbered fields instead: see `store/numbered`.
 
 use std::fmt;
 
@@ -37,6 +37,11 @@ impl Format {
         let mut bytes = Vec::with_capacity(TYPICAL_BYTES);
         bytes.push(self.version);
         postcard::to_extend(value, bytes).map_err(|error| self.error(Problem::Unencodable(error)))
+    }
+
+    /// Whether `bytes` begin with this version.
+    pub fn is_format_of(self, bytes: &[u8]) -> bool {
+        bytes.first() == Some(&self.version)
     }
 
     /// The value in `bytes`, which must have this version.

@@ -42,12 +42,13 @@ pub use state::{StateCommand, StateEdit};
 pub use time::{PatienceCommand, TimeCommand};
 
 use fleet_core::Timestamp;
+use fleet_store::numbered::{Additions, Extensible};
 use fleet_store::record::CommandId;
 use fleet_store::since;
 use serde::{Deserialize, Serialize};
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = since::TIME;
+pub const COMMAND_VERSION: u32 = since::NUMBERED_FIELDS;
 
 /// The interpreter version to which a site with this gate of command versions pins jobs at their first start. All its
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
@@ -71,4 +72,10 @@ pub struct Command {
     pub at: Timestamp,
     /// The change.
     pub action: Action,
+}
+
+impl Extensible for Command {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        self.action.swap_additions(additions);
+    }
 }

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
+use fleet_store::numbered::{Extended, released_size};
 use openraft::error::{ClientWriteError, RaftError};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -35,8 +36,9 @@ pub(crate) struct Proposal {
 
 /// Size of `command` in an entry, or an error if it is too large for any entry.
 pub(crate) fn measure(command: &Command) -> Result<usize, Error> {
-    let flavor = postcard::ser_flavors::Size::default();
-    let bytes = postcard::serialize_with_flavor(command, flavor).map_err(|_| Error::TooLarge { bytes: usize::MAX })?;
+    // Beside a command with numbered fields, each other one has a byte for its empty additions.
+    let plain = released_size(command).map(|bytes| bytes + 1);
+    let bytes = plain.or_else(|| released_size(&Extended::of(command.clone()))).unwrap_or(usize::MAX);
     if bytes > ENTRY_BYTES_MAX - FRAME_BYTES { Err(Error::TooLarge { bytes }) } else { Ok(bytes) }
 }
 

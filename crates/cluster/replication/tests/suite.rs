@@ -10,3 +10,4 @@ mod leadership;
 mod recovery;
 mod storage;
 mod throughput;
+mod upgrades;

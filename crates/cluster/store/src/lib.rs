@@ -19,6 +19,7 @@ mod key;
 mod log;
 mod lost_entries;
 mod memory_disk;
+pub mod numbered;
 mod open_file;
 mod own_journal;
 mod pending;

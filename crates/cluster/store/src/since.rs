@@ -67,3 +67,8 @@ pub const RETRY_RULES: u32 = 19;
 pub const POLLING_AND_FORMS: u32 = 19;
 /// Commits of graphs that neither repeat nor branch.
 pub const GUARDED_COMMITS: u32 = 19;
+
+// The next release.
+
+/// Records and commands with numbered fields: see [`crate::numbered`].
+pub const NUMBERED_FIELDS: u32 = 20;

@@ -16,7 +16,7 @@ const STEPS: StateTable<u64, Step> = StateTable::new(250, "steps");
 /// Variable with the store of the process to kill.
 const VICTIM: &str = "FLEET_CRASH_STORE";
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Step(u64);
 
 impl Record for Step {

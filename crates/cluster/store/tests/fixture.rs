@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 const GROUP: GroupId = GroupId::from_bytes([3; 16]);
 const WORDS: StateTable<(u64, String), Word> = StateTable::new(250, "words");
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Word {
     text: String,
     count: u32,

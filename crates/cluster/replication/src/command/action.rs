@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{Digest, Fence, GroupId, JobId, NodeId, SessionId, SiteName, Timestamp};
+use fleet_store::numbered::{Additions, Extensible};
 use fleet_store::record::chain::SentRequest;
 use fleet_store::record::{
     Absence, Awaited, Content, Founding, JobSpec, JournalMark, JournalRecord, Keyring, NodeCertificate, NodeProfile,
@@ -268,7 +269,7 @@ impl Action {
     /// The newest version among this command and the numbered fields that it sets. The command may be proposed after the group's
     /// gate has reached that version.
     pub fn version(&self) -> u32 {
-        self.first_version()
+        self.first_version().max(Additions::of(self).version())
     }
 
     /// The version that introduced this command.
@@ -335,6 +336,14 @@ impl Action {
             | Self::Subscribe { .. }
             | Self::TakeOver(_)
             | Self::AttendTasks => since::BASELINE,
+        }
+    }
+}
+
+impl Extensible for Action {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        if let Self::Queue(command) = self {
+            command.swap_additions(additions);
         }
     }
 }

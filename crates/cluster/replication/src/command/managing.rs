@@ -1,6 +1,7 @@
 //! Commands about queues, schedules, triggers and approvals.
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
+use fleet_store::numbered::{Additions, Extensible};
 use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace};
 use fleet_store::record::{
     Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
@@ -141,6 +142,14 @@ impl QueueCommand {
             Self::EndAttempts { .. } | Self::OpenBatch { .. } | Self::SubmitRow { .. } | Self::LeaveOutRow { .. } => {
                 since::BATCHES
             }
+        }
+    }
+}
+
+impl Extensible for QueueCommand {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        if let Self::Put { rules, .. } | Self::PutLimited { rules, .. } | Self::PutWithStatuses { rules, .. } = self {
+            rules.swap_additions(additions);
         }
     }
 }

@@ -39,6 +39,7 @@ fn rules() -> QueueRules {
         start_within_ms: Some(1_000),
         run_max_ms: Some(2_000),
         lease_ms: Some(3_000),
+        ..QueueRules::default()
     }
 }
 

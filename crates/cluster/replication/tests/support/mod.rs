@@ -15,7 +15,8 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, SystemClock, Timestamp};
 use fleet_replication::command::{Action, Command, Outcome};
 use fleet_replication::fsm::{Applied, EntryPosition};
 use fleet_replication::{
-    CallError, CallFuture, Error, Group, GroupConfig, GroupNetwork, SiteNode, SiteView, Status, TimeConfig,
+    ApplyCommands, CallError, CallFuture, Error, Group, GroupConfig, GroupNetwork, SiteNode, SiteView, Status,
+    TimeConfig,
 };
 use fleet_store::record::{BlobUse, CommandId, Content};
 use fleet_store::state::jobs;
@@ -90,6 +91,9 @@ struct Routes {
     groups: BTreeMap<NodeId, Group>,
     /// Directions in which messages are lost.
     cut: BTreeSet<(NodeId, NodeId)>,
+    /// The nodes with an older program, each with the number of kinds of requests that it knows.
+    known_requests: BTreeMap<NodeId, u32>,
+    failed_calls: BTreeMap<NodeId, u32>,
 }
 
 /// Carries messages between the groups of this process.
@@ -115,6 +119,27 @@ impl Router {
             self.cut(node, other);
             self.cut(other, node);
         }
+    }
+
+    /// Lets `node` know only the first `count` kinds of requests, like an older program.
+    pub(crate) fn limit_requests(&self, node: NodeId, count: u32) {
+        self.routes.lock().unwrap().known_requests.insert(node, count);
+    }
+
+    /// The number of calls to `node` that found nobody, or that it did not know.
+    pub(crate) fn failed_calls(&self, node: NodeId) -> u32 {
+        self.routes.lock().unwrap().failed_calls.get(&node).copied().unwrap_or_default()
+    }
+
+    fn fail(&self, node: NodeId, error: CallError) -> Result<Bytes, CallError> {
+        *self.routes.lock().unwrap().failed_calls.entry(node).or_default() += 1;
+        Err(error)
+    }
+
+    fn is_unknown(&self, node: NodeId, request: &[u8]) -> bool {
+        let (envelope, _) = postcard::take_from_bytes::<(u8, GroupId, u64, NodeId, NodeId, u64, u32)>(request).unwrap();
+        let (.., kind) = envelope;
+        self.routes.lock().unwrap().known_requests.get(&node).is_some_and(|count| kind >= *count)
     }
 
     /// Restores all connections.
@@ -172,8 +197,11 @@ impl GroupNetwork for Port {
                 Err(CallError::Deadline)
             };
             match self.router.route(self.node, target) {
-                Route::Nobody => Err(CallError::Unreachable("nobody is there".to_owned())),
+                Route::Nobody => self.router.fail(target, CallError::Unreachable("nobody is there".to_owned())),
                 Route::Cut => silence.await,
+                Route::To(_) if self.router.is_unknown(target, &request) => {
+                    self.router.fail(target, CallError::Unknown)
+                }
                 Route::To(group) => {
                     let answer = group.handle(self.node, &request).await;
                     // If the connection was cut in the meantime, the reply is lost too.
@@ -199,6 +227,7 @@ pub(crate) struct Node {
 pub(crate) struct Site {
     pub(crate) router: Router,
     pub(crate) timing: Timing,
+    apply_commands: ApplyCommands,
     pub(crate) nodes: Vec<Node>,
 }
 
@@ -210,7 +239,12 @@ impl Site {
 
     /// A group of one with other durations.
     pub(crate) async fn found_with(timing: Timing) -> Self {
-        let mut site = Self { router: Router::default(), timing, nodes: Vec::new() };
+        Self::found_applying(timing, remember).await
+    }
+
+    /// A group of one with another state machine.
+    pub(crate) async fn found_applying(timing: Timing, apply_commands: ApplyCommands) -> Self {
+        let mut site = Self { router: Router::default(), timing, apply_commands, nodes: Vec::new() };
         let node = site.boot(MemoryDisk::new(), 1).await;
         node.group.found().await.unwrap();
         site.nodes.push(node);
@@ -224,19 +258,23 @@ impl Site {
 
     /// The same with other durations.
     pub(crate) async fn grow_with(count: usize, timing: Timing) -> Self {
-        let mut site = Self::found_with(timing).await;
+        Self::found_with(timing).await.with_voters(count).await
+    }
+
+    /// This group of one, grown to `count` voters.
+    pub(crate) async fn with_voters(mut self, count: usize) -> Self {
         for _ in 1..count {
-            let node = site.boot(MemoryDisk::new(), 1).await;
-            site.nodes.push(node);
+            let node = self.boot(MemoryDisk::new(), 1).await;
+            self.nodes.push(node);
         }
-        site.tell_all_alive();
-        site.wait_for("all nodes vote", |status| status.voters().len() == count && status.voter_sets.len() == 1).await;
-        site
+        self.tell_all_alive();
+        self.wait_for("all nodes vote", |status| status.voters().len() == count && status.voter_sets.len() == 1).await;
+        self
     }
 
     /// Opens a group with `timing`, without other nodes.
     pub(crate) async fn open_with(timing: Timing) -> Result<Group, Error> {
-        let site = Self { router: Router::default(), timing, nodes: Vec::new() };
+        let site = Self { router: Router::default(), timing, apply_commands: remember, nodes: Vec::new() };
         site.open(&MemoryDisk::new().open().unwrap(), 1).await
     }
 
@@ -249,7 +287,7 @@ impl Site {
             clock: SiteClock::on(Arc::new(SystemClock)),
             time: TimeConfig::default(),
             network: self.router.port(store.node_id()),
-            apply_commands: remember,
+            apply_commands: self.apply_commands,
         };
         Group::open(config).await
     }
@@ -288,16 +326,22 @@ impl Site {
 
     /// Gossip lists all nodes as alive.
     pub(crate) fn tell_all_alive(&self) {
+        self.tell_versions(&[]);
+    }
+
+    /// The same, where the first nodes report these `versions` of commands.
+    pub(crate) fn tell_versions(&self, versions: &[u32]) {
         let nodes: Vec<SiteNode> = self
             .nodes
             .iter()
-            .map(|node| SiteNode {
+            .enumerate()
+            .map(|(place, node)| SiteNode {
                 node: node.id,
                 down_since: None,
                 is_removed: false,
                 is_isolated: false,
                 declines_vote: false,
-                commands: None,
+                commands: versions.get(place).copied(),
             })
             .collect();
         for node in &self.nodes {

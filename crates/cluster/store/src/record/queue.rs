@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::content::Content;
 use super::journal::JournalRecord;
 use super::reason::excerpt;
-use crate::Error;
+use crate::numbered::{Added, Additions, Extensible};
+use crate::{Error, since};
 
 /// The queue of jobs that name none. It exists without a row and has no rules, unless an operator sets some.
 pub const DEFAULT_QUEUE: &str = "default";
@@ -53,6 +54,30 @@ pub struct QueueRules {
     pub run_max_ms: Option<u64>,
     /// Longest time for which a disconnected robot may continue a job, milliseconds.
     pub lease_ms: Option<u64>,
+    /// All further rules.
+    pub added: Added<AddedQueueRules>,
+}
+
+impl Extensible for QueueRules {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        self.added.swap(&mut additions.queue_rules);
+    }
+}
+
+/// The rules of a queue with [numbered fields](crate::numbered). A new rule is a field here, and a line in `version`.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct AddedQueueRules {
+    /// Only tests set this field. It stands for a rule that is added, and the first real one replaces it.
+    #[prost(uint32, tag = "15")]
+    pub example: u32,
+}
+
+impl AddedQueueRules {
+    /// The oldest version of commands that knows every field in use; 0 if none is.
+    pub fn version(&self) -> u32 {
+        let Self { example } = self;
+        if *example == 0 { 0 } else { since::NUMBERED_FIELDS }
+    }
 }
 
 /// The only namespaces whose jobs a queue accepts: sorted, and at least one.

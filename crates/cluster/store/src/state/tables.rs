@@ -3,6 +3,7 @@
 use fleet_core::{Digest, GroupId, JobId, NodeId, SessionId, Timestamp};
 
 use crate::codec::Record;
+use crate::numbered::Additions;
 use crate::record::batch::{Batch, BatchRow, RowPlace};
 use crate::record::chain::{Chain, ChainLink, RequestReceipt, SentRequest};
 use crate::record::graph::{
@@ -533,6 +534,10 @@ impl Record for Subscription {
 
 impl Record for Queue {
     const NAME: &'static str = "queue";
+
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        crate::numbered::Extensible::swap_additions(&mut self.rules, additions);
+    }
 }
 
 impl Record for QueueCounters {
