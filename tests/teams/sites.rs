@@ -153,9 +153,10 @@ async fn changes_from_another_site_are_named_and_warned_of() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the fleetd of release 69654e6f in FLEET_PRE_TEAMS_FLEETD"]
+#[ignore = "needs FLEET_BELOW_LINK_FLOOR_FLEETD"]
 async fn upgrade_keeps_rights_and_refuses_a_site_below_the_floor() {
-    let earlier = PathBuf::from(std::env::var_os("FLEET_PRE_TEAMS_FLEETD").expect("FLEET_PRE_TEAMS_FLEETD is set"));
+    let earlier =
+        PathBuf::from(std::env::var_os("FLEET_BELOW_LINK_FLOOR_FLEETD").expect("it names the fleetd of 0.3.0"));
     let mut bank = Bank::new("trust-upgrade").await;
     for (index, flags) in [format!("--config {}", bank.config("")), "--site edge".to_owned()].iter().enumerate() {
         let token = if index == 0 { None } else { Some(bank.cluster.token_for("edge", 1).await) };
