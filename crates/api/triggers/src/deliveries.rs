@@ -155,7 +155,7 @@ pub(super) async fn store(
 ) -> Result<(), Error> {
     let (known, mut changes) = (documents::get::<Log>(&site.reader()?, name)?, Changes::default());
     changes.put(name, known.as_ref(), &Log::merged(known.as_deref(), trigger, added))?;
-    changes.commit(site, "record the deliveries of a webhook").await
+    changes.commit(site).await
 }
 
 /// Deletes the deliveries of the trigger `name`, on the leader.
@@ -164,7 +164,7 @@ pub async fn delete(site: &Site, name: &str) -> Result<(), Error> {
     if let Some(known) = &known {
         changes.delete(known);
     }
-    changes.commit(site, "delete the deliveries of a webhook").await
+    changes.commit(site).await
 }
 
 #[cfg(test)]

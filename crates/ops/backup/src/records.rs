@@ -121,7 +121,7 @@ pub(crate) async fn save(site: &Site, record: &Record, deleted: &[String]) {
             }
         }
         changes.put(&record.id, known.iter().find(|other| other.id == record.id), record)?;
-        changes.commit(site, "record a backup").await
+        changes.commit(site).await
     };
     if let Err(error) = saving.await {
         tracing::warn!(archive = record.name, error = chain(&error), "the backup is missing in the site's list");
@@ -140,5 +140,5 @@ pub(crate) async fn end_interrupted(site: &Site, interrupted: &[&Stored<Record>]
         ));
         changes.put(&record.id, Some(*known), &record)?;
     }
-    changes.commit(site, "record an interrupted backup").await
+    changes.commit(site).await
 }

@@ -79,7 +79,7 @@ pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
     site.propose(Action::EndHold).await?;
     let mut changes = Changes::default();
     changes.delete(&restore);
-    changes.commit(site, "release the site").await?;
+    changes.commit(site).await?;
     tracing::info!("the restored site is released");
     Ok(restore.message())
 }

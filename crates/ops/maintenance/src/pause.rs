@@ -48,7 +48,7 @@ pub(crate) async fn start(site: &Site, request: v1::StartPauseRequest) -> Result
         .map_err(|problem| Error::new(ErrorKind::InvalidInput, format!("cannot pause the site: {problem}")))?;
     let (until, mut changes) = (pause.until, Changes::default());
     changes.put(PAUSE_KEY.1, known.as_ref(), &PauseDocument(pause))?;
-    changes.commit(site, "pause the site").await?;
+    changes.commit(site).await?;
     tracing::info!(%until, "the site is paused for maintenance");
     status(site)
 }
@@ -89,7 +89,7 @@ async fn delete_if(site: &Site, is_meant: impl Fn(&Pause) -> bool) -> Result<(),
     };
     let mut changes = Changes::default();
     changes.delete(&known);
-    changes.commit(site, "end the pause").await?;
+    changes.commit(site).await?;
     tracing::info!("the pause for maintenance has ended");
     Ok(())
 }

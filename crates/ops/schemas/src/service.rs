@@ -85,7 +85,7 @@ impl Schemas {
         let mut changes = Changes::default();
         changes.put(&name, None, &contract)?;
         if !is_dry_run {
-            changes.commit(&self.site, "publish a contract").await?;
+            changes.commit(&self.site).await?;
         }
         let stored = documents::get::<Contract>(&self.site.reader()?, &name)?;
         Ok(contract.message(stored.map_or_else(|| SystemClock.now(), |stored| stored.changed_at).0, true))
@@ -120,7 +120,7 @@ impl Schemas {
         let known = documents::get::<Contract>(&self.site.current_reader().await?, &key(&name, &version))?;
         let (known, mut changes) = (known.ok_or_else(|| missing(&name, &version))?, Changes::default());
         changes.delete(&known);
-        changes.commit(&self.site, "delete a contract").await?;
+        changes.commit(&self.site).await?;
         Ok(known.message(known.changed_at.0, true))
     }
 }

@@ -130,7 +130,7 @@ impl ConnectionKeeper {
         };
         let mut changes = Changes::default();
         changes.put(&name, known.as_ref(), &record)?;
-        changes.commit(self.site(), "store a connection").await?;
+        changes.commit(self.site()).await?;
         self.info(&name, &record)
     }
 
@@ -155,7 +155,7 @@ impl ConnectionKeeper {
         let known = existing(&self.site().current_reader().await?, &request.name)?;
         let mut changes = Changes::default();
         changes.delete(&known);
-        changes.commit(self.site(), "delete a connection").await?;
+        changes.commit(self.site()).await?;
         self.tokens.forget(&request.name);
         self.info(&request.name, &known)
     }
@@ -181,7 +181,7 @@ impl ConnectionKeeper {
 
         let mut changes = Changes::default();
         changes.put(name, Some(&known), &record)?;
-        match changes.commit(self.site(), "change a connection").await {
+        match changes.commit(self.site()).await {
             Err(error) if error.kind == ErrorKind::Conflict || error.kind.is_retryable() => {
                 Err(Error::new(ErrorKind::Unavailable, "change a connection").with_source(error))
             }

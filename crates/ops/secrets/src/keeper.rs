@@ -87,7 +87,7 @@ impl SecretKeeper {
         let created_ms = known.as_ref().map_or_else(|| SystemClock.now().0, |known| known.created_ms);
         let mut changes = Changes::default();
         changes.put(&name, known.as_ref(), &Secret { namespaces, created_ms, encrypted })?;
-        changes.commit(&self.site, "store a secret").await?;
+        changes.commit(&self.site).await?;
         let mut stored = self.info(&existing(&self.site.reader()?, &name)?, &self.robots()?);
         self.ask_robots(std::slice::from_mut(&mut stored)).await?;
         stored.change_warnings.extend(masking_warning(&name, &value));
@@ -104,7 +104,7 @@ impl SecretKeeper {
         let known = existing(&self.site.current_reader().await?, &request.name)?;
         let mut changes = Changes::default();
         changes.delete(&known);
-        changes.commit(&self.site, "delete a secret").await?;
+        changes.commit(&self.site).await?;
         Ok(self.info(&known, &self.robots()?))
     }
 

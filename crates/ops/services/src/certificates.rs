@@ -192,7 +192,7 @@ impl Shared {
             }
         }
         drop(reader);
-        changes.commit(&self.site, "store a certificate").await?;
+        changes.commit(&self.site).await?;
         tracing::info!(host, "a certificate was issued");
         Ok(true)
     }

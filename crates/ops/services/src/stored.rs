@@ -144,7 +144,7 @@ impl Snapshot {
                 },
             };
             changes.put(LEDGER, known.as_ref(), &ledger)?;
-            changes.commit(site, operation).await?;
+            changes.commit(site).await?;
             known = documents::get::<LedgerDocument>(&site.reader()?, LEDGER)?;
             if parts.peek().is_some() && known.as_deref() != Some(&ledger) {
                 return Err(Error::new(ErrorKind::Unavailable, format!("{operation}: the leader has changed")));

@@ -81,7 +81,7 @@ impl StateService {
         let Some(json) = asked.value else {
             let known = known.ok_or_else(|| missing(&key))?;
             changes.delete(&known);
-            changes.commit(&self.site, "delete a variable").await?;
+            changes.commit(&self.site).await?;
             return Ok(message(&known));
         };
 
@@ -94,7 +94,7 @@ impl StateService {
 
         let created_ms = known.as_ref().map_or_else(|| site_clock().now().0, |known| known.created_ms);
         changes.put(&key, known.as_ref(), &Variable { json, created_ms })?;
-        changes.commit(&self.site, "set a variable").await?;
+        changes.commit(&self.site).await?;
         edit.succeed();
         Ok(message(&documents::get(&self.site.reader()?, &key)?.ok_or_else(|| missing(&key))?))
     }

@@ -113,7 +113,7 @@ impl Changes {
     ///
     /// # Errors
     /// `Conflict` if a document has changed since it was read; `NotLeader`.
-    pub async fn commit(self, site: &Site, _operation: &str) -> Result<(), Error> {
+    pub async fn commit(self, site: &Site) -> Result<(), Error> {
         if self.0.changes.is_empty() {
             return Ok(());
         }

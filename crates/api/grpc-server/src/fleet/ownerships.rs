@@ -72,7 +72,7 @@ impl FleetService {
             let ownership = Ownership { folder: asked.folder.clone(), created_ms: asked.created_ms };
             changes.put(&asked.object, known.as_ref(), &ownership)?;
         }
-        changes.commit(&self.site, "apply a folder").await?;
+        changes.commit(&self.site).await?;
         Ok(asked)
     }
 }

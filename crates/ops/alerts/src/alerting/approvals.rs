@@ -48,7 +48,7 @@ impl Alerting {
             if documents::get::<Notified>(&batch.state, &name)?.is_none_or(|known| known.level != approval.level) {
                 batch.put(&name, &Notified { level: approval.level })?;
                 batch.notices.push(notice(id, &approval, site_clock().now()));
-                batch.commit("notify about an approval").await?;
+                batch.commit().await?;
             }
         }
         if !ended.is_empty() {
@@ -56,7 +56,7 @@ impl Alerting {
             for name in ended {
                 batch.delete::<Notified>(&name)?;
             }
-            batch.commit("forget approvals").await?;
+            batch.commit().await?;
         }
         Ok(())
     }

@@ -38,7 +38,7 @@ impl Alerting {
         if incident.entries == 1 || incident.is_over() {
             batch.notices.push(incident.notice(now));
         }
-        batch.commit("change an incident").await.map(drop)
+        batch.commit().await.map(drop)
     }
 
     /// Begins a command on the leader.
@@ -80,7 +80,7 @@ impl Batch<'_> {
     }
 
     /// Commits everything. Returns the receivers that get a notification.
-    pub(crate) async fn commit(self, operation: &str) -> Result<Vec<String>, Error> {
+    pub(crate) async fn commit(self) -> Result<Vec<String>, Error> {
         let Self { state, mut changes, notices, addressed, alerting, _writing } = self;
         let (settings, mut notified, mut dropped) = (alerting.settings(), Vec::new(), Vec::new());
         for receiver in &settings.receivers {
@@ -103,7 +103,7 @@ impl Batch<'_> {
             notified.push(receiver.name.clone());
         }
         drop(state);
-        changes.commit(&alerting.site, operation).await?;
+        changes.commit(&alerting.site).await?;
         for (receiver, title) in dropped {
             tracing::warn!(receiver, title, "notification dropped, because too many are waiting");
             counter!("fleet_notifications_total", "receiver" => receiver, "result" => "dropped").increment(1);

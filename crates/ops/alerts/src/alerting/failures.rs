@@ -103,7 +103,7 @@ impl Alerting {
         if start >= reading.start + STORE_START_EVERY {
             let mut batch = self.batch().await?;
             batch.put(START, &Start { position: start })?;
-            batch.commit("record the position of failures").await?;
+            batch.commit().await?;
             reading.start = start;
         }
         Ok(reading)
@@ -134,7 +134,7 @@ impl Alerting {
         let known = known.filter(|_| self.settings().receiver(&rule.receiver).is_some()).ok_or_else(changed)?;
         batch.changes.put(&rule.key(), Some(&known), notified)?;
         batch.addressed = Some((rule.receiver.clone(), notice));
-        batch.commit("notify about failed jobs").await.map(drop)
+        batch.commit().await.map(drop)
     }
 
     /// Why `job` has failed, for people.

@@ -100,7 +100,7 @@ impl Alerting {
             batch.put_incident(&incidents, incident)?;
         }
         batch.notices = consequences.notices;
-        batch.commit("record an alert").await?;
+        batch.commit().await?;
         log(transition);
         Ok(())
     }
@@ -115,7 +115,7 @@ impl Alerting {
             let Some(incident) = late(&incidents) else { break };
             batch.put_incident(&incidents, &incident)?;
             batch.notices.push(incident.notice(now));
-            batch.commit("escalate an incident").await?;
+            batch.commit().await?;
         }
         Ok(())
     }
@@ -129,7 +129,7 @@ impl Alerting {
         let mut errors = documents::list::<ReceiverError>(&batch.state, None, DELETIONS_MAX)?;
         errors.retain(|error| settings.receivers.iter().all(|one| one.name != error.name));
         errors.iter().for_each(|error| batch.changes.delete(error));
-        batch.commit("delete notifications").await?;
+        batch.commit().await?;
         for notice in orphans.iter().take(DELETIONS_MAX) {
             let receiver = notice.name.split('/').next().unwrap_or_default();
             super::sending::count(receiver, "dropped");

@@ -126,7 +126,7 @@ impl Alerting {
             if let Some(error) = error {
                 batch.set_error(receiver, error)?;
             }
-            batch.commit("record a delivery").await?;
+            batch.commit().await?;
             self.memory().errors.remove(receiver);
             *unsaved = std::mem::take(unsaved).into_iter().skip(CHANGES_MAX).collect();
         }

@@ -90,7 +90,7 @@ pub(super) async fn silence(alerting: &Alerting, request: v1::SilenceAlertsReque
     }
     ended.iter().for_each(|silence| batch.changes.delete(silence));
     batch.put(&id, &silence)?;
-    batch.commit("silence alerts").await?;
+    batch.commit().await?;
     Ok(silence_view(id, silence))
 }
 
@@ -102,7 +102,7 @@ pub(super) async fn unsilence(
     let mut batch = alerting.batch().await?;
     let missing = || not_found("silence", &id).with_next_step("`fleetctl alert list` shows the silences.");
     let silence = batch.delete::<Silence>(&id)?.ok_or_else(missing)?;
-    batch.commit("end a silence").await?;
+    batch.commit().await?;
     Ok(silence_view(id, silence))
 }
 

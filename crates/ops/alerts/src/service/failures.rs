@@ -30,7 +30,7 @@ pub(super) async fn put(alerting: &Alerting, request: v1::FailureRule) -> Result
     let times_seen = schedule.filter(|_| rule.kind == Subject::Schedule).as_ref().map_or(0, crate::unstarted::times_of);
     let rule = FailureRule { position: runs::last(&batch.state).map_err(read_failed)?, times_seen, ..rule };
     batch.put(&rule.key(), &rule)?;
-    batch.commit("add a notification").await?;
+    batch.commit().await?;
     alerting.wake.send_replace(());
     Ok(view(rule))
 }
@@ -63,7 +63,7 @@ pub(super) async fn delete(alerting: &Alerting, request: v1::FailureRule) -> Res
         )
         .with_next_step("`fleetctl alert notification list` shows the notifications.")
     })?;
-    batch.commit("remove a notification").await?;
+    batch.commit().await?;
     Ok(view(known))
 }
 

@@ -32,7 +32,7 @@ pub(super) async fn open(alerting: &Alerting, request: v1::OpenIncidentRequest) 
     let incident = Incident::open(&known, title, level, owner, entry)?;
     batch.put_incident(&known, &incident)?;
     batch.notices.push(incident.notice(incident.opened_at));
-    batch.commit("open an incident").await?;
+    batch.commit().await?;
     Ok(view(&incident, true))
 }
 
@@ -79,7 +79,7 @@ pub(super) async fn change(alerting: &Alerting, request: v1::ChangeIncidentReque
         batch.notices.push(notice);
     }
     batch.put(&name_of(incident.number), &incident)?;
-    batch.commit("change an incident").await?;
+    batch.commit().await?;
     Ok(view(&incident, true))
 }
 

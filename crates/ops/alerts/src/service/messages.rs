@@ -43,7 +43,7 @@ pub(super) async fn notify(alerting: &Alerting, request: v1::NotifyRequest) -> R
     let severity = severity.ok_or_else(|| invalid("the severity must be info, warning or critical"))?;
     let mut batch = alerting.batch().await?;
     batch.notices.push(notice(id, Kind::Message, severity, &text));
-    Ok(v1::NotifyResponse { receivers: batch.commit("notify").await? })
+    Ok(v1::NotifyResponse { receivers: batch.commit().await? })
 }
 
 pub(super) async fn announce(alerting: &Alerting, request: v1::AnnounceRequest) -> Result<v1::Announcement, Error> {
@@ -60,7 +60,7 @@ pub(super) async fn announce(alerting: &Alerting, request: v1::AnnounceRequest) 
         batch.notices.push(notice(request_id.clone(), Kind::Announcement, Severity::Info, &text));
         batch.put(CURRENT, &Announcement { request_id, text, until, by: request.by })?;
     }
-    batch.commit("announce").await?;
+    batch.commit().await?;
     announcement(alerting)
 }
 

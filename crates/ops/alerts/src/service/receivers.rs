@@ -71,7 +71,7 @@ pub(super) async fn put(alerting: &Alerting, request: v1::PutReceiverRequest) ->
     }
     let encrypted = alerting.cipher(&batch.state)?.encrypt(&cipher_name(&name), &[], &text)?;
     batch.put(&name, &StoredReceiver::new(&receiver, encrypted))?;
-    batch.commit("store a receiver").await?;
+    batch.commit().await?;
     alerting.refresh()?;
     Ok(v1::AlertReceiver { to: recipients(&receiver), ..view(alerting, &receiver) })
 }
@@ -93,7 +93,7 @@ pub(super) async fn delete(
         )));
     }
     batch.changes.delete(&stored);
-    batch.commit("delete a receiver").await?;
+    batch.commit().await?;
     // A later receiver with this name must not get its notifications.
     while !Box::pin(alerting.forget_removed_receivers()).await? {}
     Ok(stored_view(alerting, &stored))

@@ -50,7 +50,7 @@ pub(super) async fn put(context: &Context, request: v1::PutBackupPlanRequest) ->
     }
     let mut changes = Changes::default();
     changes.put(PLAN, known.as_ref(), &plan)?;
-    changes.commit(&context.site, "set the backup plan").await?;
+    changes.commit(&context.site).await?;
     show(context)
 }
 
@@ -62,7 +62,7 @@ pub(super) async fn delete(context: &Context) -> Result<v1::BackupPlan, Error> {
     };
     let mut changes = Changes::default();
     changes.delete(&known);
-    changes.commit(&context.site, "delete the backup plan").await?;
+    changes.commit(&context.site).await?;
     show(context)
 }
 

@@ -42,7 +42,7 @@ impl Monitor {
         for (known, corrected) in corrections {
             let mut changes = Changes::default();
             changes.put(&known.name, Some(&known), &corrected)?;
-            changes.commit(&self.site, "add late jobs to the history").await?;
+            changes.commit(&self.site).await?;
         }
 
         for from_ms in minutes.hours() {
@@ -59,7 +59,7 @@ impl Monitor {
             if stored.is_none() {
                 self.read(Self::oldest_beyond_limit).await?.iter().for_each(|old| changes.delete(old));
             }
-            changes.commit(&self.site, "store the history").await?;
+            changes.commit(&self.site).await?;
             metrics::counter!("fleet_history_writes_total").increment(1);
         }
         Ok(())

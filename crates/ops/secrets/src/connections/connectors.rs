@@ -89,7 +89,7 @@ impl ConnectionKeeper {
         let operations = connector.operations.into_iter().map(|(name, _)| name).collect();
         changes.put(&name, known.as_ref(), &Deployed { versions, operations })?;
         changes.put(&format!("{name}/{}", version.number), None, &File { text })?;
-        changes.commit(self.site(), "deploy a connector").await?;
+        changes.commit(self.site()).await?;
         Ok(info(&existing(&self.site().reader()?, &name)?))
     }
 
@@ -125,7 +125,7 @@ impl ConnectionKeeper {
             changes.delete(&file(&state, &name, version.number)?);
         }
         drop(state);
-        changes.commit(self.site(), "delete a connector").await?;
+        changes.commit(self.site()).await?;
         Ok(deleted)
     }
 }

@@ -76,7 +76,7 @@ impl Acme {
         let credentials = serde_json::to_string(&credentials).map_err(|error| refused(error.into()))?;
         let mut changes = Changes::default();
         changes.put(&name, None, &StoredAccount { encrypted: cipher.encrypt(&bound_to, &[], &credentials)? })?;
-        changes.commit(&shared.site, "store the account for certificates").await?;
+        changes.commit(&shared.site).await?;
         Ok(account)
     }
 
@@ -94,7 +94,7 @@ impl Acme {
             let known = documents::get::<StoredAccount>(&shared.site.reader()?, &self.account_name())?;
             let mut changes = Changes::default();
             known.iter().for_each(|known| changes.delete(known));
-            changes.commit(&shared.site, "forget the account for certificates").await?;
+            changes.commit(&shared.site).await?;
         }
         let mut order = ordered.map_err(refused)?;
 
