@@ -1,8 +1,9 @@
 //! Replaces a host of release 0.4, which has outlived the upgrade of its node.
 //!
 //! Such a host deletes the anonymous volumes of each container that it stops, and would ignore parts of today's orders. So it
-//! gets none. The node waits for a leader, adopts the volumes, and stops the host; the next orders then start a new one. Until
-//! the adoption succeeds, the host keeps its replicas and routes, and the node passes its reports on.
+//! gets none. The node adopts the volumes at once, because an exclusive replica ends with its lease. With a leader, it adopts
+//! them again by the current state, and stops the host; the next orders then start a new one. Until then, the host keeps its
+//! other replicas and its routes, and the node passes its reports on.
 
 use std::time::Duration;
 
@@ -23,15 +24,20 @@ impl Agent<'_> {
     /// Returns when no such host runs.
     pub(super) async fn stop_earlier_host(&self) -> Result<(), Error> {
         let local = &self.shared.local;
+        let mut has_adopted = false;
         while let Some((_, report)) = local.host.watch(u64::MAX).await.map_err(unreachable)? {
             if report.is_current {
                 break;
             }
             self.publish(report.clone());
 
-            if let Some((settings, _)) = self.orders()?.filter(|_| self.is_state_current(&report))
-                && self.adopt(settings, &report).await
-            {
+            let is_current = self.is_state_current(&report);
+            has_adopted = match self.orders()? {
+                Some(_) if has_adopted && !is_current => true,
+                Some((settings, _)) => self.adopt(settings, &report).await,
+                None => false,
+            };
+            if has_adopted && is_current {
                 tracing::info!("replacing the process for services of release 0.4; its replicas restart");
                 local.host.stop().await.map_err(unreachable)?;
                 local.report.send_replace(None);
