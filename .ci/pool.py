@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from tools import SUITES
+from tools import NEEDS_ROOT, SUITES
 
 # No installation can provide these everywhere. A test whose reason names one runs only if it is set.
 OPTIONAL_VARIABLES = """
@@ -65,7 +65,7 @@ def missing_input(test: Test) -> str | None:
     for variable in OPTIONAL_VARIABLES:
         if variable in test.reason and not os.environ.get(variable):
             return f"{variable} is not set"
-    return "needs root" if re.search(r"\broot\b", test.reason) and os.geteuid() != 0 else None
+    return NEEDS_ROOT if re.search(r"\broot\b", test.reason) and os.geteuid() != 0 else None
 
 
 def filterset(chosen: list[Test], others: list[Test]) -> str:

@@ -156,7 +156,8 @@ class ToolsTest(unittest.TestCase):
     def test_suite_passes_only_with_tests_and_no_failure(self) -> None:
         outcomes = [("office::sql::a", False), ("office::pdf::a", False), ("office::ocr::a", True)]
         results = [Result(1.0, tools.PROGRAM_TESTS, name, has_failed) for name, has_failed in outcomes]
-        self.assertEqual(tools.passed_suites(results), ["sql"])
+        self.assertEqual(tools.passed_suites(results, []), ["sql"])
+        self.assertEqual(tools.passed_suites(results, ["fleet-tools::tools office::sql::other: needs root"]), [])
 
     def test_each_test_is_in_the_right_pools(self) -> None:
         for name, reason, expected in [

@@ -22,6 +22,9 @@ from times import Result, read_results
 PASSED = Path(".ci/passed-tools.txt")
 PASSED_HEADER = "# The digests of the inputs with which each suite of a tool passed. `.ci/run --record` writes them.\n"
 
+# The reason for a test that this machine leaves out, but the gate runs.
+NEEDS_ROOT = "needs root"
+
 PROGRAM = "crates/bin/fleet-tools"
 PROGRAM_TESTS = "fleet-tools::tools"
 # The starts of the paths that all suites depend on.
@@ -67,7 +70,7 @@ SUITES = {
     "transfer": Suite(
         ("fleet-transfer",),
         ("office::transfer",),
-        other_tests=("fleet-import::import real::ftp", "fleet::system connectors::mail_and_transfers"),
+        other_tests=("fleet-import::import real::ftp", "fleet::system connectors::sftp"),
         other_paths=("crates/language/import/", "tests/connectors"),
     ),
 }
@@ -175,11 +178,13 @@ def write_digests(file: Path, digests: dict[str, str]) -> None:
     file.write_text(PASSED_HEADER + "".join(f"\n{name} {digest}\n" for name, digest in sorted(digests.items())))
 
 
-def passed_suites(results: list[Result]) -> list[str]:
-    """The suites that have tests among the results, and no failed one."""
+def passed_suites(results: list[Result], not_run: list[str]) -> list[str]:
+    """The suites that have tests among the results, no failed one, and none in the lines of `not-run.txt`."""
+    left_out = [line.split(" ", 1) for line in not_run]
+    complete = {name: suite for name, suite in SUITES.items() if not any(suite.has_test(*test) for test in left_out)}
     outcomes = {
         name: {result.has_failed for result in results if suite.has_test(result.program, result.name)}
-        for name, suite in SUITES.items()
+        for name, suite in complete.items()
     }
     return [name for name, has_failed in outcomes.items() if has_failed == {False}]
 
@@ -200,7 +205,8 @@ def print_changed(folder: Path) -> None:
 def record(folder: Path) -> None:
     # These digests are from before the build, so a file that was edited during the run does not count as tested.
     tested = read_digests(folder / "digests.txt")
-    passed = passed_suites(read_results(folder / "tools.xml"))
+    not_run = (folder / "not-run.txt").read_text().splitlines()
+    passed = passed_suites(read_results(folder / "tools.xml"), [line for line in not_run if line.endswith(NEEDS_ROOT)])
     write_digests(PASSED, read_digests(PASSED) | {name: tested[name] for name in passed})
     print(f"Recorded in {PASSED}: {', '.join(passed) or 'no suite'}. Commit that file.")
 

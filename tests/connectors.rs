@@ -82,9 +82,15 @@ fn large_files_stream_and_large_tables_fit() {
 }
 
 #[test]
-#[ignore = "needs root, aiosmtpd, pyftpdlib, asyncssh and the feature sftp"]
-fn mail_and_transfers_log_in_with_a_connection() {
-    run_isolated("tests/connectors", &["test_logins"]);
+#[ignore = "needs root, aiosmtpd and pyftpdlib"]
+fn mail_and_ftp_log_in_with_a_connection() {
+    run_isolated("tests/connectors", &["test_logins.Logins"]);
+}
+
+#[test]
+#[ignore = "needs root, asyncssh and the feature sftp"]
+fn sftp_logs_in_with_a_connection() {
+    run_isolated("tests/connectors", &["test_logins.SftpLogin"]);
 }
 
 #[test]

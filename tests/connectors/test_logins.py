@@ -46,7 +46,7 @@ asyncio.run(serve())
 """
 
 
-class Logins(ConnectorCase):
+class ServerCase(ConnectorCase):
     def serve(self, script):
         """Starts the servers of `script`, and returns its first line."""
         command = ["/usr/bin/python3", "-c", script, TOKEN]
@@ -54,6 +54,8 @@ class Logins(ConnectorCase):
         self.addCleanup(servers.kill)
         return servers.stdout.readline().strip()
 
+
+class Logins(ServerCase):
     def test_mail_takes_its_server_and_login(self):
         self.assertEqual(self.serve(SERVERS), "ready")
         self.settings = {"smtp": "smtp://127.0.0.1:25", "user": "robot", "tls": "false"}
@@ -73,6 +75,8 @@ class Logins(ConnectorCase):
         self.call("ftp.upload", from_=self.file("order.bin"), to="sent.bin")
         self.assertEqual((self.folder / "sent.bin").read_bytes(), BINARY)
 
+
+class SftpLogin(ServerCase):
     def test_sftp_takes_its_host_key_and_login(self):
         self.settings = {"server": "sftp://127.0.0.1", "user": "robot", "hostKey": self.serve(SSH_SERVER)}
         self.call("sftp.upload", from_=self.file("order.bin"), to="sent.bin")
