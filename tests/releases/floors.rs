@@ -142,7 +142,8 @@ async fn older_site_is_not_administered_from_another_one() {
 
     let operator = admin(&cluster, 0);
     operator.until_accepted(&words("submit docs/examples/hello.yaml --site mill --wait")).await;
-    assert_refused(&operator, "queue create orders --site mill", "site mill runs a release before 0.5.0").await;
+    assert_refused(&operator, "queue create orders --site mill", "site mill has a node with a release before 0.5.0")
+        .await;
     let versions = operator.json(&words("version --all")).await;
     assert_eq!(versions["nodes"][1]["commandVersion"], json!(FLOOR - 1), "{versions}");
 }

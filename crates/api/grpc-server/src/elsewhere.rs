@@ -64,6 +64,11 @@ impl OtherSites {
         Self { sites: Arc::clone(&self.sites), sender: Some(sender) }
     }
 
+    /// Refuses a call of `method` if `site` is below the floor.
+    pub(super) fn check_floor(&self, site: &SiteName, method: Method) -> Result<(), Error> {
+        check_floor(site, self.sites.command_version(site), method)
+    }
+
     /// Calls `method` at `site` with `request`, and returns the response that a client of that site would get.
     ///
     /// # Errors
@@ -186,7 +191,7 @@ fn without_wait(method: Method, message: Vec<u8>) -> Vec<u8> {
 
 async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -> Result<Bytes, Error> {
     let method = method_of(request.uri().path())?;
-    check_floor(site, others.sites.command_version(site), method)?;
+    others.check_floor(site, method)?;
 
     let timeout = request.headers().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
     let caller = PeerIdentity::of_request(request.extensions());

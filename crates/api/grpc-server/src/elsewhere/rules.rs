@@ -31,7 +31,8 @@ pub(super) fn check_floor(site: &SiteName, version: Option<u32>, method: Method)
     if reads_versions || version.is_none_or(|version| version >= FLOOR) {
         return Ok(());
     }
-    Err(Error::new(ErrorKind::FailedPrecondition, format!("site {site} runs a release before {FLOOR_RELEASE}"))
+    let problem = format!("site {site} has a node with a release before {FLOOR_RELEASE}, which may be down");
+    Err(Error::new(ErrorKind::FailedPrecondition, problem)
         .with_next_step("Upgrade that site. Until then, call one of its nodes with the `fleetctl` of its release."))
 }
 

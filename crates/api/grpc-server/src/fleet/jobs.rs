@@ -6,6 +6,7 @@
 use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, site_clock};
 use fleet_node::ports::Sites;
 use fleet_node::{JobAction, Node};
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::rpc::{Messages, Stub};
@@ -104,6 +105,9 @@ impl FleetService {
         let (_, id, elsewhere) = self.find(&request.job).await?;
         // A cancel is stored until there is a link. The other actions are useful only now.
         if let Some(site) = elsewhere.filter(|_| action != JobAction::Cancel) {
+            if action == JobAction::ForceCancel {
+                self.others.check_floor(&site, Method::FleetControlJob)?;
+            }
             let there = v1::ControlJobRequest { job: id.to_string(), ..request };
             return self.others_for_sender().ask(&site, "ControlJob", &there).await;
         }
