@@ -72,6 +72,8 @@ async fn node_waits_beside_an_older_one_and_can_go_back() {
         status.contains("get no data or jobs: node-1").then_some(()).ok_or(status)
     })
     .await;
+    let endpoints = format!("{},{}", cluster.nodes[0].endpoint(), cluster.nodes[1].endpoint());
+    Operator::at(endpoints).with_credential(cluster.credential_file()).must(&words("queue create orders")).await;
     let later = submit(&cluster.client_of(&[1, 2]), set_only()).await;
     assert_eq!(output_of(&cluster.client_of(&[1, 2]), &later).await, output);
     let versions = admin(&cluster, 0).of_release(&old).run(&words("version --all -o json")).await;

@@ -11,6 +11,3 @@ pub const FLOOR_RELEASE: &str = "0.5.0";
 
 /// The oldest version of a site with which jobs and workflows are exchanged. It is older, because branches upgrade late.
 pub const LINK_FLOOR: u32 = 18;
-
-/// The next step for a site whose nodes are below [`FLOOR`].
-pub const STOP_AND_UPGRADE: &str = "Stop `fleetd` on all nodes of this site, upgrade them, and start them again.";

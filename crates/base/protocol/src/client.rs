@@ -289,24 +289,24 @@ impl FleetConnection {
 }
 
 impl Shared {
-    /// A connected channel to `address`. Later calls use it again.
-    async fn channel(&self, address: &str, timeout: Duration) -> Result<Channel, Error> {
+    /// A connected channel to `address`. Later calls use it again. `None` if its node is below the floor.
+    async fn channel(&self, address: &str, timeout: Duration) -> Result<Option<Channel>, Error> {
         if let Some(channel) = self.channels.lock().get(address) {
-            return Ok(channel.clone());
+            return Ok(Some(channel.clone()));
         }
         let connector = self.connector.clone().with_timeout(timeout);
         let channel = connector.channel(address).await?;
         if self.checks_floor {
             match tokio::time::timeout(timeout, floor::reaches_floor(&channel, self.api_key.as_ref())).await {
                 Ok(Ok(true)) => {}
-                Ok(Ok(false)) => return Err(floor::refusal(address)),
+                Ok(Ok(false)) => return Ok(None),
                 // The call itself meets the same problem, and explains it. The next one asks again.
-                Ok(Err(_)) | Err(_) => return Ok(channel),
+                Ok(Err(_)) | Err(_) => return Ok(Some(channel)),
             }
         }
 
         self.channels.lock().insert(address.to_owned(), channel.clone());
-        Ok(channel)
+        Ok(Some(channel))
     }
 
     /// Counts a temporary failure. Returns whether the client should reconnect, to reach another node behind the same

@@ -31,6 +31,7 @@ use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Peers, Site, custody};
 use fleet_store::Store;
 use fleet_trust::identity::{DataDir, Identity};
+use fleet_workflow::cloud_event::CloudEvent;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -133,10 +134,9 @@ async fn run_on(
     let identity = enrolled.identity.clone();
     let tls = start::parts::tls(&enrolled, store)?;
     let peers = start::parts::peers(&tls, peer);
-    let older_members = OlderMembers::new(store, &peers, &identity, &enrolled.introduced);
-    let Some(()) = unless_stopped(older_members.wait_until_stopped(standing), &mut stop).await? else {
-        return Ok(End::Stopped);
-    };
+    let older = OlderMembers::new(store, &peers, &identity, &enrolled.introduced);
+    let waiting = older.wait_until_stopped(standing);
+    let Some(()) = unless_stopped(waiting, &mut stop).await? else { return Ok(End::Stopped) };
     let listener = Listener::bind(settings.listen, start::parts::listener_options(&tls, identity.dev))?;
     let membership = start::parts::start_membership(settings, &identity, store).await?;
     started.membership = Some(membership.clone());
@@ -148,7 +148,7 @@ async fn run_on(
     let services = fleet_services::Local::open(site.clone(), directory.path())?;
     let effects = start::parts::open_effects(settings, directory, &site, &trust, &workflows, services.clone()).await?;
     started.effects = Some(effects.port.clone());
-    let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
+    let seeds = tasks::seeds::configured(settings, beginning);
     let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls, settings, seeds);
     started.sites = Some(sites.clone());
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
@@ -166,10 +166,10 @@ async fn run_on(
         membership,
         catalogs: SiteCatalogSync::new(catalog.clone(), identity.site.clone()),
         site_rules: start::parts::site_rules(settings, &identity),
+        gossip_keys: watch::Sender::new(identity.keyring()),
         identity,
         trust,
         tls,
-        gossip_keys,
         catalog,
         workflows,
         interpreter,
@@ -187,12 +187,27 @@ async fn run_on(
         restart: watch::Sender::new(false),
     };
     let api = serve(&parts, started, listener, enrolled.foundation.as_ref(), around).await?;
-    started.tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
-    started.tasks.push(peer.spawn(fleet_watchers::mail_triggers::run(parts.watching_node(), effects.effects.clone())));
-    started.tasks.push(peer.spawn(older_members.watch(parts.restart.clone())));
-    let reloads = around.process.settings.subscribe();
-    started.tasks.push(peer.spawn(start::capabilities::follow(effects.effects, parts.node.clone(), reloads)));
+    spawn_followers(around, started, &parts, effects, told, older);
     Ok(work(around, started, beginning, &parts, api, &mut stop).await)
+}
+
+/// Starts the tasks that follow the events of tasks, older members, the files of jobs, mail, and the settings of the robot.
+fn spawn_followers(
+    around: &Around,
+    started: &mut Started,
+    parts: &Parts,
+    effects: start::parts::OpenedEffects,
+    told: mpsc::Receiver<CloudEvent>,
+    older: OlderMembers,
+) {
+    let Around { peer, process, .. } = around;
+    let reloads = process.settings.subscribe();
+
+    started.tasks.push(peer.spawn(parts.events().tell(told)));
+    started.tasks.push(peer.spawn(older.watch(parts.restart.clone())));
+    started.tasks.push(peer.spawn(effects.port.clone().remove_later()));
+    started.tasks.push(peer.spawn(fleet_watchers::mail_triggers::run(parts.watching_node(), effects.effects.clone())));
+    started.tasks.push(peer.spawn(start::capabilities::follow(effects.effects, parts.node.clone(), reloads)));
 }
 
 /// Opens this node's part of the site's group, after any recovery that was asked for.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fleet_core::NodeId;
 use fleet_core::floors::{FLOOR, FLOOR_RELEASE};
 use fleet_core::limits::{DEAD_LETTERS_MAX, DEAD_LETTERS_WARNING};
 use fleet_core::time::age;
@@ -25,11 +26,15 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
     time.into_iter().chain(releases(site)).chain(dead_letters(site)).map(move |check| check.at(own))
 }
 
+/// Whether `node` runs a program below the floor.
+pub(super) fn is_below_floor(site: &Site, node: NodeId) -> bool {
+    site.group().command_version_of(node).is_some_and(|version| version < FLOOR)
+}
+
 /// The warning about running nodes that the site leaves out, because their programs are below the floor.
 fn releases(site: &Site) -> Option<Check> {
     let roster = site.roster().ok()?;
-    let is_outdated =
-        |node: &&NodeRecord| site.group().command_version_of(node.id).is_some_and(|version| version < FLOOR);
+    let is_outdated = |node: &&NodeRecord| is_below_floor(site, node.id);
     let names: Vec<&str> = roster.nodes.iter().filter(is_outdated).map(|node| node.profile.name.as_str()).collect();
     let detail =
         format!("these nodes run a release before {FLOOR_RELEASE}, and get no data or jobs: {}", names.join(", "));

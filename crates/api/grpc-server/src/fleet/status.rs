@@ -26,7 +26,10 @@ impl FleetService {
 
         let mut warnings = self.health.forewarnings();
         warnings.extend(site_checks::all(&self.site, &self.identity.name).filter(|check| !check.is_ok()));
-        warnings.extend(voters::cut_off(&known, &self.site.group().site_time().silent, &self.identity.name));
+        // The leader sends nothing to a node below the floor, which has its own warning.
+        let mut silent = self.site.group().site_time().silent;
+        silent.retain(|node| !site_checks::is_below_floor(&self.site, *node));
+        warnings.extend(voters::cut_off(&known, &silent, &self.identity.name));
         let status = match health.status {
             HealthStatus::Healthy if !voters.is_ok() || !warnings.is_empty() => HealthStatus::Degraded,
             status => status,

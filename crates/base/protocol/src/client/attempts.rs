@@ -10,7 +10,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::retry::{Failure, Next, Reach, Retries};
-use super::{FleetConnection, Shared};
+use super::{FleetConnection, Shared, floor};
 use crate::connect::{CONNECT_TIMEOUT, needs_credential};
 use crate::methods::Method;
 use crate::status::{error_of, is_from_fleet};
@@ -51,7 +51,8 @@ impl<'a> Attempts<'a> {
             let is_extended = self.extended_deadline == Some(self.deadline);
             let connect_timeout = if is_extended { timeout } else { timeout.min(CONNECT_TIMEOUT) };
             match self.shared.channel(&self.address, connect_timeout).await {
-                Ok(channel) => return Ok((channel, timeout.saturating_sub(started.elapsed()))),
+                Ok(Some(channel)) => return Ok((channel, timeout.saturating_sub(started.elapsed()))),
+                Ok(None) => self.wait_for_next(Reach::BelowFloor, floor::refusal(&self.address)).await?,
                 Err(error) => {
                     let cause = io_cause(&error);
                     if cause == Some(io::ErrorKind::TimedOut) {
@@ -99,7 +100,7 @@ impl<'a> Attempts<'a> {
         match self.retries.after(&failure, left, rand::random()) {
             Next::Try { address: next, after } if !left.is_zero() => {
                 tracing::debug!(address = self.address, next, ?after, error = %error, "call failed, trying again");
-                if reach == Reach::Sent {
+                if matches!(reach, Reach::Sent | Reach::BelowFloor) {
                     self.last_reply = Some(error);
                 }
                 self.address = next;

@@ -1,7 +1,7 @@
 //! Refuses a node below [`FLOOR`] before a client sends it any request. Such a node would ignore the fields that it does not know,
 //! and so do something else than the user asked.
 
-use fleet_core::floors::{FLOOR, FLOOR_RELEASE, STOP_AND_UPGRADE};
+use fleet_core::floors::{FLOOR, FLOOR_RELEASE};
 use fleet_core::{Error, ErrorKind};
 use tonic::Request;
 use tonic::metadata::AsciiMetadataValue;
@@ -52,5 +52,7 @@ fn with_key<Message>(message: Message, api_key: Option<&AsciiMetadataValue>) -> 
 pub(super) fn refusal(address: &str) -> Error {
     let message = format!("the node at {address} runs a release before {FLOOR_RELEASE}");
     Error::new(ErrorKind::FailedPrecondition, message)
-        .with_next_step(format!("{STOP_AND_UPGRADE} Until then, use the `fleetctl` of their release."))
+        .with_next_step(
+        "If its site has upgraded nodes, call one of them with `--endpoint`, and upgrade this one. Otherwise use the `fleetctl` of its \
+         release until you have upgraded the site.")
 }

@@ -5,9 +5,11 @@
 //! - No attempt starts after the deadline.
 //! - A call that is not safe to repeat is retried only if it certainly had no effect.
 //! - A call ends early if every endpoint refuses connections for too long: then no node runs there.
+//! - A node below the floor is skipped. The call fails at once if all endpoints have such a node.
 //! - Hints to the leader are followed only to configured endpoints, except for calls that only the leader accepts. The
 //!   number of hints between two delays is limited.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::ErrorKind;
@@ -31,6 +33,8 @@ pub(crate) enum Reach {
     Refused,
     /// There was no connection, so the call was not sent.
     NotSent,
+    /// The node is below the floor, so the call was not sent.
+    BelowFloor,
     /// The call was sent. The error kind shows whether it was refused.
     Sent,
 }
@@ -67,6 +71,8 @@ pub(crate) struct Retries {
     refused_max: Duration,
     /// Number of consecutive refusals, and the remaining time of the call at the first one.
     refused: Option<(usize, Duration)>,
+    /// The positions of the endpoints whose node is below the floor.
+    below_floor: BTreeSet<usize>,
 }
 
 impl Retries {
@@ -74,7 +80,8 @@ impl Retries {
     /// for `refused_max`.
     pub(crate) fn new(endpoints: Vec<String>, position: usize, method: Method, refused_max: Duration) -> Self {
         let (failed_in_round, rounds, hops, tries, refused) = (0, 0, 0, 1, None);
-        Self { endpoints, position, failed_in_round, rounds, hops, tries, method, refused_max, refused }
+        let below_floor = BTreeSet::new();
+        Self { endpoints, position, failed_in_round, rounds, hops, tries, method, refused_max, refused, below_floor }
     }
 
     /// The address of the first attempt. `None` without endpoints.
@@ -89,6 +96,9 @@ impl Retries {
 
     /// The decision after `failure`, with the remaining time `left` and `jitter` in 0..=1.
     pub(crate) fn after(&mut self, failure: &Failure, left: Duration, jitter: f64) -> Next {
+        if failure.reach == Reach::BelowFloor {
+            self.below_floor.insert(self.position);
+        }
         let is_stopped = self.is_stopped(failure.reach, left);
         if is_stopped || !self.may_try_again(failure) || self.tries >= ATTEMPTS_MAX * self.endpoints.len() {
             return Next::GiveUp;
@@ -129,6 +139,10 @@ impl Retries {
     }
 
     fn may_try_again(&self, failure: &Failure) -> bool {
+        if failure.reach == Reach::BelowFloor {
+            return self.below_floor.len() < self.endpoints.len();
+        }
+
         let outcome_unknown = failure.reach == Reach::Sent
             && matches!(failure.kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
         failure.kind.is_retryable() && (self.method.rules().is_repeatable || !outcome_unknown)
@@ -180,6 +194,16 @@ mod tests {
             let next = retries(Method::FleetSubmit).after(&failure(kind, Reach::Sent), LEFT, 0.5);
             assert_eq!(matches!(next, Next::Try { .. }), kind.is_retryable(), "{kind}");
         }
+    }
+
+    #[test]
+    fn node_below_the_floor_is_skipped_unless_all_are() {
+        let mut retries = retries(Method::FleetCreateToken);
+        let older = failure(ErrorKind::FailedPrecondition, Reach::BelowFloor);
+        assert_eq!(try_at(retries.after(&older, LEFT, 0.0)), ("b:2".to_owned(), Duration::ZERO));
+        assert_eq!(try_at(retries.after(&failure(ErrorKind::NotLeader, Reach::Sent), LEFT, 0.0)).0, "a:1");
+        assert_eq!(try_at(retries.after(&older, LEFT, 0.0)).0, "b:2");
+        assert_eq!(retries.after(&older, LEFT, 0.0), Next::GiveUp);
     }
 
     #[test]

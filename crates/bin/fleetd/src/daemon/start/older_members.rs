@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fleet_core::floors::{FLOOR, FLOOR_RELEASE, STOP_AND_UPGRADE};
+use fleet_core::floors::{FLOOR, FLOOR_RELEASE};
 use fleet_core::{Error, NodeId};
 use fleet_protocol::pb::v1;
 use fleet_replication::Inquirer;
@@ -28,6 +28,8 @@ use crate::daemon::health::process_status::ProcessStatus;
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two rounds of questions.
 const ASK_EVERY: Duration = Duration::from_millis(500);
+/// The next step for a site whose nodes are below [`FLOOR`].
+const STOP_AND_UPGRADE: &str = "Stop `fleetd` on all nodes of this site, upgrade them, and start them again.";
 
 /// Finds the running members of a site that are below the floor.
 pub(crate) struct OlderMembers {
