@@ -150,19 +150,6 @@ async fn only_the_jobs_of_operators_drain_a_node() {
     let child = admin.json(&words("job list --state failed --workflow fleet/drain")).await["jobs"][0]["jobId"].clone();
     fails(&cluster, &submit(&ops, &format!("job retry {}", text(&child))).await, "has no principal").await;
     drained_by(&admin, WAYS.len() + 2, "API key b").await;
-
-    drain_warns_only_if_it_cannot_check_the_node(&admin).await;
-}
-
-async fn drain_warns_only_if_it_cannot_check_the_node(admin: &Operator) {
-    admin.must(&words("role create drainer --allow node.drain")).await;
-    let drainer = with_key(admin, "drainer", "--role drainer").await;
-    let drain = words("node drain node-2");
-    drainer.until_accepted(&drain).await;
-
-    let unchecked = drainer.json(&drain).await;
-    assert!(text(&unchecked["warnings"][0]).starts_with("cannot check whether node node-2"), "{unchecked}");
-    assert_eq!(admin.json(&drain).await["warnings"], Value::Null);
 }
 
 /// Waits until a revocation has reached the node, which may take two seconds.

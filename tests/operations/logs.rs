@@ -143,7 +143,7 @@ async fn search_covers_all_sites_and_names_silent_ones() {
 async fn follow_prints_each_line_once_across_rotations() {
     let mut cluster = Cluster::new("logs-follow", 4);
     let config = cluster.write_config("log: {file-bytes: 4096, backups: 100}");
-    let arguments = ["--config", &config, "--log-level", "warn,openraft=off,fleet_node::robot::jobs=debug"];
+    let arguments = ["--config", &config, "--log-level", "warn,openraft=off,fleet_node::actors::robot::jobs=debug"];
     for _ in 0..2 {
         cluster.add_node(&arguments).await;
     }
@@ -216,7 +216,7 @@ async fn level_and_outputs_follow_a_reload() {
 
     let (moved, otlp) =
         (cluster.root().join("moved"), json!({ "endpoint": url, "headers": { "X-Key": "hunter2" }, "traces": true }));
-    let log = json!({ "level": "warn,fleet_node::robot::jobs=debug", "dir": moved, "otlp": otlp });
+    let log = json!({ "level": "warn,fleet_node::actors::robot::jobs=debug", "dir": moved, "otlp": otlp });
     cluster.write_config(&json!({ "log": log }).to_string());
     operator.must(&words("config reload")).await;
     // The log applies the settings just after the response.

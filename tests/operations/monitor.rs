@@ -149,7 +149,7 @@ async fn streams_and_metrics_follow_events_and_approvals() {
         operator.must(&["event", "publish", kind]).await;
     }
     assert_eq!(operator.must(&["streams", "count", "com.example.order"]).await.trim(), "3");
-    let consumer = operator.json(&["streams", "consumer", "RITUAL_EVENTS", "orders"]).await;
+    let consumer = operator.json(&["streams", "consumer", "events", "orders"]).await;
     assert_eq!((&consumer["state"], &consumer["pending"]), (&json!("paused"), &json!(2)));
     assert_eq!(operator.json(&["streams", "info", "com.example.other"]).await["consumers"], json!([]));
     assert_eq!(operator.run(&["streams", "info", "missing"]).await.code, Some(3));

@@ -211,7 +211,7 @@ mod tests {
             .collect();
         assert_eq!(
             allowed,
-            ["job.list", "queue.set", "queue.list", "queue.control", "queue.add", "job.list", "job.list"]
+            ["job.list", "queue.set", "queue.list", "queue.control", "queue.add", "queue.add", "job.list", "job.list"]
         );
         assert_eq!(matching("job.fly"), Vec::<String>::new());
         assert_eq!(matching("peer.*"), Vec::<String>::new(), "calls between nodes");

@@ -66,7 +66,8 @@ impl Leadership {
         self.stop();
     }
 
-    /// Proposes this leader's first entry, which also raises the gate to the floor. Sends `done` the term, and whether the entry was applied in it.
+    /// Proposes this leader's first entry, which also raises the gate to the floor. Sends `done` the term, and whether the
+    /// entry was applied in it.
     fn commit_first_entry(&self, term: u64, done: mpsc::Sender<(u64, bool)>) {
         let (raft, member) = (self.raft.clone(), Arc::clone(&self.member));
         tokio::spawn(async move {

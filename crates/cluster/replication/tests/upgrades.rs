@@ -19,9 +19,10 @@ const REQUESTS_BELOW_FLOOR: u32 = 9;
 /// The same for release 0.5.0.
 const REQUESTS_AT_FLOOR: u32 = 16;
 
-/// A founded site of one node, with the gate of the first release.
-async fn founded() -> Site {
+/// A founded site, with the gate of the first release. Its voters join before, because a single one would raise the gate at once.
+async fn founded(voters: usize) -> Site {
     let site = Site::found_applying(Timing::LAN, fsm::apply).await;
+    let site = if voters > 1 { site.with_voters(voters).await } else { site };
     let founder = site.nodes[0].id;
     let founding = Founding { fleet: FleetId::generate(), site: SiteName::default(), group: GROUP, founder, dev: true };
     site.write_command(Command { action: Action::Found(founding), ..command(1) }).await;
@@ -48,7 +49,7 @@ async fn until_all_have(site: &Site, name: &str, rules: &QueueRules) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn queue_gains_a_field_without_a_new_command_or_table() {
-    let mut site = founded().await.with_voters(3).await;
+    let mut site = founded(3).await;
     let released = QueueRules { running_max: Some(2), ..QueueRules::default() };
     let mut grown = released.clone();
     grown.added.example = 7;
@@ -79,7 +80,7 @@ async fn queue_gains_a_field_without_a_new_command_or_table() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leader_raises_the_gate_to_the_floor_before_it_serves() {
-    let mut site = founded().await;
+    let mut site = founded(1).await;
     assert!(gate(&site.nodes[0]) < FLOOR);
 
     // Without news from gossip, only the first entry of a leader can raise it.
@@ -91,7 +92,7 @@ async fn leader_raises_the_gate_to_the_floor_before_it_serves() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_below_the_floor_gets_no_entries() {
-    let mut site = founded().await.with_voters(3).await;
+    let mut site = founded(3).await;
     let rules = QueueRules::default();
     let place = (site.leader().await + 1) % 3;
     let returning = site.nodes[place].id;

@@ -530,7 +530,7 @@ impl Fleet {
     }
 
     pub(crate) async fn start_node(&mut self, number: u8, boot: u64, slots: u32) {
-        self.start_node_with(number, boot, slots, &["http"]).await;
+        self.start_node_with(number, boot, slots, &["http", "interpreter:1"]).await;
     }
 
     pub(crate) async fn start_node_with(&mut self, number: u8, boot: u64, slots: u32, capabilities: &[&str]) {

@@ -77,7 +77,7 @@ async fn start(group: &Group, effects: &Arc<Counted>) -> Node {
         node_name: "alone".to_owned(),
         slots: 128,
         tags: Vec::new(),
-        capabilities: vec!["http".to_owned()],
+        capabilities: vec!["http".to_owned(), "interpreter:1".to_owned()],
         is_draining: false,
     };
     let config = NodeConfig {

@@ -297,8 +297,8 @@ fn damaged_batches_are_refused_with_their_reason() {
     assert!(matches!(Batch::decode(&bytes[..3]).unwrap_err().problem, Problem::Damaged(_)));
     bytes.push(0);
     assert!(matches!(Batch::decode(&bytes).unwrap_err().problem, Problem::Trailing(1)));
-    bytes[0] = 2;
-    assert!(matches!(Batch::decode(&bytes).unwrap_err().problem, Problem::UnknownVersion(2)));
+    bytes[0] = 3;
+    assert!(matches!(Batch::decode(&bytes).unwrap_err().problem, Problem::UnknownVersion(3)));
 }
 
 fn check<R: Record + PartialEq + std::fmt::Debug>(name: &str, record: &R) {

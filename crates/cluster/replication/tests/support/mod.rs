@@ -50,7 +50,10 @@ pub(crate) fn remember(
 ) -> Result<Vec<Applied>, fleet_store::Error> {
     let next = state.last(&ORDER, &())?.map_or(0, |(place, _)| place + 1);
     let is_own = |command: &&Command| {
-        matches!(command.action, Action::Lead { .. } | Action::Gate { .. } | Action::Reconciled { .. })
+        matches!(
+            command.action,
+            Action::Lead { .. } | Action::Gate { .. } | Action::Time(_) | Action::Reconciled { .. }
+        )
     };
     let remembered = commands.iter().filter(|command| !is_own(command));
     for (place, command) in (next..).zip(remembered) {

@@ -1,7 +1,7 @@
 //! The workflow of a queue, for callers who may add items but may not read workflows.
 //!
 //! Whoever set the workflow of a queue has chosen it for all items. So the action `queue.add` is enough to run it, and to learn
-//! the schema that its items must fit. Every other deployed workflow also needs the action `workflow.get`.
+//! the schema that its items must fit. The name of any other workflow also needs the action `workflow.get`.
 
 use fleet_batch::Schema;
 use fleet_core::{Error, ErrorKind};
