@@ -34,6 +34,10 @@ pub struct ErrorObject {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub exception: Option<Box<Exception>>,
+    /// Whether the call or job may have had an effect, whatever its status says.
+    #[serde(default, rename = "mayHaveEffect", skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(skip)]
+    pub may_have_effect: bool,
 }
 
 /// An exception in Python or TypeScript.
@@ -118,6 +122,7 @@ impl ErrorObject {
             detail: Some(detail.into()),
             response: None,
             exception: None,
+            may_have_effect: false,
         }
     }
 
@@ -159,6 +164,9 @@ pub fn canonical_type(type_uri: &str) -> String {
 /// Whether a call that ended with `error` may have had its effect. It had none if it was refused or never sent, and a
 /// process or tool that reports an error has ended in a known way.
 pub fn is_uncertain(error: &ErrorObject) -> bool {
+    if error.may_have_effect {
+        return true;
+    }
     if error.response.is_some() {
         return matches!(error.status, 502 | 504);
     }

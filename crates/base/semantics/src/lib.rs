@@ -56,6 +56,11 @@ pub struct Semantics {
     pub left_steps: bool,
     /// Code can set a state, receive requests, detach child jobs and continue as new.
     pub long_code_jobs: bool,
+    /// One rule decides every repetition, so finished work stays and an unknown outcome keeps its key. Otherwise each attempt of
+    /// a `try` runs all its tasks with new keys, and a lost program runs again.
+    pub once_means_once: bool,
+    /// Code sees the scheduled time, the site and the version of its job.
+    pub code_sees_origin: bool,
 }
 
 impl Semantics {
@@ -83,6 +88,8 @@ impl Semantics {
             linear_commits: version >= 10,
             left_steps: version >= 10,
             long_code_jobs: version >= 10,
+            once_means_once: version >= 11,
+            code_sees_origin: version >= 11,
         }
     }
 }

@@ -54,6 +54,7 @@ pub const COMMAND_VERSION: u32 = since::NUMBERED_FIELDS;
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
 pub fn interpreter_of(gate: u32) -> u32 {
     match gate {
+        since::NUMBERED_FIELDS.. => 11,
         since::TIME.. => 10,
         since::TEAMS.. => 9,
         since::DOCUMENTS.. => 8,

@@ -66,7 +66,7 @@ pub use self::stack::on_big_stack;
 
 /// The newest interpreter version. This software supports all versions up to it. A job is pinned to the version that
 /// all nodes of its site had at its first start, so every robot with at least that version produces the same commands.
-pub const INTERPRETER_VERSION: u32 = 10;
+pub const INTERPRETER_VERSION: u32 = 11;
 
 /// Maximum size of a workflow's output as JSON.
 pub const OUTPUT_BYTES_MAX: usize = 1 << 20;

@@ -214,6 +214,7 @@ fn raised_error_names_its_task() {
             detail: Some("n is 1".to_owned()),
             response: None,
             exception: None,
+            may_have_effect: false,
         })
     );
 }

@@ -51,6 +51,7 @@ impl Machine {
             detail: optional(&plan.detail)?,
             response: None,
             exception: None,
+            may_have_effect: false,
         })
     }
 }
