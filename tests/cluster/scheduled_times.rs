@@ -86,7 +86,7 @@ async fn job_and_its_retries_read_the_scheduled_time() {
     assert!(tick.is_string() && job["scheduledAt"] == *tick, "{job}");
     assert_eq!(output_of(&cluster.client(), &id).await["at"], *tick);
     for from in ["--from-beginning", "--from show"] {
-        let retry = operator.json(&words(&format!("job retry {id} {from}"))).await;
+        let retry = operator.json(&words(&format!("job retry {id} {from} --again"))).await;
         assert_eq!(output_of(&cluster.client(), text(&retry["jobId"])).await["at"], *tick, "{from}");
     }
 }

@@ -72,7 +72,7 @@ const WAYS: [&[&str]; 9] = [
     &["workflow deploy FILE", "submit fleet/drain"],
     &["submit FILE --queue repairs"],
     &["queue add repairs --data {}"],
-    &["job retry JOB"],
+    &["job retry JOB --again"],
     &["schedule create once FILE --every 1s --max-runs 1"],
     &["schedule create daily FILE --every 1d", "schedule trigger daily"],
     &["workflow deploy LISTENER", "event publish alarm"],
@@ -135,7 +135,7 @@ async fn only_the_jobs_of_operators_drain_a_node() {
     }
 
     // Another operator takes over what they retry or change.
-    other.must(&["job", "retry", &job]).await;
+    other.must(&["job", "retry", &job, "--again"]).await;
     drained_by(&admin, WAYS.len() + 1, "API key b").await;
     other.must(&words("schedule set daily --every 2d")).await;
     ops.must(&words("schedule trigger daily")).await;

@@ -101,7 +101,8 @@ async fn feeder_adds_items_that_are_converted_and_checked() {
     for (name, rights) in [("any", "--role feeder"), ("one", "--role feeder --queues bills"), ("robot", "--role robot")]
     {
         let feeder = follower.with_key(&admin.create_key(name, &words(rights)).await);
-        let run = feeder.run_with(&words("queue add bills --data - -o json"), b"id;amount\nA;2854,64\nB;soon\n").await;
+        let rows = format!("id;amount\n{name};2854,64\nB;soon\n");
+        let run = feeder.run_with(&words("queue add bills --data - -o json"), rows.as_bytes()).await;
         let added = run.json(2);
         assert_eq!(json!([added["added"], added["refused"]]), json!([1, 1]), "{name}: {run:?}");
         assert!(!run.stderr.contains("warning"), "{name}: {run:?}");

@@ -2,6 +2,7 @@
 
 #[path = "../../crates/language/workflow/tests/machine_suite/kept/generated.rs"]
 mod generated;
+mod once;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -211,7 +212,7 @@ async fn corrected_input_is_previewed_and_needs_its_choice() {
 
     let plan = &operator.json(&["deadletter", "retry", &job, "--input-patch", patch, "--dry-run"]).await["plans"][0];
     assert_eq!((&plan["kept"], &plan["runs"]), (&json!([{ "task": "pay", "count": 1 }]), &json!(["ship"])), "{plan:#}");
-    let plan = &operator.json(&["job", "retry", &job, "--dry-run"]).await["plans"][0];
+    let plan = &operator.json(&["job", "retry", &job, "--from-beginning", "--dry-run"]).await["plans"][0];
     assert_eq!((&plan["fromBeginning"], &plan["repeated"][0]["task"]), (&json!(true), &json!("pay")), "{plan:#}");
     let left = operator.run(&["deadletter", "retry", "--all", "--yes", "--input", both, "-o", "json"]).await;
     assert_eq!(left.json(1)["left"], json!([job]), "{left:#?}");
@@ -271,7 +272,7 @@ async fn job_with_a_long_journal_continues_up_to_a_limit() {
             retry_completes(&operator, &job).await;
         } else {
             assert!(retried.as_ref().is_err_and(|error| error.contains("more than 134217728 bytes")), "{retried:?}");
-            let plan = &operator.json(&["job", "retry", &job, "--dry-run"]).await["plans"][0];
+            let plan = &operator.json(&["job", "retry", &job, "--from-beginning", "--dry-run"]).await["plans"][0];
             assert_eq!((&plan["fromBeginning"], &plan["refusal"]), (&json!(true), &Value::Null), "{plan:#}");
             let note = "cannot list them: its journal has more than 134217728 bytes";
             assert!(plan["nextStep"].to_string().contains(note), "an empty `repeated` needs a reason: {plan:#}");
@@ -291,9 +292,9 @@ async fn failed_child_job_is_continued_with_its_parent() {
     service.ledger().broken.insert("wrong".to_owned());
     let job = operator.submit(document("parent", "1.0.0", &json!([child, at("mail")])).to_string().as_bytes()).await;
     until_state(&operator, &job, &["failed"]).await;
-    for (start, warns) in [("--from-beginning", true), ("--from=part", true), ("--from=failed-task", false)] {
-        let previewed = operator.run(&["job", "retry", &job, start, "--dry-run"]).await;
-        assert_eq!(previewed.stderr.contains("starts child jobs again"), warns, "{previewed:#?}");
+    for (start, repeats) in [("--from-beginning", true), ("--from=part", true), ("--from=failed-task", false)] {
+        let plan = &operator.json(&["job", "retry", &job, start, "--dry-run"]).await["plans"][0];
+        assert_eq!(plan["repeated"] != json!([]), repeats, "{plan:#}");
     }
 
     deploy(&operator, &document("child", "1.0.1", &json!([at("pay"), at("ship")]))).await;
@@ -316,11 +317,7 @@ async fn payment_that_was_made_by_hand_is_not_sent_again() {
     let parent = operator.submit(order.to_string().as_bytes()).await;
     until_state(&operator, &parent, &["failed"]).await;
     let child = text(&operator.json(&words("job list --workflow shop/pay")).await["jobs"][0]["jobId"]);
-    let warning = format!("warning: parent job {parent} does not receive this result");
-    let previewed = operator.run(&["job", "retry", &child, "--dry-run"]).await;
-    assert!(previewed.stderr.contains(&warning), "{previewed:#?}");
-    let resolved = operator.run(&["deadletter", "resolve", &child, "--note", "paid by hand"]).await;
-    assert!(resolved.code == Some(0) && resolved.stderr.contains(&warning), "{resolved:#?}");
+    operator.must(&["deadletter", "resolve", &child, "--note", "paid by hand"]).await;
     service.ledger().broken.clear();
 
     // A fleet that has imported the jobs knows the decision too.
@@ -337,7 +334,7 @@ async fn payment_that_was_made_by_hand_is_not_sent_again() {
             assert!(refused.stderr.contains("paid by hand") && refused.stderr.contains(choice), "{refused:#?}");
         }
     }
-    let whole = operator.run(&["job", "retry", &parent]).await;
+    let whole = operator.run(&["job", "retry", &parent, "--from-beginning"]).await;
     assert!(whole.stderr.contains(&format!("its child job {child} was resolved")), "{whole:#?}");
     let misspelled = operator.run(&["job", "retry", &parent, "--keep", "paymnet"]).await;
     assert!(misspelled.stderr.contains("The open choices are `payment:resolved`"), "{misspelled:#?}");
@@ -384,7 +381,7 @@ async fn resolution_stops_the_attempts_of_a_parent_and_the_retry_of_a_child() {
     until_state(&operator, &item, &["failed"]).await;
     operator.must(&["deadletter", "resolve", &child_of(&item).await]).await;
     let replaced = add(2).await;
-    assert!(replaced.code != Some(0) && replaced.stderr.contains("which was resolved"), "{replaced:#?}");
+    assert!(replaced.code != Some(0) && replaced.stderr.contains("--keep payment:resolved"), "{replaced:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -476,7 +473,9 @@ async fn retries_of_one_job_form_one_line() {
     let second = text(&operator.json(&["job", "retry", &first, "--from", "failed-task"]).await["jobId"]);
     until_state(&operator, &second, &["dead_lettered"]).await;
     service.ledger().broken.clear();
-    operator.must(&["job", "retry", &first, "--from", "pay"]).await;
+    let refused = operator.run(&["job", "retry", &first]).await;
+    assert!(refused.code == Some(1) && refused.stderr.contains(&format!("job retry {second}")), "{refused:#?}");
+    operator.must(&["job", "retry", &first, "--from", "pay", "--again"]).await;
     retry_completes(&operator, &second).await;
     let refused = operator.run(&["job", "retry", &second, "--from", "failed-task"]).await;
     assert!(refused.stderr.contains("already retried") && service.count("pay") == 1, "{refused:#?}");

@@ -272,7 +272,7 @@ async fn low_disk_space_stops_submits_and_retries() {
     cluster.nodes[0].extra_arguments = vec!["--config".to_owned(), config.display().to_string()];
     cluster.start_node(0);
     cluster.wait_until_serving(0).await;
-    for arguments in [&["submit", "-"][..], &["job", "retry", &job]] {
+    for arguments in [&["submit", "-"][..], &["job", "retry", &job, "--again"]] {
         let refused = operator.run_with(arguments, &good).await;
         assert_eq!(refused.code, Some(4), "{arguments:?}: {refused:#?}");
         assert!(refused.stderr.contains("bytes are free on the leader's disk"), "{arguments:?}: {refused:#?}");
@@ -288,7 +288,7 @@ async fn low_disk_space_stops_submits_and_retries() {
     cluster.nodes[0].extra_arguments.clear();
     cluster.start_node(0);
     cluster.wait_until_serving(0).await;
-    let again = operator.json(&["job", "retry", &job]).await;
+    let again = operator.json(&["job", "retry", &job, "--again"]).await;
     let again = operator.json(&["job", "get", &text(&again["jobId"])]).await;
     assert_eq!(text(&again["retryOf"]), job, "with enough space the retry is accepted");
 }

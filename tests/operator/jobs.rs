@@ -101,7 +101,7 @@ async fn job_commands_show_a_job_and_its_tasks() {
         assert!(journal.contains(part), "{part} is missing in:\n{journal}");
     }
 
-    let again = operator.json(&["job", "retry", &done]).await;
+    let again = operator.json(&["job", "retry", &done, "--again"]).await;
     assert_eq!(keys(&again), "jobId");
     let again = until_state(&operator, &text(&again["jobId"]), &["completed"]).await;
     assert_eq!(text(&again["retryOf"]), done);

@@ -94,8 +94,12 @@ impl Visitor {
         self.post(&address, fields(&self.page(&address).await, "ask").into_iter().chain(entered)).await
     }
 
-    async fn post(&self, address: &str, fields: impl Iterator<Item = (String, String)>) -> (u16, String) {
-        let body: Vec<String> = fields.map(|(name, value)| [name, encoded(&value)].join("=")).collect();
+    pub(super) async fn post(
+        &self,
+        address: &str,
+        fields: impl IntoIterator<Item = (String, String)>,
+    ) -> (u16, String) {
+        let body: Vec<String> = fields.into_iter().map(|(name, value)| [name, encoded(&value)].join("=")).collect();
         self.request("POST", address, &body.join("&")).await
     }
 
@@ -379,11 +383,11 @@ async fn only_the_shown_plan_is_applied(operator: &Operator, visitor: &Visitor) 
     assert!(first.contains("1 to create"), "{first}");
 
     operator.must(&["variable", "set", "shop", "b", "by-hand"]).await;
-    let (_, second) = visitor.post("/ui/do/apply", fields(&first, "ask").into_iter()).await;
+    let (_, second) = visitor.post("/ui/do/apply", fields(&first, "ask")).await;
     assert!(second.contains("differs from its preview") && second.contains("1 to update"), "{second}");
     assert!(visitor.page("/variables").await.contains("by-hand"));
 
-    let (status, done) = visitor.post("/ui/do/apply", fields(&second, "ask").into_iter()).await;
+    let (status, done) = visitor.post("/ui/do/apply", fields(&second, "ask")).await;
     assert_eq!(status, 200, "{done}");
     assert!(visitor.page("/variables").await.contains("from-folder"));
 }

@@ -154,7 +154,7 @@ async fn submission_starts_one_job_with_its_files() {
     only_new_jobs_get_a_copy_of_a_listed_upload(&site, &text(&input["scan"])).await;
 
     // Retention deletes this folder with the first job.
-    let retry = text(&site.admin.json(&["job", "retry", &job]).await["jobId"]);
+    let retry = text(&site.admin.json(&["job", "retry", &job, "--again"]).await["jobId"]);
     std::fs::remove_dir_all(site.cluster.nodes[0].data_dir.join("files").join(&job)).unwrap();
     site.finish(&retry).await;
 }

@@ -41,7 +41,7 @@ async fn retry_from_failed_task_keeps_completed_steps() {
         assert!(refused.stderr.contains(reason) && refused.stderr.contains("next:  "), "{refused:#?}");
     }
 
-    let second = text(&operator.json(&["job", "retry", &first, "--from", "failed"]).await["jobId"]);
+    let second = text(&operator.json(&["job", "retry", &first]).await["jobId"]);
     until_state(&operator, &second, &["failed"]).await;
     std::fs::write(&repaired, "").expect("the directory is writable");
     let third = text(&operator.json(&["job", "retry", &second, "--from", "check"]).await["jobId"]);
@@ -54,7 +54,7 @@ async fn retry_from_failed_task_keeps_completed_steps() {
     assert_eq!(states, ["completed"; 4]);
     assert_eq!((recorder.of_step("paid").len(), recorder.of_step("sent").len()), (1, 1), "no step is repeated");
 
-    let whole = text(&operator.json(&["job", "retry", &first, "--from", "pay"]).await["jobId"]);
+    let whole = text(&operator.json(&["job", "retry", &first, "--from", "pay", "--again"]).await["jobId"]);
     until_state(&operator, &whole, &["completed"]).await;
     assert_eq!(recorder.of_step("paid").len(), 2, "the first task repeats everything");
 }

@@ -280,7 +280,7 @@ fn add_answers(opened: &mut Opened, names: &mut Names) {
             ask(&tool, verb, &[&id]);
         }
     }
-    ask(&tool, "job retry", &[&opened.ids()[0]]);
+    ask(&tool, "job retry", &[&opened.ids()[0], "--again"]);
     opened.stop_plant();
     ask(&tool, "submit", &[&workflow, "--site", "plant"]);
     ask(&tool, "outbox list", &[]);

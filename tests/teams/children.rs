@@ -53,7 +53,7 @@ async fn team_reuses_no_parent_of_a_wider_scope() {
     let corrected = teams.alpha.run(&["job", "retry", &job, "--input", "{}", "--from-beginning"]).await;
     assert!(corrected.stderr.contains(OUTSIDE), "{corrected:#?}");
     assert_eq!(listed(&teams.beta, "--workflow beta/pay").await.len(), 1);
-    teams.until(&submitted(&teams.admin, &format!("job retry {job}")).await, "completed").await;
+    teams.until(&submitted(&teams.admin, &format!("job retry {job} --again")).await, "completed").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

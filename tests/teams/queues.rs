@@ -26,7 +26,7 @@ async fn queue_accepts_only_its_namespaces() {
         format!("submit {of_alpha} --queue bills"),
         format!("queue add bills --workflow {of_alpha} --data {{}}"),
         format!("schedule create daily {of_alpha} --every 1d --queue bills"),
-        format!("job retry {earlier}"),
+        format!("job retry {earlier} --again"),
     ] {
         refused(&teams.alpha, &line, "accepts no jobs of namespace `alpha`").await;
     }

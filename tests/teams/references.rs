@@ -40,7 +40,7 @@ async fn each_namespace_has_its_own_references() {
     assert_eq!(listed(&teams.admin, "--reference 1001").await.len(), 2);
     assert_eq!(listed(&teams.admin, "--reference INV-1 --queue invoices").await.len(), 2);
 
-    let retry = submitted(&teams.beta, &format!("job retry {}", jobs[1])).await;
+    let retry = submitted(&teams.beta, &format!("job retry {} --again", jobs[1])).await;
     assert_eq!(
         submitted(&teams.beta, &format!("submit {} --queue default --reference 1001", teams.echo("beta/order"))).await,
         retry

@@ -179,7 +179,10 @@ async fn deployed_workflow_and_its_author_get_secrets() {
 
     let draft = bank.job(&author, &format!("submit {}", bank.sending("finance/draft:1.0.0", "vpn", "draft"))).await;
     let bob = with_key(&admin, "bob", "--role operator").await;
-    assert_eq!(bank.job(&bob, &format!("job retry {}", text(&draft["jobId"]))).await["principal"], "API key bob");
+    assert_eq!(
+        bank.job(&bob, &format!("job retry {} --again", text(&draft["jobId"]))).await["principal"],
+        "API key bob"
+    );
     assert_eq!(bank.received("draft"), ["from-file"; 2]);
 }
 

@@ -57,7 +57,7 @@ async fn definition_of_another_site_gets_no_secret() {
     let inline = bank.sending("finance/other:1.0.0", "bank", "other");
     hq.must(&words(&format!("schedule create own {inline} --every 1d"))).await;
     let job = text(&bank.job(&hq, &format!("submit {inline}")).await["jobId"]);
-    for line in ["schedule set own".to_owned(), format!("job retry {job} --from-beginning")] {
+    for line in ["schedule set own".to_owned(), format!("job retry {job} --again --from-beginning")] {
         assert_refused(&edge, &format!(r#"{line} --input {{"to":1}} --site default"#), "may not change the input")
             .await;
     }

@@ -97,6 +97,7 @@ async fn corrected_rows_replace_their_originals_once() {
     let rows = ended_rows(&operator, "orders").await["rows"].take();
     assert_eq!(column(&column(&rows, "output"), "amount"), json!([1.5, 1.234, 2.5, 7]));
     assert_eq!(rows[3]["output"], json!({ "zip": "007", "card": "1e5", "note": "@home", "mode": "good", "amount": 7 }));
+    assert_eq!(rows[2]["cells"]["amount"], "2.50", "the row keeps the spelling of its file");
     assert_eq!(operator.json(&["job", "get", &text(&rows[1]["jobId"])]).await["reference"], "01067");
     assert_eq!(operator.json(&words("deadletter list")).await["jobs"], json!([]));
 

@@ -9,7 +9,7 @@ use fleet_protocol::FleetConnection;
 use fleet_protocol::client::{SHARED_COUNTS_HEADER, SITE_HEADER, until_led};
 use fleet_protocol::flags::{rewritten, without_flags};
 use fleet_protocol::methods::Method;
-use fleet_protocol::pb::v1::ChangeJobsResponse;
+use fleet_protocol::pb::v1::{AddedJob, ChangeJobsResponse};
 use fleet_protocol::rpc::{self, Reply, Stub};
 use fleet_protocol::scope::Scope;
 use fleet_protocol::status::error_of;
@@ -191,6 +191,14 @@ impl Calls {
             *text = rewritten(text);
         }
         response
+    }
+
+    /// The same for the errors of items.
+    pub(crate) fn reworded_items(&self, mut items: Vec<AddedJob>) -> Vec<AddedJob> {
+        for item in items.iter_mut().filter(|_| !self.keeps_flags) {
+            item.error = rewritten(&item.error);
+        }
+        items
     }
 
     fn send<Client: Stub, Req, Res>(

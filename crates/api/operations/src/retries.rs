@@ -15,7 +15,7 @@ use crate::calls::Calls;
 use crate::declaration::operations;
 
 operations! {
-    /// Run an ended job again as a new job: from the beginning, or with its finished work and a corrected workflow or input
+    /// Continue an ended job as a new job that keeps its finished work, also with a corrected workflow or input
     RETRY: Retry => SubmittedJob = "job retry", FleetRetryJob, Post "/jobs/{job}/retry", retry;
     /// Show what the retries of jobs would keep and run, and which choices they need; changes nothing
     PREVIEW: Preview => RetryPlans = "job preview", FleetPreviewRetries, Post "/jobs/previews", preview;
@@ -35,7 +35,8 @@ pub struct Corrections {
     /// For a retry: ids of choices whose steps count as done. `*` answers all choices about finished steps.
     #[serde(default)]
     pub keep: Vec<String>,
-    /// For a retry: ids of choices whose steps may run again.
+    /// For a retry: ids of choices whose steps may run again. `job:again` runs a job again that has completed or was
+    /// retried before.
     #[serde(default)]
     pub again: Vec<String>,
 }
@@ -44,10 +45,10 @@ pub struct Corrections {
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Options {
-    /// `failed-task` keeps all finished work. The name or JSON pointer of a task repeats that task and all later ones. The
-    /// default is `failed-task` with a correction or choice, and otherwise to repeat all steps.
+    /// The name or JSON pointer of a task repeats that task and all later ones. The default, `failed-task`, keeps all finished
+    /// work.
     pub from: Option<String>,
-    /// Repeat all steps, also with a correction.
+    /// Repeat all steps, also finished ones.
     #[serde(default)]
     pub from_beginning: bool,
     #[serde(flatten)]
@@ -57,7 +58,7 @@ pub struct Options {
 impl Options {
     /// The options of a retry that keeps all finished work, unless it starts from the beginning.
     pub fn continuing(from_beginning: bool, corrections: Corrections) -> Self {
-        Self { from: (!from_beginning).then(|| retries::FAILED.to_owned()), from_beginning, corrections }
+        Self { from: None, from_beginning, corrections }
     }
 
     /// The options as nodes expect them.
@@ -94,7 +95,7 @@ async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
     Ok(SubmittedJob {
         job_id,
         existing: None,
-        warnings: plan.warnings.clone(),
+        warnings: Vec::new(),
         outcome: None,
         plan: Some(Box::new((&plan).into())),
     })
@@ -112,6 +113,13 @@ pub struct Preview {
     /// `next` of the previous response.
     #[serde(default)]
     pub page: String,
+}
+
+impl Preview {
+    /// The preview of a retry of `job` without options.
+    pub fn of(job: &str) -> Self {
+        Self { jobs: vec![job.to_owned()], ..Self::default() }
+    }
 }
 
 async fn preview(calls: Calls, preview: Preview) -> Result<RetryPlans, Error> {

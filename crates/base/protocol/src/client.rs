@@ -223,7 +223,10 @@ impl FleetConnection {
     /// The same client, with the timeouts that this encoded `request` needs.
     pub(crate) fn timed_for(&self, method: Method, request: &[u8]) -> Self {
         let is_long_write = match method {
-            Method::FleetRetryJob | Method::FleetCorrectJobs | Method::FleetPreviewRetries => true,
+            Method::FleetRetryJob
+            | Method::FleetCorrectJobs
+            | Method::FleetCorrectRows
+            | Method::FleetPreviewRetries => true,
             Method::GraphsCommitGraph => request.len() > fleet_core::limits::DOCUMENT_BYTES_MAX / 2,
             Method::FleetChangeJobs => {
                 v1::ChangeJobsRequest::decode(request).is_ok_and(|change| change.action() == v1::JobsAction::Retry)

@@ -11,7 +11,7 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("site", "site"), ("force", "force"), ("note", "note"), ("override", "override"), ("cron", "cron"),
     // Queues
     ("key", "key"), ("namespaces", "namespaces"), ("retries", "retries"), ("workflow", "workflow"),
-    ("per-key", "perKey"), ("hold-key", "holdKey"),
+    ("per-key", "perKey"), ("hold-key", "holdKey"), ("replace-failed", "replaceFailed"),
     // Schedules
     ("follow-latest", "followLatest"),
     // Retries

@@ -7,18 +7,15 @@ use crate::text::job_id;
 
 /// The name that calls to nodes have for the failed task.
 pub const FAILED: &str = "failed";
-/// Most warnings of a change of many jobs that name a job.
-const WARNINGS_MAX: usize = 20;
-/// Stands for all further warnings.
-const MORE_WARNINGS: &str = "further jobs have parents or child jobs, so their work may also be done twice";
+/// The id of the choice that runs a job again although it has completed, was retried before, or was denied an approval.
+pub const JOB_AGAIN: &str = "job:again";
 
 /// The task that a user names with `from`, as nodes expect it. Flags of queues call the failed task `failed-task`.
 fn first_task(from: String) -> String {
     if from == "failed-task" { FAILED.to_owned() } else { from }
 }
 
-/// `options` with the start that a user has named. Without one, a retry starts from the beginning, unless it corrects
-/// something: nobody who corrects a job wants its payments twice.
+/// `options` with the start that a user has named. Without one, a retry keeps all finished work.
 ///
 /// # Errors
 /// `InvalidInput` if the user has named two starts, or an empty one.
@@ -35,8 +32,8 @@ pub fn starting(
             ));
         }
         Some(task) => first_task(task),
-        None if is_correcting(&options) && !from_beginning => FAILED.to_owned(),
-        None => String::new(),
+        None if from_beginning => String::new(),
+        None => FAILED.to_owned(),
     };
     Ok(v1::RetryOptions { from, ..options })
 }
@@ -78,16 +75,6 @@ pub fn only_plan(mut response: v1::ChangeJobsResponse) -> Result<v1::RetryPlan, 
     response.plans.pop().ok_or_else(|| Error::new(ErrorKind::Internal, "retry a job: the response has no plan"))
 }
 
-/// Adds the `new` warnings to `all` those of a change of many jobs, each once and up to a limit.
-pub fn add_warnings(all: &mut Vec<String>, new: Vec<String>) {
-    for warning in new {
-        if all.len() <= WARNINGS_MAX && !all.contains(&warning) {
-            let is_full = all.len() == WARNINGS_MAX;
-            all.push(if is_full { MORE_WARNINGS.to_owned() } else { warning });
-        }
-    }
-}
-
 /// Why a job with these open `choices` cannot continue.
 pub fn open_choices(choices: &[v1::RetryChoice]) -> String {
     let reasons: Vec<&str> = choices.iter().map(|choice| choice.reason.as_str()).collect();
@@ -114,14 +101,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_appear_once_and_say_that_there_are_more() {
-        let numbered = |count: usize| -> Vec<String> { (0..count).map(|number| number.to_string()).collect() };
-        let mut all = numbered(2);
-        add_warnings(&mut all, numbered(WARNINGS_MAX));
-        assert_eq!(all, numbered(WARNINGS_MAX));
-
-        add_warnings(&mut all, numbered(WARNINGS_MAX + 5));
-        assert_eq!(all[WARNINGS_MAX..], [MORE_WARNINGS]);
+    fn retry_keeps_finished_work_by_default() {
+        let start = |from_beginning| starting(v1::RetryOptions::default(), None, from_beginning).unwrap().from;
+        assert_eq!([start(false), start(true)], [FAILED, ""]);
     }
 
     #[test]

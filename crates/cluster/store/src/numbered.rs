@@ -24,7 +24,9 @@ use prost::Message;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
 use crate::record::Payload;
+use crate::record::batch::AddedBatchFile;
 use crate::record::queue::AddedQueueRules;
+use crate::since;
 
 /// The numbered fields of all parts of one record or command. Each type with an [`Added`] has a place here.
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -32,6 +34,9 @@ pub struct Additions {
     /// The fields of `QueueRules`.
     #[prost(message, optional, tag = "1")]
     pub queue_rules: Option<AddedQueueRules>,
+    /// The fields of `BatchFile`.
+    #[prost(message, optional, tag = "9")]
+    pub batch_file: Option<AddedBatchFile>,
 }
 
 impl Additions {
@@ -43,8 +48,10 @@ impl Additions {
 
     /// The oldest version of commands that knows all these fields; 0 if there are none.
     pub fn version(&self) -> u32 {
-        let Self { queue_rules } = self;
-        queue_rules.as_ref().map_or(0, AddedQueueRules::version)
+        let Self { queue_rules, batch_file } = self;
+        let versions =
+            [queue_rules.as_ref().map(AddedQueueRules::version), batch_file.as_ref().map(|_| since::CONTINUED_ROWS)];
+        versions.into_iter().flatten().max().unwrap_or(0)
     }
 }
 

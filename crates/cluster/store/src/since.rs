@@ -72,3 +72,5 @@ pub const GUARDED_COMMITS: u32 = 19;
 
 /// Records and commands with numbered fields: see [`crate::numbered`].
 pub const NUMBERED_FIELDS: u32 = 20;
+/// Samples of the rows of files, and the cells of a corrected row whose job continues the failed one.
+pub const CONTINUED_ROWS: u32 = 20;

@@ -1,14 +1,13 @@
 //! Changes all jobs that match a filter, one page per call. Each job is changed as by the call for a single job.
 //!
 //! A call can be repeated: a job that has changed does not change again, and a job is retried at most once. A retry that
-//! failed too is a job of its own, which can be retried.
+//! failed too is a job of its own, which can be retried. A job whose approval was denied is left out.
 
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_protocol::pages::limits::{PAGE_ITEMS_MAX, page_items, page_name};
 use fleet_protocol::pb::v1;
-use fleet_protocol::retries::add_warnings;
 use fleet_replication::command::{Action, Outcome, QueueCommand};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
@@ -22,7 +21,6 @@ use super::FleetService;
 use super::approvals::NOTE_BYTES_MAX;
 use super::retries::order::{RetryOrder, Start, new_job};
 use super::retries::repeats::check_freeing;
-use super::retries::warnings::about_parent;
 
 /// Jobs that are changed at the same time.
 const CONCURRENT_MAX: usize = 16;
@@ -61,8 +59,6 @@ impl Order {
 enum Change {
     /// Whether this call has changed it.
     Made(bool),
-    /// The same for a retry or resolution, with its warnings.
-    Decided(bool, Vec<String>),
     /// The preview of its retry.
     Planned(Box<v1::RetryPlan>),
 }
@@ -156,16 +152,8 @@ impl FleetService {
         let (id, is_preview) = (self.jobs.id(&self.site.current_reader().await?, name)?, order.is_preview);
         let retried = self.retry(id, new_job, order).await?;
         let retried = if is_preview { retried } else { retried.accepted()? };
-        let warnings = retried.plan.warnings.clone();
         let (changed, plans) = (u64::from(retried.is_new), vec![retried.plan]);
-        Ok(v1::ChangeJobsResponse {
-            matched: 1,
-            changed,
-            plans,
-            warnings,
-            checked_children: true,
-            ..Default::default()
-        })
+        Ok(v1::ChangeJobsResponse { matched: 1, changed, plans, checked_children: true, ..Default::default() })
     }
 
     /// Changes the jobs with these ids.
@@ -200,10 +188,6 @@ impl FleetService {
             }
             match result {
                 Ok(Change::Made(has_changed)) => response.changed += u64::from(has_changed),
-                Ok(Change::Decided(has_changed, warnings)) => {
-                    response.changed += u64::from(has_changed);
-                    add_warnings(&mut response.warnings, warnings);
-                }
                 Ok(Change::Planned(plan)) => response.plans.push(*plan),
                 Err(error) if order.retry.is_preview => {
                     let (refusal, next_step) = (error.message, error.next_step.unwrap_or_default());
@@ -230,17 +214,21 @@ impl FleetService {
             v1::JobsAction::Resume => v1::JobAction::Resume,
             v1::JobsAction::Retry => {
                 let is_preview = order.retry.is_preview;
+                // The preview of one job describes `job retry ID`, which may ask the approvers again.
+                let may_ask_again = order.retry.is_again || is_preview && order.retry.is_for_one_job;
+                if !may_ask_again {
+                    self.check_not_denied(id).await?;
+                }
                 // The id is derived, so a job is retried at most once.
                 let retried = self.retry(id, JobId::of_child(id, RETRY), order.retry).await?;
                 return match is_preview {
                     true => Ok(Change::Planned(Box::new(retried.plan))),
-                    false => retried.accepted().map(|retried| Change::Decided(retried.is_new, retried.plan.warnings)),
+                    false => retried.accepted().map(|retried| Change::Made(retried.is_new)),
                 };
             }
             v1::JobsAction::Resolve => {
-                let warnings = Vec::from_iter(about_parent(&self.site.reader()?, id)?);
                 let is_new = self.resolve_unless_repeated(id, order.note, order.retry.is_for_one_job).await?;
-                return Ok(Change::Decided(is_new, warnings));
+                return Ok(Change::Made(is_new));
             }
             v1::JobsAction::Discard => {
                 return self.resolve(id, ResolutionKind::Discarded, order.note).await.map(Change::Made);

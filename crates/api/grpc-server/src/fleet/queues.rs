@@ -1,6 +1,8 @@
 //! The methods for queues: their rules, their state, and the jobs that clients add to them.
 
+mod corrections;
 mod feeding;
+mod opening;
 mod preview;
 mod rows;
 mod rules;
@@ -362,7 +364,7 @@ async fn compared(site: &Site, earlier: JobId, input: &[u8]) -> Result<v1::Added
         Some(stored) => parsed(&site.read(stored).await?) != parsed(input),
         None => false,
     };
-    Ok(v1::AddedJob { job_id: earlier.as_bytes().to_vec(), error: String::new(), existing: true, differs, failed })
+    Ok(v1::AddedJob { job_id: earlier.as_bytes().to_vec(), existing: true, differs, failed, ..v1::AddedJob::default() })
 }
 
 /// Proposes a job. Returns its id, or that of the earlier job of its workflow with its reference, and whether it is that one.

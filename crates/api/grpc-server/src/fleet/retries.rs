@@ -1,7 +1,9 @@
 //! Runs an ended job again as a new job: from the beginning, or with its finished work, and with corrections.
 //!
-//! Invariant: a job starts from the beginning only if the caller asks for that, or if nothing would be repeated.
+//! Invariants: a job starts from the beginning only if the caller asks for that, or if nothing would be repeated. It is retried
+//! once, and not after its completion, unless the caller says `--again`.
 
+mod again;
 mod cancellations;
 mod correction;
 mod drafts;
@@ -10,14 +12,12 @@ mod planning;
 pub(super) mod repeats;
 mod resolutions;
 mod sagas;
-pub(super) mod warnings;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
-use fleet_protocol::retries::add_warnings;
 use fleet_replication::command::{Action, DraftCommand, QueueCommand};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
@@ -27,6 +27,7 @@ use fleet_store::state::{chains, jobs as state, queues};
 use fleet_workflow::machine::kept::Choice;
 use parking_lot::Mutex;
 
+use self::again::LatestRun;
 use self::correction::NewJob;
 use self::drafts::{NewJournal, draft_plan};
 use self::order::{RetryOrder, Start};
@@ -68,8 +69,8 @@ impl FleetService {
         };
         let new_job = order::new_job(&new_job_id)?;
         let id = self.jobs.id(&self.site.current_reader().await?, &request.job)?;
-        let warnings = self.retry(id, new_job, RetryOrder::plain(start)).await?.accepted()?.plan.warnings;
-        Ok(v1::SubmitResponse { job_id: new_job_id, warnings, checked_children: true, ..v1::SubmitResponse::default() })
+        self.retry(id, new_job, RetryOrder::plain(start)).await?.accepted()?;
+        Ok(v1::SubmitResponse { job_id: new_job_id, checked_children: true, ..v1::SubmitResponse::default() })
     }
 
     /// Runs the ended job `id` again as `new_job`, unless that was done before. The work goes on if the call times out,
@@ -92,15 +93,14 @@ impl FleetService {
         if !order.is_preview && listed(&reader, new_job).map_err(read_failed)?.is_some() {
             return self.repeated(&reader, &retries, new_job, order).await;
         }
-        // A later retry may have finished more work.
-        let last = retries.last().copied().unwrap_or(id);
-        let last_state = state::job(&reader, last).map_err(read_failed)?.map(|job| job.state);
-        // While that retry runs, it does the work that the new job would do, so `check_retry` refuses.
-        let is_busy = order.start != Start::Beginning && last_state.is_some_and(|state| !state.is_ended());
-        let ended = if order.continues() || is_busy { last } else { id };
+        let latest = LatestRun::of(&reader, id, &retries)?;
+        let order = &if order.continues() && latest.leaves_no_work() { order.restarted() } else { order.clone() };
+        // A later retry may have finished more work. While it runs, `check_retry` refuses a start at a task.
+        let ended =
+            if order.continues() || order.start != Start::Beginning && latest.is_busy() { latest.id } else { id };
         let rows = self.jobs.rows(&reader, ended)?;
         // The new job also takes the place of that retry, or both could be continued.
-        let last = Some(last).filter(|_| last_state.is_some_and(|state| state.is_ended()));
+        let last = Some(latest.id).filter(|_| latest.state.is_some_and(|state| state.is_ended()));
         let resolved = match last.filter(|_| order.choices.get(resolutions::OWN) != Some(&Choice::Again)) {
             Some(last) => resolutions::about_job(&reader, last, order.may_drop_steps())?,
             None => None,
@@ -110,6 +110,10 @@ impl FleetService {
         drop(reader);
 
         self.check_retry(id, &rows, order)?;
+        let once_more = latest.choice().filter(|_| !order.is_again);
+        if let Some(choice) = once_more.clone().filter(|_| !order.is_preview) {
+            return Ok(Retried { plan: latest.refusal(choice), is_new: false });
+        }
         let new = self.new_job(&rows, new_job, order).await?;
         // Only the journal shows whether a saga is half undone.
         let may_have_saga = rows.spec.cleanup_ms().is_some() && rows.other_site().is_none();
@@ -119,12 +123,11 @@ impl FleetService {
             false => self.plan_retry(&rows, &new, order).await?,
         };
         plan.job_id = ended.as_bytes().to_vec();
-        add_warnings(&mut plan.warnings, warnings::about_retry(&self.site.reader()?, ended, order)?);
         let continued = continuation.continued_children();
         let related = sagas::repeatable_jobs(&self.site.reader()?, ended, order)?;
         let half_undone = self.about_other_sagas(&related - &continued, order).await?;
         let cancelled = cancellations::about_jobs(&self.site.reader()?, ended, &related | &continued, &order.choices)?;
-        for choice in half_undone.into_iter().chain(resolved).chain(repeated).chain(cancelled) {
+        for choice in half_undone.into_iter().chain(resolved).chain(repeated).chain(cancelled).chain(once_more) {
             let has_only_choices =
                 plan.refusal.is_empty() || plan.refusal == fleet_protocol::retries::open_choices(&plan.choices);
             plan.choices.insert(0, choice);
@@ -189,9 +192,7 @@ impl FleetService {
         }
         self.note_retry(ended, new_job).await?;
         let (job_id, new_job_id) = (ended.as_bytes().to_vec(), new_job.as_bytes().to_vec());
-        let warnings = warnings::about_retry(reader, ended, order)?;
-        let plan =
-            v1::RetryPlan { job_id, new_job_id, warnings, workflow: workflow.to_string(), ..v1::RetryPlan::default() };
+        let plan = v1::RetryPlan { job_id, new_job_id, workflow: workflow.to_string(), ..v1::RetryPlan::default() };
         Ok(Retried { plan, is_new: false })
     }
 
@@ -211,7 +212,7 @@ impl FleetService {
         if latest != id {
             return refused(format!("its work has continued as job {latest}"), "Retry that job instead.".to_owned());
         }
-        if id != named && (!state.is_ended() || state == JobState::Completed) {
+        if id != named && !state.is_ended() {
             let reason = format!("it was already retried as job {id}, which is {state}");
             return refused(reason, format!("Run `fleetctl job get {id}`."));
         }
@@ -223,7 +224,7 @@ impl FleetService {
         let restarts = order.may_drop_steps() && state != JobState::Completed;
         if restarts && has_read_requests(&self.site.reader()?, rows).map_err(read_failed)? {
             let reason = "from an earlier step, it could lack requests that it has read".to_owned();
-            return refused(reason, "Use `--from failed-task`, or submit a new job.".to_owned());
+            return refused(reason, "Continue it with its failed task, or submit a new job.".to_owned());
         }
         if let Some(site) = rows.job.declined_by().filter(|_| order.has_correction()) {
             return refused(format!("site {site} declined it"), "Submit it as a new job.".to_owned());
@@ -231,9 +232,6 @@ impl FleetService {
         match rows.other_site() {
             Some(site) if !order.is_plain() || restarts && rows.spec.cleanup_ms().is_some() => {
                 refused(format!("its journal is at site {site}"), format!("Add `--site {site}`."))
-            }
-            None if order.start == Start::Failure && state == JobState::Completed => {
-                refused("it has completed, so no task failed".to_owned(), "Name the task to run again.".to_owned())
             }
             _ => Ok(()),
         }
@@ -267,7 +265,7 @@ impl FleetService {
                     self.write_draft(child).await?;
                 }
                 let (token, length) = self.write_draft(*own).await?;
-                let is_only_retry = order.start != Start::Beginning && last.is_some();
+                let is_only_retry = last.is_some();
                 Action::Draft(Box::new(DraftCommand::Begin { submission, terms, token, length, is_only_retry }))
             }
             (Continuation::None, Some(terms)) => {

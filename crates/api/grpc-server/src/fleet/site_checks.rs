@@ -87,7 +87,7 @@ fn set_back(facts: &TimeFacts) -> Option<Check> {
         age(size)
     );
     let next_step = "Check `fleetctl job list --state waiting`. Cancel such a job, and continue it with \
-                     `fleetctl job retry ID --from failed-task`: it keeps its finished steps, and its wait begins again.";
+                     `fleetctl job retry ID`: it keeps its finished steps, and its wait begins again.";
     let is_recent = facts.time.saturating_since(set_back.to) < size.min(CORRECTION_REPORTED);
     (is_recent && facts.has_unfinished_jobs).then(|| Check::warn(TIME, detail, next_step))
 }

@@ -6,6 +6,7 @@ use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::row_sample::Sampler;
 use fleet_tables::annotations::{Annotations, ROW, ROW_PREFIX};
 use fleet_tables::batch_rows::{self, BadRow};
 use schemars::JsonSchema;
@@ -30,10 +31,16 @@ pub struct Items {
     /// Add the items only once: a repeated request with the same key and items adds no more jobs. Also the header
     /// `Idempotency-Key`.
     pub idempotency_key: Option<Text>,
-    /// If a failed job has the reference of an item but other data, discard it, and run the item from the beginning. This needs the
-    /// action `job.change`.
+    /// If a failed job has the reference of an item but other data, continue that job with the new data. Each item needs a
+    /// reference, and the caller the action `job.correct`.
     #[serde(default)]
     pub replace_failed: bool,
+    /// For items that continue failed jobs: ids of choices whose steps count as done.
+    #[serde(default)]
+    pub keep: Vec<String>,
+    /// Ids of choices whose steps may run again. `file:again` adds a `batch` whose rows were added before.
+    #[serde(default)]
+    pub again: Vec<String>,
     /// The file that the items come from. Its rows can then be downloaded with their results. Requests with the same
     /// `idempotencyKey` add to the same batch.
     pub batch: Option<AddedFile>,
@@ -58,14 +65,17 @@ pub struct AddedFile {
     /// The field with the references, from which corrected rows get theirs.
     #[serde(default)]
     pub reference_field: String,
+    /// Has seen all its valid rows. The default has seen those of this request.
+    #[serde(skip)]
+    pub sampler: Option<Sampler>,
 }
 
 /// A job to add.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Item {
-    /// Input of the workflow. A downloaded row, which has `fleet_row`, replaces its original if that has failed; this needs
-    /// the action `job.correct`.
+    /// Input of the workflow. A downloaded row, which has `fleet_row`, continues the job of its original if that has failed;
+    /// this needs the action `job.correct`.
     #[serde(default)]
     pub input: Option<Value>,
     /// Unique name of the job in the queue.
@@ -133,12 +143,20 @@ impl Item {
 }
 
 pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error> {
-    let Items { queue, source, items, idempotency_key, replace_failed, batch, bad_rows } = request;
+    let Items { queue, source, items, idempotency_key, replace_failed, keep, again, batch, bad_rows } = request;
     let run = idempotency_key.map_or_else(JobId::generate, |Text(key)| run_id(calls.site(), &queue, &key));
     // The leader of another site may not have a new version yet.
     let deployed = source.name().filter(|_| calls.site().is_none()).unwrap_or_default().to_owned();
     let workflow = source.optional(&calls).await?;
-    let mut new = v1::AddJobsRequest { queue: queue.clone(), workflow, deployed, ..Default::default() };
+    let mut new = v1::AddJobsRequest {
+        queue: queue.clone(),
+        workflow,
+        deployed,
+        keep,
+        again,
+        replace_failed,
+        ..Default::default()
+    };
     let mut corrections = new.clone();
 
     let mut results = Vec::new();
@@ -162,21 +180,22 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
         describe_file(&mut new, run, file, bad_rows);
     }
 
-    if !corrections.items.is_empty() {
-        let mut added = calls.fleet(FleetClient::correct_rows, corrections.clone()).await?.jobs;
-        if replace_failed && let Some(discarded) = discard_outdated(&calls, &added).await? {
-            added = calls.fleet(FleetClient::correct_rows, corrections).await?.jobs;
-            refuse_unreplaced(&mut added, &discarded);
-        }
-        results.extend(corrected_lines.into_iter().zip(&added).map(|(line, job)| AddedJob::new(line, job)));
+    if replace_failed && let Some(item) = new.items.iter().find(|item| item.reference.is_empty()) {
+        return Err(unmatched(&queue, item.line));
     }
+
+    // The new items come first, because their file may be refused as a whole.
     let mut batch_id = None;
     let mut warning = None;
-    if !new.items.is_empty() || !new.bad_rows.is_empty() || results.is_empty() {
-        let added = add_new(&calls, &new, replace_failed).await?;
+    if !new.items.is_empty() || !new.bad_rows.is_empty() || results.is_empty() && corrections.items.is_empty() {
+        let added = add_new(&calls, &new).await?;
         results.extend(new.items.iter().zip(&added.jobs).map(|(item, job)| AddedJob::new(item.line, job)));
         batch_id = job_id(&added.batch_id);
         warning = (new.file.is_some() && batch_id.is_none()).then(|| NOT_KEPT.to_owned());
+    }
+    if !corrections.items.is_empty() {
+        let added = calls.reworded_items(calls.fleet(FleetClient::correct_rows, corrections).await?.jobs);
+        results.extend(corrected_lines.into_iter().zip(&added).map(|(line, job)| AddedJob::new(line, job)));
     }
     results.sort_by_key(|result| result.line);
     Ok(AddedJobs { batch_id, warning, ..AddedJobs::new(&queue, results) })
@@ -194,7 +213,9 @@ fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, 
         bytes += name.len() + 1;
         bytes < INLINE_BYTES_MAX
     };
+    let sample = file.sampler.unwrap_or_else(|| sampler_of(&request.items)).sample(&file.reference_field);
     request.file = Some(v1::AddedFile {
+        sample: Some(sample),
         batch_id: JobId::of_child(run, "batch").as_bytes().to_vec(),
         name: file.file,
         total: file.total.unwrap_or((request.items.len() + request.bad_rows.len()) as u64),
@@ -204,45 +225,48 @@ fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, 
     });
 }
 
-async fn add_new(
-    calls: &Calls,
-    request: &v1::AddJobsRequest,
-    replace_failed: bool,
-) -> Result<v1::AddJobsResponse, Error> {
-    let added = calls.fleet(FleetClient::add_jobs, request.clone()).await?;
-    if replace_failed && let Some(discarded) = discard_outdated(calls, &added.jobs).await? {
-        let mut replaced = calls.fleet(FleetClient::add_jobs, request.clone()).await?;
-        refuse_unreplaced(&mut replaced.jobs, &discarded);
-        return Ok(replaced);
+fn sampler_of(items: &[v1::JobItem]) -> Sampler {
+    let mut sampler = Sampler::default();
+    for item in items {
+        sampler.add(&serde_json::from_slice(&item.input).unwrap_or_default(), &item.reference);
+    }
+    sampler
+}
+
+/// The error for an item that is meant to replace a failed job, but has nothing by which to find it.
+fn unmatched(queue: &str, line: u64) -> Error {
+    let message = format!("add jobs: the item in line {line} has no reference, so its failed job cannot be found");
+    Error::new(ErrorKind::InvalidInput, message).with_next_step(format!(
+        "Give the items the references of their jobs, or edit and add the file of `fleetctl queue download {queue} --failed`."
+    ))
+}
+
+/// Adds the items of `request`. With `replace_failed`, those with other data than their failed jobs continue these jobs.
+async fn add_new(calls: &Calls, request: &v1::AddJobsRequest) -> Result<v1::AddJobsResponse, Error> {
+    let mut added = calls.fleet(FleetClient::add_jobs, request.clone()).await?;
+    let is_outdated = |job: &v1::AddedJob| request.replace_failed && job.differs && job.failed;
+    let outdated = request.items.iter().zip(&added.jobs).filter(|(_, job)| is_outdated(job));
+    let items: Vec<v1::JobItem> = outdated.map(|(item, _)| replacement(item)).collect();
+    if items.is_empty() {
+        return Ok(added);
+    }
+
+    let corrections = v1::AddJobsRequest { items, file: None, bad_rows: Vec::new(), ..request.clone() };
+    let continued = calls.reworded_items(calls.fleet(FleetClient::correct_rows, corrections).await?.jobs);
+    for (job, continued) in added.jobs.iter_mut().filter(|job| is_outdated(job)).zip(continued) {
+        *job = continued;
+    }
+    // The new batch still has these rows as refused ones, until they are compared with their new jobs.
+    if request.file.is_some() {
+        calls.fleet(FleetClient::add_jobs, request.clone()).await?;
     }
     Ok(added)
 }
 
-/// Frees the references of the failed jobs whose items have other data now. `None` if there are no such jobs.
-async fn discard_outdated(calls: &Calls, added: &[v1::AddedJob]) -> Result<Option<v1::ChangeJobsResponse>, Error> {
-    let outdated = added.iter().filter(|job| job.differs && job.failed);
-    let jobs: Vec<String> = outdated.filter_map(|job| job_id(&job.job_id)).collect();
-    if jobs.is_empty() {
-        return Ok(None);
-    }
-    let action = v1::JobsAction::DiscardAndFree.into();
-    let note = "replaced by an item with corrected data".to_owned();
-    // A job that somebody has resolved in the meantime keeps its reference, and its item is reported again.
-    calls
-        .fleet(FleetClient::change_jobs, v1::ChangeJobsRequest { jobs, action, note, ..Default::default() })
-        .await
-        .map(Some)
-}
-
-/// Gives an error to each item whose failed job has kept its reference. A response has only the first few reasons.
-fn refuse_unreplaced(added: &mut [v1::AddedJob], discarded: &v1::ChangeJobsResponse) {
-    for item in added.iter_mut().filter(|item| item.differs && item.failed && discarded.left.contains(&item.job_id)) {
-        let job = job_id(&item.job_id).unwrap_or_default();
-        let prefix = format!("{job}: ");
-        let reason = discarded.errors.iter().find_map(|error| error.strip_prefix(prefix.as_str()));
-        let error = reason.map_or_else(|| format!("job {job} cannot be replaced; retry it instead"), str::to_owned);
-        *item = v1::AddedJob { error, ..v1::AddedJob::default() };
-    }
+/// `item` as the correction of a failed job. It needs another id, or a repeat of `item` would conflict with the new job.
+fn replacement(item: &v1::JobItem) -> v1::JobItem {
+    let id = JobId::from_slice(&item.job_id).map(|id| JobId::of_child(id, "replacement"));
+    v1::JobItem { job_id: id.map(|id| id.as_bytes().to_vec()).unwrap_or_default(), ..item.clone() }
 }
 
 #[cfg(test)]

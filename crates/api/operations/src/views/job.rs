@@ -103,6 +103,12 @@ impl Job {
         self.version().ends_with(fleet_core::names::TEST_SUFFIX)
     }
 
+    /// Whether it has stopped for a choice that nobody has made yet. The preview of its retry has that choice.
+    pub fn awaits_choice(&self) -> bool {
+        let is_lost = self.error["type"].as_str().is_some_and(|kind| kind.ends_with("/errors/lost"));
+        self.state.is_failure() && self.resolution.is_none() && (is_lost || self.error["title"] == "Choice needed")
+    }
+
     /// How long it ran, or has run until `now_ms`. `None` if it has not started.
     pub fn took_ms(&self, now_ms: u64) -> Option<u64> {
         took_ms(&self.started_at, &self.ended_at, now_ms)
@@ -364,7 +370,7 @@ pub struct SubmittedJob {
     /// Present and true if no job was added, because this earlier one has the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub existing: Option<bool>,
-    /// Reasons to expect that the job fails, or that a retry does work twice. Absent if there are none.
+    /// Reasons to expect that the job fails. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// Present if the request has waited.

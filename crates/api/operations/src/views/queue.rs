@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::descriptions::described_by;
+use super::retry::RetryChoice;
 use super::{all, counts, job_id, text, time};
 use crate::queues::{Rules, ignored_by_schedules};
 use fleet_protocol::pb::v1;
@@ -120,6 +121,9 @@ pub struct AddedJob {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub failed: bool,
     pub error: Option<String>,
+    /// The choices that `error` names.
+    #[serde(skip)]
+    pub choices: Vec<RetryChoice>,
 }
 
 impl AddedJobs {
@@ -141,7 +145,8 @@ impl AddedJobs {
 impl AddedJob {
     pub(crate) fn new(line: u64, added: &v1::AddedJob) -> Self {
         let v1::AddedJob { existing, differs, failed, .. } = *added;
-        Self { line, job_id: job_id(&added.job_id), existing, differs, failed, error: text(&added.error) }
+        let choices = added.choices.iter().map(RetryChoice::from).collect();
+        Self { line, job_id: job_id(&added.job_id), existing, differs, failed, error: text(&added.error), choices }
     }
 
     /// Why the item needs attention: it was refused, or its data is not that of the job with its reference.
@@ -161,8 +166,6 @@ pub struct ChangedJobs {
     pub errors: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<String>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub warnings: Vec<String>,
     /// Where the next call continues; `null` after the last one.
     pub next: Option<String>,
 }
@@ -173,7 +176,6 @@ impl From<&v1::ChangeJobsResponse> for ChangedJobs {
             matched: response.matched,
             changed: response.changed,
             errors: response.errors.clone(),
-            warnings: response.warnings.clone(),
             left: response.left.iter().filter_map(|job| job_id(job)).collect(),
             next: text(&response.next),
         }

@@ -28,8 +28,6 @@ pub struct RetryPlan {
     pub choices: Vec<RetryChoice>,
     pub refusal: Option<String>,
     pub next_step: Option<String>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub warnings: Vec<String>,
 }
 
 /// The results of one task.
@@ -62,16 +60,21 @@ pub struct RetryChoice {
     pub again: String,
 }
 
-impl From<&v1::RetryPlan> for RetryPlan {
-    fn from(plan: &v1::RetryPlan) -> Self {
-        let steps = |steps: &[v1::RetrySteps]| -> Vec<RetrySteps> {
-            steps.iter().map(|steps| RetrySteps { task: steps.task.clone(), count: steps.count }).collect()
-        };
-        let choice = |choice: &v1::RetryChoice| RetryChoice {
+impl From<&v1::RetryChoice> for RetryChoice {
+    fn from(choice: &v1::RetryChoice) -> Self {
+        Self {
             id: choice.id.clone(),
             reason: choice.reason.clone(),
             keep: text(&choice.keep),
             again: choice.again.clone(),
+        }
+    }
+}
+
+impl From<&v1::RetryPlan> for RetryPlan {
+    fn from(plan: &v1::RetryPlan) -> Self {
+        let steps = |steps: &[v1::RetrySteps]| -> Vec<RetrySteps> {
+            steps.iter().map(|steps| RetrySteps { task: steps.task.clone(), count: steps.count }).collect()
         };
         Self {
             job_id: job_id(&plan.job_id),
@@ -81,10 +84,9 @@ impl From<&v1::RetryPlan> for RetryPlan {
             kept_later: steps(&plan.kept_later),
             repeated: steps(&plan.repeated),
             runs: plan.runs.clone(),
-            choices: plan.choices.iter().map(choice).collect(),
+            choices: plan.choices.iter().map(RetryChoice::from).collect(),
             refusal: text(&plan.refusal),
             next_step: text(&plan.next_step),
-            warnings: plan.warnings.clone(),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The page of a job. It opens at the task that failed or runs, with the cause and the next step at the top.
 
+mod choice;
 mod conversation;
 mod correction;
 mod events;
@@ -17,6 +18,7 @@ use std::collections::HashMap;
 use fleet_core::Error;
 use fleet_operations::input::Text;
 use fleet_operations::views::JobJournal;
+use fleet_operations::views::retry::RetryChoice;
 use fleet_operations::views::states::{ApprovalState, JobState, TaskState};
 use fleet_operations::views::time_ms;
 use fleet_operations::views::{Approval, Job, JobFile, Task, TaskRun, TaskRuns};
@@ -69,6 +71,8 @@ struct Shown<'a> {
     is_deployed: bool,
     /// The latest version of that workflow, if the job runs another one.
     latest_version: Option<&'a str>,
+    /// The choices for which the job has stopped.
+    choices: &'a [RetryChoice],
 }
 
 impl Shown<'_> {
@@ -156,6 +160,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         job.tasks.iter().find(|task| task.task == visit.query("task")).or_else(|| outcome::central_task(&job));
     let (runs, definition) =
         (runs(&visit, &job, selected).await, definition.map(|found| found.definition).unwrap_or_default());
+    let choices = Box::pin(choice::open(&visit, &job)).await;
     let shown = Shown {
         visit: &visit,
         job: &job,
@@ -166,6 +171,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         steps: Steps::of(&records),
         files: listed.as_deref().unwrap_or_default(),
         selected,
+        choices: &choices,
         is_deployed: deployed.is_some(),
         latest_version: deployed.as_ref().filter(|one| one.workflow != job.workflow).map(|one| one.version.as_str()),
     };

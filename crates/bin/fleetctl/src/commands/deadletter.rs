@@ -82,7 +82,7 @@ pub(crate) enum Command {
         /// The jobs
         #[command(flatten)]
         which: Box<Which>,
-        /// Run all tasks again
+        /// Repeat all steps, also finished ones; first shows which
         #[arg(long)]
         from_beginning: bool,
         /// Most jobs to start in a period, such as 10/s [default: no limit]
@@ -137,10 +137,12 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
         Command::Retry { which, from_beginning, rate, corrections } => {
             let is_preview = corrections.dry_run;
             let options = Options::continuing(from_beginning, corrections.read()?);
+            let (jobs, filter) = (which.jobs.clone(), which.filter()?);
+            let preview = Preview { jobs, filter, options: options.clone(), page: String::new() };
             if is_preview {
-                let preview = Preview { filter: which.filter()?, jobs: which.jobs, options, page: String::new() };
                 return Box::pin(job::retry::preview(session, which.site.as_deref(), preview)).await;
             }
+            Box::pin(job::retry::confirm_repeats(session, which.site.as_deref(), preview, which.yes)).await?;
             let per_second = rate.map(|(count, period)| f64::from(count) / period.as_secs_f64());
             let change = Change { retry: Some(options), ..which.change(Action::Retry, String::new())? };
             Box::pin(apply(session, &which, change, per_second)).await
@@ -199,7 +201,6 @@ async fn apply(session: &Session, which: &Which, change: Change, per_second: Opt
         return Err(invalid("`--rate` needs jobs that are selected by their properties, or `--all`").into());
     }
     let response = session.run(changes::CHANGE, which.site.as_deref(), change).await?;
-    render::warn(&response.warnings);
     render::data(session.format, &response, || format!("{} of {} jobs changed", response.changed, response.matched))?;
     if response.errors.is_empty() {
         if response.changed < response.matched {

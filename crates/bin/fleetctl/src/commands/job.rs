@@ -1,5 +1,6 @@
 //! `job`: lists, inspects and controls jobs.
 
+pub(crate) mod choices;
 mod details;
 mod export;
 pub(crate) mod files;
@@ -20,7 +21,7 @@ use fleet_protocol::FleetConnection;
 use self::details::details;
 use self::listing::Conditions;
 use self::retry::Corrections;
-use crate::commands::follow::{Shown, completed, follow};
+use crate::commands::follow::{Shown, follow};
 use crate::commands::{logs, outbox, selection};
 use crate::error::{Failure, invalid};
 use crate::session::Session;
@@ -65,7 +66,7 @@ pub(crate) struct Targets {
     /// The conditions
     #[command(flatten)]
     conditions: Conditions,
-    /// Do not ask before several jobs are changed
+    /// Do not ask before several jobs are changed, or finished steps are repeated
     #[arg(long)]
     yes: bool,
 }
@@ -138,16 +139,16 @@ pub(crate) enum Command {
         /// Id of the job, a unique prefix, or its reference
         job: String,
     },
-    /// Run an ended job again as a new job, from the beginning or with its finished work
+    /// Continue an ended job as a new job that keeps its finished work
     Retry {
         /// The jobs
         #[command(flatten)]
         targets: Targets,
-        /// `failed-task` keeps all finished work. The name or JSON pointer of a task repeats its latest run and all later tasks
-        /// [default: failed-task with a correction or choice; otherwise repeat all steps]
+        /// The name or JSON pointer of a task repeats its latest run and all later tasks [default: failed-task, which keeps all
+        /// finished work]
         #[arg(long, value_name = "TASK")]
         from: Option<String>,
-        /// Repeat all steps, also with a correction
+        /// Repeat all steps, also finished ones; first shows which
         #[arg(long, conflicts_with = "from")]
         from_beginning: bool,
         /// The corrections
@@ -190,6 +191,12 @@ impl Command {
 }
 
 pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), Failure> {
+    if let Command::Retry { targets, corrections, .. } = &mut command
+        && targets.job.is_none()
+        && targets.conditions.is_empty()
+    {
+        targets.job = corrections.take_job();
+    }
     if let Some((job, site)) = command.named_job() {
         Box::pin(reference::resolve(session, site, job)).await?;
     }
@@ -197,12 +204,15 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
         Command::List(flags) => listing::run(session, flags).await,
         Command::Get(which) => {
             let job = which.run(session, jobs::GET).await?;
-            Ok(render::data(session.format, &job, || details(&job))?)
+            let is_for_people = session.format == render::Format::Table;
+            let open = if is_for_people { choices::of(session, which.site.as_deref(), &job).await } else { None };
+            let open = open.map(|open| format!("\n\n{}", open.described())).unwrap_or_default();
+            Ok(render::data(session.format, &job, || details(&job) + &open)?)
         }
         Command::Watch { job, verbose } => {
             let client = job.client(session)?;
             let job = follow(session, &client, &job.job, Shown { changes: true, tasks: verbose }, None).await?;
-            completed(&client, &job)
+            Box::pin(choices::completed(session, &client, &job)).await
         }
         Command::Recall { job } => outbox::recall(session, job).await,
         Command::Logs(flags) => logs::run(session, flags).await,
@@ -265,16 +275,17 @@ async fn retry(session: &Session, targets: Targets, options: Options, is_preview
     // Wrong options are refused before the question.
     options.clone().read()?;
     let site = targets.site.as_deref();
-    match (targets.one()?, is_preview) {
-        (Some(job), false) => retry::one(session, site, Retry { job, options }).await,
-        (None, false) => {
-            targets.change(session, Change { retry: Some(options), ..Change::new(Action::Retry, None) }).await
-        }
-        (job, true) => {
-            let filter = job.is_none().then(|| targets.conditions.to_change()).transpose()?;
-            let preview = Preview { jobs: Vec::from_iter(job), filter, options, page: String::new() };
-            retry::preview(session, site, preview).await
-        }
+    let job = targets.one()?;
+    let filter = job.is_none().then(|| targets.conditions.to_change()).transpose()?;
+    let preview = Preview { jobs: Vec::from_iter(job.clone()), filter, options: options.clone(), page: String::new() };
+    if is_preview {
+        return retry::preview(session, site, preview).await;
+    }
+
+    retry::confirm_repeats(session, site, preview, targets.yes).await?;
+    match job {
+        Some(job) => retry::one(session, site, Retry { job, options }).await,
+        None => targets.change(session, Change { retry: Some(options), ..Change::new(Action::Retry, None) }).await,
     }
 }
 

@@ -12,7 +12,6 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::views::{self, ChangedJobs};
 use fleet_protocol::changes::Rules;
-use fleet_protocol::retries::add_warnings;
 use jiff::Span;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -170,8 +169,7 @@ pub(crate) async fn change(
     let filter = change.selected()?.unwrap_or_default();
     let count = session.call(count(&calls, filter)).await?;
     let jobs = if count == 1 { "1 job".to_owned() } else { format!("{count} jobs") };
-    let mut total =
-        ChangedJobs { matched: 0, changed: 0, errors: Vec::new(), left: Vec::new(), warnings: Vec::new(), next: None };
+    let mut total = ChangedJobs { matched: 0, changed: 0, errors: Vec::new(), left: Vec::new(), next: None };
     if count > 0 {
         let question = format!("{} {jobs}?", capitalized(rules.verb));
         confirm_or_refuse(yes, &question, &format!("will {} {jobs}", rules.verb), "--yes")?;
@@ -229,10 +227,6 @@ async fn change_all(
         total.left.extend(step.left);
         total.errors.extend(step.errors);
         total.errors.truncate(ERRORS_MAX);
-
-        let printed = total.warnings.len();
-        add_warnings(&mut total.warnings, step.warnings);
-        render::warn(&total.warnings[printed..]);
         let Some(next) = step.next else { return Ok(()) };
         change.page = next;
     }

@@ -6,7 +6,8 @@ use fleet_operations::views::{self, SubmittedJob};
 use fleet_protocol::pb::v1;
 
 use crate::cli::SubmitFlags;
-use crate::commands::follow::{Shown, completed, follow};
+use crate::commands::follow::{Shown, follow};
+use crate::commands::job::choices;
 use crate::commands::workflow::file_or_name;
 use crate::error::{Failure, invalid};
 use crate::input::read_input;
@@ -53,7 +54,7 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     render::say(&format!("job {job_id}"));
     let shown = Shown { changes: flags.watch, tasks: flags.verbose };
     let job = follow(session, &client, &job_id, shown, flags.timeout).await?;
-    completed(&client, &job)?;
+    Box::pin(choices::completed(session, &client, &job)).await?;
     // With `--watch`, the last change in JSON or YAML contains the output.
     if flags.wait || session.format == render::Format::Table {
         render::output(session.format, &job.output)?;

@@ -102,7 +102,7 @@ pub enum QueueCommand {
         /// Its file.
         file: BatchFile,
     },
-    /// Like `Submit`, for a row of a batch.
+    /// Like `Submit`, for a row of a batch. If the job has inherited that row without cells, the row gets these.
     SubmitRow {
         /// The job.
         submission: Submission,
@@ -150,6 +150,8 @@ impl Extensible for QueueCommand {
     fn swap_additions(&mut self, additions: &mut Additions) {
         if let Self::Put { rules, .. } | Self::PutLimited { rules, .. } | Self::PutWithStatuses { rules, .. } = self {
             rules.swap_additions(additions);
+        } else if let Self::OpenBatch { file, .. } = self {
+            file.swap_additions(additions);
         }
     }
 }

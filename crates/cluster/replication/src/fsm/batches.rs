@@ -4,11 +4,11 @@
 //! while no job names it. A correction replaces only a row that has failed, in the command that creates its job.
 
 use fleet_core::{JobId, Timestamp};
-use fleet_store::Error;
 use fleet_store::record::batch::{Batch, BatchFile, BatchRow, RowPlace, RowState};
 use fleet_store::record::{Content, JobState, Resolution, ResolutionKind, Terms};
 use fleet_store::state::tables::{BATCH_ROWS, BATCHES, BATCHES_BY_QUEUE, JOBLESS_BATCHES, ROWS_OF_JOBS};
 use fleet_store::state::{batches, jobs, queues as stored_queues};
+use fleet_store::{Error, since};
 
 use super::queues;
 use super::scope::{Halt, Scope};
@@ -45,7 +45,13 @@ pub(super) fn submit(
     let job = submission.job;
     batches::batch(scope.transaction, place.batch)?.ok_or(Refusal::JobUnknown(place.batch))?;
     if batches::place_of(scope.transaction, job)?.is_some() {
-        return queues::accept(scope, submission, terms, None);
+        let repeated = queues::accept(scope, submission, terms, None)?;
+        let inherited =
+            batches::row(scope.transaction, place)?.filter(|row| row.job == Some(job) && row.cells.is_none());
+        if let Some(row) = inherited.filter(|_| cells.is_some() && scope.site.gate >= since::CONTINUED_ROWS) {
+            put_row(scope, place, &BatchRow { cells: cells.cloned(), ..row })?;
+        }
+        return Ok(repeated);
     }
 
     let earlier = batches::row(scope.transaction, place)?.and_then(|row| Some((row.job?, row.state)));

@@ -22,7 +22,16 @@ fn place(line: u64) -> RowPlace {
 
 fn file() -> BatchFile {
     let [queue, workflow, name, separator, reference_field] = ["q", "a/b", "a.csv", ";", "id"].map(str::to_owned);
-    BatchFile { queue, workflow, name, total: 2, columns: vec!["id".to_owned()], separator, reference_field }
+    BatchFile {
+        queue,
+        workflow,
+        name,
+        total: 2,
+        columns: vec!["id".to_owned()],
+        separator,
+        reference_field,
+        ..BatchFile::default()
+    }
 }
 
 fn terms() -> Terms {
@@ -54,6 +63,27 @@ fn site_with_failures() -> TestSite {
     let fence = site.assign(job_id(1), 1, 1);
     site.must(record(job_id(1), fence, 0, &[], Next::Fail { error: Content::inline("{}") }));
     site
+}
+
+#[test]
+fn continued_row_gets_its_corrected_cells() {
+    let mut site = site_with_failures();
+    let submission = Submission { input: Content::inline(r#"{"id":7}"#), ..retry(2, Some(1)) };
+    site.must(action(QueueCommand::Submit { submission: submission.clone(), terms: terms(), kept_records: None }));
+    let stored = |site: &TestSite| batches::row(&site.reader(), place(2)).unwrap().unwrap().cells;
+    assert_eq!(stored(&site), None);
+
+    let cells = Some(Content::inline(r#"{"id":"07"}"#));
+    site.must(action(QueueCommand::SubmitRow { submission, terms: terms(), place: place(2), cells: cells.clone() }));
+    assert_eq!(stored(&site), cells);
+}
+
+#[test]
+fn batch_keeps_the_sample_of_its_rows() {
+    let (mut site, mut file) = (site_with_failures(), file());
+    file.added.sample = vec![1, u64::MAX];
+    site.must(action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file.clone() }));
+    assert_eq!(batches::batch(&site.reader(), job_id(BATCH)).unwrap().unwrap().file, file);
 }
 
 fn counts(site: &TestSite) -> Option<[u64; 6]> {

@@ -7,6 +7,7 @@ use fleet_core::{JobId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
+use crate::numbered::{Added, Additions, Extensible};
 
 /// A file that was added to a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +43,25 @@ pub struct BatchFile {
     pub separator: String,
     /// The field with the references of its jobs; may be empty.
     pub reference_field: String,
+    /// Its numbered fields.
+    pub added: Added<AddedBatchFile>,
+}
+
+impl Extensible for BatchFile {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        self.added.swap(&mut additions.batch_file);
+    }
+}
+
+/// The [numbered fields](crate::numbered) of a file.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct AddedBatchFile {
+    /// The smallest digests of its valid rows, by which the same rows are recognized in another file.
+    #[prost(fixed64, repeated, tag = "1")]
+    pub sample: Vec<u64>,
+    /// Whether all these rows have references.
+    #[prost(bool, tag = "2")]
+    pub has_references: bool,
 }
 
 /// The place of a row.

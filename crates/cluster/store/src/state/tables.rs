@@ -602,6 +602,10 @@ impl Record for AuditSender {
 
 impl Record for Batch {
     const NAME: &'static str = "batch";
+
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        crate::numbered::Extensible::swap_additions(&mut self.file, additions);
+    }
 }
 
 impl Record for BatchRow {

@@ -1,8 +1,8 @@
-//! Adds the rows of a file to their batch, and replaces failed rows with corrected ones.
+//! Adds the rows of a file to their batch.
 //!
 //! Each row of a request is stored, with its job or with the reason why it has none. So a download lacks no row.
 
-use fleet_core::limits::{INLINE_BYTES_MAX, INPUT_BYTES_MAX, REFERENCE_BYTES_MAX};
+use fleet_core::limits::{INLINE_BYTES_MAX, INPUT_BYTES_MAX};
 use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_node::JobRequest;
@@ -10,15 +10,12 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::text::job_id;
 use fleet_replication::command::{Action, QueueCommand};
 use fleet_site_access::read_failed;
+use fleet_store::record::Content;
 use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace, RowState};
-use fleet_store::record::cleanup::has_failed_after_cancellation;
-use fleet_store::record::{Content, Terms};
-use fleet_store::state::{batches, jobs, queues};
+use fleet_store::state::batches;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use serde_json::Value;
 
-use super::{FleetService, ITEMS_MAX, PROPOSED_AT_ONCE, Taken, add, compared, workflow_of};
-use crate::fleet::retries::repeats::check_replacement;
+use super::{FleetService, ITEMS_MAX, PROPOSED_AT_ONCE, Taken, add, workflow_of};
 
 /// Longest name of a file, bytes.
 const NAME_BYTES_MAX: usize = 1024;
@@ -26,10 +23,10 @@ const NAME_BYTES_MAX: usize = 1024;
 const REASON_BYTES_MAX: usize = 4096;
 /// Rows without a job after which a queue keeps no further rows. No limit on jobs counts them.
 const JOBLESS_ROWS_MAX: u64 = 1_000_000;
-/// The latest batches of a queue, in which these rows are counted.
-const COUNTED_BATCHES: usize = 1_000;
+/// The latest batches of a queue, in which these rows are counted and the rows of a new file are sought.
+pub(super) const COUNTED_BATCHES: usize = 1_000;
 
-fn refused(message: impl Into<String>) -> Error {
+pub(super) fn refused(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
 }
 
@@ -61,9 +58,11 @@ impl FleetService {
             None => self.workflow_without_items(&request, batch).await?,
         };
 
-        let v1::AddedFile { batch_id, name, total, columns, separator, reference_field } = file;
-        let file = BatchFile { queue: request.queue, workflow, name, total, columns, separator, reference_field };
-        self.site.propose(Action::Queue(Box::new(QueueCommand::OpenBatch { id: batch, file }))).await?;
+        let v1::AddedFile { batch_id, name, total, columns, separator, reference_field, sample } = file;
+        let queue = request.queue.clone();
+        let file =
+            BatchFile { queue, workflow, name, total, columns, separator, reference_field, ..BatchFile::default() };
+        self.open_batch(batch, file, sample.unwrap_or_default(), &request).await?;
 
         let service = self.clone();
         let bad =
@@ -110,110 +109,23 @@ impl FleetService {
         Ok(added)
     }
 
-    async fn leave_out(self, batch: JobId, row: v1::BadRow, state: RowState) -> Result<(), Error> {
+    pub(super) async fn leave_out(self, batch: JobId, row: v1::BadRow, state: RowState) -> Result<(), Error> {
         let place = RowPlace { batch, line: row.line };
         let cells = Some(self.site.store_content(row.cells.into()).await?);
         let row = BatchRow { state, job: None, cells, reason: cut(&row.error, REASON_BYTES_MAX).to_owned() };
         self.site.propose(Action::Queue(Box::new(QueueCommand::LeaveOutRow { place, row }))).await.map(drop)
     }
 
-    async fn stored_cells(&self, item: &v1::JobItem) -> Result<Option<Content>, Error> {
+    pub(super) async fn stored_cells(&self, item: &v1::JobItem) -> Result<Option<Content>, Error> {
         if item.cells.is_empty() {
             return Ok(None);
         }
         self.site.store_content(item.cells.clone().into()).await.map(Some)
     }
-
-    pub(in crate::fleet) async fn correct_rows_here(
-        self,
-        request: v1::AddJobsRequest,
-    ) -> Result<v1::AddJobsResponse, Error> {
-        self.check_reserve()?;
-        self.site.current_reader().await?;
-        check_rows(&request)?;
-        let taken = self.take_items(&request).await?;
-
-        let rows = stream::iter(request.items.into_iter().zip(taken));
-        let added = rows.map(move |(item, taken)| Box::pin(self.clone().correct_row(item, taken)));
-        Ok(v1::AddJobsResponse {
-            jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await?,
-            batch_id: Vec::new(),
-            compared: true,
-        })
-    }
-
-    async fn correct_row(self, item: v1::JobItem, taken: Taken) -> Result<v1::AddedJob, Error> {
-        let Correction { job, terms, place, row } =
-            match taken.and_then(|(job, terms)| self.correction(&item, job, terms)) {
-                Ok(correction) => correction,
-                Err(error) => return add(self.node.clone(), self.site.clone(), Err(error), None).await,
-            };
-        match row.job {
-            Some(own) if own == job.job => Ok(v1::AddedJob { job_id: item.job_id, ..Default::default() }),
-            Some(earlier) if !row.state.is_failure() => compared(&self.site, earlier, job.input.as_slice()).await,
-            None if !row.state.is_failure() => Ok(v1::AddedJob { existing: true, ..Default::default() }),
-            _ => {
-                let cells = self.stored_cells(&item).await?;
-                add(self.node.clone(), self.site.clone(), Ok((job, terms)), Some((place, cells))).await
-            }
-        }
-    }
-
-    /// Finds the row that `item` corrects. Its queue and workflow must be those of `job`, for which the caller was checked.
-    fn correction(&self, item: &v1::JobItem, mut job: JobRequest, mut terms: Terms) -> Result<Correction, Error> {
-        let unknown = || {
-            refused(
-                "the row has expired, or is from another queue or workflow; empty `fleet_row` to add it as a new one",
-            )
-        };
-        let reader = self.site.reader()?;
-        let place = RowPlace { batch: JobId::from_slice(&item.batch_id).ok_or_else(unknown)?, line: item.line };
-        let file = batches::batch(&reader, place.batch).map_err(read_failed)?.map(|batch| batch.file);
-        let file = file
-            .filter(|file| file.queue == terms.queue && file.workflow == workflow_name(&job))
-            .ok_or_else(unknown)?;
-        let row = batches::row(&reader, place).map_err(read_failed)?.ok_or_else(unknown)?;
-
-        if let Some(failed) = row.job.filter(|_| row.state.is_failure()) {
-            if let Some(spec) = jobs::spec(&reader, failed).map_err(read_failed)? {
-                self.check_change(&spec)?;
-            }
-            check_replacement(&reader, failed)?;
-            if jobs::job(&reader, failed).map_err(read_failed)?.as_ref().is_some_and(has_failed_after_cancellation) {
-                return Err(refused(format!("job {failed} of this row was cancelled; resolve or retry that job")));
-            }
-        }
-        if terms.reference.is_none() && !file.reference_field.is_empty() {
-            terms.reference = Some(reference_in(item, &file.reference_field)?);
-        }
-        if let Some(failed) = row.job.filter(|_| terms.reference.is_none()) {
-            terms.reference = queues::terms(&reader, failed).map_err(read_failed)?.and_then(|terms| terms.reference);
-        }
-        job.spec.retry_of = row.job;
-        Ok(Correction { job, terms, place, row })
-    }
 }
 
-/// A new job, and the stored row that it is for.
-struct Correction {
-    job: JobRequest,
-    terms: Terms,
-    place: RowPlace,
-    row: BatchRow,
-}
-
-fn workflow_name(job: &JobRequest) -> String {
+pub(super) fn workflow_name(job: &JobRequest) -> String {
     format!("{}/{}", job.spec.workflow.namespace, job.spec.workflow.name)
-}
-
-/// A corrected row gets its reference from the same `field` as the original one.
-fn reference_in(item: &v1::JobItem, field: &str) -> Result<String, Error> {
-    let cells = if item.cells.is_empty() { &item.input } else { &item.cells };
-    match &serde_json::from_slice::<Value>(cells).unwrap_or_default()[field] {
-        Value::String(text) if !text.trim().is_empty() && text.len() <= REFERENCE_BYTES_MAX => Ok(text.clone()),
-        Value::Number(number) => Ok(number.to_string()),
-        _ => Err(refused(format!("field `{field}`: the reference must have 1 to {REFERENCE_BYTES_MAX} bytes"))),
-    }
 }
 
 fn check_file(file: &v1::AddedFile) -> Result<(), Error> {
@@ -229,7 +141,7 @@ fn check_file(file: &v1::AddedFile) -> Result<(), Error> {
     Ok(())
 }
 
-fn check_rows(request: &v1::AddJobsRequest) -> Result<(), Error> {
+pub(super) fn check_rows(request: &v1::AddJobsRequest) -> Result<(), Error> {
     if !(1..=ITEMS_MAX).contains(&(request.items.len() + request.bad_rows.len())) {
         return Err(refused(format!("add jobs: a request must have 1 to {ITEMS_MAX} rows")));
     }

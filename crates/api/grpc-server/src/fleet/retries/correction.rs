@@ -41,6 +41,9 @@ impl FleetService {
         let terms = queues::terms(&reader, rows.id).map_err(read_failed)?;
         let mut terms = terms.map(|terms| terms_again(terms, site_clock().now()));
         drop(reader);
+        if let Some((job, terms)) = order.item.as_deref() {
+            return self.job_of_item(rows, submission, (job, terms), order.is_preview).await;
+        }
         if !order.is_preview {
             self.take_over(&mut submission.spec)?;
         }
@@ -65,6 +68,41 @@ impl FleetService {
         let (definition, input) = (job.definition.as_slice().to_vec(), job.input.as_slice().to_vec());
         let corrected = Some(Program { definition, input, interpreter: submission.spec.interpreter });
         Ok(NewJob { submission, terms, corrected })
+    }
+
+    /// Gives `submission` the content of an item, which its queue has admitted like a new one.
+    async fn job_of_item(
+        &self,
+        rows: &Rows,
+        mut submission: Submission,
+        (job, terms): (&JobRequest, &Terms),
+        is_preview: bool,
+    ) -> Result<NewJob, Error> {
+        self.check_site_of(rows.id, job)?;
+        let is_same = job.spec.definition == rows.spec.definition;
+        let interpreter = if is_same { rows.spec.interpreter } else { self.newest(&job.spec)? };
+        submission.spec = JobSpec { retry_of: Some(rows.id), interpreter, ..job.spec.clone() };
+        submission.priority = job.priority;
+        if !is_preview {
+            submission.input = self.site.store_content(job.input.clone()).await?;
+            if !is_same {
+                submission.definition = Some(self.site.store_content(job.definition.clone()).await?);
+            }
+        }
+
+        let (definition, input) = (job.definition.as_slice().to_vec(), job.input.as_slice().to_vec());
+        Ok(NewJob {
+            submission,
+            terms: Some(terms.clone()),
+            corrected: Some(Program { definition, input, interpreter }),
+        })
+    }
+
+    /// Refuses a `job` for another site as the retry of `ended`.
+    fn check_site_of(&self, ended: JobId, job: &JobRequest) -> Result<(), Error> {
+        let Some(site) = job.site.as_ref().filter(|site| **site != self.identity.site) else { return Ok(()) };
+        let message = format!("cannot retry job {ended} here: {} runs at site {site}", job.spec.workflow);
+        Err(Error::new(ErrorKind::InvalidInput, message).with_next_step("Submit it as a new job."))
     }
 
     /// The job with the workflow and input of `order`. Its `terms` get the key of the new input.
@@ -96,9 +134,8 @@ impl FleetService {
         };
         if order.version.is_none() {
             (job.spec.definition, job.definition) = (rows.spec.definition, old.definition.clone().into());
-        } else if let Some(site) = job.site.as_ref().filter(|site| **site != self.identity.site) {
-            let message = format!("cannot retry job {} here: {} runs at site {site}", rows.id, job.spec.workflow);
-            return Err(Error::new(ErrorKind::InvalidInput, message).with_next_step("Submit it as a new job."));
+        } else {
+            self.check_site_of(rows.id, &job)?;
         }
         Ok(job)
     }

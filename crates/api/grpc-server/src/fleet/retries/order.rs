@@ -1,9 +1,13 @@
 //! What an operator asks of a retry. Pure.
 
+use std::sync::Arc;
+
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_node::JobRequest;
 use fleet_protocol::pb::v1;
-use fleet_protocol::retries::FAILED;
+use fleet_protocol::retries::{FAILED, JOB_AGAIN};
+use fleet_store::record::Terms;
 use fleet_workflow::machine::kept::{Choice, Choices};
 use serde_json::{Map, Value};
 
@@ -37,7 +41,11 @@ pub(crate) struct RetryOrder {
     pub(super) version: Option<String>,
     input: Option<Value>,
     input_patch: Option<Value>,
+    /// A checked item of a queue. The new job gets its workflow, input and terms.
+    pub(super) item: Option<Arc<(JobRequest, Terms)>>,
     pub(super) choices: Choices,
+    /// Whether the job may have completed, have been retried before, or have been denied an approval.
+    pub(crate) is_again: bool,
     /// Whether to plan the retry without creating a job.
     pub(crate) is_preview: bool,
     /// Whether it names one job. Choices for many jobs need not fit each of them.
@@ -77,7 +85,9 @@ impl RetryOrder {
             version: None,
             input: None,
             input_patch: None,
+            item: None,
             choices: Choices::new(),
+            is_again: false,
             is_preview: false,
             is_for_one_job: false,
         }
@@ -94,15 +104,29 @@ impl RetryOrder {
                 .with_next_step("Continue with the failed task, or remove the choices."));
         }
         let keep = options.keep.iter().map(|id| (id.clone(), Choice::Keep));
+        let mut choices: Choices = keep.chain(options.again.iter().map(|id| (id.clone(), Choice::Again))).collect();
+        let is_again = choices.remove(JOB_AGAIN) == Some(Choice::Again);
         Ok(Self {
             start,
             version: Some(options.workflow_version.clone()).filter(|version| !version.is_empty()),
             input: json_of("the input", &options.input)?,
             input_patch: json_of("the patch of the input", &options.input_patch)?,
-            choices: keep.chain(options.again.iter().map(|id| (id.clone(), Choice::Again))).collect(),
+            item: None,
+            choices,
+            is_again,
             is_preview,
             is_for_one_job: false,
         })
+    }
+
+    /// The same order for a corrected item, which the new job runs with these `terms`.
+    pub(crate) fn with_item(&self, job: JobRequest, terms: Terms) -> Self {
+        Self { item: Some(Arc::new((job, terms))), is_again: false, ..self.clone() }
+    }
+
+    /// The same order from the beginning.
+    pub(super) fn restarted(&self) -> Self {
+        Self { start: Start::Beginning, ..self.clone() }
     }
 
     /// The same order as a preview.
@@ -117,7 +141,7 @@ impl RetryOrder {
 
     /// Whether the new job may have another workflow or input.
     pub(super) fn has_correction(&self) -> bool {
-        self.version.is_some() || self.input.is_some() || self.input_patch.is_some()
+        self.version.is_some() || self.input.is_some() || self.input_patch.is_some() || self.item.is_some()
     }
 
     /// Whether it needs nothing but the specification of the ended job.

@@ -23,7 +23,7 @@ use super::super::FleetService;
 use super::correction::{NewJob, Program};
 use super::drafts::{NewJournal, draft_plan};
 use super::order::{RetryOrder, Start};
-use super::{LOOK_EVERY, cancellations, repeats, resolutions, retries_of, sagas, warnings};
+use super::{LOOK_EVERY, cancellations, repeats, resolutions, retries_of, sagas};
 use crate::jobs::Rows;
 use crate::tasks::with_big_stack;
 
@@ -146,7 +146,7 @@ struct PlannedJob {
 
 fn cannot_continue(id: JobId, reason: impl std::fmt::Display) -> Error {
     Error::new(ErrorKind::FailedPrecondition, format!("cannot continue job {id}: {reason}")).with_next_step(format!(
-        "Run `fleetctl job get {id}` for its tasks, or `fleetctl job retry {id}` to repeat all."
+        "Run `fleetctl job get {id}` for its tasks, or `fleetctl job retry {id} --from-beginning` to repeat all."
     ))
 }
 
@@ -430,9 +430,6 @@ impl Planning<'_> {
         if pair.is_reached { &mut view.kept } else { &mut view.kept_later }.extend(steps(kept));
         view.kept_later.extend(steps(kept_later));
         view.repeated.extend(steps(repeated));
-        if plan.restarts_children {
-            view.warnings.push(warnings::about_children(pair.ended.id));
-        }
         view.runs.extend(runs.iter().filter(|_| pair.is_reached).map(named));
         if let Some(error) = plan.error().filter(|_| pair.is_reached && !plan.is_empty() && view.refusal.is_empty()) {
             let (id, error) = (pair.ended.id, error.brief());

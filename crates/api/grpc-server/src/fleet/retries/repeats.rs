@@ -38,22 +38,19 @@ pub(super) fn check_after_retry(reader: &StateReader, job: JobId, retry: JobId) 
         .with_next_step(format!("Cancel job {retry}, and check whether the work was done twice.")))
 }
 
-/// Refuses a new job in the place of `failed` if it would repeat a child job that an operator has resolved or retried.
-pub(in crate::fleet) fn check_replacement(reader: &StateReader, failed: JobId) -> Result<(), Error> {
+/// Refuses to free the reference of `failed` if the next job with it would repeat a child job that an operator has resolved or
+/// retried. Nothing links that job to `failed`.
+pub(in crate::fleet) fn check_freeing(reader: &StateReader, failed: JobId) -> Result<(), Error> {
+    let Some(spec) = jobs::spec(reader, failed).map_err(read_failed)? else { return Ok(()) };
+    if !queues::has_reference(reader, failed, &spec.workflow.namespace).map_err(read_failed)? {
+        return Ok(());
+    }
+
     let repeated = children::repeated_by_new_start(reader, failed).map_err(read_failed)?;
     let Some((child, retry)) = children::decided_among(reader, &repeated).map_err(read_failed)? else { return Ok(()) };
     let decision = if retry.is_some() { "retried" } else { "resolved" };
     let message = format!("a new job would repeat job {child}, which was {decision}; retry job {failed} instead");
     Err(Error::new(ErrorKind::FailedPrecondition, message))
-}
-
-/// The same before the reference of `failed` is freed, because nothing links the next job with that reference to it.
-pub(in crate::fleet) fn check_freeing(reader: &StateReader, failed: JobId) -> Result<(), Error> {
-    let Some(spec) = jobs::spec(reader, failed).map_err(read_failed)? else { return Ok(()) };
-    if queues::has_reference(reader, failed, &spec.workflow.namespace).map_err(read_failed)? {
-        check_replacement(reader, failed)?;
-    }
-    Ok(())
 }
 
 /// The job above `child` that repeats it, and its last retry, unless that has completed or an operator has settled it.

@@ -66,12 +66,11 @@ pub(in crate::legacy) async fn retry(request: Request) -> Reply {
         let message = format!("cannot retry the dead letter: it was already {decision}");
         return Err(Error::new(ErrorKind::NotFound, message));
     }
-    let new = request.run(retries::RETRY, json!({ "job": job.job_id, "from": "failed-task" })).await?;
+    let new = request.run(retries::RETRY, json!({ "job": job.job_id })).await?;
     ok(json!({
         "dlq_entry_id": job.job_id,
         "new_job_id": new.job_id,
         "message": "The new job is queued.",
-        "warnings": new.warnings,
     }))
 }
 

@@ -1,6 +1,6 @@
 //! Jobs and their leases. A robot of CasareRPA that claims jobs is a worker outside the fleet.
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{Job, Lease};
 use fleet_operations::{jobs, leases, retries, users};
@@ -117,16 +117,10 @@ pub(in crate::legacy) async fn cancel(request: Request) -> Reply {
 pub(in crate::legacy) async fn retry(request: Request) -> Reply {
     let job = request.job(request.required("job")?).await?;
     let id = job.job_id.unwrap_or_default();
-    // Fleet would run it again, but clients of the original rely on the refusal.
-    if job.state == JobState::Completed {
-        let error = Error::new(ErrorKind::FailedPrecondition, format!("cannot retry job {id}: it has completed"));
-        return Err(error.with_next_step(format!("Run `fleetctl job retry {id}` to repeat it.")));
-    }
     let new = request.run(retries::RETRY, json!({ "job": id })).await?;
     ok(json!({
         "original_job_id": id,
         "new_job_id": new.job_id,
         "message": "The new job is queued.",
-        "warnings": new.warnings,
     }))
 }

@@ -159,7 +159,7 @@ pub(in crate::manage) async fn one(visit: Visit) -> Result<Page, Error> {
         (parts::heading(&batch.file, html! { span.quiet role="status" { (batch.summary()) } }, buttons))
         @if batch.failures() > 0 {
             @let title = html! { (text::number(batch.failures())) " of " (text::count(batch.total, "row")) " did not succeed" };
-            (notice::fault(title, html! { "Download them with their errors, correct them, and add that file. Only these rows run again." }, correcting))
+            (notice::fault(title, html! { "Download them with their errors, correct them, and add that file. Only these rows run again, and they keep their finished steps." }, correcting))
         }
         section.sheet {
             (parts::tabs("Rows of the file", tabs))

@@ -12,8 +12,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::retry::{self, BEGINNING, FAILED_TASK};
-use super::{Shown, files};
-use crate::action::{Action, Decide, Look, Outcome, Reversal};
+use super::{Shown, choice, files};
+use crate::action::{Action, Look, Open, Reversal};
 use crate::address::Address;
 use crate::parts::{code, notice, state, text, time};
 use crate::visit::Visit;
@@ -22,7 +22,7 @@ pub(super) const RETRY: Action = Action {
     fixable: &["from"],
     ..Action::new(
         "job_retry",
-        &Decide(retries::RETRY, open_or_warn),
+        &Open(retries::RETRY, address_of_new),
         ["Run again", "Run the job again", "The job runs again"],
     )
 };
@@ -48,22 +48,6 @@ const RECALL: Action =
 const TRY_NOW: Action =
     Action::new("job_try_now", &jobs::RESUME, ["Try now", "Try the job now", "The job is tried now"]);
 pub(crate) const ACTIONS: [Action; 7] = [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, PAUSE, RESUME, RECALL];
-
-/// Opens the `new` job, unless there are warnings to read first.
-fn open_or_warn(visit: &Visit, new: &SubmittedJob) -> Outcome {
-    match new.warnings.is_empty() {
-        true => Outcome::Opened(address_of_new(visit, new)),
-        false => Outcome::Shown(warnings_of_new(visit, new)),
-    }
-}
-
-/// The warnings of a retry, and a link to its `new` job.
-pub(super) fn warnings_of_new(visit: &Visit, new: &SubmittedJob) -> Markup {
-    html! {
-        (notice::warnings(&new.warnings))
-        p { a.button.main href=(address_of_new(visit, new)) { "Open the new job" } }
-    }
-}
 
 /// The page of the job that an operation has created.
 pub(super) fn address_of_new(visit: &Visit, submitted: &SubmittedJob) -> Address {
@@ -157,7 +141,7 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
     html! {
         button.scripted type="button" data-copy-link { "Copy link" }
         @match shown.job.state {
-            JobState::Completed => (button(RETRY)),
+            JobState::Completed => (retry::link(shown.visit, shown.job, RETRY.label, [BEGINNING, ""], Look::Plain)),
             _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
             _ if shown.job.cleanup_until_ms.is_some() => (button(FORCE_CANCEL)),
             JobState::Suspended => { (button(RESUME)) (button(CANCEL)) }
@@ -223,8 +207,9 @@ fn failure(shown: &Shown<'_>) -> Markup {
         p.quiet {
             "Failed " (time::relative(time_ms(&job.ended_at), visit.now_ms()))
             @if failures > 1 { ", after " (failures) " attempts" }
-            ". " (advice(error))
+            ". " @if shown.choices.is_empty() { (advice(error)) }
         }
+        (choice::described(shown.choices))
         @if let Some(version) = shown.latest_version { p { "The latest deployed version of the workflow is " (text::name(version)) "." } }
         @if let Some(resolution) = &job.resolution {
             p {
@@ -240,7 +225,7 @@ fn failure(shown: &Shown<'_>) -> Markup {
         .with("version", job.version())
         .with("job", shown.job.id());
     let buttons = html! {
-        (retries(shown, task))
+        @if shown.choices.is_empty() { (retries(shown, task)) } @else { (choice::buttons(shown)) }
         @if let Some(child) = runs.last().and_then(|run| run.child) { a.button href=(visit.to("/jobs").below(child)) { "Open the child job" } }
         @if visit.may(&workflows::DEPLOY) && shown.code.is_none() { a.button href=(designer) { "Edit the workflow" } }
     };

@@ -13,7 +13,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use super::correction::{Correction, INPUT};
-use super::outcome::{RETRY, address_of_new, warnings_of_new};
+use super::outcome::{RETRY, address_of_new};
 use crate::action::Look;
 use crate::address::Address;
 use crate::page::{Page, respond};
@@ -23,7 +23,7 @@ use crate::parts::{self, notice, text};
 use crate::visit::{DONE, Visit};
 
 /// The start that keeps all finished work.
-pub(in crate::pages) const FAILED_TASK: &str = "failed-task";
+pub(super) const FAILED_TASK: &str = "failed-task";
 /// The start that keeps nothing. No task has this JSON pointer.
 pub(super) const BEGINNING: &str = "/";
 /// The beginning of the name of a field with a choice.
@@ -56,6 +56,18 @@ pub(super) fn button(visit: &Visit, job: &Job, label: &str, from: &str, look: Lo
     }
 }
 
+/// A button that continues the job with this `answer` to the choice `id`.
+pub(super) fn answer_button(visit: &Visit, job: &Job, label: &str, [id, answer]: [&str; 2]) -> Markup {
+    html! {
+        form method="post" action=(address(visit, job)) {
+            (visit.token_field())
+            input type="hidden" name="from" value=(FAILED_TASK);
+            input type="hidden" name={ (CHOICE) (id) } value=(answer);
+            button class=(Look::Plain.class()) name="run" value="true" { (label) }
+        }
+    }
+}
+
 fn field<'a>(filled: &'a Filled, name: &str) -> &'a str {
     filled.get(name).map_or("", String::as_str)
 }
@@ -78,7 +90,7 @@ fn options(job: &Job, schema: &Value, filled: &Filled) -> Result<Options, Error>
     let from = field(filled, "from");
     let with = |wanted: &str| -> Vec<String> {
         chosen(filled)
-            .filter(|(_, answer)| *answer == wanted && from != BEGINNING)
+            .filter(|(_, answer)| *answer == wanted && (from != BEGINNING || wanted == "again"))
             .map(|(id, _)| id.to_owned())
             .collect()
     };
@@ -141,10 +153,6 @@ pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
         visit.call(retries::RETRY, Retry { job: job.id().to_owned(), options }).await
     };
     let refused = match if filled.contains_key("run") { Some(Box::pin(run).await) } else { None } {
-        Some(Ok(new)) if !new.warnings.is_empty() => {
-            let content = html! { div.ask { h1 { (RETRY.done) } (warnings_of_new(&visit, &new)) } };
-            return respond(&visit, Ok(Page::new(RETRY.done, content))).await;
-        }
         Some(Ok(new)) => {
             return Redirect::to(&address_of_new(&visit, &new).with(DONE, RETRY.id).to_string()).into_response();
         }
@@ -188,7 +196,7 @@ async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>
                 button formnovalidate { "Update the preview" }
                 a.button href=(jobs::address(visit, job)) data-close { "Back" }
             }
-            p.hint { "On the command line: " code { "fleetctl job retry " (job.id()) " --from failed-task --dry-run" } }
+            p.hint { "On the command line: " code { "fleetctl job retry " (job.id()) " --dry-run" } }
         }
     };
     Ok(error.iter().fold(Page::new(RETRY.title, content), Page::failing))
@@ -248,7 +256,6 @@ pub(in crate::pages) fn described(plan: &RetryPlan) -> Markup {
     ];
     html! {
         (parts::facts(facts))
-        (notice::warnings(&plan.warnings))
         @if let Some(refusal) = plan.refusal.as_ref().filter(|_| plan.choices.is_empty()) {
             (notice::warning(html! { "The job cannot run again in this way" }, text::message(&text::capital(refusal)), html! {}))
         } @else if let Some(next_step) = plan.next_step.as_ref().filter(|_| plan.choices.is_empty()) {

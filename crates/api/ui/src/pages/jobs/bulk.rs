@@ -6,7 +6,6 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::parse;
 use fleet_operations::retries::PREVIEW;
 use fleet_operations::views::{ChangedJobs, RetryPlans};
-use fleet_protocol::retries::add_warnings;
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
@@ -18,8 +17,6 @@ use crate::visit::{SITE, Visit};
 
 /// Most jobs whose plans a preview shows.
 const PLANS_SHOWN_MAX: usize = 5;
-/// The field with the warnings of the earlier steps, one in each line.
-const WARNINGS: &str = "warnings";
 
 /// An action that sets the member `action` of the operation `job change`.
 macro_rules! change {
@@ -36,7 +33,7 @@ pub(crate) const RETRY: Action = Action {
     fields: &["workflowVersion", "fromBeginning"],
     more_fields: &["inputPatch", "keep", "again"],
     reversal: Reversal::Final(
-        "Each job runs again as a new job that keeps its finished work. Jobs that need a choice are left and named.",
+        "Each job runs again as a new job that keeps its finished work. Jobs that need a choice, or whose approval was denied, are left and named.",
     ),
     preview: Some(|visit, input| Box::pin(preview(visit, input))),
     ..change!("retry", ["Run again", "Run the jobs again", "Running jobs again"])
@@ -85,9 +82,6 @@ async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Mar
     let read = async {
         let mut input = input?;
         input.retain(|name, _| !matches!(name.as_str(), "action" | "page"));
-        if input.get("fromBeginning") != Some(&Value::Bool(true)) {
-            input.insert("from".to_owned(), retry::FAILED_TASK.into());
-        }
         visit.submit(PREVIEW, input).await
     };
     let RetryPlans { mut plans, next } = match read.await {
@@ -142,9 +136,6 @@ fn progress(visit: &Visit, step: &ChangedJobs, entered: &Filled) -> Markup {
         p { @for job in &step.left { a href=(visit.to("/jobs").below(job)) { (text::short_id(job)) } " " } }
     };
     let has_errors = !step.errors.is_empty();
-    let mut warnings: Vec<String> =
-        entered.get(WARNINGS).map_or("", String::as_str).lines().map(str::to_owned).collect();
-    add_warnings(&mut warnings, step.warnings.clone());
 
     html! {
         @match &step.next {
@@ -155,12 +146,10 @@ fn progress(visit: &Visit, step: &ChangedJobs, entered: &Filled) -> Markup {
                 form method="post" action=(visit.here().with("page", next).with(COUNTED, changed)) data-continue[!has_errors] {
                     (visit.token_field())
                     @for (name, text) in entered.iter().filter(|(name, _)| name.starts_with('/')) { input type="hidden" name=(name) value=(text); }
-                    input type="hidden" name=(WARNINGS) value=(warnings.join("\n"));
                     button.main { "Continue" }
                 }
             }
         }
-        (notice::warnings(&warnings))
         @if has_errors { (notice::warning(html! { "Some jobs were not changed" }, errors, html! {})) }
     }
 }

@@ -18,6 +18,7 @@ use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues;
 use fleet_operations::workflows::Source;
+use fleet_protocol::row_sample::{FILE_AGAIN, Sampler};
 
 use self::data::{Data, DataFlags};
 use self::report::Report;
@@ -53,9 +54,15 @@ pub(crate) struct AddFlags {
     /// Add nothing if an item is bad [default: report the bad items, and add the others]
     #[arg(long)]
     all_or_nothing: bool,
-    /// If a failed job has the reference of an item but other data, discard it, and run the item from the beginning
+    /// If a failed job has the reference of an item but other data, continue that job with the new data
     #[arg(long)]
     replace_failed: bool,
+    /// For items that continue failed jobs, answer a choice: its steps have happened, and count as done
+    #[arg(long, value_name = "CHOICE")]
+    keep: Vec<String>,
+    /// Answer such a choice: its steps may run again. Without a choice: add a file whose rows were added before
+    #[arg(long, value_name = "CHOICE", num_args = 0..=1, default_missing_value = FILE_AGAIN)]
+    again: Vec<String>,
     /// Workflow for these items: a file or a deployed workflow [default: the workflow of the queue]
     #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
     workflow: Option<String>,
@@ -97,7 +104,8 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     let sent = if is_stream && items.layout().is_json_lines && !flags.all_or_nothing {
         sender.send_all(items.endless(), &mut report).await
     } else {
-        let checked = check_all(&mut items, &mut report)?;
+        let mut sampler = Sampler::default();
+        let checked = check_all(&mut items, &mut report, &mut sampler)?;
         if report.refused > 0 && flags.all_or_nothing {
             let printed = report.print(session.format, &flags.queue);
             render::say("No job was added. Correct the data, and repeat the command.");
@@ -109,6 +117,7 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
             columns: items.layout().columns.clone().unwrap_or_default(),
             separator: items.layout().separator,
             reference_field: options.reference_field.clone().unwrap_or_default(),
+            sampler: Some(sampler),
         });
         // The report has the bad items already.
         let is_needed = |entry: &Result<Entry, Error>| sender.file.is_some() || !matches!(entry, Ok(Err(_)));
@@ -157,15 +166,21 @@ async fn workflow_file(session: &Session, flags: &AddFlags, source: &Source) -> 
     }
 }
 
-/// Reads all data, and adds the bad items to `report`. Returns all items, or none if none is valid.
-fn check_all(items: &mut Items<'_>, report: &mut Report) -> Result<Spool, Error> {
+/// Reads all data, and adds the bad items to `report` and the new valid ones to `sampler`. Returns all items, or none if none
+/// is valid.
+fn check_all(items: &mut Items<'_>, report: &mut Report, sampler: &mut Sampler) -> Result<Spool, Error> {
     let mut checked = Spool::new();
     let mut has_valid = false;
     for entry in &mut *items {
         let entry = entry?;
         checked.push(&entry)?;
         match entry {
-            Ok(_) => has_valid = true,
+            Ok(item) => {
+                has_valid = true;
+                if item.corrects.is_empty() {
+                    sampler.add(&item.input, &item.reference);
+                }
+            }
             Err(refusal) => report.refuse(&refusal),
         }
     }
@@ -225,6 +240,8 @@ impl Sender<'_> {
             batch: file.clone(),
             bad_rows,
             replace_failed: flags.replace_failed,
+            keep: flags.keep.clone(),
+            again: flags.again.clone(),
         };
         interruption::advise(how_to_continue(report, key))?;
         let added = session.run(queues::ADD, flags.site.as_deref(), request).await?;

@@ -3,7 +3,9 @@
 use fleet_batch::{Batch, Entry, Items, Layout, Options, Preview, Schema, unchecked};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::Workflow;
+use fleet_operations::views::batch;
 use fleet_operations::{Calls, queues, workflows};
+use fleet_protocol::row_sample::Sampler;
 use serde_json::Value;
 
 use super::draft::{Draft, WORKFLOW};
@@ -35,6 +37,10 @@ pub(super) struct Checked {
     pub(super) workflow: Option<String>,
     /// Only a preview looks for these.
     pub(super) existing: Existing,
+    /// Has seen the valid items that are no downloaded rows.
+    pub(super) sampler: Sampler,
+    /// The file whose rows these items would run again. Only a preview looks for it.
+    pub(super) earlier: Option<batch::Batch>,
 }
 
 /// The next step begins after the line `added_until`.
@@ -102,9 +108,13 @@ fn read(data: &[u8], options: &Options, schema: Option<&Schema>, added_until: u6
     let mut items = Items::read(data, options, schema)?;
     let (layout, mut preview) = (items.layout().clone(), Preview::new(REFUSALS_MAX));
     let (mut requests, mut batch, mut last_line) = (Vec::new(), Batch::default(), 0);
+    let mut sampler = Sampler::default();
     for entry in &mut items {
         let entry = entry?;
         preview.add(&entry);
+        if let Some(item) = entry.as_ref().ok().filter(|item| item.corrects.is_empty()) {
+            sampler.add(&item.input, &item.reference);
+        }
         if preview.valid + preview.refused > ITEMS_MAX {
             let message = format!("the data has more than {}", text::count(ITEMS_MAX, "item"));
             return Err(Error::new(ErrorKind::InvalidInput, message).with_next_step(USE_COMMAND));
@@ -128,5 +138,7 @@ fn read(data: &[u8], options: &Options, schema: Option<&Schema>, added_until: u6
         last_line,
         workflow: None,
         existing: Existing::default(),
+        sampler,
+        earlier: None,
     })
 }

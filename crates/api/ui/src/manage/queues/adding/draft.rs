@@ -31,6 +31,9 @@ pub(super) const ADD_VALID: &str = "add-valid";
 pub(super) const REMOVE_FILE: &str = "remove-file";
 /// Set by the button that replaces failed jobs.
 pub(super) const REPLACE_FAILED: &str = "replace-failed";
+/// The ids of the choices with each answer, one in each line.
+pub(super) const KEEP: &str = "keep";
+pub(super) const AGAIN: &str = "again";
 /// The digest of the fields that the last preview was made for, and its idempotency key.
 const PREVIEWED: &str = "previewed";
 const KEY: &str = "key";
@@ -108,6 +111,16 @@ impl Draft {
         Some(self.field(name).trim().to_owned()).filter(|text| !text.is_empty())
     }
 
+    /// The choices with the `answer` [`KEEP`] or [`AGAIN`].
+    pub(super) fn answers(&self, answer: &str) -> Vec<String> {
+        self.field(answer).lines().filter(|id| !id.is_empty()).map(str::to_owned).collect()
+    }
+
+    /// A button that adds the `answer` to the choice `id`.
+    pub(super) fn answer_button(&self, answer: &str, id: &str, label: &str) -> Markup {
+        html! { button name=(answer) value={ (self.field(answer)) "\n" (id) } { (label) } }
+    }
+
     pub(super) fn intent(&self) -> Intent {
         self.intent
     }
@@ -161,7 +174,7 @@ impl Draft {
 
     /// All fields, for the next step.
     pub(super) fn repeated(&self) -> Markup {
-        self.hidden(self.entered().map(|(name, _)| name).chain([PREVIEWED, KEY, INTENT, REPLACE_FAILED]))
+        self.hidden(self.entered().map(|(name, _)| name).chain([PREVIEWED, KEY, INTENT, REPLACE_FAILED, KEEP, AGAIN]))
     }
 
     fn hidden<'a>(&self, names: impl Iterator<Item = &'a str>) -> Markup {

@@ -1,12 +1,15 @@
 //! Shows how many items have been added, and then how many jobs of the queue have ended. Pure.
 
-use fleet_core::Error;
+use std::collections::BTreeMap;
+
+use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::queue::AddedJob;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{AddedJobs, Queue};
+use fleet_protocol::row_sample::FILE_AGAIN;
 use maud::{Markup, html};
 
-use super::draft::{Draft, REPLACE_FAILED};
+use super::draft::{AGAIN, Draft, KEEP, REPLACE_FAILED};
 use super::queue_page;
 use crate::address::Address;
 use crate::page::Page;
@@ -92,15 +95,8 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
             li { (text::capital(stop.unit)) " " (job.line) ": " (text::message(&job.problem().unwrap_or_default())) }
         } }
     };
-    let replace = html! {
-        @if stop.refused.iter().any(|job| job.differs && job.failed) {
-            form method="post" action=(visit.here()) {
-                (visit.token_field())
-                (draft.repeated())
-                button name=(REPLACE_FAILED) value="yes" { "Discard the failed jobs, and run their items with the new data" }
-            }
-        }
-    };
+    // The site refuses a file as a whole if its rows were added before.
+    let is_repeated = tally.sent() == 0 && stop.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Conflict);
     let content = html! {
         (parts::heading(&title, html! {}, html! { a.button href=(queue_page(visit)) { "Back to the queue" } }))
         @if let Some(error) = &stop.error { (notice::error(error, html! {})) }
@@ -114,15 +110,35 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
                     (visit.token_field())
                     (draft.repeated())
                     @for (name, count) in tally.fields() { input type="hidden" name=(name) value=(count); }
-                    button.main { "Continue" }
+                    @if is_repeated { (draft.answer_button(AGAIN, FILE_AGAIN, "Run the items again")) } @else { button.main { "Continue" } }
                 }
             }
         }
         @if !stop.refused.is_empty() {
-            (notice::fault(html! { "The queue has not taken " (text::count(stop.refused.len(), "item")) }, reasons, replace))
+            (notice::fault(html! { "The queue has not taken " (text::count(stop.refused.len(), "item")) }, reasons, remedies(visit, draft, &stop.refused)))
         }
     };
     stop.error.iter().fold(Page::new(title, content), Page::failing)
+}
+
+/// The buttons that send the data once more, so that the `refused` items continue their failed jobs.
+fn remedies(visit: &Visit, draft: &Draft, refused: &[AddedJob]) -> Markup {
+    let is_replaceable = refused.iter().any(|job| job.differs && job.failed);
+    let choices: BTreeMap<&str, bool> =
+        refused.iter().flat_map(|job| &job.choices).map(|choice| (choice.id.as_str(), choice.keep.is_some())).collect();
+    html! {
+        @if is_replaceable || !choices.is_empty() {
+            form.buttons method="post" action=(visit.here()) {
+                (visit.token_field())
+                (draft.repeated())
+                @if is_replaceable { button name=(REPLACE_FAILED) value="yes" { "Continue the failed jobs with the new data" } }
+                @for (id, can_keep) in choices {
+                    @if can_keep { (draft.answer_button(KEEP, id, &format!("{}: it has happened", text::short(id, 40)))) }
+                    (draft.answer_button(AGAIN, id, &format!("{}: run it again", text::short(id, 40))))
+                }
+            }
+        }
+    }
 }
 
 /// For the page of `queue`: the result in its address, and the progress of the jobs. Nothing without such a result.

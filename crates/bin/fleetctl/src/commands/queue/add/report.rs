@@ -96,11 +96,9 @@ impl Report {
         }
 
         if self.replaceable > 0 {
-            render::say(
-                "To run the items of failed jobs with their new data, repeat the command with `--replace-failed`.",
-            );
+            render::say("To continue the failed jobs with the new data, repeat the command with `--replace-failed`.");
         } else if self.has_corrections && format == Format::Table {
-            render::say("Downloaded rows run again only if they had failed. They start from the beginning.");
+            render::say("Downloaded rows run only if they had failed. Their finished steps are kept.");
         } else if self.existing > 0 && format == Format::Table {
             render::say("An item adds no job while another job has its reference.");
         }
