@@ -320,6 +320,6 @@ log:
     traces: false
 
 stop:
-  # Time limit for stopping, in milliseconds. Running jobs may finish in the first half; the others are handed back to the
-  # fleet in the second half.
-  grace-ms: 10000
+  # How long a node that stops or restarts waits for running steps, in milliseconds. It then interrupts them. A service manager
+  # must wait a minute longer, so raise `TimeoutStopSec` of systemd or `stop_grace_period` of Compose with it.
+  grace-ms: 300000

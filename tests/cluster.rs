@@ -24,6 +24,7 @@ mod links_between_sites;
 mod live_logs;
 mod new_addresses;
 mod patience;
+mod planned_stops;
 mod queues;
 mod recovery;
 mod removal;

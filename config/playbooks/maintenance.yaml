@@ -22,7 +22,7 @@ input:
           default: restart
           description: Restart the node, or wait for an approval while a person works on it
         backup: { type: boolean, default: true, description: Back up the site first; only for admins }
-        drainSeconds: { type: integer, minimum: 0, maximum: 3000, default: 600, description: Time for running jobs to end }
+        drainSeconds: { type: integer, minimum: 0, maximum: 3000, default: 600, description: Time for running steps to end }
         monitorSeconds: { type: integer, minimum: 0, default: 300, description: Time before the last check }
   # The result is also the first `$context`.
   from: '${ {work: "restart", backup: true, drainSeconds: 600, monitorSeconds: 300} + . }'

@@ -15,7 +15,8 @@ x-node: &node
   # Ends the processes that jobs leave behind.
   init: true
   restart: unless-stopped
-  stop_grace_period: 30s
+  # A minute more than stop.grace-ms, so that running steps finish.
+  stop_grace_period: 6m
   healthcheck:
     test: [CMD, fleetd, ready]
     interval: 5s

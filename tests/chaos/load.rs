@@ -11,7 +11,9 @@ use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::history::{History, SubmitResult};
+use crate::harness::jobs::{JOB_BOUND, read};
 use crate::harness::seed::Random;
+use crate::harness::wait::until;
 use crate::harness::workflows;
 
 /// Time limit for a call to one node.
@@ -159,7 +161,12 @@ impl Load {
             let is_accepted = self.shared.submit(&planned, &all).await;
             assert!(is_accepted, "all faults are healed, but no node accepts `{}`", planned.key);
         }
-        self.shared.history.lock().unwrap_or_else(PoisonError::into_inner).clone()
+
+        let history = self.shared.history.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        for (number, job) in history.withdrawn.iter().enumerate() {
+            self.shared.choose_after_recall(*job, number % 2 == 0).await;
+        }
+        history
     }
 }
 
@@ -205,9 +212,29 @@ impl Shared {
             let action = v1::JobAction::Cancel.into();
             client.control_job(v1::ControlJobRequest { job, action, request_id: Vec::new() }).await.map(drop)
         } else {
-            client.recall_job(v1::RecallRequest { job }).await.map(drop)
+            client.recall_job(v1::RecallRequest { job, resend: false }).await.map(drop)
         };
         drop(answer);
+    }
+
+    /// Waits until the move of `job` is decided. If it has returned paused, it is sent again (`resend`) or runs here.
+    async fn choose_after_recall(&self, job: JobId, resend: bool) {
+        let client = &self.nodes[0];
+        until(&format!("the move of {job} to be decided"), JOB_BOUND, || async {
+            let state = read(client, job).await?.state;
+            let job = job.to_string();
+            let chosen = match state.as_str() {
+                "transferring" => Ok(()),
+                "suspended" if resend => client.recall_job(v1::RecallRequest { job, resend }).await.map(drop),
+                "suspended" => {
+                    let action = v1::JobAction::Resume.into();
+                    client.control_job(v1::ControlJobRequest { job, action, request_id: Vec::new() }).await.map(drop)
+                }
+                _ => return Ok(()),
+            };
+            Err(format!("it was {state}: {chosen:?}"))
+        })
+        .await;
     }
 
     /// The id that follows from the job's key.

@@ -198,9 +198,14 @@ impl TestNode {
         self.signal(Signal::CONT);
     }
 
+    /// Sends SIGTERM.
+    pub(crate) fn ask_to_stop(&self) {
+        self.signal(Signal::TERM);
+    }
+
     /// Sends SIGTERM and waits for the exit code.
     pub(crate) async fn terminate(&mut self, bound: Duration) -> Option<i32> {
-        self.signal(Signal::TERM);
+        self.ask_to_stop();
         self.exit_code(bound).await
     }
 

@@ -125,14 +125,14 @@ async fn reload_applies_valid_changes_and_nothing_else() {
     // The flag overrides `robot.slots`, so that is no change.
     fs::write(&file, "node: {http-rate: 8000}\nstop: {grace-ms: 5}\nrobot: {slots: 1}\n").expect("written");
     let rate = json!({ "key": "node.http-rate", "from": 9000, "to": 8000, "reloadable": true });
-    let grace = json!({ "key": "stop.grace-ms", "from": 10000, "to": 5, "reloadable": false });
+    let grace = json!({ "key": "stop.grace-ms", "from": 300_000, "to": 5, "reloadable": false });
     assert_eq!(operator.json(&["config", "reload"]).await["nodes"][0]["changes"], json!([rate, grace]));
     assert_eq!(rate_limit(&cluster).await, "8000");
     assert_eq!(check().await, "warn: changes need a restart: stop.grace-ms");
     let shown = operator.json(&["config", "show"]).await;
     for (key, value, origin) in [
         ("node.http-rate", 8000, format!("{file}:1")),
-        ("stop.grace-ms", 10000, "default".to_owned()),
+        ("stop.grace-ms", 300_000, "default".to_owned()),
         ("robot.slots", 4, "--slots or FLEET_SLOTS".to_owned()),
     ] {
         let entry = find(&shown, "settings", "key", key);

@@ -327,7 +327,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::AdmissionJoin => join().encode_to_vec(),
         Method::OutboxList => v1::ListOutboxRequest { site, limit: 7, after: id() }.encode_to_vec(),
         Method::OutboxAbandon => v1::AbandonRequest { job }.encode_to_vec(),
-        Method::OutboxRecall => v1::RecallRequest { job }.encode_to_vec(),
+        Method::OutboxRecall => v1::RecallRequest { job, resend: false }.encode_to_vec(),
         Method::LogsListNodeLogs => v1::ListNodeLogsRequest { job, grep: site, ..Default::default() }.encode_to_vec(),
         Method::LogsArchiveLogs => v1::ArchiveLogsRequest { node, older_than_ms: 7 }.encode_to_vec(),
         Method::CatalogDeploy => {

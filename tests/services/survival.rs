@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::Site;
 use crate::harness::cluster::START_BOUND;
 use crate::harness::node::binary;
-use crate::harness::services::{Load, SERVICE_BOUND, fetch, host_of, is_settled, of_replicas, signal, web};
+use crate::harness::services::{Load, SERVICE_BOUND, fetch, host_of, is_settled, of_replicas, process, signal, web};
 use crate::harness::tool::{text, words};
 use crate::harness::wait::until;
 
@@ -40,6 +40,26 @@ async fn replicas_and_balancers_outlive_all_nodes() {
     let has_moved =
         |service: &Value| is_settled(service) && !of_replicas(service, "node").contains(&"node-3".to_owned());
     site.admin.until_service("web", "replaced on the other nodes", has_moved).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn replica_has_its_grace_period_when_all_get_sigterm() {
+    let mut site = Site::start("shutdown", 1).await;
+    let folder = site.cluster.root().to_owned();
+    let script = "trap 'sleep 1; echo > saved; exit' TERM; echo $$PPID > id; mv id guard; while :; do sleep 0.05; done";
+    let saving = json!({ "command": ["sh", "-c", script], "working_dir": folder, "stop_grace_period": "30s" });
+    site.admin.deploy("saving", &process("", &saving)).await;
+
+    let read_guard = || async { std::fs::read_to_string(folder.join("guard")).map_err(|error| error.to_string()) };
+    let guard = until("the replica to run", SERVICE_BOUND, read_guard).await;
+    let data_dir = site.cluster.nodes[0].data_dir.clone();
+    signal(guard.trim(), Signal::TERM);
+    site.cluster.nodes[0].ask_to_stop();
+    signal(&host_of(&data_dir).expect("it runs the replica"), Signal::TERM);
+
+    assert_eq!(site.cluster.nodes[0].exit_code(START_BOUND).await, Some(0));
+    until("the host to exit", START_BOUND, || async { host_of(&data_dir).map_or(Ok(()), Err) }).await;
+    assert!(folder.join("saved").exists());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -188,7 +188,12 @@ impl Clients {
         // The last one may still be in transit.
         let job = if random.chance(60) { self.sent_last? } else { pick(random, gone)? };
         let site = self.wanted.get(&job)?.site;
-        Some(self.begin_change(random, site, ask(job).into()))
+        let moving = ask(job);
+        if matches!(moving, Moving::Recall { .. }) {
+            // It returns paused.
+            self.paused.insert(job);
+        }
+        Some(self.begin_change(random, site, moving.into()))
     }
 
     /// Drops all requests for pauses and drains.

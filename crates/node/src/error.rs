@@ -52,6 +52,9 @@ pub enum Error {
     /// The job has not ended, so it cannot be retried.
     #[error("retry job {0}: it has not ended")]
     JobNotEnded(fleet_core::JobId),
+    /// The job was not recalled, or has gone on since.
+    #[error("cannot send job {0} again: it does not wait after a recall; `fleetctl job get` shows its state")]
+    JobNotRecalled(fleet_core::JobId),
     /// No known site has this name.
     #[error("unknown site `{site}`; known sites: {known}")]
     SiteUnknown {
@@ -79,7 +82,7 @@ impl Error {
             Self::Group(error) => error.kind,
             Self::JobUnknown(_) | Self::NodeUnknown(_) | Self::SiteUnknown { .. } => ErrorKind::NotFound,
             Self::JobAmbiguous(_) => ErrorKind::InvalidInput,
-            Self::JobNotEnded(_) => ErrorKind::FailedPrecondition,
+            Self::JobNotEnded(_) | Self::JobNotRecalled(_) => ErrorKind::FailedPrecondition,
             Self::Actor(_) => ErrorKind::Unavailable,
         }
     }

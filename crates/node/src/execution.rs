@@ -26,5 +26,5 @@ mod unacknowledged;
 pub use input::{AppliedEvent, apply_events, replay};
 pub use interpreter_pool::StepProgress;
 pub use runner::AssignedJob;
-pub use state::{EffectStart, ExecutionCommand, ExecutionState};
+pub use state::{Departure, EffectStart, ExecutionCommand, ExecutionState};
 pub use unacknowledged::UnacknowledgedBatch;

@@ -16,6 +16,7 @@ use futures_util::future::BoxFuture;
 use ractor::{Actor, ActorRef, RpcReplyPort};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 use fleet_core::limits::INTERPRETER_TIMEOUT;
 use fleet_core::timing::Timing;
@@ -34,6 +35,7 @@ use crate::actors::scheduler::LinkServer;
 use crate::actors::scheduler::actor::{SchedulerArguments, SchedulerMessage, SchedulerObservation};
 use crate::actors::supervisor::{Supervisor, SupervisorArguments, SupervisorMessage};
 use crate::actors::tasks::Slot;
+use crate::execution::Departure;
 use crate::execution::interpreter_pool::InterpreterPool;
 use crate::execution::runner::ExecutionDeps;
 use crate::execution::site_events::SiteEvents;
@@ -44,6 +46,8 @@ use crate::watch::{Interest, JobChanges, Watchers};
 
 /// Timeout of a request to an actor.
 const OBSERVE_TIMEOUT_MS: u64 = 1_000;
+/// Time for a stopping node to hand back the jobs whose steps it has interrupted, and again for its actors to stop.
+const HAND_BACK_MAX: Duration = Duration::from_secs(5);
 
 /// Configuration of a node.
 #[derive(Clone, Debug)]
@@ -285,7 +289,7 @@ impl Node {
         }
     }
 
-    /// Stops assigning jobs to a node. Jobs still running at `deadline` are moved; without a deadline they may finish.
+    /// Stops assigning jobs to a node. Its jobs move between their steps; steps that still run at `deadline` are interrupted.
     pub async fn drain(&self, node: NodeId, deadline: Option<Timestamp>) -> Result<(), Error> {
         self.propose("drain a node", Action::DrainNode { node, deadline }).await.map(drop)
     }
@@ -331,15 +335,24 @@ impl Node {
         request(&self.shared.robot.get()?, RobotMessage::Observe).await
     }
 
-    /// Stops the node: accepts no more jobs, lets running jobs finish for half of `bound`, hands the others back in the
-    /// other half, and stops the actors. Returns the number of remaining jobs.
-    pub async fn stop(&self, bound: Duration) -> usize {
-        self.shared.robot.tell(RobotMessage::SetDraining(true));
-        let mut left = self.wait_for_jobs(bound / 2).await;
-        if left > 0 {
-            self.shared.robot.tell(RobotMessage::StopAll(StopCause::Drain));
-            left = self.wait_for_jobs(bound / 2).await;
+    /// Stops the node: starts no further step, and hands each job back when its running steps have ended. Steps that outlast
+    /// `grace` are interrupted. Returns the number of jobs that could not be handed back.
+    pub async fn stop(&self, grace: Duration) -> usize {
+        self.stop_unless_hurried(grace, std::future::pending()).await
+    }
+
+    /// Like [`Self::stop`], but the grace period also ends when `hurried` completes.
+    pub async fn stop_unless_hurried(&self, grace: Duration, hurried: impl Future<Output = ()>) -> usize {
+        self.shared.robot.tell(RobotMessage::Stop(Departure::BetweenSteps));
+        tokio::select! {
+            _ = self.wait_for_jobs(grace) => {}
+            () = hurried => {}
         }
+
+        let bound = grace.min(HAND_BACK_MAX);
+        self.shared.robot.tell(RobotMessage::Stop(Departure::Now));
+        let left = self.wait_for_jobs(bound).await;
+
         let stopped = self.shared.supervisor.stop_and_wait(None, Some(bound.max(OBSERVE_EVERY))).await;
         if let Err(error) = stopped {
             tracing::warn!(%error, "the supervisor did not stop in time");
@@ -357,8 +370,13 @@ impl Node {
     async fn wait_for_jobs(&self, bound: Duration) -> usize {
         let until = self.shared.ports.clock.boot_now().saturating_add(bound);
         loop {
-            let left = self.observe_robot().await.map_or(0, |robot| robot.jobs);
-            if left == 0 || self.shared.ports.clock.boot_now() >= until {
+            let asked_at = Instant::now();
+            let observed = self.observe_robot().await;
+
+            // A robot that is too busy to respond in time may have jobs. One that has ended has none.
+            let is_busy = observed.is_none() && asked_at.elapsed() >= Duration::from_millis(OBSERVE_TIMEOUT_MS);
+            let left = observed.map_or(0, |robot| robot.jobs);
+            if left == 0 && !is_busy || self.shared.ports.clock.boot_now() >= until {
                 return left;
             }
             tokio::time::sleep(OBSERVE_EVERY).await;

@@ -7,6 +7,8 @@ mod holds;
 mod journal;
 mod links;
 mod moves;
+mod open_steps;
+mod planned_stops;
 mod poison;
 mod queues;
 mod robot_link;

@@ -67,6 +67,16 @@ fn walk_finishing(seed: u64, without: Option<Rule>) -> Finding {
     walk_in(World::finishing(without, random.chance(50)), random)
 }
 
+/// The same for a job with steps that do not run again.
+fn walk_steps(seed: u64, without: Option<Rule>) -> Finding {
+    let mut random = Random::new(seed);
+    let world = World::with_steps(without, random.chance(50));
+    walk_with(world, random, |world, random| match random.below(100) {
+        0..=9 => Step::Record(random.below(2)),
+        _ => choose(world, random),
+    })
+}
+
 /// The same at a site whose patience changes.
 fn walk_patient(seed: u64) -> Finding {
     let mut random = Random::new(seed);
@@ -181,6 +191,13 @@ fn random_walks_with_on_disconnect_finish_find_no_violation() {
 }
 
 #[test]
+fn random_walks_with_open_steps_find_no_violation() {
+    for_each_seed(TestSize::from_env().choose(3_000, 40_000, 2_000_000), |seed| {
+        assert_eq!(walk_steps(seed, None), Finding::Nothing);
+    });
+}
+
+#[test]
 fn random_walks_with_changing_patience_find_no_violation() {
     for_each_seed(TestSize::from_env().choose(3_000, 40_000, 2_000_000), |seed| {
         assert_eq!(walk_patient(seed), Finding::Nothing);
@@ -198,7 +215,8 @@ fn each_disabled_rule_causes_a_violation() {
     let mut missed = Vec::new();
     let base = Rule::CAUGHT.into_iter().map(|rule| (rule, first_finding(walk, rule, budget)));
     let finishing = Rule::FINISHING_CAUGHT.into_iter().map(|rule| (rule, first_finding(walk_finishing, rule, budget)));
-    for (rule, found) in base.chain(finishing) {
+    let steps = Rule::STEPS_CAUGHT.into_iter().map(|rule| (rule, first_finding(walk_steps, rule, budget)));
+    for (rule, found) in base.chain(finishing).chain(steps) {
         match found {
             Some((seed, finding)) => println!("without {rule:?}: {finding:?} with seed {seed}"),
             None => missed.push(rule),

@@ -451,6 +451,7 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         site: site.to_string(),
         state: job.state.as_str().to_owned(),
         reason: job.reason.as_ref().map(ToString::to_string).unwrap_or_default(),
+        recalled_from: job.recalled_from().map(ToString::to_string).unwrap_or_default(),
         node,
         attempt: job.attempt,
         created_ms: job.created_at.0,

@@ -73,7 +73,10 @@ impl OutboxService {
     }
 
     async fn recall_here(self, request: v1::RecallRequest) -> Result<v1::RecallResponse, Error> {
-        let (job, state) = self.act(&request.job, |node, job| async move { node.recall(job).await }).await?;
+        let (job, state) = match request.resend {
+            true => self.act(&request.job, |node, job| async move { node.resend(job).await }).await?,
+            false => self.act(&request.job, |node, job| async move { node.recall(job).await }).await?,
+        };
         Ok(v1::RecallResponse { job_id: job.as_bytes().to_vec(), state: state.to_string() })
     }
 }

@@ -54,8 +54,10 @@ operations! {
     PAUSE: Which => Job = "job pause", FleetControlJob, Post "/jobs/{job}/pause", pause;
     /// Resume a paused job, or start the retry for which a job waits
     RESUME: Which => Job = "job resume", FleetControlJob, Post "/jobs/{job}/resume", resume;
-    /// Recall a job that is being sent to another site
+    /// Recall a job that is being sent to another site; it returns paused
     RECALL: Which => MovedJob = "job recall", OutboxRecall, Post "/jobs/{job}/recall", recall;
+    /// Send a recalled job to the same site again
+    RESEND: Which => MovedJob = "job resend", OutboxRecall, Post "/jobs/{job}/resend", resend;
     /// Queue a job here again because the site that it was sent to is lost; it may run twice
     OUTBOX_ABANDON: Which => MovedJob = "outbox abandon", OutboxAbandon, Post "/jobs/{job}/abandon", abandon;
 }
@@ -360,7 +362,13 @@ async fn control(calls: &Calls, which: Which, action: v1::JobAction) -> Result<J
 }
 
 async fn recall(calls: Calls, which: Which) -> Result<MovedJob, Error> {
-    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::recall, v1::RecallRequest { job: which.job }).await?))
+    let request = v1::RecallRequest { job: which.job, resend: false };
+    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::recall, request).await?))
+}
+
+async fn resend(calls: Calls, which: Which) -> Result<MovedJob, Error> {
+    let request = v1::RecallRequest { job: which.job, resend: true };
+    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::recall, request).await?))
 }
 
 async fn abandon(calls: Calls, which: Which) -> Result<MovedJob, Error> {

@@ -16,7 +16,7 @@ operations! {
     LIST: Shortlist => Nodes = "node list", FleetListNodes, Get "/nodes", list;
     /// Show a node
     GET: Which => Node = "node get", FleetListNodes, Get "/nodes/{node}", get;
-    /// Stop placing jobs on a node
+    /// Stop placing jobs on a node, and move its jobs when their running steps have ended
     DRAIN: Drain => Node = "node drain", FleetDrainNode, Post "/nodes/{node}/drain", drain;
     /// Place jobs on a drained or isolated node again
     RESUME: Which => Node = "node resume", FleetDrainNode, Post "/nodes/{node}/resume", resume;
@@ -49,7 +49,7 @@ async fn get(calls: Calls, which: Which) -> Result<Node, Error> {
 pub struct Drain {
     /// Name or id of the node.
     pub node: String,
-    /// Move running jobs to other nodes after this time, milliseconds. The default is to let them finish.
+    /// Interrupt the steps that still run after this time, milliseconds. The default is to let them finish.
     pub deadline_ms: Option<u64>,
 }
 

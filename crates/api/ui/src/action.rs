@@ -68,7 +68,8 @@ pub(crate) struct Action {
 pub(crate) type Preview = for<'a> fn(&'a Visit, Result<Map<String, Value>, Error>) -> BoxFuture<'a, Markup>;
 
 /// Operations without a parameter for the site that have the same effect whichever site is selected.
-const FOR_ANY_SITE: [&str; 6] = ["submit", "workflow delete", "site remove", "job recall", "outbox abandon", "logout"];
+const FOR_ANY_SITE: [&str; 7] =
+    ["submit", "workflow delete", "site remove", "job recall", "job resend", "outbox abandon", "logout"];
 
 /// Whether an action can be taken back.
 #[derive(Clone, Copy)]

@@ -138,6 +138,9 @@ pub const INTERPRETER_TIMEOUT: Duration = Duration::from_secs(30);
 pub const INTERPRETER_THREADS_STUCK_MAX: usize = 8;
 /// How long a disconnected robot may continue a job with `onDisconnect: finish` that sets no time.
 pub const FINISH_WITHIN_DEFAULT: Duration = Duration::from_secs(60 * 60);
+/// How long a disconnected robot keeps any other job for a step that does not run again when it is lost. Leaders and robots
+/// must agree on it, so a change needs a new version of commands.
+pub const OPEN_STEPS_WITHIN: Duration = Duration::from_secs(5 * 60);
 /// How many robots a job may lose before it is dead-lettered.
 pub const LOST_MAX_DEFAULT: u32 = 5;
 /// Captured stdout or stderr of one process, bytes.

@@ -166,11 +166,13 @@ fn run_node((configuration, mut settings): (Configuration, Settings), join: Join
     let clients = runtime("fleet-client")?;
     let peers = runtime("fleet-peer")?;
     let ended = clients.block_on(async {
-        let (sender, stop, reloads) = daemon::watch_signals()?;
+        let (requests, reloads) = daemon::watch_signals()?;
+        let stop = requests.stop.subscribe();
         if settings.stop_on_stdin_close {
-            daemon::watch_stdin(sender);
+            daemon::watch_stdin(requests.stop.clone());
         }
-        let process = daemon::Process::new(daemon::with_tools(settings).await, configuration, metrics, log.outputs());
+        let settings = daemon::with_tools(settings).await;
+        let process = daemon::Process::new(settings, configuration, metrics, log.outputs(), requests);
         daemon::watch_reloads(reloads, process.clone());
         let node = Box::pin(daemon::keep(process.clone(), beginning, peers.handle().clone(), stop.clone()));
         log.accompany(&process, node).await?;

@@ -15,7 +15,7 @@ pub use recovery::restoring::restore;
 pub(crate) use start::parts::check_files;
 pub use start::process::Process;
 pub use start::restart_loop::keep;
-pub use start::signals::{watch_reloads, watch_signals, watch_stdin};
+pub use start::signals::{StopRequests, watch_reloads, watch_signals, watch_stdin};
 pub use start::tool_servers::with_tools;
 
 use std::sync::Arc;
@@ -46,6 +46,8 @@ use start::parts::{Outside, Parts};
 use start::started::Started;
 use tasks::observer::{Load, Observer};
 
+/// Time limit for running steps when the node has failed or lost its place in the site, so that it may not deliver their results.
+const UNPLANNED_GRACE: Duration = Duration::from_secs(5);
 /// Time limit for running calls when the node stops.
 const LISTENER_GRACE: Duration = Duration::from_secs(2);
 /// The same for a requested restart. The response to `site recover` has no leader, so it first waits two seconds for
@@ -76,7 +78,7 @@ async fn run(
     let ended = Box::pin(run_on(&around, &mut started, &beginning, stop)).await;
     // A part that fails because of the store reports only that the store is closed.
     let ended = ended.map_err(|error| store.failure().map_or(error, store_failed));
-    started.stop(&around.standing, Duration::ZERO, LISTENER_GRACE).await;
+    started.stop(&around.standing, LISTENER_GRACE).await;
     store.close();
 
     match ended {
@@ -244,10 +246,18 @@ async fn work(
     tracing::info!(node = %parts.identity.name, end = %end.name(), "stopping");
     state.send_replace(NodeState::Stopping);
 
-    // Without a store no running job can write its journal, so it ends with its lease.
-    let grace = if store.is_poisoned() { Duration::ZERO } else { settings.grace };
-    let listener_grace = if *parts.restart.borrow() { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
-    started.stop(&around.standing, grace, listener_grace).await;
+    let is_restart_requested = *parts.restart.borrow();
+    let grace = match end {
+        // Without a store no running job can write its journal.
+        _ if store.is_poisoned() => Duration::ZERO,
+        End::Stopped => settings.grace,
+        End::Restart if is_restart_requested => settings.grace,
+        End::Restart | End::Failed(_) | End::GaveUp | End::Expelled => settings.grace.min(UNPLANNED_GRACE),
+    };
+    started.finish_steps(grace, around.process.stop_requests.hurry.subscribe()).await;
+
+    let listener_grace = if is_restart_requested { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
+    started.stop(&around.standing, listener_grace).await;
     tracing::info!(node = %parts.identity.name, "stopped");
     end
 }

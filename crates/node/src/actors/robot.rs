@@ -6,6 +6,7 @@ pub(crate) mod actor;
 mod jobs;
 mod link;
 mod lost_leases;
+mod open_steps;
 mod undelivered_journals;
 
 pub use actor::RobotObservation;

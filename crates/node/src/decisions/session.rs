@@ -15,7 +15,12 @@
 //! - a job that may continue while disconnected (`onDisconnect: finish`) is released only when its holder confirmed it
 //!   or was absent longer than its limit (`session/absence.rs` has the proof); the next session of the same boot keeps
 //!   it;
-//! - a robot does not release such a job while results in its own journal are undelivered.
+//! - a robot does not release such a job while results in its own journal are undelivered;
+//! - every job counts as such a job while it has an open step.
+//!
+//! A step is *open* while the log has its start but not its end. Only steps that do not run again journal their start. The robot
+//! counts a step from when it learns of that commit within its lease, until just before it sends the end. It sends no end while
+//! it is disconnected. The leader reads the open steps after the session has ended, so it finds each one that the robot counts.
 
 mod absence;
 mod leader;

@@ -69,7 +69,7 @@ async fn interruption(control: &mut mpsc::Receiver<Control>) -> EndKind {
     loop {
         match control.recv().await {
             None | Some(Control::Abort | Control::Stop(_)) => return EndKind::Stopped,
-            Some(Control::Disconnected) => return EndKind::HandedBack,
+            Some(Control::Disconnected | Control::Leave(_)) => return EndKind::HandedBack,
             Some(Control::Reconnected | Control::Committed { .. }) => {}
         }
     }

@@ -29,7 +29,7 @@ use super::input::{self, AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
 use super::preparation::hold_spec;
 use super::site_events::SiteEvents;
-use super::state::{ExecutionCommand, ExecutionState};
+use super::state::{Departure, ExecutionCommand, ExecutionState};
 use super::stored_replay::StoredReplay;
 use super::task_events::{TaskEventPublisher, UnpublishedEvents};
 use crate::Error;
@@ -102,7 +102,9 @@ pub(crate) enum Control {
     },
     /// Stop the job.
     Stop(StopCause),
-    /// The robot is disconnected, and the job continues.
+    /// The robot is drained or stops, so the job must go on elsewhere.
+    Leave(Departure),
+    /// The robot is disconnected, and the job or its open steps continue.
     Disconnected,
     /// The robot is connected again.
     Reconnected,
@@ -181,7 +183,8 @@ pub(crate) async fn run(
         delete_own_journal(deps, execution.held_job).await;
     }
     match exit {
-        ExitReason::Ended(how) => how,
+        ExitReason::Ended(EndKind::Finished) => EndKind::Finished,
+        ExitReason::Ended(how) => Box::pin(execution.save_results()).await.unwrap_or(how),
         ExitReason::Failed(reason) => {
             tracing::error!(job = %execution.held_job.job, reason, "an execution failed");
             execution.fail(reason, &mut control).await
@@ -253,6 +256,10 @@ impl Execution<'_> {
             if let Err(exit) = self.run_steps().await {
                 return exit;
             }
+            if self.state.has_stopped_offline() {
+                return ExitReason::Ended(EndKind::HandedBack);
+            }
+
             let wait = self.wait().into_iter().chain(probation_from.map(|_| PROBATION_CHECK_EVERY)).min();
             tokio::select! {
                 // Control messages have priority.
@@ -306,6 +313,10 @@ impl Execution<'_> {
                 self.unpublished.publish(&self.deps.task_events, journal_len);
                 Ok(())
             }
+            Control::Disconnected if self.finish_within.is_zero() => {
+                self.state.disconnected_in_step();
+                Ok(())
+            }
             Control::Disconnected => {
                 self.state.disconnected();
                 Ok(())
@@ -316,6 +327,12 @@ impl Execution<'_> {
             }
             Control::Stop(cause) => {
                 if self.state.stop(cause) {
+                    self.cancel_all();
+                }
+                Ok(())
+            }
+            Control::Leave(departure) => {
+                if self.state.leave(departure) {
                     self.cancel_all();
                 }
                 Ok(())
@@ -438,6 +455,16 @@ impl Execution<'_> {
                 Some(_) => {}
             }
         }
+    }
+
+    /// Saves the uncommitted results of steps that do not run again, so that the robot delivers them later. `None` without any.
+    async fn save_results(&mut self) -> Option<EndKind> {
+        let (from, records) = self.state.unsaved_results()?;
+        let saved = self.deps.own_journal.write(self.held_job, self.finish_within, from, records).await;
+        if let Err(error) = &saved {
+            tracing::error!(error = %fleet_core::error::chain(error), "cannot save the result of a step");
+        }
+        saved.ok().map(|()| EndKind::JournalPending)
     }
 
     fn cancel_all(&self) {

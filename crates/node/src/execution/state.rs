@@ -8,6 +8,7 @@
 mod cancellation;
 mod effects;
 mod hold;
+mod leaving;
 mod listening;
 mod notices;
 mod own_journal;
@@ -30,6 +31,7 @@ use fleet_workflow::machine::{Listener, is_turn};
 
 use self::cancellation::PendingStops;
 use self::effects::WaitingEffect;
+pub use self::leaving::Departure;
 use self::notices::JournaledNotices;
 use super::batch_size::{batch_length, content_bytes};
 use super::checkpoint::Pace;
@@ -126,12 +128,18 @@ pub struct ExecutionState {
     sent: Option<u32>,
     /// Whether the robot is disconnected and continues the job with its own journal.
     is_disconnected: bool,
+    /// Whether the robot has kept the job only for its open steps. Then the own journal lets no effect start.
+    is_kept_for_steps: bool,
+    /// Journal length with the latest result of a step that does not run again.
+    unrepeatable_len: u32,
     /// Journal length stored in the robot's own journal, if any.
     saved: u32,
     /// The same after the write in progress.
     saving: Option<u32>,
     waiting: VecDeque<WaitingEffect>,
     required: BTreeSet<EffectPath>,
+    /// The required effects that only wait for messages.
+    receiving: BTreeSet<EffectPath>,
     timers: BTreeMap<EffectPath, Timestamp>,
     /// While the site's time is on probation: the time after which nothing is due.
     probation_from: Option<Timestamp>,
@@ -143,6 +151,8 @@ pub struct ExecutionState {
     end: Option<WorkflowEnd>,
     is_timed_out: bool,
     stop: Option<StopCause>,
+    /// Whether it must leave this robot between two steps.
+    is_leaving: bool,
     cancellation: PendingStops,
     has_left: bool,
     /// Whether the group must still be notified that the job runs here.
@@ -179,10 +189,13 @@ impl ExecutionState {
             uncommitted_bytes: 0,
             sent: None,
             is_disconnected: false,
+            is_kept_for_steps: false,
+            unrepeatable_len: 0,
             saved: 0,
             saving: None,
             waiting: VecDeque::new(),
             required: BTreeSet::new(),
+            receiving: BTreeSet::new(),
             timers: BTreeMap::new(),
             probation_from: None,
             withheld_after: None,
@@ -191,6 +204,7 @@ impl ExecutionState {
             end: None,
             is_timed_out: false,
             stop: None,
+            is_leaving: false,
             cancellation: PendingStops::default(),
             has_left: false,
             must_announce: false,
@@ -257,6 +271,10 @@ impl ExecutionState {
         }
         if matches!(event, Event::ChildLeft { .. }) {
             self.gate_held_effects();
+        }
+        if matches!(event, Event::EffectEnded { path, .. } | Event::EventEmitted { path, .. } if self.started.contains(path))
+        {
+            self.unrepeatable_len = self.written;
         }
         self.replayed(event);
     }
@@ -414,8 +432,10 @@ impl ExecutionState {
 
     /// The steps to execute now.
     pub fn next(&mut self, now: Timestamp) -> Result<Vec<ExecutionCommand>, Error> {
-        let mut commands: Vec<ExecutionCommand> = self.to_cancel.drain(..).map(ExecutionCommand::Cancel).collect();
         self.sessions_until.take_if(|until| *until <= now);
+        self.stop_between_steps(now);
+
+        let mut commands: Vec<ExecutionCommand> = self.to_cancel.drain(..).map(ExecutionCommand::Cancel).collect();
         if self.has_left {
             commands.extend(self.save_locally());
             return Ok(commands);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fleet_core::{JobId, SiteName};
 use fleet_replication::command::{Moving, Submission};
-use fleet_store::record::{Authorship, JobSpec, PeerSite};
+use fleet_store::record::{Authorship, Job, JobSpec, PeerSite};
 use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{jobs, moves};
 
@@ -84,6 +84,16 @@ impl Node {
     pub async fn recall(&self, job: JobId) -> Result<(), Error> {
         let generation = self.generation(job)?;
         self.propose("recall a job", Moving::Recall { job, generation }.into()).await.map(drop)
+    }
+
+    /// Sends a recalled job to the same site again.
+    pub async fn resend(&self, job: JobId) -> Result<(), Error> {
+        let row = jobs::job(&self.group().reader()?, job).map_err(Error::store("read a job"))?;
+        let route = row.as_ref().and_then(Job::recalled_from).map(|site| self.route_to(site)).transpose()?;
+        let (row, Route { to, because }) = row.zip(route.flatten()).ok_or(Error::JobNotRecalled(job))?;
+
+        let begin = Moving::Begin { job, generation: row.generation, to, because };
+        self.propose("send a job again", begin.into()).await.map(drop)
     }
 
     /// Abandons a job at another site and queues it here. It may run at both.

@@ -57,6 +57,12 @@ pub(crate) enum Rule {
     WaitsForLongestLease,
     /// A leader lets the longer leases run out before it notes their end.
     LongerLeasesRunOut,
+    /// A job with an open step stays with its silent robot until the limit.
+    WaitsForSteps,
+    /// The robot gives up the longer right before it sends the end of its last open step.
+    ClosesStepsFirst,
+    /// The robot counts a step as open only when its start is committed.
+    OpensStepsLast,
 }
 
 impl Rule {
@@ -74,6 +80,9 @@ impl Rule {
 
     /// The same for jobs that may continue while disconnected.
     pub(crate) const FINISHING_CAUGHT: [Self; 2] = [Self::AbsenceWaits, Self::RestartEndsAll];
+
+    /// The same for jobs with steps that do not run again.
+    pub(crate) const STEPS_CAUGHT: [Self; 2] = [Self::WaitsForSteps, Self::OpensStepsLast];
 
     /// Like [`Self::REDUNDANT`]: a release for an absence precedes a reconnect in every log, or follows the robot's
     /// limit.

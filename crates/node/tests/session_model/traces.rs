@@ -92,12 +92,14 @@ fn is_of_robot_0(message: &Message) -> bool {
         Message::Stopped { session, .. }
         | Message::Gone { session, .. }
         | Message::Returned { session, .. }
+        | Message::Record { session, .. }
         | Message::Finished { session, .. } => session.node.as_bytes()[0] == 1,
         Message::Answer { to, .. }
         | Message::Assign { to, .. }
         | Message::Stop { to, .. }
         | Message::Ask { to, .. }
         | Message::Refused { to, .. }
+        | Message::Recorded { to, .. }
         | Message::Over { to, .. } => *to == 0,
     }
 }
@@ -112,6 +114,43 @@ fn stop_overtakes(play: &mut Play) -> Message {
     play.assign_to_robot_1(0);
     assert_eq!(play.world.actors(), [1]);
     assign
+}
+
+/// Robot 0 sends its next record, and learns of the commit.
+fn record(play: &mut Play) {
+    play.step(Step::Record(0));
+    play.deliver_all(|_| false);
+    play.step(Step::Commit(0));
+    play.deliver_all(|_| false);
+}
+
+#[test]
+fn robot_keeps_its_open_step_and_returns_with_it() {
+    let mut play = Play { world: World::with_steps(None, true), actors_max: 0 };
+    play.robot_0_acts();
+    record(&mut play);
+    let held = play.world.job.claim.expect("it is assigned");
+
+    play.pass(6_000, [0, 0], is_of_robot_0);
+    play.assign_to_robot_1(0);
+    assert_eq!(play.world.actors(), [0], "the step outlasts the lease");
+
+    play.pass(4_000, [0, 0], |_| false);
+    play.step(Step::Commit(0));
+    let bound = play.world.job.claim.expect("it is still assigned");
+    assert!(bound.fence == held.fence && bound.session.is_newer_than(&held.session), "{bound:?}");
+    assert_eq!(play.actors_max, 1);
+}
+
+#[test]
+fn robot_is_cut_off_after_the_end_of_its_step() {
+    shows_need_in(World::with_steps, Rule::ClosesStepsFirst, false, |play| {
+        play.robot_0_acts();
+        record(play);
+        record(play);
+        play.pass(3_000, [0, 0], is_of_robot_0);
+        play.assign_to_robot_1(0);
+    });
 }
 
 #[test]

@@ -5,6 +5,8 @@
 //! elected before anything else is appended. Clocks run at different rates. A disabled rule is broken by the world
 //! around the machines, never inside them.
 
+mod steps;
+
 use std::time::Duration;
 
 use fleet_core::timing::Timing;
@@ -33,6 +35,7 @@ pub(crate) enum Entry {
     Stop,
     Release { fence: Fence },
     Finish { fence: Fence },
+    Record { session: SessionId, fence: Fence, number: u32 },
     Note { fence: Fence, absence: Absence },
     Rebind { fence: Fence, session: SessionId },
     ReleaseAbsent { fence: Fence, number: u32 },
@@ -46,6 +49,10 @@ pub(crate) struct Job {
     pub(crate) attempt: u32,
     /// Whether it may continue while disconnected.
     pub(crate) may_finish: bool,
+    /// Whether it may do so only while it has an open step.
+    has_steps: bool,
+    /// The number of its holder's last record.
+    records: u32,
     /// The patience of its site.
     pub(crate) patience: Patience,
 }
@@ -55,6 +62,19 @@ impl Job {
     fn claim(self, fence: Fence, session: SessionId) -> Claim {
         let finishing = self.may_finish.then_some(Finishing { within: WITHIN, absence: Absence::default() });
         Claim { fence, session, is_stopping: false, finishing }
+    }
+
+    /// The leader's information about its claim.
+    fn known_claim(self, without: Option<Rule>) -> Option<Claim> {
+        let mut claim = self.claim?;
+        match (&mut claim.finishing, without) {
+            (finishing, _) if self.has_steps => *finishing = None,
+            (finishing, Some(Rule::AbsenceWaits)) => *finishing = None,
+            (Some(finishing), Some(Rule::AbsenceMargin)) => finishing.within = finishing.within * 100 / 101,
+            (Some(finishing), Some(Rule::CountsOn)) => finishing.absence.elapsed_ms = 0,
+            _ => {}
+        }
+        Some(claim)
     }
 }
 
@@ -93,6 +113,7 @@ pub(crate) struct Robot {
     pub(crate) finished: Option<Fence>,
     /// A job that continues from an earlier boot and until when, if that rule is disabled.
     left_over: Option<(HeldJob, BootInstant)>,
+    records: steps::Records,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -108,6 +129,8 @@ pub(crate) enum Message {
     Returned { to: usize, session: SessionId, held_job: HeldJob },
     Ask { to: usize, term: LeaderTerm, session: SessionId, held_job: HeldJob },
     Refused { to: usize, session: SessionId, held_job: HeldJob },
+    Record { to: usize, session: SessionId, held_job: HeldJob, number: u32 },
+    Recorded { to: usize, session: SessionId, held_job: HeldJob, number: u32 },
 }
 
 /// A step of the world.
@@ -132,6 +155,7 @@ pub(crate) enum Step {
     StopRobot(usize),
     ContinueRobot(usize),
     Finish(usize),
+    Record(usize),
     SetPatience(usize, u32),
 }
 
@@ -177,6 +201,7 @@ impl World {
             session: robot_session(index, 1, without, BootInstant::default()),
             finished: None,
             left_over: None,
+            records: steps::Records::default(),
         });
         let mut world = Self {
             now: 10_000,
@@ -261,6 +286,7 @@ impl World {
             Step::StopRobot(robot) => self.robots[robot].is_stopped = true,
             Step::ContinueRobot(robot) => self.robots[robot].is_stopped = false,
             Step::Finish(robot) => self.finish(robot),
+            Step::Record(robot) => self.send_record(robot),
             Step::SetPatience(voter, factor) => self.propose(voter, Entry::SetPatience { factor }),
         }
     }
@@ -328,7 +354,7 @@ impl World {
     fn serve(&mut self, index: usize, job: Job) {
         let Some(leader) = &mut self.voters[index].leader else { return };
         leader.job = job;
-        let claims = job.claim.map(|claim| (JOB, as_known(claim, self.without)));
+        let claims = job.known_claim(self.without).map(|claim| (JOB, claim));
         let patience = match self.without {
             Some(Rule::WaitsForLongestLease) => Patience { longest: job.patience.factor, ..job.patience },
             _ => job.patience,
@@ -381,6 +407,7 @@ impl World {
             let is_serving = self.voters[index].leader.as_ref().is_some_and(|leader| leader.sessions.is_some());
             if is_serving {
                 self.applied(index, before, self.job);
+                self.acknowledge(entry);
             } else if self.voters[index].tail.is_empty() && entry == Entry::Lead {
                 self.serve(index, self.job);
             }
@@ -389,7 +416,7 @@ impl World {
 
     /// The job after the first `length` committed entries.
     fn job_at(&self, length: usize) -> Job {
-        let mut job = Job { may_finish: self.job.may_finish, ..Job::default() };
+        let mut job = Job { may_finish: self.job.may_finish, has_steps: self.job.has_steps, ..Job::default() };
         for (index, entry) in self.committed.iter().take(length).enumerate() {
             job = apply(job, *entry, Fence::mint(1, index as u64 + 1, 0), self.without);
         }
@@ -401,13 +428,13 @@ impl World {
             leader.job = after;
         }
         let without = self.without;
-        self.drive_leader(index, |sessions, now| match (before.claim, after.claim) {
+        self.drive_leader(index, |sessions, now| match (before.claim, after.known_claim(without)) {
             (Some(_), None) => {
                 sessions.released(JOB);
                 Vec::new()
             }
-            (None, Some(claim)) => sessions.assigned(now, JOB, as_known(claim, without)),
-            (Some(old), Some(new)) if !old.is_same(&new) => sessions.assigned(now, JOB, as_known(new, without)),
+            (None, Some(claim)) => sessions.assigned(now, JOB, claim),
+            (Some(old), Some(new)) if !old.is_same(&new) => sessions.assigned(now, JOB, new),
             (Some(old), Some(new)) if !old.is_stopping && new.is_stopping => sessions.stopping(now, JOB),
             _ => {
                 sessions.set_patience(now, after.patience.factor);
@@ -491,7 +518,9 @@ impl World {
         let before = &self.robots[index].session;
         let held = before.held().map(|held_job| (held_job, before.acts_until(held_job))).next();
         let left_over = held.filter(|_| self.lacks(Rule::RestartEndsAll));
-        self.robots[index] = Robot { boot, is_up: true, is_stopped: false, session, finished: None, left_over };
+        let records = steps::Records::default();
+        self.robots[index] =
+            Robot { boot, is_up: true, is_stopped: false, session, finished: None, left_over, records };
     }
 
     /// Sends the robot's last records; it releases the job after their commit.
@@ -536,7 +565,7 @@ impl World {
                     session = self.robots[to].session.session().unwrap_or(session);
                 }
                 let term = term_of_all.unwrap_or(term);
-                let finish_within = self.job.may_finish.then_some(WITHIN);
+                let finish_within = (self.job.may_finish && !self.job.has_steps).then_some(WITHIN);
                 self.drive_robot(to, |robot, now| robot.assigned(now, term, session, held_job, finish_within, false));
             }
             Message::Stop { to, term, mut session, held_job } => {
@@ -553,6 +582,8 @@ impl World {
                 self.drive_leader(to, |sessions, now| sessions.gone(now, session, held_job));
             }
             Message::Finished { to, session, held_job } => self.finished(to, session, held_job),
+            Message::Record { to, session, held_job, number } => self.receive_record(to, session, held_job, number),
+            Message::Recorded { to, session, held_job, number } => self.record_committed(to, session, held_job, number),
             Message::Returned { to, session, held_job } => {
                 self.drive_leader(to, |sessions, now| sessions.returned(now, session, held_job));
             }
@@ -614,6 +645,7 @@ impl World {
         let voter = &mut self.voters[index];
         let Some(leader) = voter.leader.as_mut().filter(|_| voter.is_up) else { return };
         let Some(sessions) = &mut leader.sessions else { return };
+        let open_step = leader.job.open_step(self.without);
         let mut outgoing = Vec::new();
         for command in call(sessions, now) {
             let term = term_of(leader.term);
@@ -635,6 +667,7 @@ impl World {
                         outgoing.push(Message::Stop { to: robot(session), term, session, held_job });
                     }
                 }
+                LeaderCommand::Release { held_job, cause } if sessions.waits_for_steps(held_job, cause, open_step) => {}
                 LeaderCommand::Release { held_job, cause } => {
                     let entry = match cause {
                         ReleaseCause::Absent { number } => Entry::ReleaseAbsent { fence: held_job.fence, number },
@@ -743,7 +776,10 @@ fn apply(job: Job, entry: Entry, fence: Fence, without: Option<Rule>) -> Job {
     let is_checked = without != Some(Rule::Preconditions);
     match (entry, job.claim) {
         (Entry::Assign { attempt, session }, claim) if !is_checked || (claim.is_none() && attempt == job.attempt) => {
-            Job { claim: Some(job.claim(fence, session)), attempt: job.attempt + 1, ..job }
+            Job { claim: Some(job.claim(fence, session)), attempt: job.attempt + 1, records: 0, ..job }
+        }
+        (Entry::Record { fence, number, .. }, Some(claim)) if fence == claim.fence => {
+            Job { records: job.records.max(number), ..job }
         }
         (Entry::Stop, Some(claim)) => Job { claim: Some(Claim { is_stopping: true, ..claim }), ..job },
         (Entry::Release { fence } | Entry::Finish { fence }, Some(claim)) if !is_checked || fence == claim.fence => {
@@ -774,15 +810,4 @@ fn apply_absence(claim: Claim, entry: Entry, without: Option<Rule>) -> Option<Cl
         }
         _ => Some(claim),
     }
-}
-
-/// The leader's information about a claim.
-fn as_known(mut claim: Claim, without: Option<Rule>) -> Claim {
-    match (&mut claim.finishing, without) {
-        (finishing, Some(Rule::AbsenceWaits)) => *finishing = None,
-        (Some(finishing), Some(Rule::AbsenceMargin)) => finishing.within = finishing.within * 100 / 101,
-        (Some(finishing), Some(Rule::CountsOn)) => finishing.absence.elapsed_ms = 0,
-        _ => {}
-    }
-    claim
 }

@@ -48,6 +48,8 @@ pub struct Machine {
     pub settings: Settings,
     /// The current words of its `robot.allow`.
     pub allowed: watch::Receiver<Vec<String>>,
+    /// Whether a signal has asked it to stop.
+    pub is_stopping: watch::Receiver<bool>,
     /// Its data directory.
     pub data_dir: PathBuf,
     /// The address at which it listens for other nodes.
@@ -185,6 +187,13 @@ impl Agent<'_> {
             contact.generation = generation;
             return Ok(());
         }
+
+        // A shutdown stops the host too, and the node outlasts it while steps finish.
+        let is_stopping = *self.machine.is_stopping.borrow();
+        if is_stopping && wanted.1.has_work() && host.watch(u64::MAX).await.map_err(unreachable)?.is_none() {
+            return Err(Error::new(ErrorKind::Unavailable, "the node is stopping"));
+        }
+
         let mut report = host.order(&wanted.0, &wanted.1).await;
         // A host without work exits, also in the middle of a call.
         if report.is_err() && !wanted.1.has_work() {

@@ -7,6 +7,8 @@
 //! signal), and the starter kills the child's process group. The starter, or the next start of the node, then also
 //! removes what the guard had to remove, such as a container.
 //!
+//! `SIGTERM` does not end a guard, because a shutdown sends it to all processes while their starters still let them finish.
+//!
 //! On Windows, a Job Object has these processes, and the system kills them if the guard is killed.
 //!
 //! Invariants: nothing starts before the guard holds the lock; the last frame is sent after all processes have exited;

@@ -341,9 +341,11 @@ async fn supervise(
                     }
                 }
                 Ok(ChildEvent::Ended(ending)) => {
-                    // The guard checks the clock itself and may notice the end of the lease first.
+                    // The guard checks the clock itself and may notice the end of the lease first. After a shutdown, the outcome
+                    // is just as unknown.
                     let lease_ended = Stop::Interrupted(Interruption::LeaseEnded);
-                    let stop = stopped_by.or_else(|| (ending == Ending::LeaseEnded).then_some(lease_ended));
+                    let is_lost = matches!(ending, Ending::LeaseEnded | Ending::ShutDown);
+                    let stop = stopped_by.or_else(|| is_lost.then_some(lease_ended));
                     // After the signal, even the exit code 0 does not show that the work is complete.
                     return (stop.or(is_signalled.then_some(Stop::InGrace)), Ok(ending));
                 }

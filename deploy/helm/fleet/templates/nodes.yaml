@@ -2,6 +2,9 @@
 {{- $domain := printf "%s-nodes.%s.svc" $name .Release.Namespace }}
 {{- /* `helm upgrade --reuse-values` omits the values that an earlier chart did not have. */}}
 {{- $user := default 7000 .Values.user }}
+{{- /* A value that is no number, such as a variable, may be the largest one. */}}
+{{- $graceMs := dig "stop" "grace-ms" 300000 (default dict .Values.config) }}
+{{- $graceMs = ternary 3600000 (int64 $graceMs) (kindIs "string" $graceMs) }}
 {{- $seeds := list }}
 {{- range until (min 5 .Values.nodes | int) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:7000" $name . $domain) }}
@@ -32,7 +35,8 @@ spec:
       enableServiceLinks: false
       # The pod's first process then ends the processes that jobs leave behind.
       shareProcessNamespace: true
-      terminationGracePeriodSeconds: 30
+      # A minute more than stop.grace-ms, so that running steps finish.
+      terminationGracePeriodSeconds: {{ add (div $graceMs 1000) 60 }}
       securityContext:
         runAsNonRoot: true
         {{- if ne (toString $user) "assigned" }}

@@ -68,8 +68,9 @@ async fn idle(calls: &Calls, node: &str) -> Result<NamedNode, Error> {
         .with_next_step("Wait longer, or look for the reason with `fleetctl service list`."));
     }
     let message = format!("node {node} still runs {jobs} job{}", if jobs == 1 { "" } else { "s" });
-    Err(Error::new(ErrorKind::DeadlineExceeded, message)
-        .with_next_step(format!("Wait longer, or move its jobs with `fleetctl node drain {node} --deadline 0s`.")))
+    Err(Error::new(ErrorKind::DeadlineExceeded, message).with_next_step(format!(
+        "Wait longer, or interrupt their steps with `fleetctl node drain {node} --deadline 0s`."
+    )))
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

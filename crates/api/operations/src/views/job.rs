@@ -74,6 +74,9 @@ pub struct Job {
     /// While it cleans up: the end of the time limit for that.
     #[serde(skip)]
     pub cleanup_until_ms: Option<u64>,
+    /// While it waits after a recall: the site to which it was sent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recalled_from: Option<String>,
     /// The title of the approval that `reason` names.
     #[serde(skip)]
     pub approval_title: Option<String>,
@@ -160,6 +163,7 @@ impl From<&v1::Job> for Job {
             current_job: job_id(&job.current_job),
             continues_ms: (job.continues_ms > 0).then_some(job.continues_ms),
             cleanup_until_ms: (job.cleanup_until_ms > 0).then_some(job.cleanup_until_ms),
+            recalled_from: Some(job.recalled_from.clone()).filter(|site| !site.is_empty()),
             approval_title: text(&job.approval_title),
         }
     }

@@ -29,7 +29,7 @@ const DRAIN: Action = Action {
 const MOVE_JOBS: Action = Action {
     fields: &["deadlineMs"],
     keywords: || {
-        let description = "Jobs that still run then continue on other nodes.";
+        let description = "Steps that still run then are interrupted, and their jobs move to other nodes.";
         json!({ "required": ["deadlineMs"], "deadlineMs": { "title": "After this time", "description": description } })
     },
     ..Action::new(

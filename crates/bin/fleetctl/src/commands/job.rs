@@ -134,8 +134,13 @@ pub(crate) enum Command {
         #[arg(long)]
         force: bool,
     },
-    /// Recall a job that is being sent to another site
+    /// Recall a job that is being sent to another site; it returns paused
     Recall {
+        /// Id of the job, a unique prefix, or its reference
+        job: String,
+    },
+    /// Send a recalled job to the same site again
+    Resend {
         /// Id of the job, a unique prefix, or its reference
         job: String,
     },
@@ -168,7 +173,7 @@ impl Command {
     fn named_job(&mut self) -> Option<(&mut String, Option<&str>)> {
         let which = match self {
             Self::List(_) | Self::Export(_) => return None,
-            Self::Recall { job } => return Some((job, None)),
+            Self::Recall { job } | Self::Resend { job } => return Some((job, None)),
             Self::Cancel { targets, .. }
             | Self::Pause(targets)
             | Self::Resume(targets)
@@ -215,6 +220,7 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
             Box::pin(choices::completed(session, &client, &job)).await
         }
         Command::Recall { job } => outbox::recall(session, job).await,
+        Command::Resend { job } => outbox::resend(session, job).await,
         Command::Logs(flags) => logs::run(session, flags).await,
         Command::Files(flags) => files::run(session, flags).await,
         Command::Journal { which, from } => journal(session, which, from).await,

@@ -52,11 +52,11 @@ pub(crate) enum Command {
         #[arg(long)]
         site: Option<String>,
     },
-    /// Stop placing jobs on a node
+    /// Stop placing jobs on a node, and move its jobs when their running steps have ended
     Drain {
         #[command(flatten)]
         target: Target,
-        /// Move running jobs to other nodes after this time, such as 10m [default: let them finish]
+        /// Interrupt the steps that still run after this time, such as 10m [default: let them finish]
         #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
         deadline: Option<Duration>,
         /// Has no effect, because the command asks for no confirmation
@@ -75,8 +75,8 @@ pub(crate) enum Command {
     },
     /// Restart a node gracefully, and wait until it is back
     ///
-    /// The node hands over its leadership and its jobs, and executes its program file again. That loads an upgraded
-    /// file and changed settings.
+    /// The node hands over its leadership, finishes its running steps, hands over its jobs, and executes its program file
+    /// again. That loads an upgraded file and changed settings.
     #[command(after_help = restart::EXAMPLES)]
     Restart {
         #[command(flatten)]
@@ -87,8 +87,8 @@ pub(crate) enum Command {
     },
     /// Stop a node gracefully; only its machine can start it again
     ///
-    /// The node hands over its leadership and its jobs, and its process ends with exit code 0. The command returns when the
-    /// node has accepted that. Replicas of services keep running there; drain the node first to move them.
+    /// The node finishes its running steps, hands over its leadership and its jobs, and ends with exit code 0. The command returns
+    /// when the node has accepted that. Replicas of services keep running there; drain the node first to move them.
     Stop {
         #[command(flatten)]
         target: Target,

@@ -76,8 +76,16 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 /// `job recall`: recalls a job that is being sent to another site.
 pub(crate) async fn recall(session: &Session, job: String) -> Result<(), Failure> {
     show(session, &session.run(jobs::RECALL, None, Which { job }).await?)?;
-    render::say("The job returns unless the other site has accepted it already. `fleetctl job get` shows the result.");
+    render::say(
+        "The job returns unless the other site has accepted it already. It then stays paused until you choose.",
+    );
+    render::say("`fleetctl job get` shows the result and the choices.");
     Ok(())
+}
+
+/// `job resend`: sends a recalled job to the same site again.
+pub(crate) async fn resend(session: &Session, job: String) -> Result<(), Failure> {
+    Ok(show(session, &session.run(jobs::RESEND, None, Which { job }).await?)?)
 }
 
 fn show(session: &Session, job: &MovedJob) -> Result<(), Error> {

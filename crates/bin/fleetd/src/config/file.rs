@@ -462,7 +462,7 @@ mod tests {
             config.secrets_dir.as_deref(),
             Some(Path::new("/etc/fleet").join(super::super::settings::SECRETS_FOLDER).as_path())
         );
-        assert_eq!(config.grace, Some(Duration::from_secs(10)));
+        assert_eq!(config.grace, Some(Duration::from_secs(300)));
         assert_eq!((config.keep_days, config.keep_count), (Some(KEEP_DAYS_MIN), None));
         assert_eq!(config.files, FileLimits::default());
         assert_eq!(config.actor_links, Some(true));

@@ -408,7 +408,7 @@ impl Settings {
             ended_jobs_max: file.keep_count,
             files: file.files,
             backup: file.backup,
-            grace: file.grace.unwrap_or(Duration::from_secs(10)),
+            grace: file.grace.unwrap_or(Duration::from_secs(300)),
             seeds: file.seeds,
             token_file: file.token_file,
             stop_on_stdin_close: flags.stop_on_stdin_close,

@@ -30,8 +30,8 @@ use crate::terminal::say;
 const NAME: &str = "Fleet";
 /// The pause between two looks at something that another process changes.
 const POLL_EVERY: Duration = Duration::from_millis(100);
-/// The longest wait for a supervisor to stop. It has a shorter limit of its own, which depends on the settings.
-const STOP_TIMEOUT: Duration = Duration::from_secs(600);
+/// The longest wait for a supervisor to stop. It has a shorter limit of its own, even with the largest `stop.grace-ms`.
+const STOP_TIMEOUT: Duration = Duration::from_secs(65 * 60);
 
 /// What makes Windows start the supervisor.
 trait Starter {

@@ -1,5 +1,5 @@
-//! Robots that may finish a job while disconnected (`onDisconnect: finish`): the length of their absence, their return,
-//! and the end of their assignment.
+//! Robots that may finish a job while disconnected (`onDisconnect: finish`), or its open steps: the length of their absence,
+//! their return, and the end of their assignment.
 //!
 //! Absences of a robot are numbered. A return starts the next number with length zero. So a leader that does not know
 //! about the return, because it is late or deposed, cannot shorten the robot's time or take the job: its commands about
@@ -7,6 +7,7 @@
 
 use fleet_core::{Fence, JobId, SessionId};
 use fleet_store::record::{Absence, Assignment};
+use fleet_store::since;
 use fleet_store::state::jobs;
 
 use super::release::lose;
@@ -42,7 +43,10 @@ pub(super) fn rebind(scope: &mut Scope<'_, '_>, job: JobId, fence: Fence, sessio
     if bound == session {
         return Ok(Outcome::Unchanged);
     }
-    let may_finish = jobs::spec(scope.transaction, job)?.is_some_and(|spec| spec.finish_within_ms.is_some());
+
+    // The result of the last open step may have arrived since the leader decided to wait for it.
+    let may_finish = scope.site.gate >= since::OPEN_STEPS
+        || jobs::spec(scope.transaction, job)?.is_some_and(|spec| spec.finish_within_ms.is_some());
     let is_same_boot = (bound.node, bound.boot) == (session.node, session.boot);
     if !may_finish || !is_same_boot || !session.is_newer_than(&bound) {
         return Err(Refusal::HolderMoved(job).into());

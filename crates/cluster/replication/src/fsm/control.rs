@@ -97,7 +97,9 @@ pub(super) fn resume(scope: &mut Scope<'_, '_>, job: JobId) -> Result<Outcome, H
     }
     match (state, transition.job.stop) {
         (JobState::Suspended, _) => {
-            transition.rest(JobState::Queued, None);
+            // If no robot here fits a recalled job, it can still be sent again.
+            let recalled = transition.job.recalled_from().map(|site| Reason::Recalled { site: site.clone() });
+            transition.rest(JobState::Queued, recalled);
             terms::postpone(scope, job, &mut transition.job)?;
             schedules::await_cleanups(scope, job, &mut transition.job)?;
         }

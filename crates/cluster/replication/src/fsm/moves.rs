@@ -42,7 +42,7 @@ pub(super) fn submit_to(
     Ok(outcome)
 }
 
-/// Sends the queued job `id`, after `generation` earlier moves, to the site `to`.
+/// Sends the queued or recalled job `id`, after `generation` earlier moves, to the site `to`.
 pub(super) fn begin(
     scope: &mut Scope<'_, '_>,
     id: JobId,
@@ -60,7 +60,7 @@ pub(super) fn begin(
     if job.generation != generation {
         return Err(Refusal::GenerationPassed { job: id, generation: job.generation }.into());
     }
-    if job.state != JobState::Queued {
+    if job.state != JobState::Queued && !matches!(job.reason, Some(Reason::PausedByRecall { .. })) {
         return Err(Refusal::WrongState { job: id, state: job.state, wanted: JobState::Queued }.into());
     }
     // A robot that held the job may have acted. Its journal and fence have no meaning at another site.
@@ -149,6 +149,9 @@ pub(super) fn settle(
         }
         Verdict::Declined(why) => {
             transition.rest(JobState::Queued, Some(Reason::Returned { site, why: why.clone() }));
+        }
+        Verdict::Recalled if scope.site.gate >= since::PAUSED_RECALLS => {
+            transition.rest(JobState::Suspended, Some(Reason::PausedByRecall { site }));
         }
         Verdict::Recalled => transition.rest(JobState::Queued, Some(Reason::Recalled { site })),
     }

@@ -112,6 +112,28 @@ fn declined_job_is_queued_at_its_source_with_a_reason() {
 }
 
 #[test]
+fn recalled_job_is_paused_until_an_operator_chooses() {
+    let mut world = world();
+    world.must(0, Action::Gate { version: since::PAUSED_RECALLS });
+    let jobs = [1, 2, 3].map(|number| world.submit_to(0, number, 1));
+    jobs.into_iter().for_each(|job| world.recall(0, job));
+    world.exchange_until_quiet();
+    assert_eq!(jobs.map(|job| world.seen(0, job)), [Some(JobState::Suspended); 3]);
+
+    let [resent, resumed, cancelled] = jobs;
+    world.must(0, Action::Resume { job: resumed });
+    world.must(0, Action::Stop { job: cancelled, cause: StopCause::Cancel });
+    let to = world.sites[1].clone();
+    world.must(0, Moving::Begin { job: resent, generation: 1, to, because: String::new() });
+    world.exchange_until_quiet();
+
+    assert_eq!(jobs.map(|job| world.job(1, job).is_some()), [true, false, false]);
+    assert_eq!([resumed, cancelled].map(|job| world.seen(0, job)), [Some(JobState::Queued), Some(JobState::Cancelled)]);
+    assert_eq!(world.job(0, resumed).unwrap().recalled_from(), Some(&world.sites[1].site), "it can still be sent");
+    check_consistency(&world.reader(0));
+}
+
+#[test]
 fn recall_works_only_before_the_acceptance() {
     let mut world = world();
     let (early, late) = (world.submit_to(0, 1, 1), world.submit_to(0, 2, 1));

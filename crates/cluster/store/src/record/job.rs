@@ -319,6 +319,14 @@ impl Job {
         }
     }
 
+    /// The site from whose way the job was recalled, while the job waits here for an operator or a robot.
+    pub fn recalled_from(&self) -> Option<&SiteName> {
+        match &self.reason {
+            Some(Reason::PausedByRecall { site } | Reason::Recalled { site }) => Some(site),
+            _ => None,
+        }
+    }
+
     /// A new job, accepted at `created_at` as job `number` of the group, that waits for a robot.
     pub fn queued(number: u64, priority: u8, created_at: Timestamp) -> Self {
         Self {

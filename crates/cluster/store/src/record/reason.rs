@@ -142,6 +142,11 @@ pub enum Reason {
         /// The end of the pause.
         due: Timestamp,
     },
+    /// It was recalled, and is paused until an operator chooses where it runs.
+    PausedByRecall {
+        /// The site to which it was sent.
+        site: SiteName,
+    },
 }
 
 /// The tag of jobs that workers outside the fleet may claim.
@@ -203,6 +208,11 @@ impl fmt::Display for Reason {
             Self::Moving { site, because } => write!(f, "goes to site {site}: {because}"),
             Self::Returned { site, why } => write!(f, "came back from site {site}: {why}"),
             Self::Recalled { site } => write!(f, "recalled on its way to site {site}"),
+            Self::PausedByRecall { site } => write!(
+                f,
+                "recalled on its way to site {site}; `fleetctl job resend` sends it there again, `job resume` runs it at this \
+                 site, and `job cancel` ends it"
+            ),
             Self::Abandoned { site } => write!(f, "the move to site {site} was abandoned; the job may run there too"),
             Self::RetryAwaited { error, attempt, attempts_max, due } => {
                 write!(f, "attempt {attempt} of {attempts_max} starts at {due}, after an error: {error}")

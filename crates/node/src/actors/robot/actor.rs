@@ -11,24 +11,26 @@ use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::task::JoinHandle;
 
 use fleet_core::cache::Cache;
+use fleet_core::limits::OPEN_STEPS_WITHIN;
 use fleet_core::timing::{Timing, doubled};
 use fleet_core::{BootInstant, NodeId, SessionId, Timestamp};
 use fleet_replication::Solitude;
 use fleet_replication::command::{Next, Records};
-use fleet_store::Evidence;
-use fleet_store::record::{JournalRecord, Payload, StopCause};
-use fleet_store::state::time;
+use fleet_store::record::{JournalRecord, NodeStanding, Payload, StopCause};
+use fleet_store::state::{jobs, members, time};
+use fleet_store::{Evidence, since};
 
-use super::jobs::{JobLease, Jobs};
+use super::jobs::Jobs;
 use super::link::{self, Link};
 use super::lost_leases::LostLeases;
 use super::undelivered_journals::UndeliveredJournals;
 use crate::actors::scheduler::LinkServer;
 use crate::actors::tasks::{follow, tick_by_clock};
 use crate::decisions::session::{EndKind, HeartbeatResponse, HeldJob, RobotCommand, RobotSession};
+use crate::execution::Departure;
 use crate::execution::batch_size::batch_length;
 use crate::execution::runner::ExecutionDeps;
-use crate::ports::{Group, LeaderStatus, Lease, RobotLink};
+use crate::ports::{Group, LeaderStatus, RobotLink};
 use crate::robot_stream::{Heartbeat, RobotReport, RobotStreams, WorkCommand, WorkReport};
 
 /// Ticks per heartbeat interval.
@@ -76,8 +78,8 @@ pub(crate) enum RobotMessage {
         held_job: HeldJob,
         how: EndKind,
     },
-    SetDraining(bool),
-    StopAll(StopCause),
+    /// The node stops: its robot accepts no more jobs, and hands back those that it has.
+    Stop(Departure),
     Observe(RpcReplyPort<RobotObservation>),
 }
 
@@ -134,8 +136,10 @@ pub(crate) struct RobotState {
     dropped_journals: usize,
     /// Definitions that the leader need not send again.
     definitions: Cache<Payload>,
-    /// Whether all jobs were stopped; later assignments are handed back.
-    is_stopping: bool,
+    /// Set when the node stops; later assignments are handed back.
+    departure: Option<Departure>,
+    /// Whether every leader of the site is known to wait for open steps.
+    may_keep_steps: bool,
     leader: Option<NodeId>,
     link: Option<Link>,
     link_number: u64,
@@ -144,8 +148,8 @@ pub(crate) struct RobotState {
     dialled_at: BootInstant,
     dial_after: BootInstant,
     answered_at: BootInstant,
-    /// The lease of the current session. Each session has its own, so that an expired one is never renewed.
-    lease: (Option<SessionId>, watch::Sender<BootInstant>),
+    /// The session whose lease the jobs have, if a leader has granted one.
+    leased_session: Option<SessionId>,
     lost_leases: LostLeases,
     /// Held while the lease has no end.
     solitude: Option<Solitude>,
@@ -202,7 +206,8 @@ impl Actor for Robot {
             refused_records: 0,
             dropped_journals: 0,
             definitions: Cache::bounded(fleet_core::limits::CACHED_DEFINITIONS_BYTES_MAX),
-            is_stopping: false,
+            departure: None,
+            may_keep_steps: false,
             leader: None,
             link: None,
             link_number: 0,
@@ -210,7 +215,7 @@ impl Actor for Robot {
             dialled_at: now,
             dial_after: now,
             answered_at: now,
-            lease: (None, watch::channel(BootInstant::default()).0),
+            leased_session: None,
             lost_leases: LostLeases::default(),
             solitude: None,
             arguments,
@@ -281,26 +286,65 @@ impl RobotState {
                 self.dropped_journals += dropped;
             }
             RobotMessage::Ended { held_job, mut how } => {
-                if self.jobs.ended(held_job) && how != EndKind::Finished {
+                let has_journal = self.jobs.ended(held_job) || how == EndKind::JournalPending;
+                if has_journal && how != EndKind::Finished {
                     self.undelivered.add(held_job);
                     how = EndKind::JournalPending;
                 }
                 let commands = self.session.ended(now, held_job, how);
                 self.execute(commands);
             }
-            RobotMessage::SetDraining(is_draining) => self.report.is_draining = is_draining,
-            RobotMessage::StopAll(cause) => {
-                self.is_stopping = true;
-                self.jobs.stop_all(cause);
-                for held_job in self.jobs.remove_all_incomplete() {
-                    self.hand_back(held_job, now);
-                }
-            }
+            RobotMessage::Stop(departure) => self.stop_all(departure, now),
             RobotMessage::Observe(reply) => {
                 // The caller may have timed out.
                 let _ = reply.send(self.observe());
             }
         }
+    }
+
+    fn stop_all(&mut self, departure: Departure, now: BootInstant) {
+        self.departure = self.departure.max(Some(departure));
+
+        // The leader learns at once that it must not assign the returned jobs to this robot again.
+        self.report.is_draining = true;
+        let commands = self.session.leader_changed(now);
+        self.execute(commands);
+
+        self.jobs.ask_to_leave(departure);
+        for held_job in self.jobs.remove_all_incomplete() {
+            self.hand_back(held_job, now);
+        }
+    }
+
+    /// Lets the jobs leave between their steps while this node stops or is drained. The leader enforces a drain's deadline.
+    fn follow_departure(&mut self) {
+        let is_drained = || {
+            let reader = self.arguments.group.reader().ok()?;
+            let record = members::node(&reader, self.arguments.node).ok()??;
+            (record.standing != NodeStanding::Active).then_some(Departure::BetweenSteps)
+        };
+        if self.jobs.len() > 0
+            && let Some(departure) = self.departure.or_else(is_drained)
+        {
+            self.jobs.ask_to_leave(departure);
+        }
+    }
+
+    /// Records of `held_job` were committed. If they open a step, its lease is extended before it starts.
+    fn committed(&mut self, held_job: HeldJob, journal_len: u32, is_over: bool, now: BootInstant) {
+        self.jobs.acknowledged(held_job, journal_len, is_over);
+        let has_opened = self.jobs.has_open_steps(held_job) && !self.session.is_kept_for_steps(held_job);
+        if has_opened && self.may_keep_steps() {
+            let commands = self.session.steps_opened(now, held_job, OPEN_STEPS_WITHIN);
+            self.execute(commands);
+        }
+        self.jobs.committed(held_job, journal_len, is_over);
+    }
+
+    fn may_keep_steps(&mut self) -> bool {
+        let gate = || Some(jobs::site(&self.arguments.group.reader().ok()?).ok()?.gate);
+        self.may_keep_steps = self.may_keep_steps || gate() >= Some(since::OPEN_STEPS);
+        self.may_keep_steps
     }
 
     fn is_idle(&self) -> bool {
@@ -344,6 +388,7 @@ impl RobotState {
             self.request_again(held_job);
         }
         self.jobs.repeat_notifications();
+        self.follow_departure();
         self.read_undelivered(myself, now);
     }
 
@@ -519,7 +564,7 @@ impl RobotState {
             }
             WorkCommand::Ack { session, held_job, journal_len, is_over } => {
                 if self.session.session() == Some(session) {
-                    self.jobs.committed(held_job, journal_len, is_over);
+                    self.committed(held_job, journal_len, is_over, now);
                     self.undelivered.committed(held_job, journal_len);
                     if is_over {
                         self.delete_delivered(held_job);
@@ -551,7 +596,7 @@ impl RobotState {
         let is_here = self.session.session() == Some(assignment.session) && self.session.is_running(held_job);
         // A running job needs nothing from the assignment.
         let is_ours = is_here && !self.jobs.has(held_job);
-        if is_ours && self.is_stopping {
+        if is_ours && self.departure.is_some() {
             self.execute(commands);
             return self.hand_back(held_job, now);
         }
@@ -576,14 +621,8 @@ impl RobotState {
 
     fn start_if_complete(&mut self, myself: &ActorRef<RobotMessage>, held_job: HeldJob) {
         if let Some(job) = self.jobs.complete(held_job.job) {
-            let (lease, job_lease) = match job.finish_within {
-                None => (self.lease(), None),
-                Some(_) => {
-                    let (job_lease, end) = JobLease::until(self.session.acts_until(job.held_job));
-                    (Lease::new(end, Arc::clone(&self.arguments.deps.clock)), Some(job_lease))
-                }
-            };
-            self.jobs.start(myself, job, &self.arguments.deps, lease, job_lease);
+            let acts_until = self.session.acts_until(job.held_job);
+            self.jobs.start(myself, job, &self.arguments.deps, acts_until);
         }
     }
 
@@ -610,9 +649,20 @@ impl RobotState {
     }
 
     fn send_records(&mut self, records: Box<Records>) {
-        if self.jobs.set_unacknowledged(&records)
-            && let Some(session) = self.session.session()
-        {
+        let held_job = HeldJob { job: records.job, fence: records.fence };
+        if !self.jobs.set_unacknowledged(&records) {
+            return;
+        }
+
+        // Once the log has the end of the last open step, the leader no longer waits for this robot.
+        let is_closing =
+            |state: &Self| state.session.is_kept_for_steps(held_job) && !state.jobs.has_open_steps(held_job);
+        if is_closing(self) {
+            let commands = self.session.steps_closing(self.now(), held_job);
+            self.execute(commands);
+        }
+
+        if let Some(session) = self.session.session().filter(|_| !is_closing(self)) {
             self.send(WorkReport::Records { session, records });
         }
     }
@@ -625,28 +675,20 @@ impl RobotState {
         }
     }
 
-    /// The lease of the current session, renewed automatically.
-    fn lease(&mut self) -> Lease {
-        Lease::new(self.lease.1.subscribe(), Arc::clone(&self.arguments.deps.clock))
-    }
-
     fn renew_lease(&mut self) {
-        let session = self.session.session();
-        if self.lease.0 != session {
-            if self.lease.1.send_replace(BootInstant::default()) != BootInstant::default() {
-                self.lost_leases.note(self.now());
-            }
-            self.lease = (session, watch::channel(BootInstant::default()).0);
-            if let Some(session) = session {
-                self.arguments.number_last.fetch_max(session.number, Ordering::SeqCst);
-            }
+        if let Some(session) = self.session.session() {
+            self.arguments.number_last.fetch_max(session.number, Ordering::SeqCst);
         }
-        let until = self.session.lease_until().unwrap_or_default();
-        self.lease.1.send_if_modified(|end| {
-            let renewed = end.renewed_until(until);
-            std::mem::replace(end, renewed) != renewed
-        });
-        self.jobs.renew_leases(|held_job| self.session.acts_until(held_job));
+
+        // A session has no lease before its first response, so what ends with a session never gets the next one's lease.
+        let until = self.session.lease_until();
+        let leased_session = self.session.session().filter(|_| until.is_some());
+        if self.leased_session.is_some() && self.leased_session != leased_session {
+            self.lost_leases.note(self.now());
+        }
+        self.leased_session = leased_session;
+
+        self.jobs.renew_leases(until.unwrap_or_default(), |held_job| self.session.acts_until(held_job));
     }
 
     fn execute(&mut self, commands: Vec<RobotCommand>) {

@@ -14,9 +14,10 @@ use fleet_replication::command::Records;
 use fleet_store::record::{Payload, StopCause};
 
 use super::actor::RobotMessage;
+use super::open_steps::OpenSteps;
 use crate::decisions::session::{EndKind, HeldJob};
-use crate::execution::UnacknowledgedBatch;
 use crate::execution::runner::{self, AssignedJob, Control, ExecutionDeps};
+use crate::execution::{Departure, UnacknowledgedBatch};
 use crate::ports::Lease;
 use crate::robot_stream::Assignment;
 
@@ -31,14 +32,18 @@ struct Running {
     control: Option<mpsc::Sender<Control>>,
     /// Records sent and not known to be committed.
     unacknowledged: UnacknowledgedBatch,
-    /// The job's own lease if it may continue while the robot is disconnected; other jobs use the session's lease.
-    lease: Option<JobLease>,
+    open_steps: OpenSteps,
+    lease: JobLease,
+    /// Whether it has `onDisconnect: finish`.
+    may_finish: bool,
     /// Whether the robot is disconnected and the job continues.
     is_disconnected: bool,
     /// Whether the execution was notified of that.
     is_notified: bool,
     /// The stop causes sent to the execution.
     stops_sent: Vec<StopCause>,
+    /// The latest departure sent to the execution.
+    departure_sent: Option<Departure>,
     /// Committed journal length and whether the job is over, not yet sent to the execution because it was busy.
     unsent_commit: Option<(u32, bool)>,
     /// Whether the job ever continued while disconnected, so that the own journal may contain records of it.
@@ -47,21 +52,18 @@ struct Running {
 
 /// Renews the lease of one job. Dropping it ends the lease, because nothing would renew it.
 #[derive(Debug)]
-pub(super) struct JobLease(watch::Sender<BootInstant>);
+struct JobLease(watch::Sender<BootInstant>);
 
 impl JobLease {
     /// Creates a lease that ends at `end`, and a receiver for its end.
-    pub(super) fn until(end: BootInstant) -> (Self, watch::Receiver<BootInstant>) {
+    fn until(end: BootInstant) -> (Self, watch::Receiver<BootInstant>) {
         let (sender, receiver) = watch::channel(end);
         (Self(sender), receiver)
     }
 
-    /// Extends the lease to `end`; zero ends it immediately.
+    /// Moves the end of the lease, which comes closer when the last open step ends. Zero ends it immediately.
     fn renew(&self, end: BootInstant) {
-        self.0.send_if_modified(|current| {
-            let renewed = if end == BootInstant::default() { end } else { current.renewed_until(end) };
-            std::mem::replace(current, renewed) != renewed
-        });
+        self.0.send_if_modified(|current| std::mem::replace(current, end) != end);
     }
 }
 
@@ -93,6 +95,8 @@ struct Incomplete {
 pub(super) struct Jobs {
     running: BTreeMap<JobId, Running>,
     incomplete: BTreeMap<JobId, Incomplete>,
+    /// The leases of detached processes and subscriptions whose jobs have left. They end with the session.
+    left_behind: Vec<JobLease>,
 }
 
 impl Jobs {
@@ -207,16 +211,21 @@ impl Jobs {
         robot: &ActorRef<RobotMessage>,
         job: AssignedJob,
         deps: &Arc<ExecutionDeps>,
-        lease: Lease,
-        job_lease: Option<JobLease>,
+        acts_until: BootInstant,
     ) {
         let held_job = job.held_job;
+        let (job_lease, lease_end) = JobLease::until(acts_until);
+        let lease = Lease::new(lease_end, Arc::clone(&deps.clock));
+
         let (sender, control) = mpsc::channel(CONTROL_DEPTH);
         let running = Running {
             held_job,
             control: Some(sender),
             unacknowledged: UnacknowledgedBatch::default(),
+            open_steps: OpenSteps::default(),
             lease: job_lease,
+            may_finish: job.finish_within.is_some(),
+            departure_sent: None,
             is_disconnected: false,
             is_notified: true,
             stops_sent: Vec::new(),
@@ -257,7 +266,14 @@ impl Jobs {
             return false;
         }
         running.unacknowledged.set(records);
+        running.open_steps.sending(records);
         true
+    }
+
+    /// Whether `held_job` has open steps.
+    pub(super) fn has_open_steps(&self, held_job: HeldJob) -> bool {
+        let running = self.running.get(&held_job.job).filter(|running| running.held_job == held_job);
+        running.is_some_and(|running| !running.open_steps.is_empty())
     }
 
     /// Sets whether `held_job` continues while disconnected. `false` if it is not running.
@@ -280,12 +296,15 @@ impl Jobs {
         }
     }
 
-    /// Renews the leases of jobs that may continue while disconnected.
-    pub(super) fn renew_leases(&self, acts_until: impl Fn(HeldJob) -> BootInstant) {
+    /// Renews the leases of the jobs, and those that they have left behind until `session_end`.
+    pub(super) fn renew_leases(&mut self, session_end: BootInstant, acts_until: impl Fn(HeldJob) -> BootInstant) {
         for running in self.running.values() {
-            if let Some(lease) = &running.lease {
-                lease.renew(acts_until(running.held_job));
-            }
+            running.lease.renew(acts_until(running.held_job));
+        }
+
+        self.left_behind.retain(|lease| !lease.0.is_closed() && session_end != BootInstant::default());
+        for lease in &self.left_behind {
+            lease.renew(session_end);
         }
     }
 
@@ -300,10 +319,19 @@ impl Jobs {
         self.running.values().filter_map(|running| running.unacknowledged.batch().cloned()).collect()
     }
 
-    /// Records of `held_job` were committed.
-    pub(super) fn committed(&mut self, held_job: HeldJob, journal_len: u32, is_over: bool) {
+    /// Notes that records of `held_job` were committed. Call it before [`Self::committed`], which lets further steps start.
+    pub(super) fn acknowledged(&mut self, held_job: HeldJob, journal_len: u32, is_over: bool) {
         if let Some(running) = self.running.get_mut(&held_job.job).filter(|running| running.held_job == held_job) {
             running.unacknowledged.acknowledged(journal_len, is_over);
+            if running.unacknowledged.batch().is_none() && !is_over {
+                running.open_steps.committed();
+            }
+        }
+    }
+
+    /// Tells the execution of `held_job` that records were committed.
+    pub(super) fn committed(&mut self, held_job: HeldJob, journal_len: u32, is_over: bool) {
+        if let Some(running) = self.running.get_mut(&held_job.job).filter(|running| running.held_job == held_job) {
             let (len, over) = running.unsent_commit.unwrap_or_default();
             running.unsent_commit = Some((len.max(journal_len), over || is_over));
             notify_commit(running);
@@ -319,10 +347,12 @@ impl Jobs {
         true
     }
 
-    /// Stops all executions.
-    pub(super) fn stop_all(&mut self, cause: StopCause) {
+    /// Asks all executions to leave this robot. Repeat it, because a busy one misses it.
+    pub(super) fn ask_to_leave(&mut self, departure: Departure) {
         for running in self.running.values_mut() {
-            notify_stop(running, cause);
+            if running.departure_sent < Some(departure) && notify(running, Control::Leave(departure)) {
+                running.departure_sent = Some(departure);
+            }
         }
     }
 
@@ -354,8 +384,12 @@ impl Jobs {
     /// The execution of `held_job` has ended. Returns whether the own journal may contain records of it.
     pub(super) fn ended(&mut self, held_job: HeldJob) -> bool {
         let is_there = self.running.get(&held_job.job).is_some_and(|running| running.held_job == held_job);
-        let ended = is_there.then(|| self.running.remove(&held_job.job)).flatten();
-        ended.is_some_and(|running| running.was_disconnected)
+        let Some(ended) = is_there.then(|| self.running.remove(&held_job.job)).flatten() else { return false };
+
+        if !ended.may_finish && !ended.is_disconnected && ended.control.is_some() {
+            self.left_behind.push(ended.lease);
+        }
+        ended.was_disconnected
     }
 }
 
@@ -425,7 +459,10 @@ mod tests {
             held_job,
             control: Some(sender.clone()),
             unacknowledged: UnacknowledgedBatch::default(),
-            lease: None,
+            open_steps: OpenSteps::default(),
+            lease: JobLease::until(BootInstant::NEVER).0,
+            may_finish: false,
+            departure_sent: None,
             is_disconnected: false,
             is_notified: true,
             stops_sent: Vec::new(),
@@ -436,7 +473,6 @@ mod tests {
         for cause in [StopCause::Pause, StopCause::Cancel, StopCause::Pause, StopCause::Cancel] {
             assert!(jobs.stop(held_job, cause));
         }
-        jobs.stop_all(StopCause::Cancel);
         assert_eq!(control.len(), 2, "a repeated stop is not queued");
         while sender.try_send(Control::Reconnected).is_ok() {}
         jobs.committed(held_job, 3, true);

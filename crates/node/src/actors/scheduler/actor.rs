@@ -16,7 +16,7 @@ use fleet_core::{BootInstant, Clock, ErrorKind, JobId, NodeId, SessionId, Timest
 use fleet_replication::AppliedEntry;
 use fleet_replication::command::{self, Action, Outcome, PatienceCommand, Submission};
 use fleet_replication::fsm::Event;
-use fleet_store::record::StopCause;
+use fleet_store::record::{Job, StopCause};
 use fleet_store::state::{jobs, members};
 
 use super::leader_state::LeaderState;
@@ -316,13 +316,12 @@ impl SchedulerState {
             // A heartbeat counts only once it is confirmed. Placement reads all robots, so it waits for that too.
             SchedulerMessage::Heartbeat { .. } => {
                 commands = self.handle_robot(message, now);
-                self.execute(myself, commands);
-                return Ok(());
+                return self.execute(myself, commands);
             }
             message => commands = self.handle_robot(message, now),
         }
 
-        self.execute(myself, commands);
+        self.execute(myself, commands)?;
         self.place(myself);
         Ok(())
     }
@@ -485,8 +484,9 @@ impl SchedulerState {
         });
     }
 
-    fn execute(&mut self, myself: &ActorRef<SchedulerMessage>, commands: Vec<LeaderCommand>) {
-        let Some(leader_state) = &self.leader_state else { return };
+    fn execute(&mut self, myself: &ActorRef<SchedulerMessage>, commands: Vec<LeaderCommand>) -> Result<(), Error> {
+        let commands = self.without_early_releases(commands)?;
+        let Some(leader_state) = &self.leader_state else { return Ok(()) };
         let term = leader_state.sessions.term();
         for command in commands {
             match command {
@@ -529,6 +529,25 @@ impl SchedulerState {
                 LeaderCommand::Release { held_job, cause } => self.propose_and_forget(release(held_job, cause)),
             }
         }
+        Ok(())
+    }
+
+    /// Removes the releases of jobs whose robots may still run a step.
+    fn without_early_releases(&mut self, commands: Vec<LeaderCommand>) -> Result<Vec<LeaderCommand>, Error> {
+        let Some(leader_state) = &mut self.leader_state else { return Ok(commands) };
+        let mut due = Vec::with_capacity(commands.len());
+        for command in commands {
+            let is_early = match command {
+                LeaderCommand::Release { held_job, cause } => {
+                    leader_state.waits_for_steps(&self.arguments.group.reader()?, held_job, cause)?
+                }
+                _ => false,
+            };
+            if !is_early {
+                due.push(command);
+            }
+        }
+        Ok(due)
     }
 
     /// Proposes an action that is repeated while necessary.
@@ -541,7 +560,7 @@ impl SchedulerState {
         });
     }
 
-    /// Why a queued job is waiting, or since when the robot of a job with `onDisconnect: finish` has been disconnected.
+    /// Why a queued job is waiting, or since when the robot that keeps a job has been disconnected.
     /// `None` in other cases, or if this node does not lead.
     fn explain(&self, job: JobId) -> Result<Option<String>, Error> {
         let Some(leader_state) = &self.leader_state else { return Ok(None) };
@@ -551,9 +570,13 @@ impl SchedulerState {
         }
         let reader = self.arguments.group.reader()?;
         let reason = leader_state.waiting_reason(&reader, job, &self.connections, clock.now())?;
-        Ok(reason.map(|reason| match leader_state.is_held() {
-            true => "no jobs start after the recovery until every remaining node has reported".to_owned(),
-            false => reason.to_string(),
+        let row = jobs::job(&reader, job).map_err(Error::store("read a job"))?;
+        Ok(reason.map(|reason| match row.as_ref().and_then(Job::recalled_from) {
+            _ if leader_state.is_held() => {
+                "no jobs start after the recovery until every remaining node has reported".to_owned()
+            }
+            Some(site) => format!("{reason}; it was recalled, and `fleetctl job resend` sends it to site {site} again"),
+            None => reason.to_string(),
         }))
     }
 
@@ -564,13 +587,18 @@ impl SchedulerState {
         let name = members::node(&reader, node).map_err(Error::store("read a node"))?.map(|node| node.profile.name);
         let name = name.unwrap_or_else(|| node.to_string());
         let disconnected = format_duration(elapsed);
+        let spec = jobs::spec(&reader, job).map_err(Error::store("read a job"))?;
+        let right = match spec.and_then(|spec| spec.finish_within_ms) {
+            Some(_) => format!("it may continue the job until {until}"),
+            None => format!(
+                "it may still run a step that must not run twice, so the job waits until {until}, or until that node is back"
+            ),
+        };
         let stop = match row.and_then(|row| row.stop) {
             None => "",
             Some(_) => "; it will stop when it reconnects",
         };
-        Ok(format!(
-            "robot {name} has been disconnected for {disconnected}; it may continue the job until {until}{stop}"
-        ))
+        Ok(format!("robot {name} has been disconnected for {disconnected}; {right}{stop}"))
     }
 
     fn observe(&self) -> SchedulerObservation {

@@ -8,13 +8,14 @@ mod workers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use fleet_core::limits::OPEN_STEPS_WITHIN;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
 use fleet_replication::command::{PatienceCommand, interpreter_of};
 use fleet_replication::fsm::Event;
-use fleet_store::StateReader;
 use fleet_store::record::{Assignment, Job, JobState, NodeStanding, Patience, StopCause};
 use fleet_store::state::{jobs, members, queue, time};
+use fleet_store::{StateReader, since};
 
 use self::keyless::Keyless;
 use self::workers::Workers;
@@ -24,7 +25,7 @@ use crate::decisions::placement::{INTERPRETER_CAPABILITY, PlannedAssignment};
 use crate::decisions::queue::Queue;
 use crate::decisions::quotas::Quotas;
 use crate::decisions::retention::Retention;
-use crate::decisions::session::{Claim, Finishing, LeaderCommand, LeaderSessions, LeaderTerm};
+use crate::decisions::session::{Claim, Finishing, HeldJob, LeaderCommand, LeaderSessions, LeaderTerm, ReleaseCause};
 
 /// Queued jobs read from the store at once.
 const LOAD_PAGE: usize = 1_000;
@@ -205,6 +206,21 @@ impl LeaderState {
         let must_leave = self.node_standings.get(&node).is_some_and(|standing| is_overdue(standing, now));
         let cause = self.stops.get(&job).copied().filter(|cause| !must_leave || *cause != StopCause::CleanUp);
         cause.unwrap_or(StopCause::Drain)
+    }
+
+    /// Whether `held_job` stays with its silent robot for its open steps, and so is not released for `cause`.
+    pub fn waits_for_steps(
+        &mut self,
+        reader: &StateReader,
+        held_job: HeldJob,
+        cause: ReleaseCause,
+    ) -> Result<bool, Error> {
+        let gate = jobs::site(reader).map_err(Error::store("read the site"))?.gate;
+        let row = jobs::job(reader, held_job.job).map_err(Error::store("read a job"))?;
+
+        let busy = row.filter(|row| gate >= since::OPEN_STEPS && !row.in_flight.is_empty());
+        let open_steps = busy.map(|row| Finishing { within: OPEN_STEPS_WITHIN, absence: row.absence });
+        Ok(self.sessions.waits_for_steps(held_job, cause, open_steps))
     }
 
     /// Processes an applied change.

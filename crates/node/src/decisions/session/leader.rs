@@ -143,6 +143,8 @@ struct Tracked {
     rebind_at: Option<BootInstant>,
     /// The running absence of a holder that may continue the job while disconnected.
     absence_timer: Option<AbsenceTimer>,
+    /// Whether its release may be in the log, so that its holder must not keep it any more.
+    is_given_up: bool,
 }
 
 /// The newest known session of a node.
@@ -398,6 +400,23 @@ impl LeaderSessions {
         commands
     }
 
+    /// Whether to drop a [`LeaderCommand::Release`] of `held_job` for `cause`, because its holder may still run a step. `open_steps`
+    /// has the terms for that if the job has open steps in the applied state, which must be read after that command.
+    pub fn waits_for_steps(&mut self, held_job: HeldJob, cause: ReleaseCause, open_steps: Option<Finishing>) -> bool {
+        let tracked = self.claims.get_mut(&held_job.job).filter(|tracked| tracked.claim.fence == held_job.fence);
+        let Some(tracked) = tracked else { return false };
+
+        let is_silent = matches!(cause, ReleaseCause::Lost | ReleaseCause::Superseded);
+        let waits = is_silent && open_steps.is_some() && tracked.claim.finishing.is_none() && !tracked.is_given_up;
+        if waits {
+            tracked.claim.finishing = open_steps;
+            tracked.release = None;
+        } else {
+            tracked.is_given_up = true;
+        }
+        waits
+    }
+
     /// How long the holder of `job` has been absent, and the remaining time until the job is reassigned. Only for jobs
     /// that may continue while disconnected.
     pub fn absence(&self, now: BootInstant, job: JobId) -> Option<(Duration, Duration)> {
@@ -440,7 +459,9 @@ impl LeaderSessions {
         self.released(job);
         self.fence_max = self.fence_max.max(claim.fence);
         self.by_node.entry(claim.session.node).or_default().insert(claim.fence, job);
-        self.claims.insert(job, Tracked { claim, sent_at: None, release: None, rebind_at: None, absence_timer: None });
+        let tracked =
+            Tracked { claim, sent_at: None, release: None, rebind_at: None, absence_timer: None, is_given_up: false };
+        self.claims.insert(job, tracked);
     }
 
     fn begin_round(&mut self, commands: &mut Vec<LeaderCommand>) {

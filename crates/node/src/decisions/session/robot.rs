@@ -89,6 +89,8 @@ struct Finishing {
     within: Duration,
     /// When the right to run it ends: `within` after the last confirmed heartbeat of its session was sent.
     until: BootInstant,
+    /// Whether the job has this right only while it has open steps.
+    is_for_steps: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -362,7 +364,11 @@ impl RobotSession {
             None if is_undelivered => {}
             None if self.is_done(held_job) => commands.push(RobotCommand::SendGone { session, held_job }),
             None => {
-                let finishing = finish_within.map(|within| Finishing { within, until: BootInstant::default() });
+                let finishing = finish_within.map(|within| Finishing {
+                    within,
+                    until: BootInstant::default(),
+                    is_for_steps: false,
+                });
                 let mut held = Held { fence: held_job.fence, phase: Phase::Running, finishing, is_disconnected: false };
                 extend(&mut held, confirmed_at);
                 self.held.insert(held_job.job, held);
@@ -429,6 +435,44 @@ impl RobotSession {
             commands.push(RobotCommand::SendGone { session, held_job });
         }
         commands
+    }
+
+    /// The start of a step of `held_job` is committed. The robot may now keep the job for `within` while disconnected.
+    pub fn steps_opened(&mut self, now: BootInstant, held_job: HeldJob, within: Duration) -> Vec<RobotCommand> {
+        let mut commands = Vec::new();
+        self.end_expired(now, &mut commands);
+
+        if let Some(confirmed_at) = self.confirmed_at()
+            && let Some(held) = self.bound_mut(held_job)
+            && held.finishing.is_none()
+        {
+            held.finishing = Some(Finishing { within, until: confirmed_at.saturating_add(within), is_for_steps: true });
+        }
+        commands
+    }
+
+    /// The robot wants to send the end of the last open step of `held_job`. It may do so if [`Self::is_kept_for_steps`] is
+    /// false afterwards.
+    pub fn steps_closing(&mut self, now: BootInstant, held_job: HeldJob) -> Vec<RobotCommand> {
+        let mut commands = Vec::new();
+        self.end_expired(now, &mut commands);
+
+        if let Some(held) = self.bound_mut(held_job) {
+            held.finishing.take_if(|finishing| finishing.is_for_steps);
+        }
+        commands
+    }
+
+    /// Whether the right to `held_job` outlasts the lease because of its open steps.
+    pub fn is_kept_for_steps(&self, held_job: HeldJob) -> bool {
+        let held = self.held.get(&held_job.job).filter(|held| held.fence == held_job.fence);
+        held.and_then(|held| held.finishing).is_some_and(|finishing| finishing.is_for_steps)
+    }
+
+    /// `held_job`, if the robot acts for it within the current session.
+    fn bound_mut(&mut self, held_job: HeldJob) -> Option<&mut Held> {
+        let held = self.held.get_mut(&held_job.job).filter(|held| held.fence == held_job.fence);
+        held.filter(|held| !held.is_disconnected && held.phase != Phase::Aborting)
     }
 
     /// `held_job` has ended on this robot.

@@ -6,8 +6,10 @@ use fleet_core::Timestamp;
 use fleet_core::limits::OWN_JOURNAL_BYTES_MAX;
 use fleet_store::record::StopCause;
 use fleet_workflow::machine::command::{EffectPath, OnLost};
+use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::is_turn;
+use fleet_workflow::machine::message::MessageStep;
 
 use super::{EffectStart, ExecutionCommand, ExecutionState};
 use crate::Error;
@@ -35,6 +37,9 @@ impl ExecutionState {
         let after = if is_turn(&start.path) { 0 } else { self.gate };
         let record = if on_lost == OnLost::Fail { StartRecord::Needed } else { StartRecord::None };
 
+        if record == StartRecord::None && is_receiving(&start.effect) {
+            self.receiving.insert(start.path.clone());
+        }
         self.required.insert(start.path.clone());
         self.waiting.push_back(WaitingEffect { start, after, record });
     }
@@ -52,12 +57,13 @@ impl ExecutionState {
         now: Timestamp,
         commands: &mut Vec<ExecutionCommand>,
     ) -> Result<(), Error> {
-        let safe = self.safe();
+        let safe = if self.is_kept_for_steps { self.committed } else { self.safe() };
+        let holds_steps = self.is_on_hold() || self.holds_steps(now);
         // Beyond the limit of the own journal, the job waits until the robot is connected.
         let is_full = self.is_disconnected && self.uncommitted_bytes > OWN_JOURNAL_BYTES_MAX;
         for mut waiting in std::mem::take(&mut self.waiting) {
             let may_be_late = waiting.start.deadline.is_some_and(|due| due <= now && self.is_on_probation(due));
-            let is_held = self.is_on_hold() && waiting.record != StartRecord::Written;
+            let is_held = holds_steps && waiting.record != StartRecord::Written;
             if waiting.after > safe || is_full || may_be_late || is_held {
                 self.waiting.push_back(waiting);
             } else if waiting.record == StartRecord::Needed {
@@ -138,6 +144,7 @@ impl ExecutionState {
 
     pub(super) fn remove_effect(&mut self, path: &EffectPath) {
         self.required.remove(path);
+        self.receiving.remove(path);
         self.withhold_effect(path);
     }
 
@@ -145,4 +152,9 @@ impl ExecutionState {
     pub(super) fn withhold_effect(&mut self, path: &EffectPath) {
         self.waiting.retain(|waiting| waiting.start.path != *path);
     }
+}
+
+/// Whether `effect` waits for the messages of a broker.
+fn is_receiving(effect: &Effect) -> bool {
+    matches!(effect.without_secrets(), Effect::Message(request) if matches!(request.step, MessageStep::Receive { .. }))
 }

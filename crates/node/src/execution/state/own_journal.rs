@@ -1,5 +1,7 @@
 //! The records that a disconnected robot stores on its own disk, until the group has them.
 
+use fleet_store::record::JournalRecord;
+
 use super::{ExecutionCommand, ExecutionState};
 
 impl ExecutionState {
@@ -7,6 +9,22 @@ impl ExecutionState {
     /// The job is not parked, because no leader could wake it.
     pub fn disconnected(&mut self) {
         self.is_disconnected = true;
+    }
+
+    /// The robot is disconnected, and keeps the job only to finish its open steps. Their results go to the own journal, but
+    /// further effects wait for commits.
+    pub fn disconnected_in_step(&mut self) {
+        self.is_disconnected = true;
+        self.is_kept_for_steps = true;
+    }
+
+    /// The records to save when the job leaves without its last commit, with the position of the first. They end with the last
+    /// result of a step that does not run again.
+    pub fn unsaved_results(&self) -> Option<(u32, Vec<JournalRecord>)> {
+        let from = self.safe();
+        let count = self.unrepeatable_len.checked_sub(from).filter(|count| *count > 0)?;
+        let unsaved = self.uncommitted.iter().skip((from - self.committed) as usize);
+        Some((from, unsaved.take(count as usize).cloned().collect()))
     }
 
     /// The robot is connected again: effects wait for commits.

@@ -52,7 +52,7 @@ fn layer_merges_mappings_and_replaces_lists() {
         ("robot.tags", r#"["c"]"#, "prod.json:1"),
         ("robot.slots", "3", "f.yaml:3"),
         ("log.level", r#""warn""#, "f.yaml:4"),
-        ("stop.grace-ms", "10000", "default"),
+        ("stop.grace-ms", "300000", "default"),
     ] {
         assert_eq!(shown(&effective, key), (value.to_owned(), origin.to_owned()), "{key}");
     }

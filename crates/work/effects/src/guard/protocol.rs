@@ -26,7 +26,7 @@ const KIND_STDERR: u8 = 2;
 pub(crate) enum ToGuard {
     /// Start this child. The first message, sent once.
     Start(Box<Launch>),
-    /// The lease was renewed to this time.
+    /// The lease now ends at this time.
     Renew(BootInstant),
     /// More data for the child's standard input.
     Input(String),
@@ -146,6 +146,8 @@ pub(crate) enum Ending {
     Exited(i32),
     /// A signal from another process killed it.
     Signalled(i32),
+    /// A shutdown has sent `SIGTERM` to all processes, and the child has died from it.
+    ShutDown,
     /// It exceeded its limit of memory.
     OutOfMemory,
     /// It could not be started.

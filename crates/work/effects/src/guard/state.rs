@@ -31,10 +31,10 @@ impl GuardState {
         self.ending.as_ref()
     }
 
-    /// Applies a renewal of the lease to `end` that arrived at `now`. A lease that has ended cannot be renewed.
+    /// Moves the end of the lease to `end`, by a message that arrived at `now`. A lease that has ended cannot be renewed.
     pub(crate) fn renew(&mut self, end: BootInstant, now: BootInstant) {
         self.check_lease(now);
-        self.lease_end = self.lease_end.renewed_until(end);
+        self.lease_end = end;
     }
 
     /// Ends the child if the lease has ended at `now`.
@@ -78,8 +78,9 @@ mod tests {
         state.renew(at(20), at(9));
         state.check_lease(at(19));
         assert_eq!(state.ending(), None);
-        state.renew(at(15), at(19));
-        assert_eq!(state.lease_end(), at(20), "an earlier end does not shorten it");
+        state.renew(at(300), at(19));
+        state.renew(at(20), at(19));
+        assert_eq!(state.lease_end(), at(20), "the longer lease of an open step ends with that step");
         state.renew(at(40), at(20));
         assert_eq!(state.ending(), Some(&Ending::LeaseEnded), "the renewal came too late");
     }

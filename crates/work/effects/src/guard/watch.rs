@@ -16,6 +16,11 @@ use crate::platform::{self, Account, Alarm, ExitStatus, Terms, Tree, pipe};
 
 /// Timeout for sending the last report. The guard still holds its lock then, although nothing runs any more.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The number of the signal, and the exit code of a shell whose command has died from it.
+const SIGTERM: i32 = 15;
+const SIGTERM_CODE: i32 = 128 + SIGTERM;
+/// How much later than its child a guard may get the signal of a shutdown.
+const SIGNAL_DELAY: Duration = Duration::from_millis(100);
 /// Largest single read from the child, bytes.
 const READ_BYTES: usize = 16 * 1024;
 /// Most reads from a pipe whose writers have exited: the capacity of a pipe without privileges, see `pipe(7)`.
@@ -24,6 +29,9 @@ const LAST_READS_MAX: usize = 1024 * 1024 / READ_BYTES;
 /// Runs a guard from its first message to its last.
 pub(crate) async fn guard(lock_path: Option<PathBuf>) -> io::Result<()> {
     let _lock = lock_path.as_deref().map(super::lock::share).transpose()?;
+    // While they are watched, the signals of a shutdown do not end this process. Only its starter decides about the child.
+    let mut terminations = platform::termination_requests()?;
+
     let (mut orders, mut reports) = link::open()?;
     reports.queue(&FromGuard::Ready);
     reports.write_all().await;
@@ -32,6 +40,12 @@ pub(crate) async fn guard(lock_path: Option<PathBuf>) -> io::Result<()> {
         Ok(prepared) => watch(*launch, prepared, &mut orders, &mut reports).await?,
         Err(message) => Ending::NotStarted(message),
     };
+
+    // The signal reaches the guard and its child at about the same time.
+    let is_terminated = matches!(ending, Ending::Signalled(SIGTERM) | Ending::Exited(SIGTERM_CODE));
+    let is_shut_down = is_terminated && tokio::time::timeout(SIGNAL_DELAY, terminations.recv()).await.is_ok();
+    let ending = if is_shut_down { Ending::ShutDown } else { ending };
+
     reports.queue(&FromGuard::Ended(ending));
     // The starter may have exited.
     let _ = tokio::time::timeout(LAST_REPORT_TIMEOUT, reports.write_all()).await;
@@ -121,7 +135,6 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     if let Some(ending) = state.ending() {
         return Ok(ending.clone());
     }
-    let mut terminations = platform::termination_requests()?;
     let alarm = Alarm::at(state.lease_end())?;
     let (program, work_dir) = (&prepared.program, launch.work_dir.as_deref());
     let terms = Terms { user: launch.user.as_ref(), limits: launch.limits, is_background: launch.is_background };
@@ -148,7 +161,6 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
                 Some(ToGuard::Start(_)) | None => state.end(Ending::StarterGone),
             },
             () = alarm.fired() => state.check_lease(SystemClock.boot_now()),
-            _ = terminations.recv() => state.end(Ending::Asked),
             status = tree.exited() => state.end(ending_of(status?)),
             () = input.write_some(), if input.is_pending() => {}
             () = stdout.ready(), if stdout.is_open() && reports.has_room() => stdout.take(&mut state, reports),

@@ -78,6 +78,7 @@ fn not_run(ending: &Ending) -> ErrorObject {
             );
             ("output limit exceeded", detail)
         }
+        Ending::ShutDown => ("process ended", "a shutdown of the machine ended the process".to_owned()),
         Ending::Exited(_) | Ending::Signalled(_) | Ending::Asked | Ending::LeaseEnded | Ending::StarterGone => {
             ("process ended", "the robot ended the process".to_owned())
         }

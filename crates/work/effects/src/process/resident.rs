@@ -59,9 +59,9 @@ impl Resident {
         }
     }
 
-    /// Whether the guard has ended the process because it did not receive a renewal of the lease in time.
+    /// Whether the guard has ended the process because it did not receive a renewal of the lease in time, or a shutdown has.
     pub(super) fn has_lost_lease(&self) -> bool {
-        self.ending == Some(Ok(Ending::LeaseEnded))
+        matches!(self.ending, Some(Ok(Ending::LeaseEnded | Ending::ShutDown)))
     }
 
     /// Kills the process and waits until its descendants have exited too.

@@ -160,6 +160,7 @@ impl Supervisor {
             after_ms: None,
             user: user.clone(),
         });
+        let lease_end = lease_end.unwrap_or(BootInstant::NEVER);
         let launch = Launch {
             program: program.clone(),
             script: None,
@@ -172,7 +173,7 @@ impl Supervisor {
             captures: true,
             results: Vec::new(),
             output_bytes_max: 0,
-            lease_end: lease_end.unwrap_or(BootInstant::NEVER),
+            lease_end,
             limits,
             is_background: false,
             user,
@@ -180,7 +181,7 @@ impl Supervisor {
         };
         let mask = Mask::of(secrets.into_iter().map(Value::String).collect::<Vec<_>>().iter());
         let guarded = Guarded::start(self.options.guard_dir.as_deref(), launch).await?;
-        Ok(Supervised { guarded, streams: [MaskedStream::new(&mask), MaskedStream::new(&mask)], exit: None })
+        Ok(Supervised { guarded, lease_end, streams: [MaskedStream::new(&mask), MaskedStream::new(&mask)], exit: None })
     }
 }
 
@@ -202,6 +203,7 @@ impl Start {
 /// A process and its guard. Dropping it kills the process.
 pub struct Supervised {
     guarded: Guarded,
+    lease_end: BootInstant,
     streams: [MaskedStream; 2],
     exit: Option<Exit>,
 }
@@ -227,9 +229,10 @@ impl Supervised {
         Event::Output([stdout.finish(), stderr.finish()])
     }
 
-    /// Moves the end of its lease to `end`.
+    /// Extends its lease to `end`.
     pub async fn renew(&mut self, end: BootInstant) {
-        self.guarded.renew(end).await;
+        self.lease_end = self.lease_end.renewed_until(end);
+        self.guarded.renew(self.lease_end).await;
     }
 
     /// Sends the signal with this `name`, such as `SIGTERM`, to its process group. It has then ended only when all its
@@ -248,6 +251,7 @@ fn exit_of(ending: Ending) -> Exit {
     let reason = match ending {
         Ending::Exited(code) => return Exit { code: Some(code), reason: format!("it exited with code {code}") },
         Ending::Signalled(signal) => format!("it was killed by signal {signal}"),
+        Ending::ShutDown => "it was ended by a shutdown".to_owned(),
         Ending::OutOfMemory => "it was killed, because it exceeded its limit of memory".to_owned(),
         Ending::NotStarted(reason) => reason,
         Ending::LeaseEnded => "it was killed, because its node could not reach the leader".to_owned(),

@@ -28,6 +28,7 @@ pub(crate) const CASES: &[Case] = &[
     ("process_ends_with_the_lease_of_its_own_job", || block_on(process_ends_with_the_lease_of_its_own_job())),
     ("dropped_run_ends_its_process", || block_on(dropped_run_ends_its_process())),
     ("killed_guard_ends_its_child", || block_on(killed_guard_ends_its_child())),
+    ("guard_outlives_the_signal_of_a_shutdown", || block_on(guard_outlives_the_signal_of_a_shutdown())),
     ("lock_shows_running_guards", || block_on(lock_shows_running_guards())),
 ];
 
@@ -285,6 +286,15 @@ async fn killed_guard_ends_its_child() {
     let (report, ()) = tokio::join!(fixture.run(shell(command, ProcessReturn::All)), kill);
     assert_eq!(error(report).title.as_deref(), Some("process guard failed"));
     eventually(|| fixture.alive().is_empty(), "all processes have exited").await;
+}
+
+async fn guard_outlives_the_signal_of_a_shutdown() {
+    let fixture = Fixture::new();
+    let run = |command: &str| fixture.run(shell(command, ProcessReturn::Stdout));
+
+    assert_eq!(ok(run("kill $PPID; sleep 0.3; echo saved").await), json!("saved\n"));
+    assert_eq!(run("kill $PPID $$").await.outcome, Err(Interruption::LeaseEnded), "the outcome is unknown");
+    assert_eq!(error(run("kill $$").await).title.as_deref(), Some("process failed"));
 }
 
 async fn lock_shows_running_guards() {

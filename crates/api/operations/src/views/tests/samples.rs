@@ -44,6 +44,7 @@ pub(super) fn job() -> v1::Job {
         principal: text("user ann"),
         continues_ms: 8_000,
         cleanup_until_ms: 0,
+        recalled_from: String::new(),
         approval_title: text("Pay?"),
         scheduled_ms: 0,
         row: None,

@@ -45,9 +45,13 @@ const RESUME: Action = Action {
 };
 const RECALL: Action =
     Action::new("job_recall", &jobs::RECALL, ["Recall", "Recall the job", "The job is being recalled"]);
+const RESEND: Action =
+    Action::new("job_resend", &jobs::RESEND, ["Send again", "Send the job again", "The job is being sent again"]);
+const RUN_HERE: Action =
+    Action::new("job_run_here", &jobs::RESUME, ["Run here", "Run the job at this site", "The job runs at this site"]);
 const TRY_NOW: Action =
     Action::new("job_try_now", &jobs::RESUME, ["Try now", "Try the job now", "The job is tried now"]);
-pub(crate) const ACTIONS: [Action; 7] = [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, PAUSE, RESUME, RECALL];
+pub(crate) const ACTIONS: [Action; 9] = [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, PAUSE, RESUME, RECALL, RESEND, RUN_HERE];
 
 /// The page of the job that an operation has created.
 pub(super) fn address_of_new(visit: &Visit, submitted: &SubmittedJob) -> Address {
@@ -144,6 +148,8 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
             JobState::Completed => (retry::link(shown.visit, shown.job, RETRY.label, [BEGINNING, ""], Look::Plain)),
             _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
             _ if shown.job.cleanup_until_ms.is_some() => (button(FORCE_CANCEL)),
+            JobState::Suspended if shown.job.recalled_from.is_some() => { (button(RESEND)) (button(RUN_HERE)) (button(CANCEL)) }
+            JobState::Queued if shown.job.recalled_from.is_some() => { (button(RESEND)) (button(CANCEL)) }
             JobState::Suspended => { (button(RESUME)) (button(CANCEL)) }
             JobState::Transferring => { (button(RECALL)) (button(CANCEL)) }
             _ => { (button(PAUSE)) (button(CANCEL)) }

@@ -40,8 +40,8 @@ pub(crate) struct Flags {
     /// Restart even if the site is then unavailable until the node is back
     #[arg(long)]
     force: bool,
-    /// Time for each node to come back
-    #[arg(long, value_parser = parse_duration, value_name = "DURATION", default_value = "5m")]
+    /// Time for each node to finish its running steps and come back
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION", default_value = "10m")]
     timeout: Duration,
 }
 
@@ -85,7 +85,7 @@ pub(in crate::commands) async fn restart(
 ) -> Result<NamedNode, Error> {
     let began = Instant::now();
     let named = target.run(session, operation, Restart { node: target.node.clone(), force, services: false }).await?;
-    render::say(&format!("Node {} is restarting.", named.node));
+    render::say(&format!("Node {} is restarting. Its running steps finish first.", named.node));
     target.verify(session, timeout).await?;
     render::say(&format!("Node {} is back after {:.1} s.", named.node, began.elapsed().as_secs_f64()));
     Ok(named)

@@ -55,6 +55,7 @@ pub(super) fn start(
     operations.tasks.spawn(services.run(Machine {
         settings: host,
         allowed,
+        is_stopping: around.process.stop_requests.stop.subscribe(),
         data_dir: settings.data_dir.clone(),
         listen: settings.listen.ip(),
         site: parts.identity.site.clone(),

@@ -8,6 +8,7 @@ use fleet_maintenance::Program;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::sync::watch;
 
+use super::signals::StopRequests;
 use crate::config::{Configuration, Settings};
 
 /// The parts. Cheap to clone.
@@ -23,18 +24,27 @@ pub struct Process {
     pub(crate) logs: Logs,
     /// The program file, which a requested restart executes again.
     pub(crate) program: Program,
+    /// The signals to stop.
+    pub(crate) stop_requests: StopRequests,
     client: Arc<OnceLock<reqwest::Client>>,
 }
 
 impl Process {
     /// A process that has started with `settings`.
-    pub fn new(settings: Settings, configuration: Configuration, metrics: PrometheusHandle, logs: Logs) -> Self {
+    pub fn new(
+        settings: Settings,
+        configuration: Configuration,
+        metrics: PrometheusHandle,
+        logs: Logs,
+        stop_requests: StopRequests,
+    ) -> Self {
         Self {
             settings: watch::Sender::new(settings),
             configuration: Arc::new(configuration),
             metrics,
             logs,
             program: Program::current(),
+            stop_requests,
             client: Arc::default(),
         }
     }

@@ -1,5 +1,7 @@
 //! Stop requests for a node: SIGTERM, Ctrl-C, or closed standard input if the parent process selected that. SIGHUP, which a
-//! closed terminal also sends, reloads the configuration and never stops a node.
+//! closed terminal also sends, reloads the configuration and never stops a node. A second signal to stop interrupts running steps.
+
+use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
 use tokio::io::AsyncReadExt;
@@ -8,22 +10,43 @@ use tokio::sync::watch;
 use crate::daemon::Process;
 use crate::platform::ReloadRequests;
 
-/// A value that turns true when the process must stop, and the requests to reload.
+/// Signals within this time count as one, because a parent process may pass on a signal that the node has also received.
+const SAME_SIGNAL_WITHIN: Duration = Duration::from_secs(1);
+
+/// The requests to stop this process. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct StopRequests {
+    /// Turns true when the process must stop.
+    pub(crate) stop: watch::Sender<bool>,
+    /// Turns true when it must not wait for running steps any longer.
+    pub(crate) hurry: watch::Sender<bool>,
+}
+
+/// The requests to stop, and those to reload.
 ///
 /// # Errors
 /// If the signals cannot be watched.
-pub fn watch_signals() -> Result<(watch::Sender<bool>, watch::Receiver<bool>, ReloadRequests), Error> {
+pub fn watch_signals() -> Result<(StopRequests, ReloadRequests), Error> {
     let failed = |source: std::io::Error| Error::new(ErrorKind::Internal, "watch for signals").with_source(source);
     let termination = crate::platform::termination().map_err(failed)?;
     let reloads = crate::platform::reload_requests().map_err(failed)?;
-    let (sender, receiver) = watch::channel(false);
-    let stop = sender.clone();
+    let requests = StopRequests::default();
+    let StopRequests { stop, hurry } = requests.clone();
+
     // The task ends with the process.
     tokio::spawn(async move {
         termination.await;
         stop.send_replace(true);
+
+        tokio::time::sleep(SAME_SIGNAL_WITHIN).await;
+        match crate::platform::termination() {
+            Ok(second) => second.await,
+            Err(error) => return tracing::warn!(%error, "cannot watch for a second signal to stop"),
+        }
+        tracing::warn!("second signal to stop: interrupting the running steps");
+        hurry.send_replace(true);
     });
-    Ok((sender, receiver, reloads))
+    Ok((requests, reloads))
 }
 
 /// Reloads the configuration of `process` at each of the `requests`.

@@ -15,6 +15,7 @@ use fleet_node::actor_mesh::Links;
 use fleet_replication::Group;
 use fleet_sites::SiteLinks;
 use fleet_trust::audit::AuditLog;
+use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
 use crate::daemon::health::process_status::ProcessStatus;
@@ -46,14 +47,28 @@ pub(crate) struct Started {
 }
 
 impl Started {
-    /// Stops all parts and forgets them. Running jobs have `grace` to end, and running calls `listener_grace`.
-    pub(crate) async fn stop(&mut self, standing: &ProcessStatus, grace: Duration, listener_grace: Duration) {
+    /// Hands back the jobs of the node. Running steps have `grace` to end, unless `hurry` turns true.
+    pub(crate) async fn finish_steps(&mut self, grace: Duration, mut hurry: watch::Receiver<bool>) {
+        let Some(node) = self.node.take() else { return };
+        let jobs = node.observe().await.robot.map_or(0, |robot| robot.jobs);
+        if jobs > 0 {
+            tracing::info!(jobs, limit = ?grace, "waiting for running steps; a second signal to stop interrupts them");
+        }
+
+        // The process has the sender, so the wait cannot fail.
+        let hurried = async move { drop(hurry.wait_for(|is_hurried| *is_hurried).await) };
+        node.stop_unless_hurried(grace, hurried).await;
+        // An actor that did not stop in time must not run beside those of the next start.
+        node.abandon();
+    }
+
+    /// Stops all parts and forgets them. Running calls have `listener_grace` to end.
+    pub(crate) async fn stop(&mut self, standing: &ProcessStatus, listener_grace: Duration) {
         let Self { membership, group, effects, sites, node, links, operations, audit, listener, tasks } =
             std::mem::take(self);
 
         if let Some(node) = node {
-            node.stop(grace).await;
-            // An actor that did not stop in time must not run beside those of the next start.
+            node.stop(Duration::ZERO).await;
             node.abandon();
         }
         if let Some(effects) = effects

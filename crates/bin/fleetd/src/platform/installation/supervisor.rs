@@ -22,7 +22,7 @@ use super::{POLL_EVERY, failed, own_program};
 pub(super) const INSTALL_VARIABLES: [&str; 5] =
     ["FLEET_SEED", "FLEET_SEEDS", "FLEET_TOKEN", "FLEET_TOKEN_FILE", "FLEET_PASSWORD"];
 /// The time that a node gets to stop, in addition to its `stop.grace-ms`.
-pub(super) const STOP_MARGIN: Duration = Duration::from_secs(20);
+pub(super) const STOP_MARGIN: Duration = Duration::from_secs(60);
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 /// The exit code that needs an operator: the token is not valid, or the node was removed from the fleet.
 const REFUSED_CODE: i32 = ErrorKind::Unauthenticated.exit_code() as i32;
