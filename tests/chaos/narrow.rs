@@ -105,10 +105,7 @@ async fn deploy(testbed: &Testbed, count: usize, seed: u64) {
     let (client, mut random) = (testbed.cluster.client_with(&[0], CALL_TIMEOUT, CALL_TIMEOUT), Random::new(seed));
     let files: Vec<Vec<u8>> = (0..count).map(|number| definition(number, &mut random)).collect();
     for files in files.chunks(TOGETHER) {
-        client
-            .deploy(v1::DeployRequest { files: files.to_vec(), applies_starts: false })
-            .await
-            .expect("it is accepted");
+        client.deploy(v1::DeployRequest { files: files.to_vec(), ..Default::default() }).await.expect("it is accepted");
     }
     for node in 0..SITES[0].1 as usize {
         until_same(testbed, node, CALL_TIMEOUT).await;

@@ -23,7 +23,7 @@ fn workflow(version: &str, answer: u32) -> Vec<u8> {
 }
 
 async fn deploy(client: &FleetConnection, version: &str, answer: u32) -> Result<v1::DeployResponse, fleet_core::Error> {
-    client.deploy(v1::DeployRequest { files: vec![workflow(version, answer)], applies_starts: false }).await
+    client.deploy(v1::DeployRequest { files: vec![workflow(version, answer)], ..Default::default() }).await
 }
 
 async fn delete(client: &FleetConnection, version: &str) {

@@ -47,7 +47,7 @@ async fn killed_robots_cause_no_second_child() {
     let (recorder, client) = (Recorder::start().await, cluster.client());
     let inner = workflows::calls_with_output(&recorder.url(), "inner", 3, 1_500);
     client
-        .deploy(v1::DeployRequest { files: vec![inner.clone()], applies_starts: false })
+        .deploy(v1::DeployRequest { files: vec![inner.clone()], ..Default::default() })
         .await
         .expect("it is deployed");
     let post = |step: &str, ms: u32| {
@@ -64,7 +64,7 @@ async fn killed_robots_cause_no_second_child() {
     recorder.until_requested("inner0").await;
     let first = id_of(&children(&client, &parent).await[0]);
     let later = versioned(&inner, "2.0.0");
-    client.deploy(v1::DeployRequest { files: vec![later], applies_starts: false }).await.expect("it is deployed");
+    client.deploy(v1::DeployRequest { files: vec![later], ..Default::default() }).await.expect("it is deployed");
     restart_robot_of(&mut cluster, &first).await;
     recorder.until_requested("parallel").await;
     restart_robot_of(&mut cluster, &parent).await;
@@ -86,7 +86,7 @@ async fn child_ends_with_its_parent_and_recursion_is_limited() {
     let waits = workflows::document("waits", &json!([{ "w": { "wait": { "hours": 1 } } }]));
     let itself = workflows::document("itself", &json!([{ "again": run("itself", &json!({})) }]));
     client
-        .deploy(v1::DeployRequest { files: vec![waits, itself.clone()], applies_starts: false })
+        .deploy(v1::DeployRequest { files: vec![waits, itself.clone()], ..Default::default() })
         .await
         .expect("they are deployed");
 

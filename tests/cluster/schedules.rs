@@ -66,7 +66,7 @@ fn workflow(version: &str, schedule: &str) -> Vec<u8> {
 
 /// Deploys a version on the node at `index`, and returns the reported change of its schedule.
 async fn deploy(cluster: &Cluster, index: usize, version: &str, schedule: &str) -> String {
-    let request = v1::DeployRequest { files: vec![workflow(version, schedule)], applies_starts: false };
+    let request = v1::DeployRequest { files: vec![workflow(version, schedule)], ..Default::default() };
     let response = cluster.client_of(&[index]).deploy(request).await.expect("the file is valid");
     assert_eq!(response.workflows[0].schedule_error, "");
     response.workflows[0].schedule.clone()
@@ -86,7 +86,7 @@ async fn deployments_create_change_and_remove_a_schedule() {
     assert_eq!(operator.json(&["schedule", "list"]).await["schedules"], json!([]));
     let (client, files) = (cluster.client(), vec![workflow("2.0.0", "schedule: {cron: often}")]);
     let refused =
-        client.deploy(v1::DeployRequest { files, applies_starts: false }).await.expect_err("the expression is invalid");
+        client.deploy(v1::DeployRequest { files, ..Default::default() }).await.expect_err("the expression is invalid");
     assert!(refused.message.contains("has 1 fields"), "{refused}");
 }
 
@@ -98,7 +98,7 @@ async fn input_that_fails_the_schema_is_refused_or_warned_of() {
     let files = vec![workflow("1.0.0", &format!("{NEEDS_CUSTOMER}\nschedule: {{cron: '@daily'}}"))];
     let refused = cluster
         .client()
-        .deploy(v1::DeployRequest { files, applies_starts: false })
+        .deploy(v1::DeployRequest { files, ..Default::default() })
         .await
         .expect_err("each job would fail");
     assert!(refused.message.contains("customer"), "{refused}");
@@ -134,7 +134,7 @@ async fn schedule_follows_releases_or_shows_that_it_is_pinned() {
     deploy(&cluster, 0, "1.0.0", "").await;
     operator.must(&words("schedule create pinned shop/daily --every 1h")).await;
     operator.until_accepted(&words("schedule create follows shop/daily --every 1h --follow-latest")).await;
-    let request = v1::DeployRequest { files: vec![workflow("1.1.0", "")], applies_starts: false };
+    let request = v1::DeployRequest { files: vec![workflow("1.1.0", "")], ..Default::default() };
     let deployed = cluster.client_of(&[cluster.leader(&[0, 1, 2]).await]).deploy(request).await.expect("it is valid");
     assert_eq!(deployed.workflows[0].pinned_schedules, ["pinned"]);
     until_member(&operator, "follows", "workflow", "shop/daily:1.1.0").await;

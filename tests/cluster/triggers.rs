@@ -182,8 +182,20 @@ async fn excess_requests_are_refused_and_accepted_ones_have_jobs() {
     let later = post(&cluster, "orders", &[("X-GitHub-Delivery", "2")]).await;
     assert_eq!(jobs_of(&operator, "orders", 2).await, [first.job(), later.job()]);
     operator.must(&["schedule", "pause", "orders"]).await;
-    assert_eq!(post(&cluster, "orders", &[]).await.status, 409, "a paused schedule would start no job");
-    operator.must(&["trigger", "delete", "orders"]).await;
+    let waiting = post(&cluster, "orders", &[]).await;
+    let shown = operator.json(&["trigger", "get", "orders"]).await;
+    assert_eq!(
+        json!([waiting.status, shown["waiting"], shown["waitingReason"]]),
+        json!([202, 1, "the schedule is paused"])
+    );
+    operator.must(&["schedule", "resume", "orders"]).await;
+    assert_eq!(jobs_of(&operator, "orders", 3).await[2], waiting.job());
+
+    operator.must(&["schedule", "pause", "orders"]).await;
+    post(&cluster, "orders", &[]).await;
+    let refusal = operator.try_run(&["trigger", "delete", "orders"]).await.expect_err("a start waits");
+    assert!(refusal.contains("`--discard 1`"), "{refusal}");
+    operator.must(&["trigger", "delete", "orders", "--discard", "1"]).await;
     assert!(operator.try_run(&["schedule", "get", "orders"]).await.is_err(), "its schedule is deleted too");
 }
 

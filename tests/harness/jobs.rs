@@ -31,7 +31,7 @@ pub(crate) async fn create_schedule(client: &FleetConnection, name: &str, plan: 
         workflow: set_only(),
         plan: Some(plan),
         create: true,
-        deployed: false,
+        ..Default::default()
     };
     let created = until("the site to accept schedules", START_BOUND, || async {
         client.put_schedule(request.clone()).await.map_err(|error| error.to_string())

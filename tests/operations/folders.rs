@@ -138,6 +138,33 @@ async fn removed_settings_and_drift_go_but_pauses_stay() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_objects_are_created_and_exported_stopped() {
+    let (cluster, operator, shop) = start("apply-stopped").await;
+    shop.write("order.yaml", &order("1.0.0", "schedule: {every: {seconds: 1}}"));
+    shop.write(
+        "fleet.yaml",
+        "name: shop
+queues: {orders: {paused: true}}
+schedules: {often: {workflow: shop/order, everyMs: 1000, paused: true}, shop/order: {paused: true}, rows: {paused: true}}
+triggers: {rows: {workflow: shop/order, poll: shop/order, itemKey: .id, includeExisting: true, disabled: true}}",
+    );
+    shop.apply("").await;
+    assert_eq!(shop.apply("--check").await, "");
+    assert_eq!(operator.json(&words("job list")).await["jobs"], json!([]));
+
+    let copy = Checkout::new(&cluster, &operator, "copy");
+    operator.must(&["export", &copy.path, "--name", "shop"]).await;
+    for line in ["queue resume orders", "schedule resume rows", "trigger enable rows", "schedule delete often --yes"] {
+        operator.must(&words(line)).await;
+    }
+    let expected = "update queue orders, update trigger rows, update schedule rows, create schedule often";
+    assert_eq!(copy.apply("").await, expected);
+    assert_eq!(copy.apply("--check").await, "");
+    let often = operator.json(&words("schedule get often")).await;
+    assert_eq!(json!([often["paused"], often["started"]]), json!([true, 0]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn prune_deletes_only_what_the_folder_created() {
     let (cluster, operator, shop) = start("apply-prune").await;
     let bank = Checkout::new(&cluster, &operator, "bank");

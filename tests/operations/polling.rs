@@ -72,13 +72,15 @@ async fn new_items_start_jobs_and_problems_are_shown() {
     until_error(&operator, "the sheet is gone").await;
 
     set_rows(&operator, json!([{ "id": 1 }])).await;
+    until_error(&operator, "1 of its items count as existing").await;
+    operator.must(&words("trigger enable rows")).await;
     until_trigger(&operator, "the first list", |trigger| trigger["error"].is_null()).await;
     set_rows(&operator, json!([{ "name": "blank" }, { "id": 2 }])).await;
     until_error(&operator, "item 1 has no key").await;
 
     operator.must(&words("schedule pause rows")).await;
     set_rows(&operator, json!([{ "id": 1 }, { "id": 2, "changed": true }, { "id": 3 }])).await;
-    until_error(&operator, "its schedule starts no jobs now").await;
+    until_trigger(&operator, "the waiting item", |trigger| trigger["waiting"] == 1).await;
     operator.must(&words("trigger set rows --remember 7d")).await;
     operator.must(&words("schedule resume rows")).await;
     until_counted_once(&operator, 2..4).await;

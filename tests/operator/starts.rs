@@ -111,7 +111,7 @@ do: [{a: {set: {a: 1}}}]";
     assert!(deploy(&office, timed, 0).await["warnings"].is_null());
 
     for start in [&poll, &Value::Null] {
-        let request = v1::DeployRequest { files: vec![file("rows", "9.0.0", start)], applies_starts: false };
+        let request = v1::DeployRequest { files: vec![file("rows", "9.0.0", start)], ..Default::default() };
         let refused = cluster.client().deploy(request).await.expect_err("the client would not apply it");
         assert!(refused.message.contains("would not apply"), "{refused}");
     }

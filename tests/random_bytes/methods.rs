@@ -199,7 +199,9 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             v1::PutTriggerRequest { name: text("noise"), settings, ..Default::default() }.encode_to_vec()
         }
         Method::FleetListTriggers => v1::ListTriggersRequest { name: text("noise") }.encode_to_vec(),
-        Method::FleetControlTrigger => v1::ControlTriggerRequest { name: text("noise"), action: 1 }.encode_to_vec(),
+        Method::FleetControlTrigger => {
+            v1::ControlTriggerRequest { name: text("noise"), action: 1, discard: 0 }.encode_to_vec()
+        }
         Method::FleetFireTrigger => {
             v1::FireTriggerRequest { name: text("noise"), trigger_id: id(), event, ..Default::default() }
                 .encode_to_vec()
@@ -331,7 +333,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::LogsListNodeLogs => v1::ListNodeLogsRequest { job, grep: site, ..Default::default() }.encode_to_vec(),
         Method::LogsArchiveLogs => v1::ArchiveLogsRequest { node, older_than_ms: 7 }.encode_to_vec(),
         Method::CatalogDeploy => {
-            v1::DeployRequest { files: vec![workflows::set_only()], applies_starts: false }.encode_to_vec()
+            v1::DeployRequest { files: vec![workflows::set_only()], ..Default::default() }.encode_to_vec()
         }
         Method::CatalogListWorkflows => {
             let (namespace, page) = (text("a"), text("a/b:1.0.0"));

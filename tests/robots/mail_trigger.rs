@@ -134,7 +134,7 @@ async fn mail_waits_while_its_trigger_shows_an_error() {
     until_error(&operator, "Missing").await;
     operator.must(&words("schedule pause inbox")).await;
     operator.must(&words("trigger set inbox --folder INBOX")).await;
-    until_error(&operator, "starts no jobs now").await;
+    until_trigger(&operator, "the waiting mail", |trigger| trigger["waiting"] == 1).await;
     operator.must(&words("schedule resume inbox")).await;
 
     until_trigger(&operator, "the event", |trigger| trigger["fired"] == 1 && trigger["error"].is_null()).await;

@@ -54,6 +54,7 @@ pub(crate) fn create(site: SiteName) -> Action {
         next: Some(FIRST),
         is_new: true,
         is_deployed: false,
+        added: Default::default(),
     })
 }
 

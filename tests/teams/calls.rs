@@ -183,7 +183,7 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
             ..Default::default()
         }),
         Method::FleetListTicks => foreign(&v1::ListTicksRequest { schedule: name, ..Default::default() }),
-        Method::CatalogDeploy => foreign(&v1::DeployRequest { files: vec![workflow], applies_starts: false }),
+        Method::CatalogDeploy => foreign(&v1::DeployRequest { files: vec![workflow], ..Default::default() }),
         Method::CatalogGetWorkflow => foreign(&v1::GetWorkflowRequest { namespace, name, version, confirmed: false }),
         Method::CatalogDeleteWorkflow => foreign(&v1::DeleteWorkflowRequest { namespace, name, version }),
         _ => return None,

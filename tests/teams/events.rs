@@ -103,13 +103,9 @@ async fn closed_form_says_so(teams: &Teams) {
 
 async fn trigger_outlives_its_schedule(teams: &Teams, workflow: &str) {
     let deleted = teams.admin.run(&words("schedule delete pay --yes")).await;
-    assert!(deleted.code == Some(0) && deleted.stderr.contains("readable by all workflows"), "{deleted:?}");
+    assert!(deleted.code == Some(0) && deleted.stderr.contains("refuses all further events"), "{deleted:?}");
 
-    assert!(teams.call_webhook("pay", "public").await["jobId"].is_null());
-    assert!(trigger_error(teams, "pay").await.contains("its schedule was deleted"));
-    let published = events(&teams.admin, "order.paid").await;
-    let origin = &published.last().expect("an event")["origin"];
-    assert_eq!(*origin, json!({ "kind": "trigger", "name": "pay", "namespace": null }));
+    assert!(trigger_error(teams, "pay").await.contains("its schedule was deleted, so it accepts no events"));
 
     teams.admin.must(&["trigger", "set", "pay", "--workflow", workflow]).await;
     assert!(teams.call_webhook("pay", "signed").await["jobId"].is_string());

@@ -60,6 +60,7 @@ pub(super) fn create_schedule() -> Action {
         next: Some(START.saturating_add(INTERVAL)),
         is_new: true,
         is_deployed: false,
+        added: Default::default(),
     }))
 }
 

@@ -98,7 +98,7 @@ impl CatalogService {
         let mut workflows = Vec::with_capacity(deployed.len());
         for (((one, schedule), pinned_schedules), start) in deployed.into_iter().zip(schedules).zip(pinned).zip(starts)
         {
-            let result = self.schedule(&rows, &one.name, schedule).await;
+            let result = self.schedule(&rows, &one.name, schedule, request.pauses_schedules).await;
             let is_latest = scheduling::is_latest(scheduling::versions(&rows, &one.name), &one.name);
             let (declared_start, history) = if is_latest { start } else { Default::default() };
             workflows.push(v1::DeployedWorkflow {

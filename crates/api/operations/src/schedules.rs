@@ -23,14 +23,14 @@ operations! {
     /// Change settings of a schedule; all others stay as they are
     SET: Change => PutSchedule = "schedule set", FleetPutSchedule, Patch "/schedules/{schedule}", set;
     /// Delete a schedule; its jobs continue
-    DELETE: Which => ControlledSchedule = "schedule delete", FleetControlSchedule, Delete "/schedules/{schedule}", delete;
+    DELETE: Discarding => ControlledSchedule = "schedule delete", FleetControlSchedule, Delete "/schedules/{schedule}", delete;
     /// Start no jobs until the schedule is resumed
     PAUSE: Which => ControlledSchedule = "schedule pause", FleetControlSchedule, Post "/schedules/{schedule}/pause", pause;
-    /// Start jobs again; times during the pause are skipped
-    RESUME: Which => ControlledSchedule = "schedule resume", FleetControlSchedule, Post "/schedules/{schedule}/resume", resume;
+    /// Start jobs again; the events of the pause get their jobs, and its times are skipped
+    RESUME: Discarding => ControlledSchedule = "schedule resume", FleetControlSchedule, Post "/schedules/{schedule}/resume", resume;
     /// Start a job now
     TRIGGER: Which => ControlledSchedule = "schedule trigger", FleetControlSchedule, Post "/schedules/{schedule}/trigger", trigger;
-    /// Start a job for each time of a past range, one after the other
+    /// Start a job for each time of a past range that had none, one after the other
     BACKFILL: Range => ControlledSchedule = "schedule backfill", FleetControlSchedule, Post "/schedules/{schedule}/backfill", backfill;
     /// Start no further jobs of a backfill
     CANCEL_BACKFILL: Which => ControlledSchedule = "schedule cancel-backfill", FleetControlSchedule, Delete "/schedules/{schedule}/backfill", cancel_backfill;
@@ -43,6 +43,16 @@ operations! {
 pub struct Which {
     /// Name of the schedule. In an address, write `/` as `%2F`.
     pub schedule: String,
+}
+
+/// Selects a schedule, and may drop its waiting starts.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct Discarding {
+    /// Name of the schedule. In an address, write `/` as `%2F`.
+    pub schedule: String,
+    /// Drop the events that wait for their jobs, if there are at most this many.
+    #[serde(default)]
+    pub discard: u64,
 }
 
 /// The settings of a schedule, named as in the schedule itself. At most one of `cron`, `everyMs`, `afterMs`, `at` and `on` is
@@ -70,7 +80,7 @@ pub struct Settings {
     pub priority: Option<u32>,
     /// While an earlier job has not ended: `queue` (default), `allow`, `skip` or `cancel-previous`.
     pub overlap: Option<String>,
-    /// For missed times: `last` (default), `none` or `all`.
+    /// For missed times: `last`, `none` or `all`. The default is `all` if the workflow reads its scheduled time, else `last`.
     pub catch_up: Option<String>,
     /// Do not catch up on times that are older than this, milliseconds. The default is a day.
     pub catch_up_within_ms: Option<u64>,
@@ -171,10 +181,15 @@ pub struct New {
 }
 
 async fn create(calls: Calls, new: New) -> Result<PutSchedule, Error> {
-    let workflow = new.source.required(&calls).await?;
+    create_paused_if(&calls, new, false).await
+}
+
+/// Creates a schedule that may be `paused` before its first job.
+pub(crate) async fn create_paused_if(calls: &Calls, new: New, paused: bool) -> Result<PutSchedule, Error> {
+    let workflow = new.source.required(calls).await?;
     let plan = Some(new.settings.into());
-    let request = v1::PutScheduleRequest { name: new.name, workflow, plan, create: true, deployed: false };
-    put(&calls, request).await
+    let request = v1::PutScheduleRequest { name: new.name, workflow, plan, create: true, deployed: false, paused };
+    put(calls, request).await
 }
 
 async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedule, Error> {
@@ -209,20 +224,20 @@ pub struct Change {
 async fn set(calls: Calls, change: Change) -> Result<PutSchedule, Error> {
     let workflow = change.source.optional(&calls).await?;
     let plan = Some(change.settings.into());
-    let request = v1::PutScheduleRequest { name: change.schedule, workflow, plan, create: false, deployed: false };
+    let request = v1::PutScheduleRequest { name: change.schedule, workflow, plan, ..Default::default() };
     put(&calls, request).await
 }
 
-async fn delete(calls: Calls, which: Which) -> Result<ControlledSchedule, Error> {
-    control(&calls, which, v1::ScheduleAction::Delete).await
+async fn delete(calls: Calls, which: Discarding) -> Result<ControlledSchedule, Error> {
+    discard_and(&calls, which, v1::ScheduleAction::Delete).await
 }
 
 async fn pause(calls: Calls, which: Which) -> Result<ControlledSchedule, Error> {
     control(&calls, which, v1::ScheduleAction::Pause).await
 }
 
-async fn resume(calls: Calls, which: Which) -> Result<ControlledSchedule, Error> {
-    control(&calls, which, v1::ScheduleAction::Resume).await
+async fn resume(calls: Calls, which: Discarding) -> Result<ControlledSchedule, Error> {
+    discard_and(&calls, which, v1::ScheduleAction::Resume).await
 }
 
 async fn trigger(calls: Calls, which: Which) -> Result<ControlledSchedule, Error> {
@@ -234,6 +249,15 @@ async fn control(calls: &Calls, which: Which, action: v1::ScheduleAction) -> Res
     let job_id = if is_trigger { JobId::generate().as_bytes().to_vec() } else { Vec::new() };
     let name = which.schedule;
     send(calls, v1::ControlScheduleRequest { name, action: action.into(), job_id, ..Default::default() }).await
+}
+
+async fn discard_and(
+    calls: &Calls,
+    which: Discarding,
+    action: v1::ScheduleAction,
+) -> Result<ControlledSchedule, Error> {
+    let Discarding { schedule: name, discard } = which;
+    send(calls, v1::ControlScheduleRequest { name, action: action.into(), discard, ..Default::default() }).await
 }
 
 async fn send(calls: &Calls, request: v1::ControlScheduleRequest) -> Result<ControlledSchedule, Error> {
@@ -250,6 +274,9 @@ pub struct Range {
     pub from: Moment,
     /// Start no jobs for the times from this one on. The default is now.
     pub to: Option<Moment>,
+    /// Also start jobs for the times that had one.
+    #[serde(default)]
+    pub again: bool,
 }
 
 async fn backfill(calls: Calls, range: Range) -> Result<ControlledSchedule, Error> {
@@ -259,6 +286,8 @@ async fn backfill(calls: Calls, range: Range) -> Result<ControlledSchedule, Erro
         job_id: JobId::generate().as_bytes().to_vec(),
         from_ms: range.from.ms(),
         to_ms: range.to.map_or(0, Moment::ms),
+        again: range.again,
+        discard: 0,
     };
     send(&calls, request).await
 }

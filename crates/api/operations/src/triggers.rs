@@ -26,8 +26,8 @@ operations! {
     /// Change settings of a trigger; all others stay as they are
     SET: Change => Trigger = "trigger set", FleetPutTrigger, Patch "/triggers/{trigger}", set;
     /// Delete a trigger and the schedule that was created with it; its jobs continue
-    DELETE: Which => Trigger = "trigger delete", FleetControlTrigger, Delete "/triggers/{trigger}", delete;
-    /// Create events again
+    DELETE: Deletion => Trigger = "trigger delete", FleetControlTrigger, Delete "/triggers/{trigger}", delete;
+    /// Create events again; for an enabled trigger, clear the error that outlasts polls
     ENABLE: Which => Trigger = "trigger enable", FleetControlTrigger, Post "/triggers/{trigger}/enable", enable;
     /// Create no events until the trigger is enabled
     DISABLE: Which => Trigger = "trigger disable", FleetControlTrigger, Post "/triggers/{trigger}/disable", disable;
@@ -38,6 +38,32 @@ operations! {
 pub struct Which {
     /// Name of the trigger.
     pub trigger: String,
+}
+
+/// Selects a trigger to delete.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct Deletion {
+    /// Name of the trigger.
+    pub trigger: String,
+    /// Drop the events that wait for their jobs, if there are at most this many.
+    #[serde(default)]
+    pub discard: u64,
+}
+
+impl Deletion {
+    /// The deletion that is refused if starts wait.
+    pub fn of(trigger: String) -> Self {
+        Self { trigger, discard: 0 }
+    }
+}
+
+/// How a new trigger begins, so that all of it applies to the first event.
+#[derive(Default)]
+pub(crate) struct Beginning {
+    /// The settings of its schedule, such as a queue.
+    pub(crate) schedule: Option<v1::SchedulePlan>,
+    pub(crate) is_disabled: bool,
+    pub(crate) is_schedule_paused: bool,
 }
 
 /// The settings of a trigger.
@@ -225,17 +251,12 @@ pub struct New {
 }
 
 async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
-    create_with_schedule(&calls, new, None).await
+    create_with(&calls, new, Beginning::default()).await
 }
 
-/// Creates a trigger whose `schedule` has its settings, such as a queue, before the first event.
-pub(crate) async fn create_with_schedule(
-    calls: &Calls,
-    new: New,
-    schedule: Option<v1::SchedulePlan>,
-) -> Result<Trigger, Error> {
+pub(crate) async fn create_with(calls: &Calls, new: New, beginning: Beginning) -> Result<Trigger, Error> {
     let kind = new.settings.kind();
-    Box::pin(put(calls, new.name, new.settings, new.source, Some(kind), schedule)).await
+    Box::pin(put(calls, new.name, new.settings, new.source, Some(kind), beginning)).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -249,7 +270,7 @@ pub struct Change {
 }
 
 async fn set(calls: Calls, change: Change) -> Result<Trigger, Error> {
-    put(&calls, change.trigger, change.settings, change.source, None, None).await
+    put(&calls, change.trigger, change.settings, change.source, None, Beginning::default()).await
 }
 
 /// Changes a trigger, or creates one of the `kind`.
@@ -259,7 +280,7 @@ async fn put(
     mut settings: Settings,
     source: Source,
     kind: Option<&str>,
-    schedule: Option<v1::SchedulePlan>,
+    beginning: Beginning,
 ) -> Result<Trigger, Error> {
     if let Some(deployed) = settings.poll.take() {
         settings.poll_file = Some(Source::deployed(deployed).required(calls).await?);
@@ -267,12 +288,15 @@ async fn put(
     let workflow = source.optional(calls).await?;
     let settings = v1::TriggerSettings::from(settings);
     let settings = Some(v1::TriggerSettings { source: kind.map(str::to_owned).or(settings.source), ..settings });
-    let request = v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow, schedule };
+    let Beginning { schedule, is_disabled: disabled, is_schedule_paused: schedule_paused } = beginning;
+    let request =
+        v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow, schedule, disabled, schedule_paused };
     Ok(Trigger::from(&calls.fleet(FleetClient::put_trigger, request).await?))
 }
 
-async fn delete(calls: Calls, which: Which) -> Result<Trigger, Error> {
-    control(&calls, which, v1::TriggerAction::Delete).await
+async fn delete(calls: Calls, Deletion { trigger: name, discard }: Deletion) -> Result<Trigger, Error> {
+    let request = v1::ControlTriggerRequest { name, action: v1::TriggerAction::Delete.into(), discard };
+    Ok(Trigger::from(&calls.fleet(FleetClient::control_trigger, request).await?))
 }
 
 async fn enable(calls: Calls, which: Which) -> Result<Trigger, Error> {
@@ -284,6 +308,6 @@ async fn disable(calls: Calls, which: Which) -> Result<Trigger, Error> {
 }
 
 async fn control(calls: &Calls, which: Which, action: v1::TriggerAction) -> Result<Trigger, Error> {
-    let request = v1::ControlTriggerRequest { name: which.trigger, action: action.into() };
+    let request = v1::ControlTriggerRequest { name: which.trigger, action: action.into(), discard: 0 };
     Ok(Trigger::from(&calls.fleet(FleetClient::control_trigger, request).await?))
 }

@@ -135,7 +135,9 @@ pub struct Deployment {
 
 async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflows, Error> {
     let files = deployment.files.into_iter().map(String::into_bytes).collect();
-    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files, applies_starts: true }).await?;
+    let response = calls
+        .fleet_once(CatalogClient::deploy, v1::DeployRequest { files, applies_starts: true, pauses_schedules: false })
+        .await?;
 
     let mut all = DeployedWorkflows::from(&response.workflows[..]);
     for (deployed, message) in all.workflows.iter_mut().zip(&response.workflows) {

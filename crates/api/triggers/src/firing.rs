@@ -9,6 +9,9 @@ use fleet_replication::command::{Action, Outcome, Publication, TriggerCommand};
 use fleet_site_access::check_reserve;
 use fleet_site_access::ending::until_ended;
 use fleet_site_access::{not_found, read_failed};
+use fleet_store::numbered::Added;
+use fleet_store::record::backlog::Obstacle;
+use fleet_store::record::trigger::AddedFiring;
 use fleet_store::record::{
     Content, Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing,
     Trigger,
@@ -16,10 +19,11 @@ use fleet_store::record::{
 use fleet_store::state::listing::listed;
 use fleet_store::state::tables::EVENT_KEYS;
 use fleet_store::state::{jobs, schedules, triggers};
-use fleet_store::{StateRead, StateReader};
+use fleet_store::{StateRead, StateReader, since};
 use fleet_workflow::cloud_event::CloudEvent;
 use serde_json::{Map, Value, json};
 
+use super::obstacle::disconnection;
 use super::request::plain_input;
 use super::{Hooks, deliveries};
 
@@ -94,7 +98,7 @@ impl Hooks {
         }
     }
 
-    /// Stores the event, and starts its job in the same entry if possible. `None` if its file or message was already reported.
+    /// Stores the event, with its job or its waiting start if possible. `None` if its file or message was already reported.
     async fn fire(
         &self,
         request: &v1::FireTriggerRequest,
@@ -104,9 +108,10 @@ impl Hooks {
     ) -> Result<Option<EventPlace>, Error> {
         let name = &request.name;
         check_reserve(&self.site, self.reserve_bytes)?;
-        check(name, trigger, schedule)?;
+        check(&self.site.reader()?, name, trigger, schedule)?;
+        let starts_can_wait = starts_can_wait(&self.site.reader()?)?;
         let is_direct = schedule.is_some_and(|schedule| starts_directly(schedule, trigger));
-        let input = job_input(request, trigger, &event, is_direct)?;
+        let input = is_direct.then(|| job_input(request, trigger, &event));
         let event = published(name, event, request.event.len(), is_direct)?;
         let content = self.store_event(name, schedule, event).await?;
         let input = match input {
@@ -118,10 +123,13 @@ impl Hooks {
             let seen = SeenFile { bytes: file.size_bytes, modified_ms: file.modified_ms };
             Some((node, Digest::from_slice(&file.path)?, seen))
         });
+        let fingerprint = request.file.as_ref().map(|file| &file.fingerprint).filter(|_| starts_can_wait);
+        let fingerprint = fingerprint.and_then(|bytes| Digest::from_slice(bytes)).map(|digest| digest.0.to_vec());
+        let added = Added(AddedFiring { fingerprint: fingerprint.unwrap_or_default() });
         let publication = Publication { type_name: trigger.event_type.clone(), key, content };
         let command = match &request.cursor {
             Some(step) => advance(name, trigger, step, Some((publication, input)))?,
-            None => TriggerCommand::Fire { name: name.clone(), id: trigger.id, publication, input, file },
+            None => TriggerCommand::Fire { name: name.clone(), id: trigger.id, publication, input, file, added },
         };
         match self.site.propose(Action::Trigger(Box::new(command))).await {
             Ok(Outcome::Published { place }) => Ok(Some(place)),
@@ -148,7 +156,7 @@ impl Hooks {
         self.site.store_content(envelope.to_string().into_bytes().into()).await
     }
 
-    /// Reports an event for which the schedule has not started `job`.
+    /// Reports an event for which `job` neither exists nor waits. Until all nodes are upgraded, a schedule can skip events.
     pub(crate) fn check_started(
         &self,
         request: &v1::FireTriggerRequest,
@@ -157,11 +165,16 @@ impl Hooks {
     ) -> Result<(), Error> {
         let (name, reader) = (request.name.as_str(), self.site.reader()?);
         let schedule = schedules::schedule(&reader, name).map_err(read_failed)?;
+        if let Some(schedule) = &schedule
+            && schedules::waiting_start(&reader, name, schedule.id, place).map_err(read_failed)?.is_some()
+        {
+            return Ok(());
+        }
         let recent = schedule.map(|schedule| schedule.recent).unwrap_or_default();
         let is_passed = recent.iter().any(|one| one.tick > place.0);
         let reason = match recent.iter().rev().find(|one| one.tick == place.0).map(|one| &one.result) {
             None if is_passed && listed(&reader, job).map_err(read_failed)?.is_none() => {
-                "this event arrived before, and its job was skipped or has been deleted"
+                "this event arrived before, and its job was skipped, discarded or deleted"
             }
             None | Some(OccurrenceResult::Started(_)) => return Ok(()),
             // A mail has no sender that waits for the reason, and an error would delay the next mail.
@@ -248,38 +261,54 @@ pub(crate) fn passes_body(trigger: &Trigger) -> bool {
     trigger.form().is_some() || trigger.webhook().is_some_and(|webhook| webhook.options.passes_body)
 }
 
-/// The input of the job that `event` starts directly, JSON. `None` if schedules read the event later.
-fn job_input(
-    request: &v1::FireTriggerRequest,
+/// The input of the job that `event` starts directly, JSON.
+fn job_input(request: &v1::FireTriggerRequest, trigger: &Trigger, event: &Map<String, Value>) -> Vec<u8> {
+    match passes_body(trigger) {
+        true => plain_input(event.get("data").unwrap_or(&Value::Null)).to_string().into_bytes(),
+        false => [b"[".as_slice(), &request.event, b"]"].concat(),
+    }
+}
+
+/// Whether all nodes of the site know waiting starts.
+pub(crate) fn starts_can_wait(reader: &StateReader) -> Result<bool, Error> {
+    Ok(jobs::site(reader).map_err(read_failed)?.gate >= since::WAITING_STARTS)
+}
+
+/// Why `schedule` takes no event of `trigger` now. Nothing is stored for a refused event, so its source still has it.
+fn schedule_refusal(
+    reader: &StateReader,
+    name: &str,
     trigger: &Trigger,
-    event: &Map<String, Value>,
-    is_direct: bool,
-) -> Result<Option<Vec<u8>>, Error> {
-    if !passes_body(trigger) {
-        return Ok(is_direct.then(|| [b"[".as_slice(), &request.event, b"]"].concat()));
-    }
-    if !is_direct {
-        let error = refused(
-            ErrorKind::FailedPrecondition,
-            &request.name,
-            "its schedule was deleted or waits for other events, so no job can get the body",
-        );
-        return Err(error.with_next_step(format!("Run `fleetctl trigger set {} --workflow WORKFLOW`.", request.name)));
-    }
-    Ok(Some(plain_input(event.get("data").unwrap_or(&Value::Null)).to_string().into_bytes()))
+    schedule: &Schedule,
+) -> Result<Option<Obstacle>, Error> {
+    let can_wait = trigger.can_wait() && starts_can_wait(reader)?;
+    let obstacle = schedules::obstacle(reader, name, schedule, site_clock().now()).map_err(read_failed)?;
+    Ok(obstacle.filter(|obstacle| !(can_wait && matches!(obstacle, Obstacle::Paused | Obstacle::EarlierJob))))
 }
 
 /// Refuses an event that would be lost, or comes too early.
-pub(crate) fn check(name: &str, trigger: &Trigger, schedule: Option<&Schedule>) -> Result<(), Error> {
+pub(crate) fn check(
+    reader: &StateReader,
+    name: &str,
+    trigger: &Trigger,
+    schedule: Option<&Schedule>,
+) -> Result<(), Error> {
     if trigger.is_disabled {
         return Err(refused(ErrorKind::FailedPrecondition, name, "it is disabled"));
     }
-    let now = site_clock().now();
-    let is_open = |schedule: &Schedule| schedule.is_active() && schedule.plan.is_open(now);
-    if !schedule.is_none_or(is_open) {
-        let error = refused(ErrorKind::FailedPrecondition, name, "its schedule starts no jobs now");
+    if let Some(reason) = disconnection(trigger, schedule) {
+        let error = refused(ErrorKind::FailedPrecondition, name, reason);
+        return Err(error.with_next_step(format!("Run `fleetctl trigger set {name} --workflow WORKFLOW`.")));
+    }
+    if let Some(schedule) = schedule
+        && let Some(obstacle) = schedule_refusal(reader, name, trigger, schedule)?
+    {
+        let error =
+            refused(ErrorKind::FailedPrecondition, name, &format!("its schedule starts no jobs now: {obstacle}"));
         return Err(error.with_next_step(format!("Run `fleetctl schedule get {name}`, and resume it if it is paused.")));
     }
+
+    let now = site_clock().now();
     let wait_ms = trigger.cooldown_left_ms(now);
     if wait_ms > 0 {
         let reason = format!("the cooldown ends in {wait_ms} ms");

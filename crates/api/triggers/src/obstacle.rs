@@ -27,19 +27,23 @@ pub fn shown_error(name: &str, trigger: &Trigger, schedule: Option<&Schedule>, n
     }
 }
 
+/// Why a trigger with a workflow refuses all events, until it gets a schedule for them again.
+pub(crate) fn disconnection(trigger: &Trigger, schedule: Option<&Schedule>) -> Option<&'static str> {
+    match schedule {
+        None => trigger.schedule.map(|_| "its schedule was deleted"),
+        Some(schedule) => (!takes_events(schedule, trigger)).then_some("its schedule no longer takes its events"),
+    }
+}
+
 fn obstacle(name: &str, trigger: &Trigger, schedule: Option<&Schedule>, now: Timestamp) -> Option<String> {
     let is_form = trigger.form().is_some();
-    let advice = format!("run `fleetctl trigger set {name} --workflow WORKFLOW`");
-    let Some(schedule) = schedule else {
-        let effect = if is_form { "the form answers 404" } else { "it starts no jobs itself" };
-        return trigger.schedule.map(|_| format!("its schedule was deleted, so {effect}; {advice}"));
-    };
-    if !takes_events(schedule, trigger) {
-        return Some(format!("its schedule no longer takes its events, so it starts no jobs itself; {advice}"));
+    if let Some(cause) = disconnection(trigger, schedule) {
+        let effect = if is_form { "the form answers 404" } else { "it accepts no events" };
+        return Some(format!("{cause}, so {effect}; run `fleetctl trigger set {name} --workflow WORKFLOW`"));
     }
 
     // Other triggers record an error when a closed schedule refuses an event.
-    let is_open = schedule.is_active() && schedule.plan.is_open(now);
+    let is_open = schedule.is_none_or(|schedule| schedule.is_active() && schedule.plan.is_open(now));
     (is_form && !trigger.is_disabled && !is_open).then(|| {
         format!("its schedule starts no jobs now, so the form answers 404; see `fleetctl schedule get {name}`")
     })

@@ -240,6 +240,10 @@ pub const RETRIES_MAX: u32 = 100;
 pub const SCHEDULED_JOBS_MAX: u64 = 100;
 /// The queue of schedules that name none. The first such schedule creates it, with a limit for running jobs.
 pub const SCHEDULES_QUEUE: &str = "schedules";
+/// With this many waiting starts, a schedule refuses the senders of its events.
+pub const WAITING_STARTS_MAX: u64 = 100_000;
+/// The same for the size of their inputs, bytes.
+pub const WAITING_STARTS_BYTES_MAX: u64 = 256 * MIB as u64;
 /// Most times in one backfill of a schedule.
 pub const BACKFILL_TIMES_MAX: usize = 1_000;
 /// Occurrences that a schedule remembers.

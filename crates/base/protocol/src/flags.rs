@@ -13,7 +13,7 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("key", "key"), ("namespaces", "namespaces"), ("retries", "retries"), ("workflow", "workflow"),
     ("per-key", "perKey"), ("hold-key", "holdKey"), ("replace-failed", "replaceFailed"),
     // Schedules
-    ("follow-latest", "followLatest"),
+    ("follow-latest", "followLatest"), ("discard", "discard"),
     // Retries
     ("again", "again"), ("keep", "keep"), ("input", "input"), ("from-beginning", "fromBeginning"),
     ("from", "from"), ("workflow-version", "workflowVersion"),

@@ -26,6 +26,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use crate::record::Payload;
 use crate::record::batch::AddedBatchFile;
 use crate::record::queue::AddedQueueRules;
+use crate::record::schedule::AddedSchedulePut;
+use crate::record::trigger::AddedFiring;
 use crate::since;
 
 /// The numbered fields of all parts of one record or command. Each type with an [`Added`] has a place here.
@@ -37,6 +39,12 @@ pub struct Additions {
     /// The fields of `BatchFile`.
     #[prost(message, optional, tag = "9")]
     pub batch_file: Option<AddedBatchFile>,
+    /// The fields of the command that creates or changes a schedule.
+    #[prost(message, optional, tag = "8")]
+    pub schedule_put: Option<AddedSchedulePut>,
+    /// The fields of the command that fires a trigger.
+    #[prost(message, optional, tag = "7")]
+    pub firing: Option<AddedFiring>,
 }
 
 impl Additions {
@@ -48,9 +56,13 @@ impl Additions {
 
     /// The oldest version of commands that knows all these fields; 0 if there are none.
     pub fn version(&self) -> u32 {
-        let Self { queue_rules, batch_file } = self;
-        let versions =
-            [queue_rules.as_ref().map(AddedQueueRules::version), batch_file.as_ref().map(|_| since::CONTINUED_ROWS)];
+        let Self { queue_rules, batch_file, schedule_put, firing } = self;
+        let versions = [
+            queue_rules.as_ref().map(AddedQueueRules::version),
+            batch_file.as_ref().map(|_| since::CONTINUED_ROWS),
+            schedule_put.as_ref().map(|_| since::WAITING_STARTS),
+            firing.as_ref().map(|_| since::WAITING_STARTS),
+        ];
         versions.into_iter().flatten().max().unwrap_or(0)
     }
 }

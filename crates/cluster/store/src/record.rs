@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod approval;
+pub mod backlog;
 pub mod batch;
 pub mod catalog;
 pub mod chain;
@@ -17,6 +18,7 @@ pub mod draft;
 pub mod event;
 pub mod graph;
 pub mod job;
+pub mod job_times;
 pub mod journal;
 pub mod known_site;
 pub mod lifecycle;

@@ -78,3 +78,5 @@ pub const CONTINUED_ROWS: u32 = 20;
 pub const OPEN_STEPS: u32 = 20;
 /// A recalled job is paused, and can be sent again.
 pub const PAUSED_RECALLS: u32 = 20;
+/// Starts that wait for their schedule, the times that had jobs, and the positions of polls.
+pub const WAITING_STARTS: u32 = 20;

@@ -16,6 +16,8 @@ use fleet_workflow::consumption::Consumption;
 const LATE_MAX: Duration = Duration::from_secs(60);
 /// Most missed ticks that one decision searches. Further ones stay due, so the next decision counts them.
 const MISSED_SEARCHED_MAX: u64 = 5_000;
+/// Most waiting ticks that are counted, which a list does for each schedule.
+const WAITING_COUNTED_MAX: u64 = 1_000;
 /// The steps in which the calendar of an `after` schedule is searched.
 const AFTER_STEP: Duration = Duration::from_secs(60);
 
@@ -119,6 +121,19 @@ pub fn past_ticks(schedule: &Schedule, from: Timestamp, to: Timestamp, limit: us
     let recurrence = within_limits(recurrence, plan)?.between(Some(from), Some(to));
     let ticks = std::iter::successors(recurrence.next_after(Timestamp(0)), |tick| recurrence.next_after(*tick));
     Ok(ticks.filter(|tick| Some(tick.0) != schedule.pending).take(limit).collect())
+}
+
+/// The number of ticks that wait for an earlier job of `schedule` at `now`. Very many are not counted completely.
+///
+/// # Errors
+/// `InvalidInput` if the timing or the calendar is invalid.
+pub fn waiting_ticks(schedule: &Schedule, now: Timestamp) -> Result<u64, Error> {
+    if schedule.pending.is_none() {
+        return Ok(0);
+    }
+    let Some(tick) = schedule.next.filter(|tick| *tick <= now && must_wait(schedule, 0)) else { return Ok(1) };
+    let further = recurrence(&schedule.plan, tick)?.map(|ticks| ticks.count_between(tick, now, WAITING_COUNTED_MAX).0);
+    Ok(2 + further.unwrap_or(0))
 }
 
 /// Whether the due tick of `schedule` must stay due, because the state machine would skip it while `running` jobs of the

@@ -49,6 +49,7 @@ async fn create_with(fleet: &Fleet, timing: Timing, overlap: Overlap, catch_up: 
         next,
         is_new: true,
         is_deployed: false,
+        added: Default::default(),
     };
     fleet.log.commit(Action::Schedule(Box::new(put))).await.unwrap().accepted().unwrap();
     first

@@ -143,7 +143,9 @@ pub(crate) fn of_schedule(
 ) -> Result<Option<v1::StreamConsumer>, Error> {
     let Timing::On { types, .. } = &schedule.plan.timing else { return Ok(None) };
     let standing = if schedule.is_active() { "active" } else { "paused" };
-    consumer(state, name, ("schedule", standing), types.clone(), schedule.read.0).map(Some)
+    let waiting = schedules::backlog(state, &name)?.map_or(0, |backlog| backlog.count);
+    let unread = consumer(state, name, ("schedule", standing), types.clone(), schedule.read.0)?;
+    Ok(Some(v1::StreamConsumer { pending: unread.pending + waiting, ..unread }))
 }
 
 fn consumer(

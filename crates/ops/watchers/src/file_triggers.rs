@@ -2,6 +2,7 @@
 //!
 //! A file that cannot be reported now is reported later, because the directory itself is the queue.
 
+mod fingerprint;
 mod listing;
 mod memory;
 mod pattern;
@@ -227,12 +228,15 @@ impl Watcher {
         let new = if trigger.cooldown_ms > 0 { &new[..new.len().min(1)] } else { new };
         for some in new.chunks(REPORTS_AT_ONCE) {
             let reports = some.iter().map(|file| async move {
+                // The robots of a shared directory have one list of files anyway.
+                let fingerprint = if about.node_id.is_empty() { None } else { fingerprint::of(file).await };
                 let request = v1::FireTriggerRequest {
                     event: self.event(&about.name, trigger, file),
                     file: Some(v1::TriggerFile {
                         path: Digest::of(file.path.as_bytes()).0.to_vec(),
                         size_bytes: file.file.bytes,
                         modified_ms: file.file.modified_ms,
+                        fingerprint: fingerprint.map(|digest| digest.0.to_vec()).unwrap_or_default(),
                     }),
                     ..about.clone()
                 };

@@ -5,6 +5,9 @@
 
 use std::any::Any;
 
+use fleet_protocol::pb::v1;
+use fleet_store::since;
+
 /// A field of a request that is newer than the floor.
 pub(crate) struct NewField {
     /// Whether a request sets it.
@@ -15,8 +18,16 @@ pub(crate) struct NewField {
     pub(crate) can: &'static str,
 }
 
-/// No request has gained such a field since the previous release.
-const NEW_FIELDS: &[NewField] = &[];
+const NEW_FIELDS: &[NewField] = &[NewField {
+    is_set: |message| {
+        message.downcast_ref().is_some_and(|request: &v1::PutScheduleRequest| request.paused)
+            || message
+                .downcast_ref()
+                .is_some_and(|request: &v1::PutTriggerRequest| request.disabled || request.schedule_paused)
+    },
+    version: since::WAITING_STARTS,
+    can: "create paused schedules and disabled triggers",
+}];
 
 /// The newest of the fields that `message` sets.
 pub(crate) fn newest_in(message: &dyn Any) -> Option<&'static NewField> {

@@ -57,7 +57,7 @@ pub(super) fn is_latest(versions: &[WorkflowRow], name: &WorkflowName) -> bool {
 impl CatalogService {
     /// Creates, changes or removes the schedule of the deployed workflow `name`, whose file has `schedule`. `rows` are all
     /// workflows. Returns `created`, `changed`, `unchanged` or `removed`; empty if the workflow has no schedule, or if a
-    /// higher version is deployed.
+    /// higher version is deployed. A new schedule is `paused` on request, or if it replaces a paused one at another site.
     ///
     /// # Errors
     /// The site's error. The workflow stays deployed, and deploying it again repeats the change.
@@ -66,6 +66,7 @@ impl CatalogService {
         rows: &[WorkflowRow],
         name: &WorkflowName,
         schedule: Option<WorkflowSchedule>,
+        paused: bool,
     ) -> Result<String, Error> {
         let versions = versions(rows, name);
         if !is_latest(versions, name) {
@@ -95,17 +96,23 @@ impl CatalogService {
         if earlier.is_empty() && target.is_none() {
             return Ok(String::new());
         }
-        let request = v1::PutScheduleRequest {
+        let mut request = v1::PutScheduleRequest {
             name: schedule_name,
             // Without a file, the request would remove the schedule.
             workflow: self.catalog.file(name)?.ok_or_else(|| not_found("workflow", &name.to_string()))?,
             deployed: true,
+            paused,
             ..v1::PutScheduleRequest::default()
         };
         let mut result = Ok(String::new());
         // The target comes last, because its result counts. An error at another site counts too.
         for site in earlier.iter().chain(&target) {
             let answer = self.fleet.put_schedule_at(site, request.clone()).await;
+            // A schedule that stays at its earlier site must not get a twin, which would start each job again.
+            if answer.as_ref().is_err_and(|error| error.kind == ErrorKind::FailedPrecondition) {
+                return answer.map(|answer| answer.result);
+            }
+            request.paused |= answer.as_ref().is_ok_and(|answer| answer.was_paused);
             result = result.and(answer.map(|answer| answer.result));
         }
         result.map(|result| if result == "none" { String::new() } else { result })

@@ -19,7 +19,8 @@ use fleet_schedule::Recurrence;
 use fleet_site_access::forward::answer;
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use fleet_store::numbered::Added;
+use fleet_store::record::schedule::{AddedSchedulePut, SCHEDULES_QUEUE};
 use fleet_store::record::{
     Authorship, CatchUp, Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName,
 };
@@ -45,6 +46,8 @@ pub(crate) struct WorkflowSchedule {
     /// The name of the trigger that this start declares.
     pub(crate) trigger: Option<String>,
     settings: v1::SchedulePlan,
+    /// Whether it reads the time for which its job was scheduled.
+    reads_time: bool,
 }
 
 impl WorkflowSchedule {
@@ -70,6 +73,7 @@ impl WorkflowSchedule {
             namespace: parsed.workflow.document.namespace.clone(),
             start: fleet_workflow::dsl::start::declaration(&parsed.workflow),
             settings: plan::of_workflow(&parsed.workflow),
+            reads_time: plan::reads_time(&parsed.workflow),
         })
     }
 
@@ -221,6 +225,7 @@ impl FleetService {
         Ok(v1::PutScheduleResponse {
             schedule: Some(self.schedule_now(request.name).await?),
             result: result.to_owned(),
+            was_paused: false,
         })
     }
 
@@ -232,10 +237,16 @@ impl FleetService {
         operation: &str,
     ) -> Result<v1::PutScheduleResponse, Error> {
         if !existing.is_some_and(|existing| existing.is_deployed) {
-            return Ok(v1::PutScheduleResponse { schedule: None, result: "none".to_owned() });
+            return Ok(v1::PutScheduleResponse { result: "none".to_owned(), ..v1::PutScheduleResponse::default() });
         }
-        self.propose_schedule(ScheduleCommand::Delete { name, only_deployed: true }, operation).await?;
-        Ok(v1::PutScheduleResponse { schedule: None, result: "removed".to_owned() })
+        let next_step = format!("Run `fleetctl schedule delete {name}` when no starts wait, or add `--discard` to it.");
+        let deleted = self.propose_schedule(ScheduleCommand::Delete { name, only_deployed: true }, operation).await;
+        deleted.map_err(|error| match error.kind {
+            ErrorKind::FailedPrecondition => error.with_next_step(next_step),
+            _ => error,
+        })?;
+        let was_paused = existing.is_some_and(|existing| existing.is_paused);
+        Ok(v1::PutScheduleResponse { schedule: None, result: "removed".to_owned(), was_paused })
     }
 
     /// The settings after `request`, and the definition of the jobs.
@@ -247,6 +258,7 @@ impl FleetService {
         existing: Option<&Schedule>,
     ) -> Result<(SchedulePlan, Content), Error> {
         let changed = existing.filter(|_| !request.create && !request.deployed);
+        let reads_time = changed.is_none() && file.as_ref().is_some_and(|file| file.reads_time);
         let base = match (changed, file) {
             (Some(existing), _) => plan::message(&existing.plan),
             (None, Some(file)) => file.settings,
@@ -258,7 +270,7 @@ impl FleetService {
         let changes = request.plan.clone().unwrap_or_default();
         let has_new_times = changed.is_none() || changes.cron.is_some();
         let zone = self.preferences.zone.as_deref().filter(|_| has_new_times);
-        let settings = plan::in_zone(plan::merged(base, changes), zone);
+        let settings = plan::for_periods(plan::in_zone(plan::merged(base, changes), zone), reads_time);
         let queue = settings.queue.as_deref().filter(|queue| !queue.is_empty()).unwrap_or(SCHEDULES_QUEUE);
         let can_be_missing = [DEFAULT_QUEUE, SCHEDULES_QUEUE].contains(&queue);
         if !can_be_missing && queues::queue(reader, queue).map_err(read_failed)?.is_none() {
@@ -299,6 +311,15 @@ impl FleetService {
         let mut job = self.intake.take(job_request(workflow)).await?;
         self.admit(&mut job).await?;
         Ok((job.spec, self.site.store_content(job.definition).await?))
+    }
+
+    /// Drops the waiting starts of the schedule `name`, unless there are more than `count`. A count of 0 drops none.
+    pub(super) async fn discard_starts(&self, name: &str, count: u64) -> Result<(), Error> {
+        if count == 0 {
+            return Ok(());
+        }
+        let command = ScheduleCommand::Discard { name: name.to_owned(), count };
+        self.propose_schedule(command, "discard the waiting starts").await
     }
 
     async fn propose_schedule(&self, command: ScheduleCommand, operation: &str) -> Result<(), Error> {
@@ -361,6 +382,7 @@ impl FleetService {
                 ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None })
             }
             v1::ScheduleAction::Resume => {
+                self.discard_starts(&name, request.discard).await?;
                 let next = next_after(&reader, &name, &schedule.plan, schedule.created_at, site_clock().now())?;
                 ("resume", ScheduleCommand::Pause { name: name.clone(), is_paused: false, next })
             }
@@ -372,12 +394,12 @@ impl FleetService {
                 ("trigger", ScheduleCommand::Trigger { name: name.clone(), job })
             }
             v1::ScheduleAction::Delete => {
+                self.discard_starts(&name, request.discard).await?;
                 ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
             }
             v1::ScheduleAction::Backfill => {
                 self.check_reserve()?;
-                let known = schedules::backfill(&reader, &name).map_err(read_failed)?;
-                let command = backfill::command(&request, &schedule, known, site_clock().now());
+                let command = backfill::command(&reader, &request, &schedule, site_clock().now());
                 ("backfill", command.map_err(during(&format!("backfill schedule `{name}`")))?)
             }
             v1::ScheduleAction::CancelBackfill => {
@@ -449,6 +471,7 @@ fn put_command(
         next: next.filter(|_| existing.is_none_or(|existing| !existing.is_paused)),
         is_new: request.create,
         is_deployed: request.deployed,
+        added: Added(AddedSchedulePut { is_paused: request.paused }),
     }))
 }
 

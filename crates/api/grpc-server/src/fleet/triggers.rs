@@ -37,8 +37,9 @@ impl FleetService {
     }
 
     async fn put_trigger(&self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {
-        let v1::PutTriggerRequest { name, settings, create, workflow, schedule: plan } = request;
-        let plan = first_plan(plan, create && !workflow.is_empty())?;
+        let v1::PutTriggerRequest { name, settings, create, workflow, schedule: plan, disabled, schedule_paused } =
+            request;
+        let first = first_schedule(plan, schedule_paused, create && !workflow.is_empty())?;
         settings::check_name(&name)?;
         self.check_reserve()?;
         let reader = self.site.current_reader().await?;
@@ -49,6 +50,7 @@ impl FleetService {
         let changes = settings.unwrap_or_default();
         let mut wanted =
             settings::stored(Uuid::new_v4().as_u128(), &name, known.as_ref().filter(|_| !create), &changes)?;
+        wanted.is_disabled = disabled;
         if let TriggerSource::Mail(mail) = &mut wanted.source {
             if !workflow.is_empty() {
                 mail.namespace = WorkflowSchedule::read(&workflow).await?.namespace;
@@ -66,7 +68,7 @@ impl FleetService {
             _ => None,
         };
         if let Some(known) = known.as_ref().filter(|_| create) {
-            self.check_repeated(&reader, &name, known, &wanted, workflow, plan).await?;
+            self.check_repeated(&reader, &name, known, &wanted, workflow, first).await?;
             return self.trigger_message(&reader, &name, known);
         }
         let schedule = match &known {
@@ -89,11 +91,13 @@ impl FleetService {
             },
             None => TriggerCommand::Put { name: name.clone(), trigger, is_new: create },
         };
+        // A trigger whose schedule was deleted still refuses its events, until it gets a workflow.
+        let deleted_schedule = known.as_ref().and_then(|known| known.schedule);
         let is_renamed = known.is_some_and(|known| known.event_type != wanted.event_type);
         let schedule = match schedule {
             Some(id) if workflow.is_empty() && !is_renamed => Some(id),
-            None if workflow.is_empty() => None,
-            known => Some(self.put_own_schedule(&name, workflow, plan, &wanted.event_type, known.is_none()).await?),
+            None if workflow.is_empty() => deleted_schedule,
+            known => Some(self.put_own_schedule(&name, workflow, first, &wanted.event_type, known.is_none()).await?),
         };
         self.propose_trigger(put(Trigger { schedule, ..wanted })).await?;
         self.trigger_now(&name)
@@ -114,13 +118,13 @@ impl FleetService {
         known: &Trigger,
         wanted: &Trigger,
         workflow: Vec<u8>,
-        plan: Box<v1::SchedulePlan>,
+        first: Box<v1::PutScheduleRequest>,
     ) -> Result<(), Error> {
         let has_schedule = own_schedule(reader, name, known)?.is_some();
         let mut is_repeat = settings::are_same(known, wanted) && has_schedule != workflow.is_empty();
         if is_repeat && has_schedule {
             // The schedule exists. With the same workflow, it stays unchanged; another workflow is a conflict.
-            match self.put_own_schedule(name, workflow, plan, &wanted.event_type, true).await {
+            match self.put_own_schedule(name, workflow, first, &wanted.event_type, true).await {
                 Ok(_) => {}
                 Err(error) if error.kind == ErrorKind::Conflict => is_repeat = false,
                 Err(error) => return Err(error),
@@ -138,7 +142,7 @@ impl FleetService {
         &self,
         name: &str,
         workflow: Vec<u8>,
-        plan: Box<v1::SchedulePlan>,
+        first: Box<v1::PutScheduleRequest>,
         event_type: &str,
         create: bool,
     ) -> Result<u128, Error> {
@@ -149,9 +153,15 @@ impl FleetService {
                 return Err(error.with_next_step(format!("Create the trigger there: add `--site {site}`.")));
             }
         }
-        let plan = v1::SchedulePlan { on: Some(own_strategy(event_type)), ..*plan };
-        let request =
-            v1::PutScheduleRequest { name: name.to_owned(), workflow, plan: Some(plan), create, deployed: false };
+        let plan = v1::SchedulePlan { on: Some(own_strategy(event_type)), ..first.plan.unwrap_or_default() };
+        let request = v1::PutScheduleRequest {
+            name: name.to_owned(),
+            workflow,
+            plan: Some(plan),
+            create,
+            deployed: false,
+            paused: first.paused,
+        };
         self.clone().put_schedule_here(request).await?;
         let schedule = schedules::schedule(&self.site.reader()?, name).map_err(read_failed)?;
         schedule.map(|schedule| schedule.id).ok_or_else(|| not_found("schedule", name))
@@ -178,7 +188,13 @@ impl FleetService {
         let (last_job_id, last_result) = ended.flatten().unwrap_or_default();
         let newer_version = schedule.as_ref().and_then(|schedule| self.newer_version(&schedule.plan.spec.workflow));
         let section = trigger.webhook().map(|_| "hooks").or(trigger.form().map(|_| "forms"));
+        let waiting = schedule.as_ref().map(|schedule| Self::waiting(reader, name, schedule)).transpose()?;
+        let (waiting, waiting_reason) = waiting.unwrap_or_default();
+        let recent_failures = schedule.as_ref().map_or(Ok(0), |schedule| Self::recent_failures(reader, schedule))?;
         Ok(v1::Trigger {
+            waiting,
+            waiting_reason,
+            recent_failures,
             name: name.to_owned(),
             settings: Some(settings::message(trigger)),
             enabled: !trigger.is_disabled,
@@ -226,12 +242,15 @@ impl FleetService {
         let action = request.action();
         let name = request.name;
         let known = triggers::trigger(&reader, &name).map_err(read_failed)?.ok_or_else(|| unknown(&name))?;
-        self.changed_schedule(&reader, &name, &known)?;
+        let schedule = self.changed_schedule(&reader, &name, &known)?;
         let command = match action {
             v1::TriggerAction::Enable => TriggerCommand::Enable { name: name.clone(), is_enabled: true },
             v1::TriggerAction::Disable => TriggerCommand::Enable { name: name.clone(), is_enabled: false },
             v1::TriggerAction::Delete => {
                 let deleted = self.trigger_message(&reader, &name, &known)?;
+                if schedule.is_some() {
+                    self.discard_starts(&name, request.discard).await?;
+                }
                 self.propose_trigger(TriggerCommand::Delete { name: name.clone() }).await?;
                 if let Err(error) = deliveries::delete(&self.site, &name).await {
                     tracing::warn!(trigger = name, error = %chain(&error), "the deliveries of a deleted trigger remain stored");
@@ -255,11 +274,15 @@ impl FleetService {
 }
 
 /// The settings with which the schedule of a new trigger begins, so that they apply to its first event too.
-fn first_plan(asked: Option<v1::SchedulePlan>, is_new: bool) -> Result<Box<v1::SchedulePlan>, Error> {
-    if asked.is_some() && !is_new {
+fn first_schedule(
+    plan: Option<v1::SchedulePlan>,
+    paused: bool,
+    is_new: bool,
+) -> Result<Box<v1::PutScheduleRequest>, Error> {
+    if (plan.is_some() || paused) && !is_new {
         return Err(settings::refused("only a new trigger with a workflow takes the settings of its schedule"));
     }
-    Ok(Box::new(asked.unwrap_or_default()))
+    Ok(Box::new(v1::PutScheduleRequest { plan, paused, ..v1::PutScheduleRequest::default() }))
 }
 
 /// Refuses settings that only work with a workflow.

@@ -325,7 +325,7 @@ impl Call {
         }
 
         let refusal = self.scope.refusal(format_args!(
-            "deleting schedule `{name}` could make the events of its trigger readable by all workflows, so it"
+            "deleting schedule `{name}` would stop its trigger, which only an administrator can connect again, so it"
         ));
         Err(refusal.with_next_step(format!(
             "Run `fleetctl schedule pause {name}`, or ask an administrator to delete trigger `{name}`."

@@ -61,7 +61,10 @@ impl Catalog {
 
         let mut catalog = Self { calls: calls.clone(), workflows: Vec::new(), inventory };
         for (path, text) in &folder.workflows {
-            let workflow = catalog.examine(path, text).await.map_err(|error| located(error, path))?;
+            let mut workflow = catalog.examine(path, text).await.map_err(|error| located(error, path))?;
+            // The deployment creates the schedule, which must not start a job before its own step pauses it.
+            let schedule = folder.schedules.get(without_version(&workflow.name));
+            workflow.desired.is_stopped = schedule.is_some_and(|listed| fields::stops(ObjectKind::Schedule, listed));
             if let Some(first) = catalog.find(&workflow.name) {
                 return Err(invalid(format!("{} and {path} both have the workflow {}", first.path, first.name)));
             }

@@ -63,10 +63,9 @@ impl Step {
     /// All that this step would replace, delete or write. A secret is left out, because a fingerprint would help to guess it.
     pub(super) fn content(&self) -> Value {
         let digest = |file: &[u8]| Digest::of(file).to_string();
-        let written = self
-            .desired
-            .as_ref()
-            .map(|one| json!([one.fields, one.schedule, digest(&one.file), one.poll_file.as_deref().map(digest)]));
+        let written = self.desired.as_ref().map(|one| {
+            json!([one.fields, one.is_stopped, one.schedule, digest(&one.file), one.poll_file.as_deref().map(digest)])
+        });
         json!([self.seen, self.changed_ms, written])
     }
 
@@ -121,15 +120,22 @@ pub(super) fn compare(
 
 fn decide(step: &mut Step, desired: Desired, present: Option<&Present>, other_owner: Option<&str>) {
     let change = &mut step.change;
+    let stopped = fields::stop_word(change.object.kind);
+    let is_stopped = desired.is_stopped && change.object.kind != ObjectKind::Workflow;
     if let Some(present) = present {
         let hidden = |field: &String| FieldChange { field: field.clone(), from: Value::Null, to: Value::Null };
         change.fields = fields::differences(&present.fields, &desired.fields);
         change.fields.extend(desired.hidden_changes.iter().map(hidden));
+        if is_stopped && !present.is_paused {
+            change.fields.push(FieldChange { field: stopped.to_owned(), from: json!(false), to: json!(true) });
+        }
         change.action = if change.fields.is_empty() { ObjectAction::Unchanged } else { ObjectAction::Update };
     }
 
-    let stopped = if change.object.kind == ObjectKind::Trigger { "disabled" } else { "paused" };
-    let pause = present.filter(|present| present.is_paused).map(|_| format!("it stays {stopped}"));
+    let pause = match present {
+        Some(present) => present.is_paused.then(|| format!("it stays {stopped}")),
+        None => creation_note(&desired, is_stopped.then_some(stopped)),
+    };
     let foreign = other_owner.map(|owner| format!("folder `{owner}` has created it"));
     change.note = foreign.clone().or(pause).or_else(|| desired.note.clone());
 
@@ -139,6 +145,15 @@ fn decide(step: &mut Step, desired: Desired, present: Option<&Present>, other_ow
         step.refuse(reason);
     }
     step.desired = Some(desired);
+}
+
+/// What the reader of a plan must know about a new object.
+fn creation_note(desired: &Desired, stopped: Option<&str>) -> Option<String> {
+    let begins_stopped = stopped.map(|stopped| format!("it is created {stopped}"));
+    let repeats = desired.fields.get("includeExisting") == Some(&Value::Bool(true));
+    let repeats = repeats.then(|| "it remembers no items yet, so each existing item will start a job".to_owned());
+    let notes: Vec<String> = begins_stopped.into_iter().chain(repeats).collect();
+    (!notes.is_empty()).then(|| notes.join("; "))
 }
 
 /// Why `present` cannot become `desired`.

@@ -180,6 +180,9 @@ impl Run<'_> {
         let own_edits = Box::pin(self.write(calls, id, desired, present)).await?;
 
         let stored = find(calls, id).await?.ok_or_else(|| Error::new(ErrorKind::Conflict, "it no longer exists"))?;
+        if desired.is_stopped && !stored.is_paused {
+            Box::pin(writing::stop(calls, id)).await?;
+        }
         if is_new {
             put_ownership(calls, id, self.folder, stored.created_ms).await?;
         }
@@ -219,7 +222,7 @@ impl Run<'_> {
     ) -> Result<u64, Error> {
         let deploys = present.is_none() && desired.origin == Origin::Deployment;
         if deploys {
-            if let Some(problem) = writing::deploy(self.home, &desired.file, self.warnings).await? {
+            if let Some(problem) = writing::deploy(self.home, desired, self.warnings).await? {
                 return Err(Error::new(ErrorKind::FailedPrecondition, problem));
             }
             present = find(calls, id).await?;

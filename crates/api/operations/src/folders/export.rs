@@ -190,6 +190,7 @@ async fn declare(
         let changes = fields::differences(&desired.fields, &present.fields);
         has_own_definition = !desired.hidden_changes.is_empty();
         if changes.is_empty() && !has_own_definition {
+            listed.extend(present.is_paused.then(|| (fields::stop_word(id.kind).to_owned(), Value::Bool(true))));
             return Ok(listed);
         }
 

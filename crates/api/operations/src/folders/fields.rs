@@ -15,6 +15,16 @@ pub(super) const WORKFLOW: &str = "workflow";
 /// A schedule has exactly one of these.
 pub(super) const TIMINGS: [&str; 5] = ["cron", "everyMs", "afterMs", "at", "on"];
 
+/// The member with which a folder stops an object of this `kind`. It is no setting: without it, the object stays as it is.
+pub(super) fn stop_word(kind: ObjectKind) -> &'static str {
+    if kind == ObjectKind::Trigger { "disabled" } else { "paused" }
+}
+
+/// Whether the `listed` members of an object stop it.
+pub(super) fn stops(kind: ObjectKind, listed: &Fields) -> bool {
+    listed.get(stop_word(kind)) == Some(&Value::Bool(true))
+}
+
 /// The members of `object` that are set.
 pub(super) fn of(object: Value) -> Fields {
     let Value::Object(mut fields) = object else { return Fields::new() };

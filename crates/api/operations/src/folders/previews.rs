@@ -29,6 +29,8 @@ pub(super) struct Desired {
     /// The settings that differ although they look the same.
     pub(super) hidden_changes: Vec<String>,
     pub(super) origin: Origin,
+    /// Whether it must be paused or disabled. For a workflow, that concerns its schedule.
+    pub(super) is_stopped: bool,
     /// The workflow file; empty if none.
     pub(super) file: Vec<u8>,
     /// Whether it is a workflow with a `schedule`.
@@ -81,7 +83,13 @@ impl Previewer<'_> {
         declared: &Declared,
         secret: Option<String>,
     ) -> Result<Desired, Error> {
-        let fields = declared.fields.clone();
+        let mut fields = declared.fields.clone();
+        let word = fields::stop_word(id.kind);
+        let is_stopped = fields::stops(id.kind, &fields);
+        if fields.shift_remove(word).is_some() && !is_stopped {
+            return Err(invalid(format!("`{word}` can only be true, because a folder never ends a pause; remove it")));
+        }
+
         let desired = match id.kind {
             ObjectKind::Queue => self.queue(typed(&id.name, fields)?).await?,
             ObjectKind::Schedule => Box::pin(self.schedule(typed(&id.name, fields)?, declared.origin)).await?,
@@ -92,7 +100,7 @@ impl Previewer<'_> {
                 Desired { fields, ..Desired::default() }
             }
         };
-        Ok(Desired { origin: declared.origin, ..desired })
+        Ok(Desired { origin: declared.origin, is_stopped, ..desired })
     }
 
     async fn preview(&self, request: v1::PreviewObjectRequest) -> Result<v1::ObjectPreview, Error> {

@@ -14,11 +14,16 @@ use crate::views::folder::{ObjectId, ObjectKind};
 use crate::workflows::Source;
 use crate::{parse, queues, schedules, triggers, variables, workflows};
 
-/// Deploys `file` without its `start`, which has a step of its own. Returns the problem with its schedule, if there is one.
-pub(super) async fn deploy(calls: &Calls, file: &[u8], warnings: &mut Vec<String>) -> Result<Option<String>, Error> {
-    let response = calls
-        .fleet_once(CatalogClient::deploy, v1::DeployRequest { files: vec![file.to_vec()], applies_starts: true })
-        .await?;
+/// Deploys the file of `desired` without its `start`, which has a step of its own. Returns the problem with its schedule, if there is one.
+/// If `desired` is stopped, a schedule that the deployment creates is paused.
+pub(super) async fn deploy(
+    calls: &Calls,
+    desired: &Desired,
+    warnings: &mut Vec<String>,
+) -> Result<Option<String>, Error> {
+    let files = vec![desired.file.clone()];
+    let request = v1::DeployRequest { files, applies_starts: true, pauses_schedules: desired.is_stopped };
+    let response = calls.fleet_once(CatalogClient::deploy, request).await?;
 
     let unconfirmed = response.workflows.iter().filter(|one| one.copy_unconfirmed);
     warnings.extend(unconfirmed.map(|one| format!("{}: {}", one.workflow, DeployedWorkflow::COPY_UNCONFIRMED)));
@@ -50,16 +55,14 @@ pub(super) async fn put(
     let source = Source { bytes: Some(desired.file.clone()), ..Source::default() };
     match (id.kind, present) {
         // A schedule in the file has a step of its own, which tries again and reports a problem.
-        (ObjectKind::Workflow, _) => {
-            match deploy(&calls, &desired.file, warnings).await?.filter(|_| !desired.has_schedule) {
-                None => Ok(()),
-                Some(problem) => Err(Error::new(
-                    ErrorKind::FailedPrecondition,
-                    format!("the schedule of its earlier version remains: {problem}"),
-                )
-                .with_next_step("Delete it with `fleetctl schedule delete`.")),
-            }
-        }
+        (ObjectKind::Workflow, _) => match deploy(&calls, desired, warnings).await?.filter(|_| !desired.has_schedule) {
+            None => Ok(()),
+            Some(problem) => Err(Error::new(
+                ErrorKind::FailedPrecondition,
+                format!("the schedule of its earlier version remains: {problem}"),
+            )
+            .with_next_step("Delete it with `fleetctl schedule delete`.")),
+        },
         (ObjectKind::Variable, _) => {
             let new = variables::NewValue { which: which_variable(&name), value: input["value"].clone() };
             variables::SET.call(calls, new).await.map(drop)
@@ -71,22 +74,43 @@ pub(super) async fn put(
             queues::SET.call(calls, queues::Change { queue: name, rules: parse(input)?, clear }).await.map(drop)
         }
         (ObjectKind::Schedule, None) => {
-            schedules::CREATE.call(calls, schedules::New { name, source, settings: parse(input)? }).await.map(drop)
+            let new = schedules::New { name, source, settings: parse(input)? };
+            Box::pin(schedules::create_paused_if(&calls, new, desired.is_stopped)).await.map(drop)
         }
         (ObjectKind::Schedule, Some(_)) => schedules::SET
             .call(calls, schedules::Change { schedule: name, source, settings: parse(input)? })
             .await
             .map(drop),
         (ObjectKind::Trigger, None) => {
-            let schedule =
-                desired.schedule.as_ref().map(|fields| parse::<schedules::Settings>(json!(fields))).transpose()?;
             let new = triggers::New { name, source, settings: trigger_settings(desired, input)? };
-            triggers::create_with_schedule(&calls, new, schedule.map(Into::into)).await.map(drop)
+            triggers::create_with(&calls, new, beginning(desired)?).await.map(drop)
         }
         (ObjectKind::Trigger, Some(_)) => {
             let settings = trigger_settings(desired, input)?;
             triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await.map(drop)
         }
+    }
+}
+
+fn beginning(trigger: &Desired) -> Result<triggers::Beginning, Error> {
+    let listed = trigger.schedule.as_ref();
+    let schedule = listed.map(|fields| parse::<schedules::Settings>(json!(fields))).transpose()?;
+    Ok(triggers::Beginning {
+        schedule: schedule.map(Into::into),
+        is_disabled: trigger.is_stopped,
+        is_schedule_paused: listed.is_some_and(|listed| fields::stops(ObjectKind::Schedule, listed)),
+    })
+}
+
+/// Pauses a queue or a schedule, or disables a trigger.
+pub(super) async fn stop(calls: &Calls, id: &ObjectId) -> Result<(), Error> {
+    let calls = calls.clone();
+    let name = id.name.clone();
+    match id.kind {
+        ObjectKind::Variable | ObjectKind::Workflow => Ok(()),
+        ObjectKind::Queue => queues::PAUSE.call(calls, queues::Which { queue: name }).await.map(drop),
+        ObjectKind::Trigger => triggers::DISABLE.call(calls, triggers::Which { trigger: name }).await.map(drop),
+        ObjectKind::Schedule => schedules::PAUSE.call(calls, schedules::Which { schedule: name }).await.map(drop),
     }
 }
 
@@ -106,7 +130,9 @@ pub(super) async fn delete(calls: &Calls, id: &ObjectId) -> Result<(), Error> {
         ObjectKind::Variable => variables::DELETE.call(calls, which_variable(&name)).await.map(drop),
         ObjectKind::Queue => queues::DELETE.call(calls, queues::Which { queue: name }).await.map(drop),
         ObjectKind::Workflow => workflows::DELETE.call(calls, which_workflow(&name)).await.map(drop),
-        ObjectKind::Trigger => triggers::DELETE.call(calls, triggers::Which { trigger: name }).await.map(drop),
-        ObjectKind::Schedule => schedules::DELETE.call(calls, schedules::Which { schedule: name }).await.map(drop),
+        ObjectKind::Trigger => triggers::DELETE.call(calls, triggers::Deletion::of(name)).await.map(drop),
+        ObjectKind::Schedule => {
+            schedules::DELETE.call(calls, schedules::Discarding { schedule: name, discard: 0 }).await.map(drop)
+        }
     }
 }

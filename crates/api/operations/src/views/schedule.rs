@@ -42,6 +42,9 @@ pub struct Schedule {
     /// Why it does not run the latest release although it follows it; `null` in lists.
     pub follow_error: Option<String>,
     pub of_trigger: bool,
+    pub waiting: u64,
+    /// Why they wait; `null` if none does.
+    pub waiting_reason: Option<String>,
 }
 
 /// Past times of a schedule whose jobs start one after the other.
@@ -234,6 +237,8 @@ impl From<&v1::Schedule> for Schedule {
             newer_version: text(&schedule.newer_version),
             follow_error: text(&schedule.follow_error),
             of_trigger: schedule.of_trigger,
+            waiting: schedule.waiting,
+            waiting_reason: text(&schedule.waiting_reason),
         }
     }
 }
@@ -390,6 +395,8 @@ mod tests {
             newer_version: String::new(),
             follow_error: String::new(),
             of_trigger: false,
+            waiting: 3,
+            waiting_reason: "the schedule is paused".to_owned(),
         }
     }
 
@@ -442,6 +449,8 @@ mod tests {
             "newerVersion": null,
             "followError": null,
             "ofTrigger": false,
+            "waiting": 3,
+            "waitingReason": "the schedule is paused",
         })
     }
 
@@ -458,7 +467,8 @@ mod tests {
             definition: Vec::new(),
         };
         check(Schedules::from(&list), &json!({ "schedules": [expected()], "next": "nightly" }));
-        let put = v1::PutScheduleResponse { schedule: Some(schedule()), result: "created".to_owned() };
+        let put =
+            v1::PutScheduleResponse { schedule: Some(schedule()), result: "created".to_owned(), was_paused: false };
         check(PutSchedule::from(&put), &json!({ "result": "created", "schedule": expected(), "notes": [] }));
         let triggered = v1::ControlScheduleResponse { schedule: Some(schedule()), job_id: vec![1; 16] };
         let view = ControlledSchedule::new("nightly", &triggered);
@@ -479,8 +489,11 @@ mod tests {
     fn weekdays_of_quartz_get_a_note() {
         let cron = "0 0 9 ? * 2-6";
         let plan = Some(v1::SchedulePlan { cron: Some(cron.to_owned()), ..v1::SchedulePlan::default() });
-        let put =
-            v1::PutScheduleResponse { schedule: Some(v1::Schedule { plan, ..schedule() }), result: String::new() };
+        let put = v1::PutScheduleResponse {
+            schedule: Some(v1::Schedule { plan, ..schedule() }),
+            result: String::new(),
+            was_paused: false,
+        };
         for notes in [PutSchedule::from(&put).notes, Ticks::new(&v1::ListTicksResponse::default(), Some(cron)).notes] {
             assert!(notes.concat().contains("Tuesday to Saturday in Fleet, but Monday to Friday"), "{notes:?}");
         }

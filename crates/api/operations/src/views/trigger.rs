@@ -48,6 +48,10 @@ pub struct Trigger {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub newer_version: Option<String>,
     pub fired: u64,
+    pub waiting: u64,
+    /// Why they wait; `null` if none does.
+    pub waiting_reason: Option<String>,
+    pub recent_failures: u32,
     pub last_at: Option<String>,
     pub error: Option<String>,
     /// A risk of its setup, although nothing has failed.
@@ -253,6 +257,9 @@ impl From<&v1::Trigger> for Trigger {
             last_job_id: job_id(&trigger.last_job_id),
             last_result: optional_state(&trigger.last_result),
             fired: trigger.fired,
+            waiting: trigger.waiting,
+            waiting_reason: text(&trigger.waiting_reason),
+            recent_failures: trigger.recent_failures,
             last_at: time(trigger.last_ms),
             error: text(&trigger.error),
             warning: text(&trigger.warning),
@@ -314,6 +321,9 @@ mod tests {
             "webhook": webhook,
             "files": files,
             "fired": 7,
+            "waiting": 0,
+            "waitingReason": null,
+            "recentFailures": 0,
             "lastAt": at,
             "error": "no",
             "createdAt": at,

@@ -29,6 +29,8 @@ pub struct EarlierTrigger {
     pub kind: &'static str,
     /// Whether the previous release declares it. Otherwise an operator may have created it again.
     pub(crate) is_previous: bool,
+    /// The number of its events that wait for their jobs.
+    waiting: u64,
     /// The calls to its site.
     pub(super) calls: Calls,
 }
@@ -117,7 +119,7 @@ impl<'a> Release<'a> {
                     let site = present.site.unwrap_or_default();
                     // Without the list of sites, the called one may be asked with and without its name.
                     found.triggers.retain(|other| other.name != name || other.site != site);
-                    found.triggers.push(EarlierTrigger { name, site, kind, is_previous: declared.is_previous, calls });
+                    found.triggers.push(EarlierTrigger { name, site, kind, is_previous: declared.is_previous, waiting: present.waiting, calls });
                 }
                 (Ok(_), _) => {}
                 (Err(mut error), TriggerSite::Called) => {
@@ -171,6 +173,18 @@ impl<'a> Release<'a> {
 }
 
 impl EarlierTrigger {
+    /// Refuses to drop a trigger whose starts wait.
+    pub(super) fn check_none_waits(&self) -> Result<(), Error> {
+        let Self { name, site, waiting, .. } = self;
+        if *waiting == 0 {
+            return Ok(());
+        }
+        let message = format!("trigger `{name}` of the earlier start has waiting starts: {waiting}");
+        Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(format!(
+            "Let them run or drop them, run `fleetctl trigger delete {name} --site {site}`, and deploy the file again."
+        )))
+    }
+
     pub(crate) fn warning_that_it_stays(&self) -> String {
         let Self { name, site, .. } = self;
         format!(

@@ -14,6 +14,7 @@ use super::guards::{Protection, has_other_source, needs_replacement};
 use super::{Source, without_version};
 use crate::calls::Calls;
 use crate::queues::{self, Rules};
+use crate::schedules;
 use crate::triggers::{self, Settings};
 use crate::views::workflow::{DeployedWorkflow, StartChange};
 use crate::views::{Queue, Trigger};
@@ -205,8 +206,12 @@ impl Start {
         if_present(queues::GET.call(calls, queues::Which { queue: self.name.clone() }).await)
     }
 
-    pub async fn delete_trigger(&self, calls: &Calls) -> Result<(), Error> {
-        triggers::DELETE.call(self.at_its_site(calls)?, triggers::Which { trigger: self.name.clone() }).await.map(drop)
+    /// Replaces its trigger by a new one for the deployed `workflow`. A disabled trigger and a paused schedule stay so.
+    pub async fn replace_trigger(&self, calls: &Calls, workflow: &str) -> Result<StartChange, Error> {
+        let own = self.at_its_site(calls)?;
+        let stopped = Stopped::read(&own, &self.name).await?;
+        triggers::DELETE.call(own, triggers::Deletion::of(self.name.clone())).await?;
+        self.put_trigger(calls, workflow, &Earlier::default(), stopped).await
     }
 
     pub async fn present_trigger(&self, calls: &Calls) -> Result<Option<Trigger>, Error> {
@@ -229,7 +234,13 @@ impl Start {
         }
     }
 
-    async fn put_trigger(&self, calls: &Calls, workflow: &str, earlier: &Earlier) -> Result<StartChange, Error> {
+    async fn put_trigger(
+        &self,
+        calls: &Calls,
+        workflow: &str,
+        earlier: &Earlier,
+        stopped: Stopped,
+    ) -> Result<StartChange, Error> {
         let name = self.name.clone();
         let present = self.present_trigger(calls).await?;
         let step = self.trigger_step(calls, workflow, present.as_ref()).await?;
@@ -251,7 +262,11 @@ impl Start {
         let source = Source { bytes: Some(file), ..Source::default() };
         let calls = self.at_its_site(calls)?;
         let trigger = match step {
-            Step::Create => triggers::CREATE.call(calls, triggers::New { name, source, settings }).await?,
+            Step::Create => {
+                let Stopped { is_disabled, is_schedule_paused } = stopped;
+                let beginning = triggers::Beginning { schedule: None, is_disabled, is_schedule_paused };
+                triggers::create_with(&calls, triggers::New { name, source, settings }, beginning).await?
+            }
             _ => triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await?,
         };
 
@@ -286,6 +301,24 @@ impl Start {
     }
 }
 
+/// How an operator has stopped a trigger. The trigger that replaces it begins the same way.
+#[derive(Clone, Copy, Default)]
+struct Stopped {
+    is_disabled: bool,
+    is_schedule_paused: bool,
+}
+
+impl Stopped {
+    async fn read(calls: &Calls, name: &str) -> Result<Self, Error> {
+        let trigger = triggers::GET.call(calls.clone(), triggers::Which { trigger: name.to_owned() }).await;
+        let is_disabled = if_present(trigger)?.is_some_and(|trigger| !trigger.enabled);
+
+        let schedule = schedules::GET.call(calls.clone(), schedules::Which { schedule: name.to_owned() }).await;
+        let is_schedule_paused = if_present(schedule)?.is_some_and(|schedule| schedule.of_trigger && schedule.paused);
+        Ok(Self { is_disabled, is_schedule_paused })
+    }
+}
+
 /// The public address of a webhook or form, or else its path.
 pub fn address(trigger: &Trigger) -> Option<String> {
     let of_webhook = trigger.webhook.as_ref().map(|webhook| webhook.url.as_ref().unwrap_or(&webhook.path));
@@ -311,17 +344,24 @@ pub(super) async fn apply(
     let earlier = Box::pin(release.earlier(calls)).await?;
     deployed.warnings.extend_from_slice(&earlier.warnings);
 
+    // The new trigger must not run beside one that cannot be deleted.
+    earlier.dropped.iter().try_for_each(EarlierTrigger::check_none_waits)?;
+
     match &wanted {
         Some(queue) if queue.is_queue() => deployed.start.push(queue.put_queue(calls, &message.workflow).await?),
         Some(trigger) => {
-            deployed.start.push(trigger.put_trigger(calls, &message.workflow, &earlier).await?);
+            let stopped = match earlier.dropped.first() {
+                Some(dropped) => Stopped::read(&dropped.calls, &dropped.name).await?,
+                None => Stopped::default(),
+            };
+            deployed.start.push(trigger.put_trigger(calls, &message.workflow, &earlier, stopped).await?);
             deployed.pinned_schedules.retain(|name| *name != trigger.name);
         }
         None => {}
     }
 
     for EarlierTrigger { name, kind, calls, .. } in earlier.dropped {
-        if_present(triggers::DELETE.call(calls, triggers::Which { trigger: name.clone() }).await)?;
+        if_present(triggers::DELETE.call(calls, triggers::Deletion::of(name.clone())).await)?;
         deployed.pinned_schedules.retain(|pinned| *pinned != name);
         deployed.start.push(StartChange {
             kind: kind.to_owned(),

@@ -13,6 +13,8 @@ const LISTS: [&str; 4] = ["rows", "entries", "messages", "items"];
 pub(super) struct Doubts {
     first_warning: Option<String>,
     has_more: bool,
+    /// Whether a step has changed the state between jobs, where a source may keep a cursor.
+    pub(super) has_changed_state: bool,
     /// The different pages of lists with a `total`, with their lengths, by that total. A source may read page by page.
     pages_by_total: BTreeMap<u64, BTreeSet<(Digest, u64)>>,
 }
@@ -21,6 +23,7 @@ impl Doubts {
     pub(super) fn add(&mut self, event: &Event) {
         self.first_warning = self.first_warning.take().or_else(|| warnings_of(event));
         let Event::EffectEnded { outcome: Outcome::Ok(result), .. } = event else { return };
+        self.has_changed_state |= result["changed"] == true && result["version"].is_u64();
         let Some(list) = LISTS.iter().find_map(|key| result[key].as_array()) else { return };
 
         self.has_more |= result["more"] == true;
@@ -32,9 +35,14 @@ impl Doubts {
         }
     }
 
-    pub(super) fn problem(self) -> Option<String> {
+    /// Whether the source has read only a part of a list.
+    pub(super) fn is_cut(&self) -> bool {
         let read = |pages: &BTreeSet<(Digest, u64)>| pages.iter().map(|(_, length)| length).sum::<u64>();
-        if self.has_more || self.pages_by_total.iter().any(|(total, pages)| read(pages) < *total) {
+        self.has_more || self.pages_by_total.iter().any(|(total, pages)| read(pages) < *total)
+    }
+
+    pub(super) fn problem(self) -> Option<String> {
+        if self.is_cut() {
             let problem =
                 "it has read only a part of a list, so new items may be missed; raise `limit`, or add a condition";
             return Some(problem.to_owned());

@@ -12,6 +12,10 @@ use serde_json::Value;
 const ITEMS_MAX: usize = 50_000;
 /// Most unusable items that a report names.
 const NAMED_MAX: usize = 3;
+/// Largest cursor as JSON, bytes.
+const CURSOR_BYTES_MAX: usize = 4_096;
+/// The key that stands for the whole content of an item.
+const WHOLE_ITEM: &str = ".";
 
 pub(super) struct Item {
     pub(super) key: String,
@@ -25,6 +29,8 @@ pub(super) struct Listing {
     items: Vec<Item>,
     /// Why the others cannot; empty if there are none.
     problem: String,
+    /// The cursor for the next poll, JSON.
+    cursor: Option<String>,
 }
 
 /// What a list changes.
@@ -37,23 +43,24 @@ pub(super) struct Changes {
     pub(super) missing: Vec<Digest>,
     pub(super) forgotten: Vec<Digest>,
     pub(super) problem: String,
+    pub(super) cursor: Option<String>,
 }
 
 impl Listing {
     /// Reads the `output` of a source. The error says why it is of no use at all.
     pub(super) fn read(output: &[u8], item_key: &str, now: Timestamp) -> Result<Self, String> {
-        let values: Vec<Value> = serde_json::from_slice(output)
-            .map_err(|_| "its output is not a list; select the list with `output.as`".to_owned())?;
+        let (values, cursor) = items_and_cursor(output)?;
         if values.len() > ITEMS_MAX {
             return Err(format!("its list has {} items, but at most {ITEMS_MAX} are allowed", values.len()));
         }
         let expression = QueueKey::new(item_key).map_err(reason)?;
 
-        let mut listing = Self::default();
+        let mut listing = Self { cursor, ..Self::default() };
+        let is_whole = item_key.trim() == WHOLE_ITEM;
         let mut positions = BTreeMap::new();
         let mut problems = Vec::new();
         for (position, value) in values.iter().enumerate() {
-            match Item::read(value, &expression, now) {
+            match Item::read(value, &expression, is_whole, now) {
                 Ok(item) => match *positions.entry(item.digest).or_insert(position) {
                     first if first == position => listing.items.push(item),
                     // Pages of a changing list can overlap.
@@ -78,7 +85,7 @@ impl Listing {
 
     /// An item is forgotten if it has been missing since before the counted time `forget_before_ms`.
     pub(super) fn compare(self, mut remembered: BTreeMap<Digest, PolledItem>, forget_before_ms: u64) -> Changes {
-        let mut changes = Changes { problem: self.problem, ..Changes::default() };
+        let mut changes = Changes { problem: self.problem, cursor: self.cursor, ..Changes::default() };
         for item in self.items {
             match remembered.remove(&item.digest) {
                 None => changes.new.push(item),
@@ -98,7 +105,7 @@ impl Listing {
 }
 
 impl Item {
-    fn read(value: &Value, expression: &QueueKey, now: Timestamp) -> Result<Self, String> {
+    fn read(value: &Value, expression: &QueueKey, is_whole: bool, now: Timestamp) -> Result<Self, String> {
         let json = value.to_string();
         if json.len() > INPUT_BYTES_MAX {
             return Err(format!("has more than {INPUT_BYTES_MAX} bytes"));
@@ -106,11 +113,48 @@ impl Item {
 
         let mut plain = value.clone();
         drop_zero_fractions(&mut plain);
-        let key = expression
-            .of(plain.to_string().as_bytes(), now)
-            .map_err(|error| format!("has no key: {}", reason(error)))?;
-        let key = key.filter(|key| !key.is_empty()).ok_or("has no key")?;
+        let plain = plain.to_string();
+        let key = match expression.of(plain.as_bytes(), now) {
+            Err(KeyError::TooLong(_)) if is_whole => Some(Digest::of(plain.as_bytes()).to_string()),
+            key => key.map_err(|error| format!("has no key: {}", reason(error)))?,
+        };
+        let key = key.filter(|key| !is_blank(key)).ok_or("has no key")?;
         Ok(Self { digest: Digest::of(key.as_bytes()), key, json })
+    }
+}
+
+/// The `output` of a source is a list, or an object with exactly `items` and `cursor`.
+fn items_and_cursor(output: &[u8]) -> Result<(Vec<Value>, Option<String>), String> {
+    let (items, cursor) = match serde_json::from_slice::<Value>(output).unwrap_or_default() {
+        Value::Object(mut parts) if parts.len() == 2 && parts.contains_key("cursor") => {
+            (parts.shift_remove("items").unwrap_or_default(), parts.shift_remove("cursor"))
+        }
+        list => (list, None),
+    };
+    let Value::Array(items) = items else {
+        return Err("its output is not a list; select the list with `output.as`".to_owned());
+    };
+
+    let cursor = cursor.filter(|cursor| !cursor.is_null()).map(|cursor| cursor.to_string());
+    if cursor.as_ref().is_some_and(|cursor| cursor.len() > CURSOR_BYTES_MAX) {
+        return Err(format!("its cursor has more than {CURSOR_BYTES_MAX} bytes"));
+    }
+    Ok((items, cursor))
+}
+
+/// Whether `key` is empty or made only of `null`, as when its expression names no member of the item. All items would share it.
+fn is_blank(key: &str) -> bool {
+    match serde_json::from_str::<Value>(key) {
+        Ok(value @ (Value::Array(_) | Value::Object(_))) => has_only_nulls(&value),
+        _ => key.is_empty() || key.contains("null") && !key.replace("null", "").contains(char::is_alphanumeric),
+    }
+}
+
+fn has_only_nulls(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().all(has_only_nulls),
+        Value::Object(members) => members.values().all(has_only_nulls),
+        other => other.is_null(),
     }
 }
 
@@ -155,6 +199,33 @@ mod tests {
         let named = "item 3 has the same key `1` as item 1; item 4 has no key; item 5 has no key";
         assert_eq!(listing.problem, format!("4 of 7 items cannot start a job: {named}"));
         assert!(read(&json!({"rows": []})).err().unwrap().contains("not a list"));
+    }
+
+    fn keys(items: &Value, item_key: &str) -> Vec<String> {
+        let listing = Listing::read(items.to_string().as_bytes(), item_key, Timestamp(0)).unwrap();
+        listing.items.into_iter().map(|item| item.key).collect()
+    }
+
+    #[test]
+    fn key_that_is_made_only_of_null_is_none() {
+        let items = json!([{"id": 1}]);
+        for item_key in ["[.ID, .modified]", "{id: .ID}", r#""\(.Id)""#, r#""\(.Id)-\(.At)""#] {
+            assert!(keys(&items, item_key).is_empty(), "{item_key}");
+        }
+        assert_eq!(keys(&items, "[.id, .modified]"), ["[1,null]"]);
+    }
+
+    #[test]
+    fn whole_item_is_a_key_of_any_length() {
+        let text = "x".repeat(REFERENCE_BYTES_MAX);
+        assert_eq!(keys(&json!([{"id": 1, "text": text}, {"id": 1, "text": text, "paid": true}]), ".").len(), 2);
+    }
+
+    #[test]
+    fn source_may_return_a_cursor_with_its_items() {
+        let listing = read(&json!({"items": [{"id": 1}], "cursor": {"after": 1}})).unwrap();
+        assert_eq!((listing.items.len(), listing.cursor.as_deref()), (1, Some(r#"{"after":1}"#)));
+        assert_eq!(read(&json!({"items": [], "cursor": null})).unwrap().cursor, None);
     }
 
     #[test]

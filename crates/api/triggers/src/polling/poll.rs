@@ -1,6 +1,7 @@
 //! The polls of one trigger: each runs the source, waits for its list, and starts a job for each new item.
 //!
-//! If a job cannot start now, the poll stays open, and the same list is processed again.
+//! If the schedule refuses an item, the poll stays open, and the same list is processed again. The cursor moves only after the whole
+//! list was accepted.
 
 use std::time::Duration;
 
@@ -11,9 +12,9 @@ use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, Outcome, PollStep, Publication, TriggerCommand};
 use fleet_site_access::ending::until_ended;
-use fleet_site_access::{check_reserve, read_failed};
+use fleet_site_access::{check_reserve, not_found, read_failed};
 use fleet_store::StateRead;
-use fleet_store::record::poll::{POLLED_ITEMS_MAX, PollWatch};
+use fleet_store::record::poll::{POLLED_ITEMS_MAX, PollPosition, PollWatch};
 use fleet_store::record::{Ending, Schedule, Trigger};
 use fleet_store::state::listing::listed;
 use fleet_store::state::tables::POLLED_ITEMS;
@@ -25,7 +26,7 @@ use tokio::sync::Semaphore;
 
 use super::doubts::Doubts;
 use super::listing::{Changes, Item, Listing};
-use crate::firing::{ERROR_CHARACTERS_MAX, check, published, starts_directly};
+use crate::firing::{ERROR_CHARACTERS_MAX, check, published, starts_can_wait};
 use crate::{Hooks, own_schedule, report_about};
 
 /// A source that takes longer is reported, and still awaited.
@@ -79,13 +80,31 @@ impl Poll<'_> {
             Ok(output) => self.compare(output).await?,
             Err(problem) => Err(problem),
         };
-        let mut changes = match compared {
-            Ok(changes) => changes,
-            Err(problem) => return self.end(false, &problem).await,
-        };
-        let doubt = self.doubts().await?.problem();
-        if !progress.has_listed && !self.watch.includes_existing {
-            changes.returned.extend(changes.new.drain(..).map(|item| item.digest));
+        let doubts = self.doubts().await?;
+        let is_complete = compared.as_ref().is_ok_and(|changes| changes.problem.is_empty());
+        if doubts.has_changed_state && !is_complete {
+            self.keep_error(
+                "it has changed the state, but not all its items were accepted; if it keeps a cursor there, set that back \
+                 with `fleetctl state set`",
+            )
+            .await?;
+        }
+        match compared {
+            Ok(changes) => self.process(changes, doubts, progress.has_listed).await,
+            Err(problem) => self.end(false, &problem).await,
+        }
+    }
+
+    /// Starts the jobs of a list, moves the position, and closes the poll.
+    async fn process(&self, mut changes: Changes, doubts: Doubts, has_listed: bool) -> Result<(), Error> {
+        let position = self.position()?;
+        let spec = jobs::spec(&self.hooks.site.reader()?, self.source_job()).map_err(read_failed)?;
+        let source = spec.map_or(self.watch.source.definition, |spec| spec.definition);
+        let cut_source = Digest::from_slice(&position.cut_source);
+        // While all lists were cut, another source may show old items for the first time.
+        let is_existing = !self.watch.includes_existing && (!has_listed || cut_source.is_some_and(|cut| cut != source));
+        if is_existing {
+            self.count_as_existing(&mut changes).await?;
         }
 
         self.note(PollStep::Forget, &changes.forgotten).await?;
@@ -103,9 +122,53 @@ impl Poll<'_> {
             self.fire(item).await?;
         }
 
+        // With a cursor, the next lists are the further pages of the existing items.
+        let has_further_pages = is_existing && doubts.is_cut() && changes.cursor.is_some();
+        let is_still_cut = doubts.is_cut() && (is_existing || cut_source.is_some());
+        let next_cut = Some(source).filter(|_| is_still_cut);
+        let cursor = changes.cursor.filter(|_| changes.problem.is_empty()).unwrap_or_else(|| position.cursor.clone());
+        let has_moved = cursor != position.cursor;
+        if has_moved || next_cut != cut_source && starts_can_wait(&self.hooks.site.reader()?)? {
+            self.propose(PollStep::Advance { cursor, cut_source: next_cut }).await?;
+        }
+
         let problems: Vec<String> =
-            doubt.into_iter().chain([changes.problem]).filter(|text| !text.is_empty()).collect();
-        self.end(true, &problems.join("; ")).await
+            doubts.problem().into_iter().chain([changes.problem]).filter(|text| !text.is_empty()).collect();
+        self.end(!has_further_pages, &problems.join("; ")).await
+    }
+
+    /// Lets the new items start no jobs. After the first poll, some of them may have arrived since the trigger's creation.
+    async fn count_as_existing(&self, changes: &mut Changes) -> Result<(), Error> {
+        let count = changes.new.len();
+        if self.number > 1 && count > 0 {
+            self.keep_error(&format!(
+                "earlier polls had no complete list, so {count} of its items count as existing and get no job; submit those \
+                 that are newer than the trigger"
+            ))
+            .await?;
+        }
+        changes.returned.extend(changes.new.drain(..).map(|item| item.digest));
+        Ok(())
+    }
+
+    fn position(&self) -> Result<PollPosition, Error> {
+        triggers::poll_position(&self.hooks.site.reader()?, self.trigger.id).map_err(read_failed)
+    }
+
+    /// Records a `problem` that later polls do not clear. The first ones stay, because they tell where a loss began.
+    async fn keep_error(&self, problem: &str) -> Result<(), Error> {
+        let earlier = self.position()?.lasting_error;
+        let new = format!("source job {}: {problem}", self.source_job());
+        let has_room = earlier.len() < ERROR_CHARACTERS_MAX && !earlier.contains(&new);
+        if !has_room || !starts_can_wait(&self.hooks.site.reader()?)? {
+            return Ok(());
+        }
+
+        let error = match earlier.as_str() {
+            "" => format!("{new}; then clear this error with `fleetctl trigger enable {}`", self.name),
+            _ => format!("{earlier}; {new}"),
+        };
+        self.propose(PollStep::KeepError(error)).await.map(drop)
     }
 
     async fn doubts(&self) -> Result<Doubts, Error> {
@@ -188,16 +251,13 @@ impl Poll<'_> {
         compared.await.map_err(|source| failed().with_source(source))?
     }
 
-    /// The schedule of the trigger, if it can start a job now.
+    /// The schedule of the trigger, if it takes an item now.
     fn ready_schedule(&self) -> Result<Schedule, Error> {
         check_reserve(&self.hooks.site, self.hooks.reserve_bytes)?;
-        let schedule = own_schedule(&self.hooks.site.reader()?, self.name, self.trigger)?;
-        check(self.name, self.trigger, schedule.as_ref())?;
-
-        schedule.filter(|schedule| starts_directly(schedule, self.trigger)).ok_or_else(|| {
-            Error::new(ErrorKind::FailedPrecondition, "its schedule was deleted or waits for other events")
-                .with_next_step(format!("Run `fleetctl trigger set {} --workflow WORKFLOW`.", self.name))
-        })
+        let reader = self.hooks.site.reader()?;
+        let schedule = own_schedule(&reader, self.name, self.trigger)?;
+        check(&reader, self.name, self.trigger, schedule.as_ref())?;
+        schedule.ok_or_else(|| not_found("schedule", self.name))
     }
 
     async fn fire(&self, item: Item) -> Result<(), Error> {

@@ -39,8 +39,11 @@ async fn attempt(visit: &Visit, draft: &Draft, name: &Name, consent: Option<&Con
     // The old trigger goes only when the site has accepted the file as its latest release.
     let needs_replacement = result.start_error.as_ref().is_some_and(|error| error.contains(NEEDS_REPLACEMENT));
     if let Some(start) = plan.replaced.as_ref().filter(|_| needs_replacement) {
-        start.delete_trigger(visit.calls()).await?;
+        let replaced = Box::pin(start.replace_trigger(visit.calls(), &result.workflow)).await?;
         result = DeployedWorkflow { new: result.new, ..send(visit, draft).await? };
+        // Only the creation shows the secret.
+        result.start.retain(|change| change.name != replaced.name);
+        result.start.insert(0, replaced);
     }
 
     let mut updates = Vec::new();

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 pub(super) use self::actions::ACTIONS;
 use self::actions::{BACKFILL, CANCEL_BACKFILL, CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
-use crate::action::Look;
+use crate::action::{Action, Look};
 use crate::fields::plain;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
@@ -121,12 +121,13 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         (RUN.button(&visit, &fixed, Look::Plain))
         @if schedule.plan.cron.is_some() || schedule.plan.every_ms.is_some() { (BACKFILL.button(&visit, &fixed, Look::Plain)) }
         (switch(&visit, &schedule, Look::Plain))
-        (DELETE.button(&visit, &fixed, Look::Plain))
+        (delete_button(&visit, DELETE, fixed[0], if schedule.plan.on.is_null() { 0 } else { schedule.waiting }))
     };
     let details = html! { (state::badge(state)) span.quiet { (text::name(&words::when(&schedule.plan))) } };
     let content = html! {
         (parts::heading(&format!("Schedule {name}"), details, buttons))
         (problem(&visit, &schedule, state))
+        @if !schedule.plan.on.is_null() { (waiting(&visit, name, schedule.waiting, schedule.waiting_reason.as_deref())) }
         @for note in schedule.notes() {
             (notice::warning(html! { "Check the settings of this schedule" }, text::message(&note), html! {}))
         }
@@ -142,11 +143,28 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(format!("Schedule {name}"), content).live(&["job"]))
 }
 
+/// The notice about `count` events that wait for the schedule `name`.
+pub(super) fn waiting(visit: &Visit, name: &str, count: u64, reason: Option<&str>) -> Markup {
+    let Some(reason) = reason else { return html! {} };
+    let discard = actions::DISCARD.button(visit, &[("schedule", name), ("discard", &count.to_string())], Look::Small);
+    notice::warning(html! { "Waiting starts: " (text::number(count)) }, text::message(&text::capital(reason)), discard)
+}
+
+/// The button that deletes the `object`. It names the `waiting` starts, and drops no more than these.
+pub(super) fn delete_button(visit: &Visit, delete: Action, object: (&str, &str), waiting: u64) -> Markup {
+    if waiting == 0 {
+        return delete.button(visit, &[object], Look::Plain);
+    }
+    let label = format!("Delete with waiting starts: {waiting}");
+    delete.labelled(visit, &label, &[object, ("discard", &waiting.to_string())], Look::Plain)
+}
+
 fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
     let (title, reason) = match state {
-        "paused" => {
-            (html! { "The schedule starts no jobs until it is resumed" }, "Times during the pause are skipped.")
-        }
+        "paused" => (
+            html! { "The schedule starts no jobs until it is resumed" },
+            if schedule.plan.on.is_null() { "Times during the pause are skipped." } else { "Its events wait." },
+        ),
         "behind" => (
             html! { "The schedule catches up on times since " (next_time(visit, schedule)) },
             "Each time starts its job after the earlier ones. Pause and resume the schedule to skip them.",
@@ -164,6 +182,7 @@ fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
     let [started, skipped, missed] = [schedule.started, schedule.skipped, schedule.missed].map(text::number);
     html! {
         p.quiet { "So far: " (started) " started, " (skipped) " skipped, " (missed) " missed." }
+        @if schedule.waiting > 0 { p { "Waiting for a job: " (text::number(schedule.waiting)) "." } }
         @if let Some(backfill) = schedule.backfill.as_ref().filter(|backfill| backfill.dropped > 0) {
             p { "The last backfill was cancelled: " (backfill.started) " started, " (backfill.dropped) " dropped." }
         }

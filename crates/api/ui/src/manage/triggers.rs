@@ -16,6 +16,7 @@ use self::actions::{
     CHANGE_FILES, CHANGE_FORM, CHANGE_MAIL, CHANGE_POLLING, CHANGE_WEBHOOK, CREATE_FILES, CREATE_FORM, CREATE_MAIL,
     CREATE_POLLING, CREATE_WEBHOOK, DELETE, DISABLE, ENABLE, SECRET,
 };
+use super::schedules::{delete_button, waiting};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::page::Page;
@@ -102,7 +103,12 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let title = answer(
         rows.len(),
         "trigger",
-        &[(failing, "with an error"), (failed, "whose last job failed"), (disabled, "disabled")],
+        &[
+            (failing, "with an error"),
+            (rows.iter().filter(|row| row.waiting > 0).count(), "with waiting starts"),
+            (failed, "whose last job failed"),
+            (disabled, "disabled"),
+        ],
     );
     let content =
         html! { (parts::heading(&title, html! {}, create(Look::Main))) section.sheet { (table.render(&rows)) } };
@@ -123,7 +129,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let buttons = html! {
         (change.button(&visit, &fixed, Look::Main))
         (switch(&visit, &trigger, Look::Plain))
-        (DELETE.button(&visit, &fixed, Look::Plain))
+        (delete_button(&visit, DELETE, fixed[0], trigger.waiting))
     };
     let source = html! {
         @if let Some(own) = &trigger.webhook { (parts::sheet("Webhook", webhook(&visit, name, own))) }
@@ -138,6 +144,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         @if let Some(error) = &trigger.error {
             (notice::fault(html! { "The last attempt failed" }, text::message(&text::capital(error)), html! {}))
         }
+        (waiting(&visit, name, trigger.waiting, trigger.waiting_reason.as_deref()))
         (notice::warnings(trigger.warning.as_slice()))
         div.columns {
             div.stack { (source) @if trigger.workflow.is_some() { (latest_jobs(&visit, "schedule", name).await) } }
@@ -153,6 +160,7 @@ fn events(visit: &Visit, trigger: &Trigger) -> Markup {
         ("So far", html! { (text::number(trigger.fired)) }),
         ("Last", time::relative(time_ms(&trigger.last_at), visit.now_ms())),
         ("Last job", last_job(visit, trigger)),
+        ("Failed of the latest 20", html! { @if trigger.recent_failures > 0 { (trigger.recent_failures) } }),
         ("Type", text::name(trigger.event_type.as_deref().unwrap_or_default())),
         ("Cooldown", milliseconds_or_nothing(trigger.cooldown_ms)),
         ("Workflow", html! { (workflow(visit, trigger)) @if !has_workflow { "none; it only publishes events" } }),

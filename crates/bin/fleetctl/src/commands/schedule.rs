@@ -5,7 +5,7 @@ mod settings;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::Operation;
-use fleet_operations::schedules::{self, Change, New, Page, Preview, Range, Settings};
+use fleet_operations::schedules::{self, Change, Discarding, New, Page, Preview, Range, Settings};
 use fleet_operations::views::schedule::{Backfill, Tick};
 use fleet_operations::views::states::ScheduleChange;
 use fleet_operations::views::{ControlledSchedule, PutSchedule, Schedule, Schedules};
@@ -22,13 +22,14 @@ use crate::table::Column;
 use settings::{SettingFlags, checked_moment, moment, timing};
 
 /// Columns of the list.
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 8] = [
     Column::name("NAME"),
     Column::text("STARTS JOBS"),
     Column::whole("NEXT UTC"),
     Column::whole("STATE").hidden(1),
     Column::whole("LAST JOB").hidden(2),
     Column::whole("MISSED").hidden(4),
+    Column::whole("WAITING").hidden(1),
     Column::name("WORKFLOW").hidden(3),
 ];
 
@@ -76,13 +77,20 @@ pub(crate) enum Command {
     },
     /// Start no jobs until the schedule is resumed
     Pause(Which),
-    /// Start jobs again; times during the pause are skipped
-    Resume(Which),
+    /// Start jobs again; the events of the pause get their jobs, and its times are skipped
+    Resume {
+        /// The schedule
+        #[command(flatten)]
+        which: Which,
+        /// Drop the events that wait for their jobs, if there are at most this many
+        #[arg(long, value_name = "COUNT")]
+        discard: Option<u64>,
+    },
     /// Start a job now
     Trigger(Which),
-    /// Start a job for each time of a past range, one after the other
+    /// Start a job for each time of a past range that had none, one after the other
     ///
-    /// Times that had a job get another one. A job reads its time from `$workflow.scheduledAt`.
+    /// A job reads its time from `$workflow.scheduledAt`.
     Backfill {
         /// The schedule
         #[command(flatten)]
@@ -98,6 +106,9 @@ pub(crate) enum Command {
         /// The schedule
         #[command(flatten)]
         which: Which,
+        /// Drop the events that wait for their jobs, if there are at most this many
+        #[arg(long, value_name = "COUNT")]
+        discard: Option<u64>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -140,6 +151,9 @@ pub(crate) struct RangeFlags {
     /// Time zone of times without an offset, such as Europe/Berlin [default: that of the cron expression, else of this machine]
     #[arg(long, alias = "zone", value_name = "ZONE")]
     timezone: Option<String>,
+    /// Also start jobs for the times that had one
+    #[arg(long)]
+    again: bool,
 }
 
 impl Which {
@@ -149,6 +163,19 @@ impl Which {
         operation: Operation<schedules::Which, Output>,
     ) -> Result<Output, Error> {
         session.run(operation, self.site.as_deref(), schedules::Which { schedule: self.name.clone() }).await
+    }
+
+    /// Runs an `operation` that may `discard` starts, prints its result, and returns the schedule unless it was deleted.
+    async fn run_discarding(
+        &self,
+        session: &Session,
+        operation: Operation<Discarding, ControlledSchedule>,
+        discard: Option<u64>,
+    ) -> Result<Option<Schedule>, Failure> {
+        let input = Discarding { schedule: self.name.clone(), discard: discard.unwrap_or_default() };
+        let controlled = session.run(operation, self.site.as_deref(), input).await?;
+        render::data(session.format, &controlled, String::new)?;
+        Ok(controlled.schedule)
     }
 }
 
@@ -182,8 +209,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             render::say(&render::one_line(&format!("Paused schedule {}.", which.name)));
             Ok(())
         }
-        Command::Resume(which) => {
-            if let Some(schedule) = control(session, &which, schedules::RESUME).await? {
+        Command::Resume { which, discard } => {
+            if let Some(schedule) = which.run_discarding(session, schedules::RESUME, discard).await? {
                 render::say(&render::one_line(&format!("Resumed schedule {}. {}", which.name, next(&schedule))));
             }
             Ok(())
@@ -195,7 +222,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             render::say(&render::one_line(&format!("Schedule {} starts no further jobs for past times.", which.name)));
             Ok(())
         }
-        Command::Delete { which, yes } => delete(session, &which, yes).await,
+        Command::Delete { which, discard, yes } => delete(session, &which, discard, yes).await,
         Command::Preview { name, settings, count, site } => {
             let (schedule, settings) = (name.unwrap_or_default(), settings.read("")?);
             preview(session, site.as_deref(), Preview { schedule, settings, count, local_zone: local_zone() }).await
@@ -217,7 +244,9 @@ async fn backfill(session: &Session, Which { name, site }: Which, flags: RangeFl
     let zone = zone.as_deref();
     let from = moment("--from", &flags.from, zone)?;
     let to = flags.to.map(|to| moment("--to", &to, zone)).transpose()?;
-    let controlled = session.run(schedules::BACKFILL, site.as_deref(), Range { schedule: name, from, to }).await?;
+    let controlled = session
+        .run(schedules::BACKFILL, site.as_deref(), Range { schedule: name, from, to, again: flags.again })
+        .await?;
     render::data(session.format, &controlled, String::new)?;
     let Schedule { name, paused, backfill, plan, .. } = controlled.schedule.unwrap_or_default();
     let progress = backfill.as_ref().map(progress).unwrap_or_default();
@@ -282,6 +311,7 @@ fn next(schedule: &Schedule) -> String {
     match next_time(schedule) {
         _ if schedule.paused => "It is paused.".to_owned(),
         Some(next) => format!("Next job: {next}."),
+        None if schedule.waiting > 0 => format!("Waiting starts: {}.", schedule.waiting),
         None if !schedule.plan.on.is_null() => "It waits for events.".to_owned(),
         None => "It has no next job.".to_owned(),
     }
@@ -315,6 +345,7 @@ async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {
                 state(schedule).to_owned(),
                 last_result(schedule),
                 schedule.missed.to_string(),
+                schedule.waiting.to_string(),
                 workflow(schedule),
             ]
         });
@@ -345,6 +376,11 @@ fn workflow(schedule: &Schedule) -> String {
     }
 }
 
+/// The number of waiting starts with their reason, if there are any.
+pub(super) fn waiting(count: u64, reason: Option<&str>) -> Option<String> {
+    reason.map(|reason| format!("{count}, because {reason}"))
+}
+
 fn last_result(schedule: &Schedule) -> String {
     schedule.last_result.as_ref().map(fleet_operations::words::state).unwrap_or_default()
 }
@@ -367,6 +403,7 @@ fn details(schedule: &Schedule) -> String {
         ("catch up", plan.catch_up.unwrap_or_default()),
         ("calendar", json(&plan.calendar)),
         ("jobs", format!("{} started, {} skipped, {} missed", schedule.started, schedule.skipped, schedule.missed)),
+        ("waiting", waiting(schedule.waiting, schedule.waiting_reason.as_deref()).unwrap_or_default()),
         ("backfill", schedule.backfill.as_ref().map(progress).unwrap_or_default()),
     ];
     rows.retain(|(_, value)| !value.is_empty());
@@ -393,7 +430,7 @@ async fn control(
     Ok(controlled.schedule)
 }
 
-async fn delete(session: &Session, which: &Which, yes: bool) -> Result<(), Failure> {
+async fn delete(session: &Session, which: &Which, discard: Option<u64>, yes: bool) -> Result<(), Failure> {
     let name = &which.name;
     let trigger = match which.run(session, schedules::GET).await {
         Ok(schedule) => schedule.of_trigger.then_some("its trigger"),
@@ -406,13 +443,13 @@ async fn delete(session: &Session, which: &Which, yes: bool) -> Result<(), Failu
         && super::whoami::scope(session).await?.is_unlimited()
     {
         render::say(&render::one_line(&format!(
-            "Warning: without this schedule, any further events of {trigger} become readable by all workflows. \
-             To stop them, run `fleetctl trigger delete {name}`."
+            "Warning: without this schedule, {trigger} refuses all further events. \
+             To delete both, run `fleetctl trigger delete {name}`."
         )));
     }
 
     confirm(yes, &format!("Delete schedule {name}?"))?;
-    control(session, which, schedules::DELETE).await?;
+    which.run_discarding(session, schedules::DELETE, discard).await?;
     render::say(&render::one_line(&format!("Deleted schedule {name}. Its jobs continue.")));
     Ok(())
 }

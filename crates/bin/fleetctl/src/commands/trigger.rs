@@ -5,7 +5,7 @@ mod settings;
 use clap::{Args, Subcommand};
 use fleet_core::Error;
 use fleet_operations::shortlist::Shortlist;
-use fleet_operations::triggers::{self, Change, New, Settings};
+use fleet_operations::triggers::{self, Change, Deletion, New, Settings};
 use fleet_operations::views::Trigger;
 use fleet_operations::views::trigger::{Delivery, Webhook};
 use fleet_operations::{Nothing, Operation, nodes};
@@ -22,11 +22,12 @@ use crate::table::Column;
 const HTTP_PORT: &str = "8000";
 
 /// Columns of the list.
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 9] = [
     Column::name("NAME"),
     Column::text("SOURCE"),
     Column::whole("STATE"),
     Column::whole("EVENTS"),
+    Column::whole("WAITING"),
     Column::whole("LAST UTC").hidden(2),
     Column::whole("LAST JOB"),
     Column::name("WORKFLOW").hidden(3),
@@ -82,6 +83,8 @@ pub(crate) enum Command {
         settings: Box<SettingFlags>,
     },
     /// Create events again; files and mail that arrived in between are reported now
+    ///
+    /// For a polling trigger that is enabled, clear the error about items that may have got no job.
     Enable(Which),
     /// Create no events until the trigger is enabled
     Disable(Which),
@@ -90,6 +93,9 @@ pub(crate) enum Command {
         /// The trigger
         #[command(flatten)]
         which: Which,
+        /// Drop the events that wait for their jobs, if there are at most this many
+        #[arg(long, value_name = "COUNT")]
+        discard: Option<u64>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -163,9 +169,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Enable(which) => which.run(session, triggers::ENABLE).await?,
         Command::Disable(which) => which.run(session, triggers::DISABLE).await?,
-        Command::Delete { which, yes } => {
+        Command::Delete { which, discard, yes } => {
             confirm(yes, &format!("Delete trigger {}?", which.name))?;
-            let trigger = which.run(session, triggers::DELETE).await?;
+            let deletion = Deletion { trigger: which.name, discard: discard.unwrap_or_default() };
+            let trigger = session.run(triggers::DELETE, which.site.as_deref(), deletion).await?;
             render::data(session.format, &trigger, String::new)?;
             render::say(&format!("Deleted trigger {}.", trigger.name));
             return Ok(());
@@ -306,6 +313,7 @@ fn row(trigger: &Trigger) -> Vec<String> {
         source(trigger),
         state(trigger).to_owned(),
         trigger.fired.to_string(),
+        trigger.waiting.to_string(),
         render::minute(trigger.last_at.as_deref()),
         trigger.last_result.as_ref().map(ToString::to_string).unwrap_or_default(),
         trigger.workflow.clone().unwrap_or_default(),
@@ -366,6 +374,8 @@ fn details(trigger: &Trigger) -> String {
         ("newer version", trigger.newer_version.clone()),
         ("principal", trigger.principal.clone()),
         ("events", Some(trigger.fired.to_string())),
+        ("waiting", super::schedule::waiting(trigger.waiting, trigger.waiting_reason.as_deref())),
+        ("failed jobs", (trigger.recent_failures > 0).then(|| format!("{} of the latest 20", trigger.recent_failures))),
         ("last event", trigger.last_at.clone()),
         (
             "last job",

@@ -279,6 +279,7 @@ impl Action {
             Self::Queue(command) => command.version(),
             Self::Schedule(command) => command.version(),
             Self::Continue { .. } => since::QUEUES,
+            Self::Trigger(command) if command.is_about_position() => since::WAITING_STARTS,
             Self::Trigger(command) if command.is_about_polling() || command.is_about_form() => since::POLLING_AND_FORMS,
             Self::Trigger(command) if command.is_unknown_to_releases() => since::WEBHOOK_OPTIONS,
             Self::Trigger(_) => since::TRIGGERS,
@@ -342,8 +343,11 @@ impl Action {
 
 impl Extensible for Action {
     fn swap_additions(&mut self, additions: &mut Additions) {
-        if let Self::Queue(command) = self {
-            command.swap_additions(additions);
+        match self {
+            Self::Queue(command) => command.swap_additions(additions),
+            Self::Schedule(command) => command.swap_additions(additions),
+            Self::Trigger(command) => command.swap_additions(additions),
+            _ => {}
         }
     }
 }

@@ -1,8 +1,10 @@
 //! Commands about queues, schedules, triggers and approvals.
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
-use fleet_store::numbered::{Additions, Extensible};
+use fleet_store::numbered::{Added, Additions, Extensible};
 use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace};
+use fleet_store::record::schedule::AddedSchedulePut;
+use fleet_store::record::trigger::AddedFiring;
 use fleet_store::record::{
     Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
 };
@@ -176,6 +178,8 @@ pub enum ScheduleCommand {
         is_new: bool,
         /// Whether the deployment of a workflow creates or changes it.
         is_deployed: bool,
+        /// All further fields.
+        added: Added<AddedSchedulePut>,
     },
     /// Pauses or resumes a schedule.
     Pause {
@@ -186,7 +190,7 @@ pub enum ScheduleCommand {
         /// Its next tick after this command.
         next: Option<Timestamp>,
     },
-    /// Deletes a schedule. Its jobs continue.
+    /// Deletes a schedule, unless starts wait for it. Its jobs continue.
     Delete {
         /// Its name.
         name: String,
@@ -272,6 +276,21 @@ pub enum ScheduleCommand {
         /// Its next tick from now on.
         to: Timestamp,
     },
+    /// Drops all waiting starts of a schedule. Refused if there are more than the operator has named.
+    Discard {
+        /// Its name.
+        name: String,
+        /// The most starts that may be dropped.
+        count: u64,
+    },
+}
+
+impl Extensible for ScheduleCommand {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        if let Self::Put { added, .. } = self {
+            added.swap(&mut additions.schedule_put);
+        }
+    }
 }
 
 impl ScheduleCommand {
@@ -288,6 +307,7 @@ impl ScheduleCommand {
                 since::BACKFILLS
             }
             Self::Rewind { .. } => since::TIME,
+            Self::Discard { .. } => since::WAITING_STARTS,
         }
     }
 }
@@ -330,6 +350,8 @@ pub enum TriggerCommand {
         input: Option<Content>,
         /// The file that caused it: its node (zeros for a shared directory), the digest of its path, size and time.
         file: Option<(NodeId, Digest, SeenFile)>,
+        /// All further fields.
+        added: Added<AddedFiring>,
     },
     /// Forgets files that were removed.
     ForgetFiles {
@@ -389,7 +411,19 @@ pub enum TriggerCommand {
     },
 }
 
+impl Extensible for TriggerCommand {
+    fn swap_additions(&mut self, additions: &mut Additions) {
+        if let Self::Fire { added, .. } = self {
+            added.swap(&mut additions.firing);
+        }
+    }
+}
+
 impl TriggerCommand {
+    pub(super) fn is_about_position(&self) -> bool {
+        matches!(self, Self::Poll { step: PollStep::Advance { .. } | PollStep::KeepError(_), .. })
+    }
+
     pub(super) fn is_about_form(&self) -> bool {
         matches!(self, Self::Put { trigger, .. } if trigger.form().is_some())
     }

@@ -33,4 +33,13 @@ pub enum PollStep {
         /// What was wrong; empty if nothing.
         error: String,
     },
+    /// Stores the position for the next poll, after all items of the list.
+    Advance {
+        /// The cursor, JSON; empty if there is none.
+        cursor: String,
+        /// The definition of the source, if all lists so far were cut.
+        cut_source: Option<Digest>,
+    },
+    /// Stores an error that later polls do not clear.
+    KeepError(String),
 }

@@ -339,6 +339,17 @@ pub enum Refusal {
     /// The idempotency key belongs to a different request.
     #[error("the job already has a request with this idempotency key, but with another type or other data")]
     RequestConflict,
+    /// The command would drop starts that wait.
+    #[error("schedule `{schedule}` has waiting starts: {count}; let them run, or drop them with `--discard {count}`")]
+    StartsWaiting {
+        /// The schedule.
+        schedule: String,
+        /// Their number.
+        count: u64,
+    },
+    /// A schedule that waits for such events has no room for another start.
+    #[error("a schedule for these events has too many waiting starts: {0}")]
+    BacklogFull(u64),
 }
 
 /// A kind of object that a site manages by name.
@@ -438,6 +449,7 @@ impl Refusal {
             | Self::ScheduleShutOut { .. }
             | Self::ObjectChanged { .. }
             | Self::NotSummable(_)
+            | Self::StartsWaiting { .. }
             | Self::TriggerDisabled(_) => ErrorKind::FailedPrecondition,
             Self::JobElsewhere { .. }
             | Self::JobNotMoving(_)
@@ -449,7 +461,9 @@ impl Refusal {
             | Self::MovePassed(_)
             | Self::MoveStale { .. } => ErrorKind::FailedPrecondition,
             Self::QueueFull(_) | Self::TooManySites(_) | Self::OutboxFull(_) => ErrorKind::ResourceExhausted,
-            Self::TooManyObjects { .. } | Self::TriggerCooling { .. } => ErrorKind::ResourceExhausted,
+            Self::TooManyObjects { .. } | Self::TriggerCooling { .. } | Self::BacklogFull(_) => {
+                ErrorKind::ResourceExhausted
+            }
             Self::StateFull { .. } | Self::TooManyItems(_) | Self::TooManyRequests(_) => ErrorKind::ResourceExhausted,
             Self::Held | Self::MoveUnsettled(_) => ErrorKind::Unavailable,
             Self::DefinitionMismatch(_) | Self::SiteMismatch(_) | Self::SiteOwn(_) | Self::MoveEmpty(_) => {
@@ -491,6 +505,9 @@ impl Refusal {
             }
             Self::QueueOfSchedule { .. } | Self::ScheduleShutOut { .. } => {
                 Some("Give the schedule another queue with `fleetctl schedule set NAME --queue QUEUE`, or delete it.")
+            }
+            Self::BacklogFull(_) => {
+                Some("Send the event again later. `fleetctl schedule list` shows which starts wait.")
             }
             Self::StateFull { .. } => Some("Delete keys with `fleetctl state delete`, or let them expire."),
             Self::OutboxFull(_) => Some("Submit again later: jobs are sent when the other sites can be reached."),

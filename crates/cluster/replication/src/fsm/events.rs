@@ -23,13 +23,26 @@ use fleet_store::{Error, StateRead};
 use super::holder::park;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{Event, lifecycle};
+use super::{Event, lifecycle, schedules};
 use crate::command::{Outcome, Publication};
 
 /// Types in the reason of a listening job.
 const TYPES_NAMED_MAX: usize = 4;
 /// Every member writes this text into its state, so it must never change.
 const REQUEST_AWAITED: &str = "waits for a request";
+
+/// Stores the events of a sender, all or none. The sender is refused if a schedule has no room for the start of a new event.
+pub(super) fn receive(scope: &mut Scope<'_, '_>, publications: &[Publication]) -> Result<Outcome, Halt> {
+    if scope.site.gate >= since::WAITING_STARTS {
+        for Publication { type_name, key, .. } in publications {
+            // Robots report their tasks only once.
+            if TaskMilestone::of_type(type_name).is_none() && scope.transaction.get(&EVENT_KEYS, key)?.is_none() {
+                schedules::backlog::check_readers(scope, type_name)?;
+            }
+        }
+    }
+    publish_all(scope, publications)
+}
 
 /// Stores an event from outside, unless it is already stored.
 pub(super) fn publish(scope: &mut Scope<'_, '_>, publication: &Publication) -> Result<Outcome, Halt> {

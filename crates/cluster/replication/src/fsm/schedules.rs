@@ -7,6 +7,8 @@
 //! while it waits for events. It counts as a user of its definition, so the definition stays.
 
 mod backfills;
+pub(super) mod backlog;
+mod job_times;
 mod rewinding;
 mod starting;
 
@@ -17,6 +19,8 @@ use std::time::Duration;
 use fleet_core::limits::{QUEUE_JOBS_MAX, QUEUES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::Error;
+use fleet_store::record::backlog::Backlog;
+use fleet_store::record::job_times::JobTimes;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules,
@@ -24,7 +28,7 @@ use fleet_store::record::{
 };
 use fleet_store::since;
 use fleet_store::state::tables::{
-    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS,
+    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, JOB_TIMES, SCHEDULES, STARTED_TICKS, TICKS,
 };
 use fleet_store::state::{events, queues, schedules};
 
@@ -39,12 +43,12 @@ use starting::{Cause, Start, accept, begin, next_after_end, note, postpone_for_c
 /// Applies a command about schedules.
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Result<Outcome, Halt> {
     match command {
-        ScheduleCommand::Put { name, id, plan, definition, next, is_new, is_deployed } => {
+        ScheduleCommand::Put { name, id, plan, definition, next, is_new, is_deployed, added } => {
             let wanted = Schedule {
                 id: *id,
                 plan: plan.clone(),
                 is_deployed: *is_deployed,
-                is_paused: false,
+                is_paused: added.is_paused,
                 created_at: scope.now,
                 changed_at: scope.now,
                 next: *next,
@@ -78,14 +82,8 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
             backfills::advance(scope, name)?;
             Ok(outcome)
         }
-        ScheduleCommand::Events { name, id, from, upto, jobs } => {
-            let known = load(scope, name)?;
-            if (known.id, known.read) != (*id, *from) || known.awaited_types().is_empty() {
-                return Err(ManagedObject::Schedule.changed(name).into());
-            }
-            check_room(scope, jobs.len())?;
-            start_for_events(scope, name, &known, *upto, jobs, |place| JobId::of_tick(known.id, place.0))
-        }
+        ScheduleCommand::Events { name, id, from, upto, jobs } => read_events(scope, name, (*id, *from), *upto, jobs),
+        ScheduleCommand::Discard { name, count } => backlog::discard(scope, name, *count),
         ScheduleCommand::Backfill { name, id, times } => backfills::begin(scope, name, *id, times),
         ScheduleCommand::CancelBackfill { name } => backfills::cancel(scope, name),
         ScheduleCommand::Follow { name, follows } => follow(scope, name, *follows),
@@ -104,6 +102,22 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
         }
         ScheduleCommand::Rewind { name, id, from, to } => rewinding::rewind(scope, name, *id, *from, *to),
     }
+}
+
+/// Adapts the schedules when the gate reaches [`since::WAITING_STARTS`]. Until then, paused ones have skipped their events, and
+/// no times were recorded.
+pub(super) fn upgrade(scope: &mut Scope<'_, '_>) -> Result<(), Error> {
+    let last = EventPlace(events::log(scope.transaction)?.last);
+    let max = usize::try_from(SCHEDULES_MAX).unwrap_or(usize::MAX);
+    for (name, known) in schedules::list(scope.transaction, None, max)? {
+        if !matches!(known.plan.timing, Timing::On { .. }) {
+            let first_open = known.next.map_or(scope.now, |next| next.min(scope.now));
+            job_times::change(scope, &name, |times| *times = JobTimes::unknown_before(first_open))?;
+        } else if known.is_paused {
+            save(scope, &name, None, Schedule { read: last, ..known })?;
+        }
+    }
+    Ok(())
 }
 
 fn load(scope: &Scope<'_, '_>, name: &str) -> Result<Schedule, Halt> {
@@ -141,9 +155,11 @@ fn put(
     scope.release_blob(&known.plan.input)?;
     if !known.plan.has_same_ticks(&wanted.plan) {
         scope.transaction.remove(&STARTED_TICKS, &name.to_owned())?;
+        let now = scope.now;
+        job_times::change(scope, name, |times| times.end_at(now))?;
     }
     // The position moves when a job starts, so it can be old. With other conditions, old events could start jobs.
-    let has_same_events = known.plan.timing == wanted.plan.timing && !known.awaited_types().is_empty();
+    let has_same_events = known.plan.timing == wanted.plan.timing && !known.awaited_types(scope.site.gate).is_empty();
     let read = if has_same_events { known.read } else { wanted.read };
     let schedule = Schedule { plan: wanted.plan, changed_at: wanted.changed_at, next, read, ..known.clone() };
     save(scope, name, Some(&known), schedule)?;
@@ -216,14 +232,15 @@ fn follow(scope: &mut Scope<'_, '_>, name: &str, follows: bool) -> Result<Outcom
     Ok(Outcome::Done)
 }
 
-/// Pauses or resumes a schedule. Ticks and events of the pause are skipped.
+/// Pauses or resumes a schedule. Ticks of the pause are skipped, and its events wait.
 fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool, next: Option<Timestamp>) -> Result<Outcome, Halt> {
     let known = load(scope, name)?;
     if known.is_paused == is_paused {
         return Ok(Outcome::Unchanged);
     }
     let next = next_without_jobs(scope, name, &known.plan, next)?;
-    let read = EventPlace(events::log(scope.transaction)?.last);
+    let keeps_reading = scope.site.gate >= since::WAITING_STARTS && !known.awaited_types(scope.site.gate).is_empty();
+    let read = if keeps_reading { known.read } else { EventPlace(events::log(scope.transaction)?.last) };
     let mut schedule = Schedule { is_paused, next, read, ..known.clone() };
     if let Some(tick) = schedule.pending.take() {
         note(&mut schedule, tick, scope.now, OccurrenceResult::Overlapped);
@@ -233,13 +250,16 @@ fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool, next: Option<Ti
     Ok(Outcome::Done)
 }
 
-/// Deletes a schedule. Its jobs continue.
+/// Deletes a schedule, unless starts wait for it. Its jobs continue.
 fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<Outcome, Halt> {
     let known = schedules::schedule(scope.transaction, name)?;
     let Some(known) = known.filter(|known| known.is_deployed || !only_deployed) else {
         return if only_deployed { Ok(Outcome::Unchanged) } else { Err(ManagedObject::Schedule.unknown(name).into()) };
     };
+    backlog::check_at_most(scope, name, 0)?;
+
     index(scope, name, Some(&known), None)?;
+    scope.transaction.remove(&JOB_TIMES, &name.to_owned())?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
     scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
     scope.transaction.remove(&DROPPED_TIMES, &name.to_owned())?;
@@ -280,6 +300,7 @@ fn start_tick(
     let start = Start { job, tick: tick.0, input: &known.plan.input, cause: Cause::Tick };
     let earlier = earlier_jobs(scope, name)?;
     let result = begin(scope, name, &mut schedule, &start, earlier.len())?;
+    job_times::note_tick(scope, name, &schedule, tick, &result)?;
     let has_started = result == OccurrenceResult::Started(job);
     let replaces = has_started || result == OccurrenceResult::Pending && !backfills::has_job(scope, name)?;
     if !has_started && earlier.is_empty() {
@@ -329,7 +350,30 @@ pub(super) fn check_room(scope: &Scope<'_, '_>, jobs: usize) -> Result<(), Refus
     if jobs > 0 && queued + jobs as u64 > QUEUE_JOBS_MAX { Err(Refusal::QueueFull(queued)) } else { Ok(()) }
 }
 
-/// Starts the jobs for events up to the place `upto`.
+/// Applies the events that the leader has selected, if the schedule still has the `expected` id and read position.
+fn read_events(
+    scope: &mut Scope<'_, '_>,
+    name: &str,
+    expected: (u128, EventPlace),
+    upto: EventPlace,
+    jobs: &[(EventPlace, Content)],
+) -> Result<Outcome, Halt> {
+    let known = load(scope, name)?;
+    if (known.id, known.read) != expected || known.awaited_types(scope.site.gate).is_empty() {
+        return Err(ManagedObject::Schedule.changed(name).into());
+    }
+    if scope.site.gate < since::WAITING_STARTS {
+        check_room(scope, jobs.len())?;
+    }
+    let overfull = schedules::backlog(scope.transaction, name)?.filter(Backlog::is_overfull);
+    if let Some(backlog) = overfull.filter(|_| !jobs.is_empty()) {
+        return Err(Refusal::BacklogFull(backlog.count).into());
+    }
+
+    start_for_events(scope, name, &known, upto, jobs, |place| JobId::of_tick(known.id, place.0))
+}
+
+/// Starts the jobs for events up to the place `upto`. Members of earlier releases skip the events that cannot start one now.
 pub(super) fn start_for_events(
     scope: &mut Scope<'_, '_>,
     name: &str,
@@ -338,6 +382,10 @@ pub(super) fn start_for_events(
     jobs: &[(EventPlace, Content)],
     job_of: impl Fn(EventPlace) -> JobId,
 ) -> Result<Outcome, Halt> {
+    if scope.site.gate >= since::WAITING_STARTS {
+        return backlog::accept(scope, name, known, upto, jobs, job_of);
+    }
+
     let mut schedule = Schedule { read: upto, ..known.clone() };
     let is_open = known.plan.is_open(scope.now);
     let mut replaced = Vec::new();
@@ -385,7 +433,7 @@ fn save(scope: &mut Scope<'_, '_>, name: &str, before: Option<&Schedule>, mut sc
     index(scope, name, before, Some(&schedule))?;
     scope.transaction.put(&SCHEDULES, &name.to_owned(), &schedule)?;
     scope.emit(Event::SchedulesChanged);
-    Ok(())
+    backlog::plan_next(scope, name)
 }
 
 /// Replaces the rows by which a schedule is found.
@@ -397,7 +445,8 @@ fn index(
 ) -> Result<(), Error> {
     let [tick, next_tick] = [before, after].map(|schedule| schedule.and_then(|schedule| schedule.next));
     scope.change_due(&TICKS, &name.to_owned(), tick, next_tick)?;
-    let [old, new] = [before, after].map(|schedule| schedule.map(Schedule::awaited_types).unwrap_or_default());
+    let gate = scope.site.gate;
+    let [old, new] = [before, after].map(|schedule| schedule.map(|one| one.awaited_types(gate)).unwrap_or_default());
     if old != new {
         for type_name in old {
             scope.transaction.remove(&EVENT_SCHEDULES, &(type_name, name.to_owned()))?;

@@ -2,6 +2,7 @@
 
 use fleet_core::{NodeId, SiteName};
 use fleet_store::record::{Founding, Hold, Leadership};
+use fleet_store::since;
 
 use super::Event;
 use super::scope::{Halt, Scope};
@@ -45,13 +46,16 @@ pub(super) fn lead(scope: &mut Scope<'_, '_>, node: NodeId) -> Outcome {
 }
 
 /// Allows commands up to `version`.
-pub(super) fn raise_gate(scope: &mut Scope<'_, '_>, version: u32) -> Outcome {
+pub(super) fn raise_gate(scope: &mut Scope<'_, '_>, version: u32) -> Result<Outcome, Halt> {
     if version <= scope.site.gate {
-        return Outcome::Unchanged;
+        return Ok(Outcome::Unchanged);
     }
-    scope.site.gate = version;
+    let before = std::mem::replace(&mut scope.site.gate, version);
+    if before < since::WAITING_STARTS && version >= since::WAITING_STARTS {
+        super::schedules::upgrade(scope)?;
+    }
     scope.emit(Event::GateRaised { version });
-    Outcome::Done
+    Ok(Outcome::Done)
 }
 
 /// Holds all assignments until `awaited` have reconciled. If the list is empty, only an operator ends the hold.

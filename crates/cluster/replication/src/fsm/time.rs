@@ -81,6 +81,7 @@ fn set_back(scope: &mut Scope<'_, '_>, mut timeline: Timeline, to: Timestamp) ->
     let from = std::mem::replace(&mut scope.site.latest, to);
     scope.now = to;
     state_values::move_expiries(scope, SetBack { from, to })?;
+    super::schedules::backlog::plan_all(scope)?;
 
     let mut counted = time::counted(scope.transaction)?;
     counted.set_back(to);

@@ -1,6 +1,6 @@
 //! Timers of parked jobs, and of queued jobs that start later. The same command also queues remaining listeners of an
-//! event, stops children whose parents have ended, enforces the time limits of jobs and approvals, and forgets files of
-//! deleted triggers.
+//! event, stops children whose parents have ended, enforces the time limits of jobs and approvals, creates the jobs of waiting
+//! starts, and forgets files of deleted triggers.
 
 use fleet_core::limits::TIMERS_PER_ENTRY_MAX;
 use fleet_store::record::JobState;
@@ -36,6 +36,7 @@ pub(super) fn fire(scope: &mut Scope<'_, '_>) -> Result<Outcome, Halt> {
     let (overdue, has_overdue) = cleanup::limit::enforce(scope)?;
     let (expired, has_expired) = approvals::fire(scope)?;
     let has_files = triggers::forget_files(scope)?;
-    let more = more || has_more || has_left || has_limited || has_overdue || has_expired || has_files;
-    Ok(Outcome::Fired { jobs: jobs + woken + stopped + limited + overdue + expired, more })
+    let (started, has_starts) = schedules::backlog::fire(scope)?;
+    let more = more || has_starts || has_more || has_left || has_limited || has_overdue || has_expired || has_files;
+    Ok(Outcome::Fired { jobs: jobs + woken + stopped + limited + overdue + expired + started, more })
 }

@@ -1,18 +1,20 @@
 //! Triggers: their settings, their events, and the files and messages that they have reported.
 //!
-//! If a trigger has a schedule of its own, the entry that stores an event also starts the job. So an accepted request
-//! always has its job, and a refused one can be repeated.
+//! If a trigger has a schedule of its own, the entry that stores an event also creates the job, or stores a start that
+//! waits. So an accepted request always gets its job, and a refused one can be repeated.
 //!
 //! Invariant: rows in `SEEN_FILES` belong to an existing trigger, or have a row in `LEFT_FILES`. Commands that fire
 //! timers delete the latter, a limited number at a time.
 
+mod files;
 mod polling;
 
 use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, TRIGGERS_MAX};
 use fleet_core::{Digest, NodeId};
-use fleet_store::record::{Awaited, Content, Schedule, SeenFile, Trigger, TriggerStats};
+use fleet_store::record::{Awaited, Content, Schedule, Trigger, TriggerStats};
 use fleet_store::since;
-use fleet_store::state::tables::{EVENT_KEYS, LEFT_FILES, SEEN_FILES, TRIGGERS};
+use fleet_store::state::events::EVERY_TYPE;
+use fleet_store::state::tables::{EVENT_KEYS, FILE_STARTS, LEFT_FILES, SEEN_FILES, TRIGGERS};
 use fleet_store::state::{events as stored_events, schedules as stored_schedules, triggers};
 use fleet_store::{Error, StateRead};
 
@@ -33,18 +35,24 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Resu
         }
         TriggerCommand::Enable { name, is_enabled } => {
             let known = load(scope, name)?;
-            change(scope, name, &known, Trigger { is_disabled: !is_enabled, ..known.clone() })
+            let mut wanted = Trigger { is_disabled: !is_enabled, ..known.clone() };
+            if *is_enabled && !known.is_disabled && polling::clear_lasting_error(scope, known.id)? {
+                wanted.stats.error.clear();
+            }
+            change(scope, name, &known, wanted)
         }
         TriggerCommand::Delete { name } => delete(scope, name),
-        TriggerCommand::Fire { name, id, publication, input, file } => {
+        TriggerCommand::Fire { name, id, publication, input, file, added } => {
             let known = load_exact(scope, name, *id)?;
-            fire(scope, name, &known, publication, input.as_ref(), *file)
+            let report =
+                file.map(|(node, path, file)| files::Report { node, path, file, fingerprint: &added.fingerprint });
+            fire(scope, name, &known, publication, input.as_ref(), report.as_ref())
         }
-        TriggerCommand::ForgetFiles { name, id, node, files } => {
-            load_exact(scope, name, *id)?;
+        TriggerCommand::ForgetFiles { name, id, node, files: paths } => {
+            let known = load_exact(scope, name, *id)?;
             let mut outcome = Outcome::Unchanged;
-            for file in files {
-                if scope.transaction.remove(&SEEN_FILES, &(*id, *node, *file))? {
+            for path in paths {
+                if files::forget(scope, name, &known, *node, *path)? {
                     outcome = Outcome::Done;
                 }
             }
@@ -158,8 +166,9 @@ pub(super) fn forget_files(scope: &mut Scope<'_, '_>) -> Result<bool, Error> {
     if rows.len() < PURGED_ROWS_PER_ENTRY_MAX {
         scope.transaction.remove(&LEFT_FILES, &left)?;
     }
-    for (key, _) in rows {
+    for (key @ (trigger, node, path), _) in rows {
         scope.transaction.remove(&SEEN_FILES, &key)?;
+        scope.transaction.remove(&FILE_STARTS, &(trigger, path, node))?;
     }
     Ok(!scope.transaction.scan(&LEFT_FILES, &(), None, 1)?.is_empty())
 }
@@ -177,22 +186,13 @@ fn fire(
     known: &Trigger,
     publication: &Publication,
     input: Option<&Content>,
-    file: Option<(NodeId, Digest, SeenFile)>,
+    file: Option<&files::Report<'_>>,
 ) -> Result<Outcome, Halt> {
     let Publication { type_name, key, content } = publication;
-    let file = file.map(|(node, path, file)| ((known.id, node, path), file));
-    if let Some((row, file)) = &file
-        && scope.transaction.get(&SEEN_FILES, row)?.as_ref() == Some(file)
+    if let Some(file) = file
+        && let Some(outcome) = file.repeat(scope, name, known)?
     {
-        return Ok(Outcome::Unchanged);
-    }
-    // The first node with the same file takes the place of the one that reported it before a restore.
-    if let Some((row @ (id, _, path), file)) = &file
-        && scope.site.gate >= since::TEAMS
-        && scope.transaction.remove(&SEEN_FILES, &triggers::restored_row(*id, *path, *file))?
-    {
-        scope.transaction.put(&SEEN_FILES, row, file)?;
-        return Ok(Outcome::Done);
+        return Ok(outcome);
     }
     if let Some(place) = scope.transaction.get(&EVENT_KEYS, key)? {
         return Ok(Outcome::Published { place });
@@ -204,15 +204,15 @@ fn fire(
     if wait_ms > 0 {
         return Err(Refusal::TriggerCooling { name: name.to_owned(), wait_ms }.into());
     }
+    if scope.site.gate >= since::WAITING_STARTS {
+        check_accepted(scope, name, known)?;
+    }
     let starts = match input {
         Some(input) => Some((ready_schedule(scope, name, known)?, input.clone())),
         None => None,
     };
 
     let place = events::keep(scope, type_name, Some(*key), content)?;
-    if let Some((row, file)) = &file {
-        scope.transaction.put(&SEEN_FILES, row, file)?;
-    }
     // The error of a poll concerns its whole list, so only the end of a poll replaces it.
     let error = if known.poll().is_some() { known.stats.error.clone() } else { String::new() };
     let stats = TriggerStats { fired: known.stats.fired + 1, last_at: Some(scope.now), error };
@@ -221,19 +221,49 @@ fn fire(
         let job = known.job_of_event(schedule.id, *key, place.0);
         schedules::start_for_events(scope, name, &schedule, place, &[(place, input)], |_| job)?;
     }
+    if let Some(file) = file {
+        file.remember(scope, name, known, known.schedule.map(|_| place))?;
+    }
     Ok(Outcome::Published { place })
 }
 
-/// The trigger's schedule, if it can start a job for the next event now: it waits for this type only and has read all
-/// earlier events, and the site has room for a job.
+/// Refuses an event that would get neither a job nor a waiting start. A trigger with a workflow never falls back to plain events.
+fn check_accepted(scope: &Scope<'_, '_>, name: &str, known: &Trigger) -> Result<(), Halt> {
+    schedules::backlog::check_readers(scope, &known.event_type)?;
+    if known.schedule.is_none() {
+        return Ok(());
+    }
+
+    let changed = || ManagedObject::Schedule.changed(name);
+    let schedule = own_schedule(scope, name, known)?.ok_or_else(changed)?;
+    let types = schedule.awaited_types(scope.site.gate);
+    let is_awaited = types.iter().any(|awaited| *awaited == known.event_type || awaited == EVERY_TYPE);
+    if !is_awaited || !schedule.plan.is_open(scope.now) {
+        return Err(changed().into());
+    }
+    if known.can_wait() {
+        return Ok(());
+    }
+
+    let has_obstacle = stored_schedules::obstacle(scope.transaction, name, &schedule, scope.now)?.is_some();
+    if has_obstacle || stored_schedules::backlog(scope.transaction, name)?.is_some() {
+        return Err(changed().into());
+    }
+    Ok(schedules::check_room(scope, 1)?)
+}
+
+/// The trigger's schedule, if it can take the next event now: it waits for this type only and has read all earlier events.
+/// Before starts could wait, the site also needed room for the job.
 fn ready_schedule(scope: &Scope<'_, '_>, name: &str, known: &Trigger) -> Result<Schedule, Halt> {
     let changed = || ManagedObject::Schedule.changed(name);
     let schedule = own_schedule(scope, name, known)?.ok_or_else(changed)?;
     let awaited = Awaited { type_name: known.event_type.clone(), read: schedule.read };
-    let is_awaited = schedule.awaited_types() == [known.event_type.as_str()];
+    let is_awaited = schedule.awaited_types(scope.site.gate) == [known.event_type.as_str()];
     if !schedule.plan.is_open(scope.now) || !is_awaited || stored_events::has_come(scope.transaction, &awaited)? {
         return Err(changed().into());
     }
-    schedules::check_room(scope, 1)?;
+    if scope.site.gate < since::WAITING_STARTS {
+        schedules::check_room(scope, 1)?;
+    }
     Ok(schedule)
 }

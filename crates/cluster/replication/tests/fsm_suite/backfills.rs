@@ -51,6 +51,25 @@ fn end_all(site: &mut TestSite) -> Vec<u64> {
 }
 
 #[test]
+fn times_with_jobs_are_recorded_from_the_upgrade_on() {
+    let mut site = site_with(Overlap::Queue);
+    site.must(Action::Gate { version: since::WAITING_STARTS });
+    // The second tick waits for the first job, and the third is skipped.
+    for time in FIRST..FIRST + 3 {
+        site.must(tick(time, Some(time + 1)));
+    }
+    end_all(&mut site);
+    let had_jobs = |site: &TestSite| {
+        let times = schedules::job_times(&site.reader(), NAME).unwrap();
+        [FIRST - 1, FIRST, FIRST + 1, FIRST + 2].map(|time| times.had_job(Timestamp(time)))
+    };
+    assert_eq!(had_jobs(&site), [None, Some(true), Some(true), Some(false)]);
+
+    site.must(backfill(1, &[FIRST + 2]));
+    assert_eq!(had_jobs(&site), [None, Some(true), Some(true), Some(true)]);
+}
+
+#[test]
 fn regular_tick_waits_for_one_job_of_a_backfill() {
     for overlap in [Overlap::Queue, Overlap::Skip, Overlap::CancelPrevious] {
         let mut site = site_with(overlap);

@@ -48,6 +48,7 @@ fn schedule_commands_keep_their_bytes() {
         next: Some(Timestamp(300)),
         is_new: true,
         is_deployed: false,
+        added: Default::default(),
     };
     let (tick, next) = (Timestamp(300), Some(Timestamp(400)));
     let jobs = vec![(EventPlace(400), Content::inline("[]"))];

@@ -91,7 +91,7 @@ fn trigger_commands_keep_their_bytes() {
         ("put", TriggerCommand::Put { name: name(), trigger: trigger(files()), is_new: true }),
         ("enable", TriggerCommand::Enable { name: name(), is_enabled: true }),
         ("delete", TriggerCommand::Delete { name: name() }),
-        ("fire", TriggerCommand::Fire { name: name(), id: ID, publication, input, file }),
+        ("fire", TriggerCommand::Fire { name: name(), id: ID, publication, input, file, added: Default::default() }),
         ("forget", TriggerCommand::ForgetFiles { name: name(), id: ID, node: node_id(1), files: vec![path] }),
         ("error", TriggerCommand::NoteError { name: name(), id: ID, error: "no".to_owned() }),
         ("advance", TriggerCommand::Advance { name: name(), id: ID, from: path, to: "b".to_owned(), event: None }),

@@ -54,6 +54,7 @@ pub(crate) fn put(plan: SchedulePlan, next: Option<u64>, is_new: bool) -> Action
         next: next.map(Timestamp),
         is_new,
         is_deployed: false,
+        added: Default::default(),
     })
 }
 
@@ -516,6 +517,7 @@ fn deployment_changes_only_its_own_schedule() {
             next: Some(Timestamp(5_000)),
             is_new: false,
             is_deployed: true,
+            added: Default::default(),
         })
     };
     let remove = || command(ScheduleCommand::Delete { name: NAME.to_owned(), only_deployed: true });

@@ -9,7 +9,7 @@ use fleet_replication::command::{
 use fleet_replication::fsm::{Applied, EntryPosition, apply};
 use fleet_store::record::{
     Approval, Authorship, CommandId, Content, DEFAULT_QUEUE, Founding, Job, JobSpec, JobState, JournalMark,
-    JournalRecord, NodeProfile, QueueCounters, QueueRules, Site, StopCause, Terms, WorkflowName,
+    JournalRecord, NodeProfile, QueueCounters, QueueRules, Schedule, Site, StopCause, Terms, WorkflowName,
 };
 use fleet_store::state::{jobs, listing, queue, queues};
 use fleet_store::{RawRow, StateRead, StateReader, Store};
@@ -368,6 +368,21 @@ fn check_queues(reader: &impl StateRead, rows: &[(JobId, Job)]) {
     }
 }
 
+/// Checks the totals and times of waiting starts.
+fn check_backlogs(reader: &impl StateRead, schedules: &[(String, Schedule)]) {
+    use fleet_store::state::tables::{BACKLOG_TIMES, BACKLOGS, WAITING_STARTS};
+    let mut times = Vec::new();
+    for (name, row) in reader.scan(&BACKLOGS, &(), None, usize::MAX).unwrap() {
+        let id = schedules.iter().find(|(known, _)| *known == name).expect("a backlog has its schedule").1.id;
+        let starts = reader.scan(&WAITING_STARTS, &id, Some(&(id, row.0.after)), usize::MAX).unwrap();
+        let bytes: u64 = starts.iter().map(|(_, start)| start.input.length()).sum();
+        assert_eq!((row.0.count, row.0.bytes), (starts.len() as u64, bytes));
+        times.extend(row.0.due_ms.map(|due_ms| ((Timestamp(due_ms), name), ())));
+    }
+    times.sort_unstable();
+    assert_eq!(reader.scan(&BACKLOG_TIMES, &(), None, usize::MAX).unwrap(), times);
+}
+
 /// Checks the indexes of schedules and triggers. Returns how many of them use a definition.
 fn check_managed(reader: &impl StateRead) -> u64 {
     use fleet_store::state::tables::{LEFT_FILES, SCHEDULES, SEEN_FILES, TICKS, TRIGGERS};
@@ -377,6 +392,7 @@ fn check_managed(reader: &impl StateRead) -> u64 {
         schedules.iter().filter_map(|(name, schedule)| Some(((schedule.next?, name.clone()), ()))).collect();
     ticks.sort_unstable();
     assert_eq!(reader.scan(&TICKS, &(), None, all).unwrap(), ticks);
+    check_backlogs(reader, &schedules);
     let triggers = reader.scan(&TRIGGERS, &(), None, all).unwrap();
     for ((trigger, node, _), _) in reader.scan(&SEEN_FILES, &(), None, all).unwrap() {
         let is_left = reader.get(&LEFT_FILES, &(trigger, node)).unwrap().is_some();

@@ -1,6 +1,8 @@
 //! Triggers: events with their jobs, repeated deliveries, the cooldown, and files.
 
 pub(crate) mod polling;
+mod starts_model;
+mod waiting;
 
 use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, TRIGGERS_MAX};
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
@@ -61,7 +63,7 @@ fn fire(number: u8, input: Option<&'static str>, file: Option<(NodeId, Digest, S
     let (type_name, key) = (TYPE.to_owned(), Digest::of(&[number]));
     let publication = Publication { type_name, key, content: Content::inline("{}") };
     let input = input.map(Content::inline);
-    command(TriggerCommand::Fire { name: NAME.to_owned(), id: ID, publication, input, file })
+    command(TriggerCommand::Fire { name: NAME.to_owned(), id: ID, publication, input, file, added: Default::default() })
 }
 
 fn site_with(trigger: Trigger) -> TestSite {
@@ -86,6 +88,7 @@ fn put_schedule(name: &str, id: u128) -> Action {
         next: None,
         is_new: true,
         is_deployed: false,
+        added: Default::default(),
     }))
 }
 

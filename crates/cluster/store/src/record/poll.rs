@@ -37,6 +37,20 @@ pub struct PollProgress {
     pub begun_ms: u64,
 }
 
+/// What the polls of a trigger pass on to the next one.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct PollPosition {
+    /// The cursor of the last list whose items were all accepted, JSON. Empty if there is none.
+    #[prost(string, tag = "1")]
+    pub cursor: String,
+    /// The digest of the source's definition, while all lists so far were cut. Another source may show further old items.
+    #[prost(bytes = "vec", tag = "2")]
+    pub cut_source: Vec<u8>,
+    /// An error about items that may have got no job. It stays until an operator enables the trigger.
+    #[prost(string, tag = "3")]
+    pub lasting_error: String,
+}
+
 /// An item that starts no further job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolledItem {

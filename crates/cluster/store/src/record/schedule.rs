@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::content::Content;
 use super::event::EventPlace;
 use super::job::JobSpec;
+use crate::since;
 
 pub use fleet_core::limits::SCHEDULES_QUEUE;
 
@@ -40,13 +41,19 @@ pub struct Schedule {
 impl Schedule {
     /// Whether it starts jobs by itself: it is not paused, and more jobs may start.
     pub fn is_active(&self) -> bool {
-        !self.is_paused && self.plan.runs_max.is_none_or(|max| self.counts.started < max)
+        !self.is_paused && self.has_runs_left()
     }
 
-    /// The types of the events for which it waits now. An empty type stands for all.
-    pub fn awaited_types(&self) -> Vec<String> {
+    /// Whether it has started fewer jobs than it may.
+    pub fn has_runs_left(&self) -> bool {
+        self.plan.runs_max.is_none_or(|max| self.counts.started < max)
+    }
+
+    /// The types of the events that it reads at a site with this `gate`. An empty type stands for all.
+    pub fn awaited_types(&self, gate: u32) -> Vec<String> {
+        let reads = self.has_runs_left() && (!self.is_paused || gate >= since::WAITING_STARTS);
         match &self.plan.timing {
-            Timing::On { types, .. } if self.is_active() => match types.len() {
+            Timing::On { types, .. } if reads => match types.len() {
                 1..=LISTENED_TYPES_MAX => types.clone(),
                 _ => vec![String::new()],
             },
@@ -106,6 +113,14 @@ impl SchedulePlan {
     }
 }
 
+/// The [numbered fields](crate::numbered) of the command that creates or changes a schedule.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct AddedSchedulePut {
+    /// Whether a new schedule is paused.
+    #[prost(bool, tag = "1")]
+    pub is_paused: bool,
+}
+
 /// The latest backfill of a schedule: past times whose jobs start one after the other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backfill {
@@ -156,7 +171,7 @@ pub enum Overlap {
     Queue,
     /// Both run.
     Allow,
-    /// The tick is skipped.
+    /// The tick is skipped. An event waits for the end of the earlier job.
     Skip,
     /// The earlier job is cancelled.
     CancelPrevious,

@@ -62,6 +62,11 @@ impl Trigger {
         }
     }
 
+    /// Whether its starts may wait. The visitor of a form and the caller of a webhook with `waits` need a job at once.
+    pub fn can_wait(&self) -> bool {
+        self.form().is_none() && self.webhook().is_none_or(|webhook| !webhook.waits)
+    }
+
     /// The job that a form starts for the event with this `key`. Its id is known in advance, so that its files can be stored first.
     pub fn submitted_job(&self, key: Digest) -> JobId {
         JobId::of_child(self.caller(), &key.to_string())
@@ -298,4 +303,23 @@ pub struct SeenFile {
     pub bytes: u64,
     /// The time of its last change, milliseconds.
     pub modified_ms: u64,
+}
+
+/// What a reported file contained, and what it has started.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct FileStart {
+    /// Identifies its size, time and content. Empty if the robot could not read it.
+    #[prost(bytes = "vec", tag = "1")]
+    pub fingerprint: Vec<u8>,
+    /// The place of its event, if the trigger's schedule has accepted a start for this robot's report.
+    #[prost(uint64, optional, tag = "2")]
+    pub place: Option<u64>,
+}
+
+/// The [numbered fields](crate::numbered) of the command that fires a trigger.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct AddedFiring {
+    /// See [`FileStart::fingerprint`].
+    #[prost(bytes = "vec", tag = "1")]
+    pub fingerprint: Vec<u8>,
 }

@@ -6,7 +6,7 @@ use fleet_core::{JobId, Timestamp};
 
 use super::index::rank_of_priority;
 use super::tables::{
-    APPROVAL_TIMES, CLEANUP_TIMES, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING,
+    APPROVAL_TIMES, BACKLOG_TIMES, CLEANUP_TIMES, DISCARDED_STARTS, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING,
 };
 use crate::record::{Job, JobState};
 use crate::{Error, StateKey, StateRead, StateTable};
@@ -90,6 +90,7 @@ pub fn next_timer(state: &impl StateRead) -> Result<Option<Timestamp>, Error> {
     if !state.scan(&WAKING, &(), None, 1)?.is_empty()
         || !state.scan(&LEFT_ALONE, &(), None, 1)?.is_empty()
         || !state.scan(&LEFT_FILES, &(), None, 1)?.is_empty()
+        || !state.scan(&DISCARDED_STARTS, &(), None, 1)?.is_empty()
     {
         return Ok(Some(Timestamp(0)));
     }
@@ -98,6 +99,7 @@ pub fn next_timer(state: &impl StateRead) -> Result<Option<Timestamp>, Error> {
         first_due(state, &TIME_LIMITS)?,
         first_due(state, &APPROVAL_TIMES)?,
         first_due(state, &CLEANUP_TIMES)?,
+        first_due(state, &BACKLOG_TIMES)?,
     ];
     Ok(next.into_iter().flatten().min())
 }

@@ -4,10 +4,12 @@ use fleet_core::{JobId, Timestamp};
 
 use super::queue;
 use super::tables::{
-    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES,
-    STARTED_TICKS, TICKS,
+    BACKFILLS, BACKLOGS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, JOB_TIMES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES,
+    STARTED_TICKS, TICKS, WAITING_STARTS,
 };
-use crate::record::{Backfill, Schedule, StartedTicks};
+use crate::record::backlog::{Backlog, Obstacle, WaitingStart};
+use crate::record::job_times::JobTimes;
+use crate::record::{Backfill, EventPlace, Overlap, Schedule, StartedTicks};
 use crate::{Error, StateRead};
 
 /// The schedule with this name.
@@ -30,6 +32,46 @@ pub fn running(state: &impl StateRead, name: &str, limit: usize) -> Result<Vec<J
 /// The ticks of a schedule that had their turn.
 pub fn started_ticks(state: &impl StateRead, name: &str) -> Result<StartedTicks, Error> {
     Ok(state.get(&STARTED_TICKS, &name.to_owned())?.unwrap_or_default())
+}
+
+/// The times for which a schedule has had jobs.
+pub fn job_times(state: &impl StateRead, name: &str) -> Result<JobTimes, Error> {
+    Ok(state.get(&JOB_TIMES, &name.to_owned())?.unwrap_or_default().0)
+}
+
+/// The totals of a schedule's waiting starts, if it has any.
+pub fn backlog(state: &impl StateRead, name: &str) -> Result<Option<Backlog>, Error> {
+    Ok(state.get(&BACKLOGS, &name.to_owned())?.map(|row| row.0))
+}
+
+/// The start for the event at `place`, if it waits for the schedule with this `name` and `id`.
+pub fn waiting_start(
+    state: &impl StateRead,
+    name: &str,
+    id: u128,
+    place: EventPlace,
+) -> Result<Option<WaitingStart>, Error> {
+    if backlog(state, name)?.is_none_or(|backlog| place.0 <= backlog.after) {
+        return Ok(None);
+    }
+    state.get(&WAITING_STARTS, &(id, place.0))
+}
+
+/// Why `schedule` starts no job for an event at `now`; `None` if it tries one.
+pub fn obstacle(
+    state: &impl StateRead,
+    name: &str,
+    schedule: &Schedule,
+    now: Timestamp,
+) -> Result<Option<Obstacle>, Error> {
+    let plan = &schedule.plan;
+    Ok(match plan.starts_at.filter(|start| now < *start) {
+        Some(start) => Some(Obstacle::NotBegun(start)),
+        None if !plan.is_open(now) || !schedule.has_runs_left() => Some(Obstacle::Ended),
+        None if schedule.is_paused => Some(Obstacle::Paused),
+        None if plan.overlap == Overlap::Skip && !running(state, name, 1)?.is_empty() => Some(Obstacle::EarlierJob),
+        None => None,
+    })
 }
 
 /// The latest backfill of the schedule with this name.

@@ -3,17 +3,20 @@
 use fleet_core::{Digest, GroupId, JobId, NodeId, SessionId, Timestamp};
 
 use crate::codec::Record;
-use crate::numbered::Additions;
+use crate::numbered::{Additions, Numbered};
+use crate::record::backlog::{Backlog, WaitingStart};
 use crate::record::batch::{Batch, BatchRow, RowPlace};
 use crate::record::chain::{Chain, ChainLink, RequestReceipt, SentRequest};
 use crate::record::graph::{
     Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
 };
-use crate::record::poll::{PollProgress, PolledItem};
+use crate::record::job_times::JobTimes;
+use crate::record::poll::{PollPosition, PollProgress, PolledItem};
 use crate::record::queue::NoRetryStatuses;
 use crate::record::run::RunMark;
 use crate::record::schedule::DroppedTimes;
 use crate::record::state_value::{StateReceipt, StateTotals, StateUsage, StateValue};
+use crate::record::trigger::FileStart;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Cleanup, Content,
     CountedTime, DefinitionUse, DeletedEvent, DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog,
@@ -151,6 +154,20 @@ pub const LEFT_FILES: StateTable<(u128, NodeId), ()> = StateTable::new(82, "left
 pub const POLLS: StateTable<u128, PollProgress> = StateTable::new(83, "polls");
 /// The items that polling triggers remember, by (id of the trigger, digest of the key).
 pub const POLLED_ITEMS: StateTable<(u128, Digest), PolledItem> = StateTable::new(84, "polled_items");
+/// The position of each polling trigger, by its id.
+pub const POLL_POSITIONS: StateTable<u128, Numbered<PollPosition>> = StateTable::new(85, "poll_positions");
+/// The starts of reported files, by (trigger, digest of the path, node). Each has a row in [`SEEN_FILES`].
+pub const FILE_STARTS: StateTable<(u128, Digest, NodeId), Numbered<FileStart>> = StateTable::new(86, "file_starts");
+/// The totals of the waiting starts of each schedule that has some.
+pub const BACKLOGS: StateTable<String, Numbered<Backlog>> = StateTable::new(180, "backlogs");
+/// The waiting starts, by (id of the schedule, place of the event).
+pub const WAITING_STARTS: StateTable<(u128, u64), WaitingStart> = StateTable::new(181, "waiting_starts");
+/// The schedules with waiting starts, by the time at which they try the next job.
+pub const BACKLOG_TIMES: StateTable<(Timestamp, String), ()> = StateTable::new(182, "backlog_times");
+/// Discarded starts that are still stored, by (id of the schedule, place of the last one).
+pub const DISCARDED_STARTS: StateTable<(u128, u64), ()> = StateTable::new(183, "discarded_starts");
+/// The times for which each schedule has had jobs.
+pub const JOB_TIMES: StateTable<String, Numbered<JobTimes>> = StateTable::new(184, "job_times");
 /// Approvals, by id.
 pub const APPROVALS: StateTable<JobId, Approval> = StateTable::new(90, "approvals");
 /// Open approvals, by number.
@@ -574,6 +591,26 @@ impl Record for Schedule {
 
 impl Record for Trigger {
     const NAME: &'static str = "trigger";
+}
+
+impl Record for Numbered<Backlog> {
+    const NAME: &'static str = "backlog";
+}
+
+impl Record for WaitingStart {
+    const NAME: &'static str = "waiting start";
+}
+
+impl Record for Numbered<JobTimes> {
+    const NAME: &'static str = "times with jobs";
+}
+
+impl Record for Numbered<PollPosition> {
+    const NAME: &'static str = "position of a poll";
+}
+
+impl Record for Numbered<FileStart> {
+    const NAME: &'static str = "start of a file";
 }
 
 impl Record for SeenFile {

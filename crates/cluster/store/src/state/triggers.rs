@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use fleet_core::limits::{TRIGGER_FILES_MAX, TRIGGERS_MAX};
 use fleet_core::{Digest, NodeId};
 
-use super::tables::{POLLS, SEEN_FILES, TRIGGERS};
-use crate::record::poll::PollProgress;
+use super::tables::{POLL_POSITIONS, POLLS, SEEN_FILES, TRIGGERS};
+use crate::record::poll::{PollPosition, PollProgress};
 use crate::record::{SeenFile, Trigger};
 use crate::{Error, StateRead, StateTransaction};
 
@@ -26,6 +26,11 @@ pub fn all(state: &impl StateRead) -> Result<Vec<(String, Trigger)>, Error> {
 /// The progress of the polling trigger with this id.
 pub fn poll_progress(state: &impl StateRead, trigger: u128) -> Result<PollProgress, Error> {
     Ok(state.get(&POLLS, &trigger)?.unwrap_or_default())
+}
+
+/// The position of the polling trigger with this id.
+pub fn poll_position(state: &impl StateRead, trigger: u128) -> Result<PollPosition, Error> {
+    Ok(state.get(&POLL_POSITIONS, &trigger)?.unwrap_or_default().0)
 }
 
 /// The files that the trigger `name` has reported, by the digest of their paths. `node` is zeros for a shared directory.

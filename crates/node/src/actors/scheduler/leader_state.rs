@@ -277,7 +277,12 @@ impl LeaderState {
                 self.schedules.note_set_back();
                 self.retention = Retention::default();
             }
-            Event::SchedulesChanged | Event::EventKept { .. } => self.schedules.note_change(),
+            Event::EventKept { .. } => self.schedules.note_change(),
+            // Waiting starts may have become due.
+            Event::SchedulesChanged => {
+                self.schedules.note_change();
+                self.timer_next = None;
+            }
             // Records may open an approval that expires, without a change of the job's state. Files of a deleted
             // trigger must be forgotten.
             Event::JournalAppended { .. } | Event::TriggersChanged => self.timer_next = None,

@@ -20,7 +20,7 @@ use fleet_replication::command::{Action, Refusal, ScheduleCommand};
 use fleet_store::StateReader;
 use fleet_store::record::OccurrenceResult;
 use fleet_store::state::events::EVERY_TYPE;
-use fleet_store::state::{events, schedules};
+use fleet_store::state::{events, jobs, schedules};
 
 use super::actor::SchedulerState;
 use crate::Error;
@@ -145,7 +145,8 @@ impl ScheduleTasks {
         // A schedule may wait for events again since its reader ended.
         for name in ended {
             let schedule = schedules::schedule(reader, &name).map_err(read)?;
-            if schedule.is_some_and(|schedule| !schedule.awaited_types().is_empty()) {
+            let gate = jobs::site(reader).map_err(read)?.gate;
+            if schedule.is_some_and(|schedule| !schedule.awaited_types(gate).is_empty()) {
                 names.insert(name);
             }
         }

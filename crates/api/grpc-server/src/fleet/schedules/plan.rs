@@ -63,6 +63,20 @@ pub(super) fn of_workflow(workflow: &Workflow) -> v1::SchedulePlan {
     plan
 }
 
+/// Whether `workflow` reads the time for which its job was scheduled.
+pub(super) fn reads_time(workflow: &Workflow) -> bool {
+    let source = workflow.source.to_string();
+    source.contains("scheduledAt") || source.contains("scheduled_at")
+}
+
+/// `plan` with the default for a workflow that `reads_time`: each of its jobs processes a period, so no time may be left out.
+pub(super) fn for_periods(plan: v1::SchedulePlan, reads_time: bool) -> v1::SchedulePlan {
+    let has_periods = reads_time && (plan.cron.is_some() || plan.every_ms.is_some());
+    let leaves_out = matches!(plan.overlap.as_deref(), Some("skip" | "cancel-previous"));
+    let default = name_of(&CATCH_UPS, &CatchUp::All).filter(|_| has_periods && !leaves_out);
+    v1::SchedulePlan { catch_up: plan.catch_up.or(default), ..plan }
+}
+
 /// Whether `plan` defines when jobs start.
 pub(super) fn has_timing(plan: &v1::SchedulePlan) -> bool {
     timings_in(plan) > 0

@@ -21,6 +21,7 @@ impl FleetService {
         check_name(name)?;
         let (spec, of_file) = self.local_workflow(file.clone()).await?;
         let settings = plan::in_zone(plan::merged(of_file.settings.clone(), asked), self.preferences.zone.as_deref());
+        let settings = plan::for_periods(settings, of_file.reads_time);
         settings.input.as_deref().map(input::checked).transpose()?;
         let wanted = plan::stored(&settings, spec, Content::inline("{}"))?;
 

@@ -1,11 +1,13 @@
 //! A schedule for clients: its row, its jobs, and the releases of its workflow.
 
-use fleet_core::Error;
+use fleet_core::{Clock, Error, site_clock};
 use fleet_node::catalog::WorkflowRow;
+use fleet_node::decisions::schedules::waiting_ticks;
 use fleet_protocol::pb::v1;
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::{Occurrence, OccurrenceResult, Schedule, Timing, WorkflowName};
+use fleet_store::record::backlog::Obstacle;
+use fleet_store::record::{JobState, Occurrence, OccurrenceResult, Schedule, Timing, WorkflowName};
 use fleet_store::state::{jobs, schedules, triggers};
 
 use super::{backfill, following, plan};
@@ -53,6 +55,41 @@ impl FleetService {
         Ok(None)
     }
 
+    /// The number of failed jobs among the latest ones of `schedule`.
+    pub(in crate::fleet) fn recent_failures(reader: &StateReader, schedule: &Schedule) -> Result<u32, Error> {
+        let mut failures = 0;
+        for occurrence in &schedule.recent {
+            if let OccurrenceResult::Started(id) = occurrence.result
+                && let Some(job) = jobs::job(reader, id).map_err(read_failed)?
+            {
+                failures +=
+                    u32::from(matches!(job.state, JobState::Failed | JobState::TimedOut | JobState::DeadLettered));
+            }
+        }
+        Ok(failures)
+    }
+
+    /// The number of events and times that wait for their jobs, and the reason.
+    pub(in crate::fleet) fn waiting(
+        reader: &StateReader,
+        name: &str,
+        schedule: &Schedule,
+    ) -> Result<(u64, String), Error> {
+        let now = site_clock().now();
+        let ticks = waiting_ticks(schedule, now)?;
+        let Some(backlog) = schedules::backlog(reader, name).map_err(read_failed)? else {
+            return Ok((ticks, if ticks == 0 { String::new() } else { Obstacle::EarlierJob.to_string() }));
+        };
+
+        let reason = match schedules::obstacle(reader, name, schedule, now).map_err(read_failed)? {
+            Some(obstacle) => obstacle.to_string(),
+            None if backlog.due_ms == Some(0) => "their jobs are being created".to_owned(),
+            None => "the site has too many queued jobs".to_owned(),
+        };
+        let limit = if backlog.is_full() { ", and further events are refused" } else { "" };
+        Ok((ticks + backlog.count, format!("{reason}{limit}")))
+    }
+
     /// The latest release of `workflow`, if that is newer.
     pub(in crate::fleet) fn newer_version(&self, workflow: &WorkflowName) -> Option<String> {
         let rows = self.deployed_versions(&workflow.namespace, &workflow.name);
@@ -75,7 +112,10 @@ impl FleetService {
         let dropped = schedules::dropped_times(reader, &name).map_err(read_failed)?;
         let follow_error =
             following::missing(rows, &schedule.plan.spec.workflow).filter(|_| follow_latest == Some(true));
+        let (waiting, waiting_reason) = Self::waiting(reader, &name, schedule)?;
         Ok(v1::Schedule {
+            waiting,
+            waiting_reason,
             of_trigger: trigger.is_some_and(|trigger| trigger.schedule == Some(schedule.id)),
             newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
             follow_error: follow_error.unwrap_or_default(),

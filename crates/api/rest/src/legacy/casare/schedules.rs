@@ -9,6 +9,7 @@ use fleet_operations::views::schedule::notes;
 use fleet_operations::views::states::OccurrenceResult;
 use fleet_operations::{Operation, schedules};
 use fleet_protocol::methods::Method;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{native_workflow, workflow_id};
@@ -76,9 +77,9 @@ pub(in crate::legacy) async fn upcoming(request: Request) -> Reply {
 }
 
 /// Runs a native operation for the schedule in the path.
-async fn apply<Output: 'static>(
+async fn apply<Input: DeserializeOwned, Output: 'static>(
     request: &Request,
-    operation: Operation<schedules::Which, Output>,
+    operation: Operation<Input, Output>,
 ) -> Result<Output, Error> {
     request.run(operation, json!({ "schedule": request.input["schedule"] })).await
 }

@@ -57,6 +57,15 @@ pub(super) const RESUME: Action = Action {
         ["Resume", "Resume the schedule", "The schedule starts jobs again"],
     )
 };
+pub(in crate::manage) const DISCARD: Action = Action {
+    fixable: &["discard"],
+    reversal: Reversal::Final("The waiting events never get a job. The schedule starts jobs for later ones."),
+    ..Action::new(
+        "schedule_discard",
+        &schedules::RESUME,
+        ["Discard and resume", "Discard the waiting starts", "The waiting starts are discarded"],
+    )
+};
 pub(super) const RUN: Action = Action::new(
     "schedule_trigger",
     &Open(schedules::TRIGGER, |visit, started| match &started.job_id {
@@ -66,7 +75,7 @@ pub(super) const RUN: Action = Action::new(
     ["Run now", "Start a job now", "The job is submitted"],
 );
 pub(super) const BACKFILL: Action = Action {
-    fields: &["from", "to"],
+    fields: &["from", "to", "again"],
     ..Action::new(
         "schedule_backfill",
         &schedules::BACKFILL,
@@ -79,9 +88,10 @@ pub(super) const CANCEL_BACKFILL: Action = Action::new(
     ["Cancel the backfill", "Cancel the backfill", "The backfill starts no further jobs"],
 );
 pub(super) const DELETE: Action = Action {
+    fixable: &["discard"],
     reversal: Reversal::Final(
-        "The schedule starts no more jobs. Those that it has started continue. \
-         If it belongs to a trigger, any further events of that trigger become readable by all workflows.",
+        "The schedule starts no more jobs, not even for waiting events. Those that it has started continue. \
+         If it belongs to a trigger, that trigger refuses further events.",
     ),
     ..Action::new(
         "schedule_delete",
@@ -90,7 +100,7 @@ pub(super) const DELETE: Action = Action {
     )
 };
 pub(in crate::manage) const ACTIONS: &[Action] =
-    &[CREATE, CHANGE, PAUSE, RESUME, RUN, BACKFILL, CANCEL_BACKFILL, DELETE];
+    &[CREATE, CHANGE, PAUSE, RESUME, DISCARD, RUN, BACKFILL, CANCEL_BACKFILL, DELETE];
 
 /// The values for the form, which shows times in the zone of the schedule.
 fn with_local_times(mut schedule: Schedule) -> Value {

@@ -133,7 +133,10 @@ pub(super) const ENABLE: Action = Action {
     ..Action::new("trigger_enable", &triggers::ENABLE, ["Enable", "Enable the trigger", "The trigger is enabled"])
 };
 pub(super) const DELETE: Action = Action {
-    reversal: Reversal::Final("The trigger and its schedule are deleted. Jobs that it has started continue."),
+    fixable: &["discard"],
+    reversal: Reversal::Final(
+        "The trigger and its schedule are deleted, with any waiting events. Jobs that it has started continue.",
+    ),
     ..Action::new(
         "trigger_delete",
         &Open(triggers::DELETE, |visit, _| visit.to("/triggers")),

@@ -49,7 +49,8 @@ pub(crate) struct SettingFlags {
     /// previous one [default: queue]
     #[arg(long, value_parser = Settings::OVERLAPS)]
     overlap: Option<String>,
-    /// Times that were missed, such as during a power failure: start a job for the last one, none or all [default: last]
+    /// Times that were missed, such as during a power failure: start a job for the last one, none or all [default: all
+    /// if the workflow reads its scheduled time, else last]
     #[arg(long, value_parser = Settings::CATCH_UPS)]
     catch_up: Option<String>,
     /// Do not catch up on times that are older than this [default: 1 day]

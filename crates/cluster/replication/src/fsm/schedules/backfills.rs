@@ -14,7 +14,7 @@ use fleet_store::state::{chains, schedules};
 use fleet_store::{Error, StateRead};
 
 use super::starting::{Cause, Start, accept_or_note, note};
-use super::{check_room, load, save};
+use super::{check_room, job_times, load, save};
 use crate::command::{ManagedObject, Outcome};
 use crate::fsm::scope::{Halt, Scope};
 
@@ -66,6 +66,9 @@ pub(super) fn advance(scope: &mut Scope<'_, '_>, name: &str) -> Result<(), Error
     if result != OccurrenceResult::Started(job) {
         return Ok(());
     }
+    // The ticks between two times of a backfill were left out because they had jobs.
+    let next = backfill.waiting.first().copied();
+    job_times::change(scope, name, |times| times.add(Timestamp(tick), next))?;
     let backfill = Backfill { started: backfill.started + 1, job: Some(job), ..backfill };
     scope.transaction.put(&BACKFILLS, &name.to_owned(), &backfill)?;
     let mut schedule = known.clone();

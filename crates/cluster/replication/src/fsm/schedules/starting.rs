@@ -13,7 +13,7 @@ use fleet_store::since;
 use fleet_store::state::tables::{SCHEDULED_JOBS, SCHEDULED_TIMES};
 use fleet_store::state::{jobs, queues as stored_queues, schedules};
 
-use super::{backfills, earlier_jobs, save};
+use super::{backfills, backlog, earlier_jobs, job_times, save};
 use crate::command::{Refusal, Submission};
 use crate::fsm::scope::{Halt, Scope};
 use crate::fsm::transition::Transition;
@@ -224,6 +224,7 @@ pub(in crate::fsm) fn job_ended(scope: &mut Scope<'_, '_>, job: JobId, by: &Sche
     let name = &by.schedule;
     scope.transaction.remove(&SCHEDULED_JOBS, &(name.clone(), job))?;
     continue_ticks(scope, name)?;
+    backlog::plan_next(scope, name)?;
     backfills::advance(scope, name)
 }
 
@@ -246,6 +247,9 @@ fn continue_ticks(scope: &mut Scope<'_, '_>, name: &str) -> Result<(), Error> {
             false => OccurrenceResult::Overlapped,
         };
         has_started = result == OccurrenceResult::Started(job);
+        if has_started {
+            job_times::note_pending(scope, name, Timestamp(tick))?;
+        }
         note(&mut schedule, tick, scope.now, result);
     }
     if !has_started {

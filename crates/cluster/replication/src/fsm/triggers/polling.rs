@@ -1,15 +1,16 @@
 //! Polling triggers.
 //!
-//! Invariants: an item is remembered in the entry that starts its job. A poll begins only after the last one has ended, so no
-//! list is passed over. A trigger holds the definition of its source.
+//! Invariants: an item is remembered in the entry that creates its job or its waiting start. A poll begins only after the last one
+//! has ended, so no list is passed over. A trigger holds the definition of its source.
 
 use fleet_core::limits::{PRIORITY_NORMAL, PURGED_ROWS_PER_ENTRY_MAX};
 use fleet_core::{Digest, JobId, NodeId};
-use fleet_store::record::poll::{POLLED_ITEMS_MAX, PollProgress, PolledItem};
-use fleet_store::record::{Content, JobState, Trigger, TriggerStats};
-use fleet_store::state::tables::{LEFT_FILES, POLLED_ITEMS, POLLS};
+use fleet_store::numbered::Numbered;
+use fleet_store::record::poll::{POLLED_ITEMS_MAX, PollPosition, PollProgress, PolledItem};
+use fleet_store::record::{Content, JobSpec, JobState, Trigger, TriggerStats};
+use fleet_store::state::tables::{LEFT_FILES, POLL_POSITIONS, POLLED_ITEMS, POLLS};
 use fleet_store::state::{jobs, triggers};
-use fleet_store::{Error, StateRead};
+use fleet_store::{Error, StateRead, since};
 
 use crate::command::{ManagedObject, Outcome, PollStep, Refusal, Submission};
 use crate::fsm::scope::{Halt, Scope};
@@ -58,14 +59,7 @@ pub(super) fn apply(
     let mut outcome = Outcome::Done;
     match step {
         PollStep::Begin => {
-            let submission = Submission {
-                job: JobId::of_tick(trigger.id, number),
-                spec: poll.source.clone(),
-                priority: PRIORITY_NORMAL,
-                input: Content::inline("{}"),
-                definition: None,
-            };
-            submit::submit(scope, &submission)?;
+            submit_source(scope, trigger.id, &poll.source, number)?;
             forget_old_source(scope, trigger.id, number)?;
             let begun_ms = scope.timeline.unwrap_or_default().counted_ms;
             progress = PollProgress { number, is_open: true, begun_ms, ..progress };
@@ -78,9 +72,10 @@ pub(super) fn apply(
                 return Err(Refusal::TooManyItems(POLLED_ITEMS_MAX).into());
             }
             outcome = super::fire(scope, name, trigger, publication, Some(input), None)?;
-            // If the schedule has skipped the job, the item is still new.
+            // Members of earlier releases may skip the job. Then the item is still new.
             if let (Outcome::Published { place }, Some(schedule)) = (&outcome, trigger.schedule)
-                && jobs::job(scope.transaction, JobId::of_tick(schedule, place.0))?.is_some()
+                && (scope.site.gate >= since::WAITING_STARTS
+                    || jobs::job(scope.transaction, JobId::of_tick(schedule, place.0))?.is_some())
             {
                 progress.items += remember(scope, trigger.id, &[*item], None)?;
             }
@@ -96,14 +91,57 @@ pub(super) fn apply(
             }
         }
         PollStep::End { has_listed, error } => {
-            let stats = TriggerStats { error: error.clone(), ..trigger.stats.clone() };
+            let lasting = triggers::poll_position(scope.transaction, trigger.id)?.lasting_error;
+            let errors: Vec<&str> = [lasting.as_str(), error].into_iter().filter(|text| !text.is_empty()).collect();
+            let stats = TriggerStats { error: errors.join("; "), ..trigger.stats.clone() };
             super::change(scope, name, trigger, Trigger { stats, ..trigger.clone() })?;
             progress.is_open = false;
             progress.has_listed |= has_listed;
         }
+        PollStep::Advance { cursor, cut_source } => change_position(scope, trigger.id, |position| {
+            position.cursor.clone_from(cursor);
+            position.cut_source = cut_source.map(|digest| digest.0.to_vec()).unwrap_or_default();
+        })?,
+        PollStep::KeepError(error) => {
+            change_position(scope, trigger.id, |position| position.lasting_error.clone_from(error))?;
+        }
     }
     scope.transaction.put(&POLLS, &trigger.id, &progress)?;
     Ok(outcome)
+}
+
+/// Submits the job of the `source` for poll `number`. Its input has the cursor, if there is one.
+fn submit_source(scope: &mut Scope<'_, '_>, trigger: u128, source: &JobSpec, number: u64) -> Result<(), Halt> {
+    let input = match triggers::poll_position(scope.transaction, trigger)?.cursor.as_str() {
+        "" => "{}".to_owned(),
+        cursor => format!(r#"{{"cursor":{cursor}}}"#),
+    };
+    let submission = Submission {
+        job: JobId::of_tick(trigger, number),
+        spec: source.clone(),
+        priority: PRIORITY_NORMAL,
+        input: Content::inline(input.into_bytes()),
+        definition: None,
+    };
+    submit::submit(scope, &submission).map(drop)
+}
+
+fn change_position(
+    scope: &mut Scope<'_, '_>,
+    trigger: u128,
+    edit: impl FnOnce(&mut PollPosition),
+) -> Result<(), Error> {
+    let mut position = triggers::poll_position(scope.transaction, trigger)?;
+    edit(&mut position);
+    scope.transaction.put(&POLL_POSITIONS, &trigger, &Numbered(position))
+}
+
+/// Clears the error that outlasts polls. Returns whether the trigger had one.
+pub(super) fn clear_lasting_error(scope: &mut Scope<'_, '_>, trigger: u128) -> Result<bool, Error> {
+    if triggers::poll_position(scope.transaction, trigger)?.lasting_error.is_empty() {
+        return Ok(false);
+    }
+    change_position(scope, trigger, |position| position.lasting_error.clear()).map(|()| true)
 }
 
 /// Deletes the completed source job that poll `number` makes too old. Each has a whole list, so they would fill the disk.
@@ -134,6 +172,7 @@ fn remember(
 pub(super) fn delete(scope: &mut Scope<'_, '_>, trigger: &Trigger) -> Result<(), Error> {
     let Some(poll) = trigger.poll() else { return Ok(()) };
     scope.transaction.remove(&POLLS, &trigger.id)?;
+    scope.transaction.remove(&POLL_POSITIONS, &trigger.id)?;
     scope.transaction.put(&LEFT_FILES, &(trigger.id, NodeId::default()), &())?;
     definitions::release(scope, poll.source.definition)
 }

@@ -13,7 +13,7 @@ use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::{
     Content, Envelope, EventOrigin, EventPlace, Milestone, OriginKind, Payload, Schedule, TaskMilestone, Timing,
 };
-use fleet_store::state::{children, events, queues, schedules, triggers};
+use fleet_store::state::{children, events, jobs, queues, schedules, triggers};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::consumption::Consumption;
 use fleet_workflow::machine::on_big_stack;
@@ -79,7 +79,8 @@ pub(super) async fn follow(group: Arc<dyn Group>, name: String, wake: Arc<Notify
 /// Reads a page of events, and starts the jobs for it.
 async fn advance(group: &dyn Group, name: &str, position: &mut Option<Position>) -> Result<Progress, Error> {
     let schedule = schedules::schedule(&group.reader()?, name).map_err(failed)?;
-    let Some(schedule) = schedule.filter(|schedule| !schedule.awaited_types().is_empty()) else {
+    let gate = jobs::site(&group.reader()?).map_err(failed)?.gate;
+    let Some(schedule) = schedule.filter(|schedule| !schedule.awaited_types(gate).is_empty()) else {
         return Ok(Progress::AwaitsNoEvents);
     };
 
@@ -151,7 +152,7 @@ async fn receivable(group: &dyn Group, name: &str, schedule: &Schedule, page: St
 }
 
 /// Proposes the jobs and the new position. Returns false if the schedule has changed; then it must be read again. While
-/// the site's queue is full, the events wait.
+/// the schedule has no room for their starts, the events stay unread.
 async fn commit(
     group: &dyn Group,
     name: &str,
@@ -161,7 +162,7 @@ async fn commit(
     let (id, from, upto) = (current.version.0, current.committed, EventPlace(current.settled));
     let command = ScheduleCommand::Events { name: name.to_owned(), id, from, upto, jobs };
     match group.propose(Action::Schedule(Box::new(command))).await? {
-        Outcome::Refused(refusal @ Refusal::QueueFull(_)) => {
+        Outcome::Refused(refusal @ (Refusal::QueueFull(_) | Refusal::BacklogFull(_))) => {
             Err(Error::new(refusal.kind(), "start jobs for events").with_source(refusal))
         }
         Outcome::Refused(_) => Ok(false),

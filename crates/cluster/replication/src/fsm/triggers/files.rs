@@ -1,0 +1,92 @@
+//! The files that triggers have reported.
+//!
+//! A job has only the path of its file. So a job that has not begun when its file changes must not run: it would read the content
+//! that belongs to the next job.
+
+use fleet_core::{Digest, NodeId};
+use fleet_store::numbered::Numbered;
+use fleet_store::record::trigger::FileStart;
+use fleet_store::record::{EventPlace, SeenFile, Trigger};
+use fleet_store::state::tables::{FILE_STARTS, SEEN_FILES};
+use fleet_store::state::triggers;
+use fleet_store::{StateRead, since};
+
+use crate::command::Outcome;
+use crate::fsm::schedules::backlog;
+use crate::fsm::scope::{Halt, Scope};
+
+/// Most robots whose reports about one path are compared.
+const ROBOTS_COMPARED_MAX: usize = 1_000;
+
+/// A robot's report about a file.
+pub(super) struct Report<'a> {
+    /// Zeros for a shared directory.
+    pub(super) node: NodeId,
+    pub(super) path: Digest,
+    pub(super) file: SeenFile,
+    /// See [`FileStart::fingerprint`].
+    pub(super) fingerprint: &'a [u8],
+}
+
+impl Report<'_> {
+    /// The outcome if the file had its event already, whichever robot reported it.
+    pub(super) fn repeat(
+        &self,
+        scope: &mut Scope<'_, '_>,
+        name: &str,
+        trigger: &Trigger,
+    ) -> Result<Option<Outcome>, Halt> {
+        if scope.transaction.get(&SEEN_FILES, &(trigger.id, self.node, self.path))? == Some(self.file) {
+            return Ok(Some(Outcome::Unchanged));
+        }
+
+        // The first node with the same file takes the place of the one that reported it before a restore.
+        let restored = triggers::restored_row(trigger.id, self.path, self.file);
+        let is_restored = scope.site.gate >= since::TEAMS && scope.transaction.remove(&SEEN_FILES, &restored)?;
+        if !is_restored && !self.is_known_elsewhere(scope, trigger)? {
+            return Ok(None);
+        }
+        self.remember(scope, name, trigger, None)?;
+        Ok(Some(Outcome::Done))
+    }
+
+    fn is_known_elsewhere(&self, scope: &Scope<'_, '_>, trigger: &Trigger) -> Result<bool, Halt> {
+        if self.fingerprint.is_empty() {
+            return Ok(false);
+        }
+        let rows = scope.transaction.scan(&FILE_STARTS, &(trigger.id, self.path), None, ROBOTS_COMPARED_MAX)?;
+        Ok(rows.iter().any(|((.., node), start)| *node != self.node && start.0.fingerprint == self.fingerprint))
+    }
+
+    /// Stores the file in place of its earlier state. `place` is its event, if that has a start.
+    pub(super) fn remember(
+        &self,
+        scope: &mut Scope<'_, '_>,
+        name: &str,
+        trigger: &Trigger,
+        place: Option<EventPlace>,
+    ) -> Result<(), Halt> {
+        forget(scope, name, trigger, self.node, self.path)?;
+        scope.transaction.put(&SEEN_FILES, &(trigger.id, self.node, self.path), &self.file)?;
+        if scope.site.gate >= since::WAITING_STARTS {
+            let start = FileStart { fingerprint: self.fingerprint.to_vec(), place: place.map(|place| place.0) };
+            scope.transaction.put(&FILE_STARTS, &(trigger.id, self.path, self.node), &Numbered(start))?;
+        }
+        Ok(())
+    }
+}
+
+/// Forgets a file that was changed or removed. Returns whether it was known.
+pub(super) fn forget(
+    scope: &mut Scope<'_, '_>,
+    name: &str,
+    trigger: &Trigger,
+    node: NodeId,
+    path: Digest,
+) -> Result<bool, Halt> {
+    let place = scope.transaction.take(&FILE_STARTS, &(trigger.id, path, node))?.and_then(|start| start.0.place);
+    if let Some((schedule, place)) = trigger.schedule.zip(place) {
+        backlog::lose_file(scope, name, schedule, EventPlace(place))?;
+    }
+    Ok(scope.transaction.remove(&SEEN_FILES, &(trigger.id, node, path))?)
+}
