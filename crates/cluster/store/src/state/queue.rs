@@ -6,7 +6,8 @@ use fleet_core::{JobId, Timestamp};
 
 use super::index::rank_of_priority;
 use super::tables::{
-    APPROVAL_TIMES, BACKLOG_TIMES, CLEANUP_TIMES, DISCARDED_STARTS, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS, TIMERS, WAKING,
+    APPROVAL_TIMES, BACKLOG_TIMES, CLEANUP_TIMES, DISCARDED_STARTS, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS,
+    TIMERS, WAKING,
 };
 use crate::record::{Job, JobState};
 use crate::{Error, StateKey, StateRead, StateTable};
