@@ -20,6 +20,7 @@ pub(crate) mod site_events;
 pub(crate) mod state;
 pub mod stored_journal;
 mod stored_replay;
+mod takeover;
 pub(crate) mod task_events;
 mod unacknowledged;
 

@@ -6,7 +6,7 @@ mod group;
 mod own_journal;
 mod sites;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::BoxFuture;
 
@@ -96,8 +96,8 @@ pub trait JobMachine: Send {
     fn listeners(&self) -> Vec<Listener> {
         Vec::new()
     }
-    /// What the effect at `path` takes over from the ended job that this one continues.
-    fn inherited(&self, _path: &EffectPath) -> Option<Inherited> {
+    /// What the effect at `path` takes over from an earlier run, after the `earlier_runs` of the job's failed attempts.
+    fn inherited(&self, _path: &EffectPath, _earlier_runs: &BTreeMap<EffectPath, u32>) -> Option<Inherited> {
         None
     }
     /// The number of the job since whose acceptance its listeners receive events, if that is an earlier job.

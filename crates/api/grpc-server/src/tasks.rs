@@ -17,7 +17,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{Job, JobSpec, JobState};
 use fleet_store::state::jobs as state;
 use fleet_workflow::machine::stack::STACK_BYTES;
-use fleet_workflow::machine::{Machine, TaskReport, TaskState};
+use fleet_workflow::machine::{INTERPRETER_VERSION, Machine, TaskReport, TaskState};
 use tokio::runtime::{Builder, Runtime};
 
 use super::contents::{Contents, Names};
@@ -89,14 +89,18 @@ impl Replay {
         Ok(reports.into_iter().map(|report| task(report, &self.nodes, row, names)).collect())
     }
 
+    fn interpreter(&self) -> u32 {
+        self.new_machine.as_ref().map_or(INTERPRETER_VERSION, Machine::interpreter)
+    }
+
     /// Goes back to the checkpoint of the latest attempt, or to the first record. Returns which records count from there.
     async fn restart(&mut self, journal: StoredJournal<'_>) -> Result<Attempt, Error> {
         (self.machine, self.read, self.nodes) = (self.new_machine.clone(), 0, BTreeMap::new());
         let Some((new, (position, checkpoint))) = self.new_machine.clone().zip(journal.checkpoint().await?) else {
-            return journal.attempt().await;
+            return journal.attempt(self.interpreter()).await;
         };
         let Ok(machine) = with_big_stack(self.job, move || new.restored(checkpoint.machine.as_slice())).await? else {
-            return journal.attempt().await;
+            return journal.attempt(self.interpreter()).await;
         };
         // The numbers of events are their positions, unless an earlier attempt has records that do not count.
         if machine.events_applied() == u64::from(position) {

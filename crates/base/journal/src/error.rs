@@ -38,6 +38,10 @@ pub struct ErrorObject {
     #[serde(default, rename = "mayHaveEffect", skip_serializing_if = "std::ops::Not::not")]
     #[schemars(skip)]
     pub may_have_effect: bool,
+    /// Whether a call that may have had an effect has got no answer. Only a `catch` that names such an error handles it.
+    #[serde(default, rename = "unanswered", skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(skip)]
+    pub is_unanswered: bool,
 }
 
 /// An exception in Python or TypeScript.
@@ -123,6 +127,7 @@ impl ErrorObject {
             response: None,
             exception: None,
             may_have_effect: false,
+            is_unanswered: false,
         }
     }
 

@@ -252,7 +252,7 @@ impl Runner {
             interpreter: INTERPRETER_VERSION,
             path: path.clone(),
             earlier_runs: 0,
-            inherited: None,
+            inherited: self.machine.inherited_key(&path, &BTreeMap::new()).map(|inherited| Box::new(inherited.key)),
             cancelled,
             grace,
             deadline: deadline_ms.map(Timestamp),

@@ -79,6 +79,7 @@ fn document(root: &Place<'_>, ritual: &mut Ritual<'_>) -> Value {
             document.insert(ours.to_owned(), json!(text));
         }
     }
+    document.insert("metadata".to_owned(), crate::repeating_metadata());
     document.into()
 }
 

@@ -93,3 +93,8 @@ fn task_name(pointer: &str) -> Option<&str> {
     let is_task = |part: &&[&str]| matches!(part[0], "do" | "try" | "branches") && part[1].parse::<usize>().is_ok();
     segments.windows(3).rfind(is_task).map(|part| part[2])
 }
+
+/// The metadata of a converted workflow. Both original systems repeat all work in a retry and after a crash, and catch every error.
+fn repeating_metadata() -> serde_json::Value {
+    serde_json::json!({"fleet": {"onLost": "retry", "repeat": "all", "catchLost": true}})
+}

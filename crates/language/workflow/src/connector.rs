@@ -30,6 +30,8 @@ use crate::source::{self, Content, Node};
 pub const FILE_BYTES_MAX: usize = 64 * 1024;
 /// The type of the connections that have no connector.
 pub const HTTP: &str = "http";
+/// The connector for language models.
+pub const MODELS: &str = "llm";
 
 /// A connector.
 #[derive(Debug, Default, Deserialize)]
@@ -150,6 +152,11 @@ impl Operation {
     /// Whether a second call does no harm.
     pub fn is_repeatable(&self) -> bool {
         self.steps.iter().filter_map(|step| step.request.as_ref()).all(|request| request.is_repeatable())
+    }
+
+    /// Whether it changes nothing at the service.
+    pub fn only_reads(&self) -> bool {
+        self.steps.iter().filter_map(|step| step.request.as_ref()).all(|request| request.only_reads())
     }
 
     /// Whether a call with these `arguments` uses the robot's files. The schema marks such arguments with `format: path`.

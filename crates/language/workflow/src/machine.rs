@@ -24,6 +24,7 @@ pub mod message;
 mod order;
 mod path;
 pub mod plan;
+pub mod repetition;
 pub mod report;
 pub mod retrying;
 mod rounding;
@@ -119,6 +120,8 @@ pub struct Machine {
     schemas: BTreeMap<usize, Arc<schema::Schema>>,
     /// The tasks that were entered, with their paths. `None` unless the job is replayed to continue it.
     entered_paths: Option<Vec<(plan::TaskId, String)>>,
+    /// The unknown runs that a `try` has retried. `None` unless the job is replayed to continue it.
+    retried: Option<repetition::Retried>,
     /// All runs of tasks. `None` unless somebody asks for them.
     trace: Option<Box<trace::Trace>>,
     /// Whether the current event is a result of the job that this one continues.
@@ -154,6 +157,7 @@ impl Machine {
             notes: None,
             schemas: BTreeMap::new(),
             entered_paths: None,
+            retried: None,
             trace: None,
             is_reusing: false,
         }
@@ -204,11 +208,13 @@ impl Machine {
         self.skip_pause(event);
         self.state.now_ms = self.state.now_ms.max(event.at_ms());
         self.entered = 0;
+        self.state.needs_choice = false;
         self.warn_of_stopped_child(event);
         if self.state.ended.is_none() {
             self.warn_of_overtaken_waits(event);
             self.warn_of_late_result(event);
             self.follow_hold(event);
+            self.note_reply(event);
             self.dispatch(event);
             self.run_steps();
             self.spread_cancellation();
@@ -287,6 +293,11 @@ impl Machine {
     pub fn workflow_name(&self) -> String {
         let document = &self.workflow.workflow.document;
         format!("{}/{}:{}", document.namespace, document.name, document.version)
+    }
+
+    /// The interpreter version that the job is pinned to.
+    pub fn interpreter(&self) -> u32 {
+        self.workflow.interpreter()
     }
 
     /// The number of events applied.

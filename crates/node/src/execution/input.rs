@@ -6,6 +6,7 @@ use std::time::Duration;
 use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{NodeId, Timestamp};
 use fleet_journal::event::is_retried;
+use fleet_semantics::Semantics;
 use fleet_store::record::{JournalRecord, Payload};
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::command::{Command, EffectPath};
@@ -16,6 +17,7 @@ use super::checkpoint::Checkpoint;
 use super::interpreter_pool::StepProgress;
 use super::runner::AssignedJob;
 use super::state::ExecutionState;
+use super::takeover::Takeover;
 use crate::Error;
 use crate::ports::{Interpreter, JobMachine};
 
@@ -57,7 +59,7 @@ pub fn replay(
         // The replay reports a record that cannot be read.
         let outline = |record: &Payload| serde_json::from_slice(record.as_slice()).map(retrying::outline);
         if let Ok(outlines) = job.journal.iter().map(outline).collect() {
-            let Effective { events, earlier_runs, .. } = retrying::effective(outlines);
+            let Effective { events, earlier_runs, .. } = retrying::effective(outlines, job.interpreter);
             positions = events.into_iter().map(|(position, _)| position).collect();
             replay.set_earlier_runs(earlier_runs);
         }
@@ -83,6 +85,7 @@ pub(super) struct Replay {
     scheduled_at: Option<Timestamp>,
     restored_at: u32,
     is_new_attempt: bool,
+    means_once: bool,
 }
 
 impl Replay {
@@ -100,7 +103,18 @@ impl Replay {
             state.fail(error)?;
         }
         let (machine, scheduled_at) = (begun.ok(), job.scheduled_at);
-        Ok(Self { machine, state, node, now, has_audience, scheduled_at, restored_at: 0, is_new_attempt: true })
+        let means_once = Semantics::of(job.interpreter).once_means_once;
+        Ok(Self {
+            machine,
+            state,
+            node,
+            now,
+            has_audience,
+            scheduled_at,
+            restored_at: 0,
+            is_new_attempt: true,
+            means_once,
+        })
     }
 
     /// Skips the records before the `checkpoint` at `position`, if the machine can read it.
@@ -173,6 +187,7 @@ impl Replay {
         let Some(mut machine) = machine else { return Ok((Box::new(InertMachine), state)) };
         machine.watch_tasks(self.has_audience);
         state.set_listeners(machine.listeners());
+        let follows_failure = self.is_new_attempt && !state.is_new();
         let lost = state.lost_effects();
         if !state.is_new() {
             state.announce();
@@ -182,6 +197,9 @@ impl Replay {
         let lost = lost.into_iter().map(|path| Event::EffectLost { path, at_ms: now.0 });
         for applied in apply_events(&mut *machine, node, lost.chain(started).collect(), progress)? {
             state.apply(applied)?;
+        }
+        if self.means_once {
+            state.takeover = Takeover { paths: state.unrecorded_effects(), follows_failure };
         }
         Ok((machine, state))
     }

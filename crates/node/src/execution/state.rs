@@ -168,6 +168,7 @@ pub struct ExecutionState {
     children: Children,
     /// For effects that run again: see [`EffectStart::earlier_runs`].
     pub(super) earlier_runs: BTreeMap<EffectPath, u32>,
+    pub(super) takeover: super::takeover::Takeover,
     /// Events that were journaled here and not applied to the machine yet. A replay applies them, so a checkpoint needs them.
     pub(super) own_events: Vec<Event>,
     pub(super) pace: Pace,
@@ -214,6 +215,7 @@ impl ExecutionState {
             has_event_for_turn: false,
             children: Children::default(),
             earlier_runs: BTreeMap::new(),
+            takeover: super::takeover::Takeover::default(),
             own_events: Vec::new(),
             pace: Pace::default(),
             notices: JournaledNotices::default(),

@@ -98,8 +98,8 @@ impl StoredJournal<'_> {
         }
     }
 
-    /// What counts in a replay from the first record.
-    pub async fn attempt(&self) -> Result<Attempt, Error> {
+    /// What counts in a replay from the first record, for a job with the version `interpreter`.
+    pub async fn attempt(&self, interpreter: u32) -> Result<Attempt, Error> {
         if self.last(ends_attempt).await?.is_none() {
             return Ok(Attempt::default());
         }
@@ -110,7 +110,7 @@ impl StoredJournal<'_> {
             }
             tokio::task::yield_now().await;
         }
-        let Effective { events, earlier_runs, .. } = retrying::effective(outlines);
+        let Effective { events, earlier_runs, .. } = retrying::effective(outlines, interpreter);
         Ok(Attempt { positions: Some(events.into_iter().map(|(position, _)| position).collect()), earlier_runs })
     }
 

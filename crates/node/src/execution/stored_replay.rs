@@ -70,7 +70,7 @@ impl StoredReplay<'_> {
         let mut from = replay.restored_at();
         let mut attempt = Attempt::default();
         if from == 0 {
-            attempt = journal.attempt().await?;
+            attempt = journal.attempt(self.job.interpreter).await?;
             replay.set_earlier_runs(std::mem::take(&mut attempt.earlier_runs));
         }
 

@@ -47,6 +47,12 @@ pub enum ToProcess<'a> {
         seed: &'a str,
         /// When it began, milliseconds since the epoch.
         started_ms: u64,
+        /// The time for which a schedule has started it.
+        scheduled_ms: Option<u64>,
+        /// The name of its site.
+        site: &'a str,
+        /// The version of its workflow.
+        version: &'a str,
         /// Its input.
         input: &'a Val,
     },

@@ -45,6 +45,8 @@ use crate::tools::{InstalledTools, Tools};
 /// Settings of [`Effects`].
 #[derive(Clone, Debug)]
 pub struct Options {
+    /// The name of the robot's site.
+    pub site: String,
     /// Timeout of an HTTP call whose task has none.
     pub http_timeout: Duration,
     /// Capabilities ([`Effect::capability`]) that effects may use here. Empty allows none.
@@ -143,6 +145,7 @@ impl Default for BaseEnvironment {
 impl Default for Options {
     fn default() -> Self {
         Self {
+            site: "local".to_owned(),
             http_timeout: Duration::from_secs(300),
             allowed: BTreeSet::new(),
             allowed_hosts: Vec::new(),

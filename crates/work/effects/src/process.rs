@@ -85,6 +85,11 @@ impl Processes {
         Self { options: options.clone(), http, local, engine, detached: Arc::default() }
     }
 
+    /// The name of the robot's site.
+    pub(crate) fn site(&self) -> &str {
+        &self.options.site
+    }
+
     /// Removes the containers that guards of an earlier run left.
     pub(crate) async fn remove_left(&self) {
         if let Some(guard_dir) = &self.options.guard_dir {

@@ -1,6 +1,6 @@
 //! Compiles workflow definitions once, shares them, and creates the state machines of jobs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::cache::Cache;
@@ -118,8 +118,8 @@ impl JobMachine for RunningMachine {
         self.0.task_events(source)
     }
 
-    fn inherited(&self, path: &EffectPath) -> Option<Inherited> {
-        self.0.inherited(path)
+    fn inherited(&self, path: &EffectPath, earlier_runs: &BTreeMap<EffectPath, u32>) -> Option<Inherited> {
+        self.0.inherited_key(path, earlier_runs)
     }
 
     fn first_number(&self) -> Option<u64> {

@@ -39,7 +39,7 @@ impl Replay {
         if let Some(machine) = &mut self.machine {
             machine.record_trace((chosen.number > 0).then(|| (chosen.task.clone(), chosen.number)));
         }
-        let (attempt, mut bytes, mut applied) = (journal.attempt().await?, 0, 0);
+        let (attempt, mut bytes, mut applied) = (journal.attempt(self.interpreter()).await?, 0, 0);
         while self.read < length && applied < RECORDS_MAX && bytes < BYTES_MAX {
             let mut page = journal.page(&mut self.read).await?;
             page.retain(|record| attempt.counts(record.position));

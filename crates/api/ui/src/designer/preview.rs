@@ -64,7 +64,7 @@ fn latest_attempt(journal: &JobJournal) -> (Vec<Event>, bool) {
     }
 
     let mut events = Vec::new();
-    for (position, event) in retrying::effective(all).events {
+    for (position, event) in retrying::effective(all, fleet_workflow::machine::INTERPRETER_VERSION).events {
         if journal.records[position as usize].shortened && matches!(event, Event::EffectEnded { .. }) {
             return (events, false);
         }

@@ -35,8 +35,9 @@ pub(super) fn write(settings: &Settings, plan: &Plan, mut tasks: Vec<Value>) -> 
             document[key] = text.as_str().into();
         }
     }
+    document["metadata"] = crate::repeating_metadata();
     if plan.needs_windows {
-        document["metadata"] = json!({"fleet": {"platform": "windows"}});
+        document["metadata"]["fleet"]["platform"] = "windows".into();
     }
     let mut workflow = json!({"document": document});
     let required: Vec<&String> =

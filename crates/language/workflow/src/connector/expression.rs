@@ -28,6 +28,11 @@ pub(super) struct Expression {
 }
 
 impl Expression {
+    /// Whether it is the constant `true`.
+    pub(super) fn is_true(&self) -> bool {
+        self.source == true
+    }
+
     /// Whether it is a text without `${ }`. As a condition, it would always hold.
     pub(super) fn is_plain_text(&self) -> bool {
         self.source.as_str().is_some_and(|text| !text.contains("${"))

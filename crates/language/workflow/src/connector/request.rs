@@ -27,7 +27,10 @@ pub(super) struct RequestStep {
     pub(super) save_to: Option<Expression>,
     #[serde(default)]
     anonymous: bool,
-    repeatable: Option<bool>,
+    repeatable: Option<Expression>,
+    /// Whether it depends on what earlier steps have read, so that a repetition begins with the first step.
+    #[serde(default)]
+    pub(super) starts_over: bool,
     /// Statuses that are no error, whatever the content is.
     #[serde(default)]
     pub(super) accept: Vec<u16>,
@@ -109,8 +112,18 @@ impl RequestStep {
         self.method.as_deref().unwrap_or("GET").to_ascii_uppercase()
     }
 
+    /// Whether it is safe to repeat, whatever its arguments are.
     pub(super) fn is_repeatable(&self) -> bool {
-        self.repeatable.unwrap_or_else(|| self.method() == "GET")
+        self.repeatable.as_ref().map_or_else(|| self.method() == "GET", Expression::is_true)
+    }
+
+    /// Whether it is safe to repeat with this `data`.
+    pub(super) fn is_repeatable_with(&self, data: &Data) -> Result<bool, ErrorObject> {
+        self.repeatable.as_ref().map_or(Ok(self.is_repeatable()), |condition| Ok(data.value(condition)?.is_truthy()))
+    }
+
+    pub(super) fn only_reads(&self) -> bool {
+        self.is_repeatable() && matches!(self.method().as_str(), "GET" | "HEAD")
     }
 
     /// Refuses fields that would have no effect.
@@ -128,6 +141,10 @@ impl RequestStep {
             "a request with `pages` has neither `output` nor `saveTo`"
         } else if self.confirm.as_ref().is_some_and(Expression::is_plain_text) {
             "write the condition of `confirm` in `${ }`"
+        } else if self.starts_over && !self.is_repeatable() {
+            "`startsOver` needs `repeatable: true`"
+        } else if self.repeatable.as_ref().is_some_and(Expression::is_plain_text) {
+            "`repeatable` is true, false, or a condition in `${ }`"
         } else if self.url.contains("${") && split(&self.url, &|_| true)?.iter().any(has_name) {
             "`url` has either `{name}` or `${ }`; write `${ .name | @uri }`"
         } else {

@@ -8,8 +8,11 @@ use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::start::{self, Start};
+use super::task::settings::read_on_lost;
 use super::tools::{self, FileRules, ToolServer};
+use super::r#try::TryRules;
 use super::value::{integer, list, literal, literal_object, text, word};
+use crate::machine::command::OnLost;
 use crate::platform::Platform;
 use crate::source::Content;
 
@@ -65,6 +68,10 @@ pub struct FleetSettings {
     pub files: FileRules,
     /// The times of its cleanup. Without them, a cancellation stops a job at once.
     pub cleanup: Option<CleanupTimes>,
+    /// `onLost` for the tasks that change something, and have no such setting.
+    pub on_lost: Option<OnLost>,
+    /// The settings for each `try` that has none.
+    pub tries: TryRules,
 }
 
 /// `cleanup` and `grace` in `document.metadata.fleet`. Both count from the cancellation.
@@ -198,6 +205,11 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     if limit.is_none() && grace_ms.is_some() {
         reader.problem(place, "`grace` requires `cleanup`");
     }
+    let on_lost = fields.optional("onLost", reader, |place, reader| {
+        reader.requires_interpreter(Feature::Repetition);
+        read_on_lost(place, reader)
+    });
+    let tries = TryRules::read(&mut fields, reader);
     fields.finish(what, reader);
     Some(FleetSettings {
         tags,
@@ -213,6 +225,8 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         connections: connections.unwrap_or_default(),
         files,
         cleanup,
+        on_lost,
+        tries,
     })
 }
 

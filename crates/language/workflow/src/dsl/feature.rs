@@ -84,6 +84,8 @@ pub(crate) enum Feature {
     Platforms,
     /// The functions of jq that came with its exact results.
     ExactJqFunctions,
+    /// `repeat`, `catchLost`, `onLost` of a workflow, and `repeatable` of an agent's tool.
+    Repetition,
 }
 
 impl Feature {
@@ -118,6 +120,7 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
+            Self::Repetition => 11,
         }
     }
 }

@@ -1,12 +1,13 @@
 //! Tasks: the fields that all twelve types share, and the selection of the type by its key.
 
-mod settings;
+pub(super) mod settings;
 
 use std::collections::BTreeSet;
 
 use fleet_semantics::Semantics;
 use serde_json::{Map, Value};
 
+use super::Workflow;
 use super::call::Call;
 use super::data::{Export, Input, Output, read_export, read_input, read_output};
 use super::describe::{Presence, Shape};
@@ -369,8 +370,17 @@ impl Task {
         if let TaskKind::Call(call) = &self.kind { call.connection() } else { None }
     }
 
-    /// What happens in version `interpreter` if its robot is lost. No tool can tell whether it has appended the same data before.
-    pub(crate) fn on_lost_in(&self, interpreter: u32) -> OnLost {
+    /// `onLost`, if the task has that setting.
+    pub(crate) fn chosen_on_lost(&self) -> Option<OnLost> {
+        self.metadata.get("fleet").and_then(|fleet| fleet.get("onLost")).map(|_| self.on_lost)
+    }
+
+    /// What happens in `workflow` if its robot is lost, as far as the definition shows. With [`Semantics::once_means_once`], the
+    /// evaluated request has the last word.
+    pub(crate) fn on_lost_in(&self, workflow: &Workflow) -> OnLost {
+        if let Some(chosen) = self.chosen_on_lost().or(workflow.document.fleet.on_lost) {
+            return chosen;
+        }
         let TaskKind::Call(Call::Tool(call)) = &self.kind else { return self.on_lost };
         let is_unsafe = match (call.server.as_str(), call.tool.as_str()) {
             _ if call.is_connector() => !call.operation().is_some_and(|operation| operation.is_repeatable()),
@@ -380,7 +390,6 @@ impl Task {
             }
             _ => false,
         };
-        let is_chosen = self.metadata.get("fleet").is_some_and(|fleet| fleet.get("onLost").is_some());
-        if is_unsafe && !is_chosen && Semantics::of(interpreter).appends_once { OnLost::Fail } else { self.on_lost }
+        if is_unsafe && Semantics::of(workflow.interpreter).appends_once { OnLost::Fail } else { self.on_lost }
     }
 }

@@ -1,12 +1,13 @@
 //! `try`: runs tasks and handles their errors.
 
 use super::error::{ErrorFilter, read_filter};
+use super::feature::Feature;
 use super::fields::Fields;
 use super::r#for::variable;
 use super::reader::{Place, Reader};
 use super::retry::{RetryReference, read_reference};
 use super::task::{TaskList, read_list};
-use super::value::expression;
+use super::value::{boolean, expression, word};
 
 /// Runs tasks and catches their errors.
 #[derive(Clone, Debug, PartialEq)]
@@ -15,6 +16,31 @@ pub struct Try {
     pub tasks: TaskList,
     /// Which errors to catch and how to handle them.
     pub catch: Catch,
+    /// Its exceptions to the rule for repetition.
+    pub rules: TryRules,
+}
+
+/// `repeat` and `catchLost` in `metadata.fleet` of a `try`, or of a workflow for each `try` in it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TryRules {
+    /// Whether each attempt also runs the tasks that have finished.
+    pub repeats_all: Option<bool>,
+    /// Whether its `catch` also handles a change that has got no answer.
+    pub catches_lost: Option<bool>,
+}
+
+impl TryRules {
+    pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Self {
+        let repeats_all = fields.optional("repeat", reader, |place, reader| {
+            reader.requires_interpreter(Feature::Repetition);
+            word(place, reader, &[("unfinished", false), ("all", true)])
+        });
+        let catches_lost = fields.optional("catchLost", reader, |place, reader| {
+            reader.requires_interpreter(Feature::Repetition);
+            boolean(place, reader)
+        });
+        Self { repeats_all, catches_lost }
+    }
 }
 
 /// Which errors to catch and how to handle them.
@@ -39,7 +65,7 @@ pub struct Catch {
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Try> {
     let tasks = fields.required("try", reader, read_list);
     let catch = fields.required("catch", reader, read_catch);
-    Some(Try { tasks: tasks?, catch: catch? })
+    Some(Try { tasks: tasks?, catch: catch?, rules: TryRules::default() })
 }
 
 fn read_catch(place: &Place<'_>, reader: &mut Reader) -> Option<Catch> {

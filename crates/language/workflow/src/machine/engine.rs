@@ -12,6 +12,7 @@ use super::TaskMilestone;
 use super::command::{Command, EffectPath};
 use super::event::ErrorObject;
 use super::plan::{Flow, Shape, TaskId};
+use super::repetition::Progress;
 use super::report::{Report, Skip};
 use super::rounding::Rounded;
 use super::state::{Activation, ActivationId, Extended, Purpose, Running};
@@ -178,11 +179,13 @@ impl Machine {
             extended: Extended::default(),
             children: Vec::new(),
             waits: Vec::new(),
+            progress: Progress::default(),
         };
         self.state.activations.insert(id, Box::new(activation));
         if let Some(around) = parent.and_then(|parent| self.state.activations.get_mut(&parent)) {
             around.children.push(id);
         }
+        self.repeat_clock(id);
         self.note(id, TaskMilestone::Created, None);
         self.trace_entry(id);
         match self.prepare(id, task) {
@@ -262,6 +265,7 @@ impl Machine {
     }
 
     fn finish_now(&mut self, id: ActivationId, raw_output: Val, flow: Option<Flow>) {
+        self.complete_run(id, &raw_output);
         let Some(activation) = self.state.activations.get_mut(&id) else { return };
         activation.raw_output = raw_output;
         let (parent, place, task) = (activation.parent, activation.place, activation.task);
@@ -310,7 +314,7 @@ impl Machine {
         };
         self.check_fit("context", export_shape, context.as_ref().unwrap_or(&self.state.context))?;
         if let Some(context) = context {
-            self.state.context = context;
+            self.export(id, context);
         }
         Ok(output)
     }
@@ -339,6 +343,7 @@ impl Machine {
         if error.instance.is_none() {
             error.instance = Some(self.workflow.tasks[activation.task].pointer.clone());
         }
+        error = self.fail_run(id, error).bounded();
         let (now_ms, event) = (self.state.now_ms, self.state.events);
         self.cancel_children(id);
         if self.state.cancellation.is_some() && error.is_cancellation() {
@@ -370,6 +375,7 @@ impl Machine {
     /// Removes a task that ended and cancels what it is waiting for.
     pub(super) fn close(&mut self, id: ActivationId) {
         self.cancel_waits(id);
+        self.hand_over_memory(id);
         let Some(activation) = self.state.activations.remove(&id) else { return };
         if let Some(around) = activation.parent.and_then(|parent| self.state.activations.get_mut(&parent)) {
             around.children.retain(|child| *child != id);
@@ -378,6 +384,7 @@ impl Machine {
 
     /// Cancels everything that runs inside a task.
     pub(super) fn cancel_children(&mut self, id: ActivationId) {
+        self.abandon_runs(id);
         let Some(activation) = self.state.activations.get_mut(&id) else { return };
         let mut doomed = std::mem::take(&mut activation.children);
         let (now_ms, event) = (self.state.now_ms, self.state.events);
@@ -409,7 +416,9 @@ impl Machine {
 
     /// Ends the workflow with an error.
     pub(super) fn fail(&mut self, error: ErrorObject) {
-        let error = self.fit(self.with_input_advice(error));
+        let mut error = self.fit(self.with_input_advice(error));
+        // A parent must not start such a job again from its beginning.
+        error.may_have_effect |= self.state.changes > 0;
         self.end(Command::Fail { error });
     }
 

@@ -21,7 +21,7 @@ impl Machine {
     ) -> T {
         let variable = |name: &str| self.variable(id, output, name);
         let secret = |keys: &[String]| self.naming.name(keys);
-        work(&Scope { variable: &variable, secret: &secret, now_ms: self.clock_ms() })
+        work(&Scope { variable: &variable, secret: &secret, now_ms: self.clock_of(id) })
     }
 
     fn variable(&self, id: Option<ActivationId>, output: Option<&Val>, name: &str) -> Val {

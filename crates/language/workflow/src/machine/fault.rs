@@ -32,6 +32,11 @@ pub(super) fn lost() -> ErrorObject {
     ErrorObject::standard("lost", 500, "Effect Lost", "the robot died while the effect was in flight")
 }
 
+/// A run was cancelled, because a task beside or around it has ended.
+pub(super) fn abandoned() -> ErrorObject {
+    ErrorObject::standard("lost", 500, "Effect Lost", "the effect was stopped while it was in flight")
+}
+
 /// The job was cancelled or has timed out, and may clean up.
 pub(super) fn cancelled() -> ErrorObject {
     ErrorObject::cancellation("the job is being stopped")

@@ -36,6 +36,7 @@ pub use fleet_journal::kept::{Choice, EffectKey, Inherited, KeptStep};
 pub use self::history::History;
 pub use self::plan::{Plan, UnfinishedChild};
 pub use self::preview::{Preview, Question, Subject};
+pub(super) use self::request::item_digest;
 pub(super) use self::reserve::Reserve;
 
 /// In the record of a kept child job, in place of a version that later child jobs need not have. Journals store

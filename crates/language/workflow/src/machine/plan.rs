@@ -22,6 +22,7 @@ use super::tasks::extension::{self, Extension};
 use super::tasks::http::{Endpoint, compile_endpoint};
 use super::variables::{self, Stage};
 use crate::dsl::call::Call;
+use crate::dsl::call::agent::SINGLE_CALL;
 use crate::dsl::data::{Export, Output, Transform};
 use crate::dsl::duration::{Duration, Length};
 use crate::dsl::resource::{Endpoint as EndpointDefinition, ExternalResource, SchemaContent, SchemaDefinition};
@@ -103,6 +104,10 @@ pub(super) struct Task {
     pub(super) timeout: Option<Delay>,
     pub(super) then: Flow,
     pub(super) on_lost: OnLost,
+    /// `onLost`, if the task itself has that setting.
+    pub(super) chosen_on_lost: Option<OnLost>,
+    /// Whether it is an agent's call of a tool that runs once for equal arguments.
+    pub(super) is_single_call: bool,
     pub(super) connection: Option<ConnectionUse>,
     /// The extensions for its type, outermost first.
     pub(super) extensions: Vec<usize>,
@@ -352,7 +357,9 @@ impl<'a> Builder<'a> {
             export,
             timeout,
             then,
-            on_lost: task.on_lost_in(self.workflow.interpreter),
+            on_lost: task.on_lost_in(self.workflow),
+            chosen_on_lost: task.chosen_on_lost(),
+            is_single_call: task.metadata.contains_key(SINGLE_CALL),
             connection: self.connection(task),
             extensions: extension::around(self.workflow, &task.kind),
             kind,

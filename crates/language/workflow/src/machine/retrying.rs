@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, Event, Outcome, ToolSession};
+use super::repetition::{Last, Next, Safety, decide};
 use super::tasks::Kind;
 use super::{Machine, path};
 
@@ -39,9 +40,9 @@ pub struct Effective {
     pub uncertain: BTreeSet<EffectPath>,
 }
 
-/// The events of a journal that count for the current attempt.
-pub fn effective(events: Vec<Event>) -> Effective {
-    let mut journal = Journal::default();
+/// The events of a journal that count for the current attempt. Its job has the version `interpreter`.
+pub fn effective(events: Vec<Event>, interpreter: u32) -> Effective {
+    let mut journal = Journal { means_once: Semantics::of(interpreter).once_means_once, ..Journal::default() };
     events.into_iter().for_each(|event| journal.add(event));
     let events = (0..).zip(journal.records).filter_map(|(position, event)| Some((position, event?))).collect();
     Effective { events, earlier_runs: journal.earlier_runs, uncertain: journal.uncertain }
@@ -123,11 +124,15 @@ struct Journal {
     records: Vec<Option<Event>>,
     earlier_runs: BTreeMap<EffectPath, u32>,
     uncertain: BTreeSet<EffectPath>,
+    /// The timeouts that have ended earlier attempts.
+    timeouts: BTreeSet<EffectPath>,
     /// The ended jobs that this one continues, latest first. The journal begins with a record for each of them.
     origins: Vec<String>,
     /// The number of these records that did not exist when the job wrote the current part of the journal. Positions in
     /// that part are lower by this number.
     shift: usize,
+    /// See [`Semantics::once_means_once`].
+    means_once: bool,
 }
 
 impl Journal {
@@ -245,7 +250,12 @@ impl Journal {
 
     /// These `steps` of code run again, and so do the turns after the last request. Only those may have received their errors.
     fn repeat_steps(&mut self, steps: &BTreeSet<EffectPath>) {
-        let is_own = |event: &Event| event.path().and_then(path::step_of).is_some_and(|step| steps.contains(&step));
+        let first_positions: BTreeMap<&EffectPath, usize> =
+            steps.iter().map(|step| (step, self.restart_of(step))).collect();
+        let is_own = |position: usize, event: &Event| {
+            let first = event.path().and_then(path::step_of).and_then(|step| first_positions.get(&step).copied());
+            first.is_some_and(|first| first <= position)
+        };
         // For a completed turn: whether it has asked for nothing.
         let turn_of = |event: &Event| match event {
             Event::EffectEnded { path, outcome: Outcome::Ok(turn), .. } if path::is_turn(path) => {
@@ -256,10 +266,28 @@ impl Journal {
         let last_request = self.records.iter().rposition(|event| event.as_ref().and_then(turn_of) == Some(false));
         for position in 0..self.records.len() {
             let is_later_turn = |event: &Event| Some(position) > last_request && turn_of(event).is_some();
-            if self.records[position].as_ref().is_some_and(|event| is_own(event) || is_later_turn(event)) {
+            if self.records[position].as_ref().is_some_and(|event| is_own(position, event) || is_later_turn(event)) {
                 self.drop_record(position);
             }
         }
+    }
+
+    /// The position from which the records of `step` are dropped. After an unknown outcome, only its last attempt runs again,
+    /// because the first one may have had another key.
+    fn restart_of(&self, step: &EffectPath) -> usize {
+        let mut last_attempt = 0;
+        let mut has_doubt = false;
+        for (position, event) in self.records.iter().enumerate().filter(|_| self.means_once) {
+            match event.as_ref().filter(|event| event.path().and_then(path::step_of).as_ref() == Some(step)) {
+                Some(Event::EffectEnded { outcome: Outcome::Err(error), .. }) => {
+                    has_doubt |= Last::of_error(error) == Last::Unknown
+                }
+                Some(Event::TimerFired { path, .. }) if path.0.ends_with("/timeout") => has_doubt = true,
+                Some(Event::TimerFired { .. }) => last_attempt = position + 1,
+                _ => {}
+            }
+        }
+        if has_doubt { last_attempt } else { 0 }
     }
 
     /// The effects with a journaled start and no end.
@@ -281,6 +309,16 @@ impl Journal {
     /// The record at `position` does not count any more.
     fn drop_record(&mut self, position: usize) {
         let path = match self.records[position].take() {
+            Some(Event::EffectEnded { path, outcome: Outcome::Err(error), .. }) if self.keeps_key(&path, &error) => {
+                self.uncertain.insert(path);
+                return;
+            }
+            // A timeout leaves no record of the call that it has ended.
+            Some(Event::TimerFired { path, .. }) if self.means_once => {
+                self.timeouts
+                    .extend(Some(path).filter(|path| path.0.ends_with("/timeout") || path.0.ends_with("/limit")));
+                return;
+            }
             Some(Event::EffectEnded { path, outcome, .. }) if is_known(&outcome) => path,
             // The id of a child job is derived from the key, so each needs its own.
             Some(Event::ChildBegun { path, .. }) => path,
@@ -293,6 +331,14 @@ impl Journal {
         self.uncertain.remove(&path);
         *self.earlier_runs.entry(path).or_default() += 1;
     }
+
+    /// Whether the rule for repetition leaves the key of the call at `path` as it is after `error`.
+    fn keeps_key(&self, path: &EffectPath, error: &ErrorObject) -> bool {
+        let was_unknown = self.uncertain.contains(path) || self.timeouts.iter().any(|timer| is_in_task_of(timer, path));
+        let earlier = if was_unknown { Last::Unknown } else { Last::Failed };
+        self.means_once
+            && decide(Safety::Keyed, earlier.followed_by(Last::of_error(error)), false) == Next::RunWithSameKey
+    }
 }
 
 /// Whether the outcome of an effect is certain. Without a response, the server may have processed the request. The same
@@ -304,14 +350,16 @@ fn is_known(outcome: &Outcome) -> bool {
     }
 }
 
-/// Whether `error` is the failure in `event`, and not computed after it.
+/// Whether `error` is the failure in `event`, and not computed after it. The rule for repetition may have added its advice.
 pub(super) fn is_failure(event: &Event, error: &ErrorObject) -> bool {
     match event {
         Event::EffectEnded { outcome: Outcome::Err(cause), .. }
         | Event::ChildEnded { outcome: Outcome::Err(cause), .. } => {
             let cause = cause.clone().bounded();
-            (&cause.type_uri, cause.status, &cause.title, &cause.detail)
-                == (&error.type_uri, error.status, &error.title, &error.detail)
+            let [own, passed] = [&cause, error].map(|error| error.detail.as_deref().unwrap_or_default());
+            (cause.type_uri == error.type_uri || error.is_unanswered)
+                && (cause.status, &cause.title) == (error.status, &error.title)
+                && passed.strip_prefix(own).is_some_and(|advice| advice.is_empty() || advice.starts_with("; "))
         }
         Event::TimerFired { .. } => is_type(error, "timeout"),
         _ => false,
@@ -327,11 +375,12 @@ fn is_in_try(error: &ErrorObject) -> bool {
 impl Machine {
     /// Where another attempt can avoid the error with which `last` has just ended the workflow. `None` if the error is
     /// final: the author raised it, every attempt would repeat it, or an approver denied the step. An effect that was
-    /// lost with its robot is final too, because of its setting `onLost: fail`. So are a cancellation and a half undone saga.
+    /// may have happened is final too, unless it has a key. So are a cancellation and a half undone saga.
     pub fn retry_from(&self, last: &Event) -> Option<RetryFrom> {
         let Some(Command::Fail { error }) = self.ended() else { return None };
         if !Semantics::of(self.workflow.interpreter()).further_attempts
             || self.is_timed_out()
+            || self.state.needs_choice
             || self.state.cancellation.is_some()
             || self.state.undos.values().any(|undo| !undo.is_done)
             || FINAL_ERRORS.iter().any(|slug| is_type(error, slug))
@@ -362,7 +411,8 @@ impl Machine {
         self.workflow.tasks.iter().zip(&self.state.reports).any(|(task, report)| {
             matches!(task.kind, Kind::Raise(_)) && {
                 let report = report.public(&task.pointer, &task.name, 0);
-                report.last_event == last && report.error.as_ref() == Some(error)
+                let is_equal = |own: &ErrorObject| (&own.type_uri, &own.instance) == (&error.type_uri, &error.instance);
+                report.last_event == last && report.error.as_ref().is_some_and(is_equal)
             }
         })
     }

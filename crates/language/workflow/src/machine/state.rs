@@ -12,6 +12,7 @@ use super::filter::Keys;
 use super::hold::Hold;
 use super::kept::Reserve;
 use super::plan::{BlockId, Flow, TaskId};
+use super::repetition::{Memory, Progress};
 use super::report::Report;
 use super::tasks::code::{Conversation, Failure, Undo};
 use crate::asyncapi::Channel;
@@ -90,6 +91,15 @@ pub(super) struct State {
     /// The child jobs with a cleanup. A robot takes no snapshot while one of them is stopping.
     #[serde(default, skip_serializing_if = "Hold::is_empty")]
     pub(super) hold: Hold,
+    /// The number of changes outside the job that have begun, and have not failed for certain.
+    #[serde(default)]
+    pub(super) changes: u64,
+    /// The number of changes of `$context`.
+    #[serde(default)]
+    pub(super) exports: u64,
+    /// Whether the latest event has ended a run that only an operator may repeat.
+    #[serde(skip)]
+    pub(super) needs_choice: bool,
     /// One for each task of the definition.
     pub(super) reports: Vec<Report>,
 }
@@ -106,8 +116,8 @@ impl State {
                 Running::Parallel(all) => values.extend([&mut all.items].into_iter().chain(&mut all.outputs)),
                 Running::Fork(branches) => values.extend(&mut branches.outputs),
                 Running::Listen(listening) => values.extend([&mut listening.items, &mut listening.outputs]),
-                Running::Single | Running::Sequence(_) | Running::Try(_) | Running::Extension(_) | Running::Code(_) => {
-                }
+                Running::Try(trial) => values.extend(trial.memory.iter_mut().flat_map(|memory| memory.values_mut())),
+                Running::Single | Running::Sequence(_) | Running::Extension(_) | Running::Code(_) => {}
             }
         }
         values.extend(self.reports.iter_mut().flat_map(|report| report.input.iter_mut().chain(&mut report.output)));
@@ -163,6 +173,8 @@ pub(super) struct Activation {
     pub(super) children: Vec<ActivationId>,
     /// The effects and timers it is waiting for.
     pub(super) waits: Vec<EffectPath>,
+    #[serde(default, skip_serializing_if = "Progress::is_empty")]
+    pub(super) progress: Progress,
 }
 
 impl Activation {
@@ -259,6 +271,9 @@ pub(super) struct Trial {
     /// The last caught error.
     pub(super) error: Option<ErrorObject>,
     pub(super) sequence: Sequence,
+    /// Its runs, if a retry may need them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) memory: Option<Box<Memory>>,
 }
 
 /// The phase of a `try`.

@@ -150,6 +150,9 @@ impl Machine {
     pub(super) fn perform(&mut self, id: ActivationId) -> Result<(), ErrorObject> {
         let workflow = Arc::clone(&self.workflow);
         let task = &workflow.tasks[self.activation(id)?.task];
+        if self.answer_equal_call(id) {
+            return Ok(());
+        }
         match &task.kind {
             Kind::A2a(plan) => self.start_a2a(id, plan),
             Kind::Approval(plan) => self.start_approval(id, plan),

@@ -187,7 +187,7 @@ impl Machine {
                 self.workflow_timed_out();
                 Ok(())
             }
-            (Purpose::Timeout, Some(id)) => Err((id, self.timed_out(id))),
+            (Purpose::Timeout, Some(id)) => Err((id, self.with_doubt_inside(id, self.timed_out(id)))),
             (Purpose::Wait, Some(id)) => self.end_wait(id).map_err(|error| (id, error)),
             (Purpose::Retry, Some(id)) => self.retry_due(id).map_err(|error| (id, error)),
             (Purpose::Rest, Some(id)) => {
@@ -245,8 +245,14 @@ impl Machine {
         let path = EffectPath(format!("{}{below}", activation.path));
         let task = self.workflow.tasks[activation.task].pointer.clone();
         let deadline_ms = activation.deadline_ms;
+        let safety = self.safety_of(id, &effect).filter(|_| purpose == Purpose::Effect);
+        let on_lost = safety.map_or(on_lost, |safety| Self::on_lost_of(&effect, safety, on_lost));
+
         let command = Command::Start { path: path.clone(), task, effect, on_lost, deadline_ms };
-        self.issue(Some(id), purpose, path, command);
+        self.issue(Some(id), purpose, path.clone(), command);
+        if let Some(safety) = safety {
+            self.begin_run(id, safety, &path);
+        }
     }
 
     /// Requests a timer.

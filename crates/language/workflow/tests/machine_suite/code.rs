@@ -139,7 +139,7 @@ impl Job {
     /// Replays the journal as a robot does, and runs the job to its end. The functions in `failing` fail. Also returns those that ran.
     fn run(&mut self, stages: &[Vec<Value>], failing: &[&str]) -> (Machine, Vec<String>) {
         let mut machine = self.fresh();
-        for (position, _) in effective(self.journal.iter().cloned().map(outline).collect()).events {
+        for (position, _) in effective(self.journal.iter().cloned().map(outline).collect(), 10).events {
             machine.apply(&self.journal[position as usize]);
         }
         let mut driver = Driver::new(self.journal.last().map_or(0, Event::at_ms));

@@ -67,7 +67,7 @@ impl Job {
 
     fn replayed(&self) -> Machine {
         let mut replayed = machine(&self.id, &self.workflow, &json!({}));
-        let effective = fleet_workflow::machine::retrying::effective(self.journal.clone());
+        let effective = fleet_workflow::machine::retrying::effective(self.journal.clone(), 10);
         effective.events.iter().for_each(|(_, event)| drop(replayed.apply(event)));
         replayed
     }

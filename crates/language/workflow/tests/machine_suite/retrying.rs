@@ -83,14 +83,14 @@ fn retried(failed: Option<u32>) -> Event {
 /// A new machine after the records of `journal` that count.
 fn replayed(workflow: &Arc<CompiledWorkflow>, journal: &[Event]) -> Machine {
     let mut machine = Machine::start(Arc::clone(workflow), context(), &json!({}));
-    effective(journal.to_vec()).events.iter().for_each(|(_, event)| drop(machine.apply(event)));
+    effective(journal.to_vec(), machine.interpreter()).events.iter().for_each(|(_, event)| drop(machine.apply(event)));
     machine
 }
 
 /// Checks the positions of the records that count, and the number of earlier runs.
 #[track_caller]
 fn counts(journal: Vec<Event>, positions: &[u32], runs: &[(&str, u32)]) {
-    let Effective { events, earlier_runs, .. } = effective(journal.clone());
+    let Effective { events, earlier_runs, .. } = effective(journal.clone(), 10);
     let found: Vec<u32> = events.iter().map(|(position, _)| *position).collect();
     assert_eq!(found, positions, "{journal:#?}");
     assert!(events.iter().all(|(position, event)| journal[*position as usize] == *event), "an event has changed");

@@ -215,6 +215,7 @@ fn raised_error_names_its_task() {
             response: None,
             exception: None,
             may_have_effect: false,
+            is_unanswered: false,
         })
     );
 }

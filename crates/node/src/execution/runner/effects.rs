@@ -92,9 +92,7 @@ impl Execution<'_> {
         self.stoppers.insert(path.clone(), stopper);
         let span = tracing::info_span!("task", task = start.task, path = start.path.0);
 
-        // After a known outcome, the next attempt of the job needs a key of its own.
-        let inherited = self.machine.as_ref().and_then(|machine| machine.inherited(&path));
-        let inherited = inherited.filter(|_| start.earlier_runs == 0);
+        let inherited = self.machine.as_ref().and_then(|machine| machine.inherited(&path, &self.state.earlier_runs));
         if let Some(inherited) = &inherited
             && let EffectRequest::Workflow(request) = &mut start.effect
         {
@@ -171,13 +169,18 @@ impl Execution<'_> {
             return Ok(());
         }
         let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, notices, .. } = ended.report;
-        let Ok(outcome) = outcome else {
+        let Ok(mut outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
             // robot as in `start`.
             let lease_expired = self.state.is_required(&ended.path);
             return if lease_expired { Err(ExitReason::Ended(EndKind::HandedBack)) } else { Ok(()) };
         };
+        if let EffectOutcome::Err(error) = &mut outcome {
+            let site = &self.deps.site_events;
+            error.may_have_effect |= self.state.takeover.leaves_open(site, self.held_job, &ended.path, error).await;
+        }
+
         let (path, at_ms) = (ended.path, self.deps.clock.now().0);
         self.state.add_notices(notices, at_ms).map_err(failed)?;
         let event = match (ended.follow_up, outcome) {

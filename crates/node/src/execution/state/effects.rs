@@ -90,6 +90,12 @@ impl ExecutionState {
         self.required.contains(path)
     }
 
+    /// After a replay: the effects that an earlier robot may have sent without a record.
+    pub fn unrecorded_effects(&self) -> BTreeSet<EffectPath> {
+        let unrecorded = self.waiting.iter().filter(|waiting| waiting.record == StartRecord::None);
+        unrecorded.map(|waiting| waiting.start.path.clone()).collect()
+    }
+
     /// After a replay: effects that started without a known result and must not run again.
     pub fn lost_effects(&self) -> Vec<EffectPath> {
         self.started.intersection(&self.required).cloned().collect()

@@ -195,6 +195,24 @@ class Job(Steps):
             raise undeclared_secret(name)
         return Secret(texts([name, *keys], "secret"))
 
+    @property
+    def scheduled_at(self) -> "datetime | None":
+        """The time for which a schedule has started the job, in UTC. It stays the same if the job runs late."""
+        from datetime import UTC, datetime, timedelta
+
+        scheduled_ms = self._run.start.get("scheduledMs")
+        return None if scheduled_ms is None else datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=scheduled_ms)
+
+    @property
+    def site(self) -> str:
+        """The name of the site that runs the job."""
+        return str(self._run.start["site"])
+
+    @property
+    def version(self) -> str:
+        """The version of the job's workflow."""
+        return str(self._run.start["version"])
+
     def now(self) -> "datetime":
         """The latest end of a step that the function has waited for, or the start of the job. It is in UTC."""
         from datetime import UTC, datetime, timedelta

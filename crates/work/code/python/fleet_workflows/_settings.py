@@ -18,12 +18,17 @@ _PART = r"(\d+(?:\.\d+)?)([ismhdwoy])[a-z]*"
 
 
 class Options(TypedDict, total=False):
-    """The settings of a step. With `once`, a step fails instead of running again after the loss of its robot."""
+    """The settings of a step.
+
+    With `once`, a step never runs again after an unknown outcome. Such an outcome stops the job, unless the step has
+    `catch_lost`. It then raises `StepError`, like other failures.
+    """
 
     retries: int
     retry_delay: Duration
     timeout: Duration
     once: bool
+    catch_lost: bool
 
 
 def step_settings(options: Options) -> dict[str, Any]:
@@ -32,13 +37,20 @@ def step_settings(options: Options) -> dict[str, Any]:
     for name, value in options.items():
         if name in ("timeout", "retry_delay"):
             settings[name.replace("_delay", "Delay")] = duration(value, name)
-        elif (name == "once" and isinstance(value, bool)) or (name == "retries" and type(value) is int and value >= 0):
+        elif name in ("once", "catch_lost") and isinstance(value, bool):
+            settings[name.replace("_lost", "Lost")] = value
+        elif name == "retries" and type(value) is int and value >= 0:
             settings[name] = value
         elif name in Options.__annotations__:
-            raise UsageError(f"`{name}` must be {'True or False' if name == 'once' else 'an integer from 0'}")
+            raise UsageError(f"`{name}` must be {'an integer from 0' if name == 'retries' else 'True or False'}")
         else:
             raise UsageError(f"there is no option `{name}`; use {', '.join(Options.__annotations__)}")
     return settings
+
+
+def option_name(member: str) -> str:
+    """The option that stands for this member of a request."""
+    return member.replace("Delay", "_delay").replace("Lost", "_lost")
 
 
 def duration(value: Any, name: str) -> str | int:

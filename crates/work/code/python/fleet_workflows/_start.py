@@ -10,7 +10,7 @@ from ._definitions import Invocation, Workflow, task_settings
 from ._errors import UsageError
 from ._functions import step_function
 from ._run import Future, Message, Run
-from ._settings import Duration, duration, epoch_ms, text, texts
+from ._settings import Duration, duration, epoch_ms, option_name, text, texts
 from ._shapes import Shape
 from ._step import Step
 from ._task_options import unguarded
@@ -28,7 +28,7 @@ Async = Coroutine[Any, Any, _T]
 Child = str | Workflow[Any] | Invocation[Any]
 
 _ANY = Shape()
-_RETRIES = {"timeout", "retries", "retryDelay"}
+_RETRIES = {"timeout", "retries", "retryDelay", "catchLost"}
 _SETTINGS = {"step": _RETRIES | {"once"}, "call": _RETRIES | {"once"}, "child": _RETRIES, "listen": {"timeout"}}
 
 
@@ -100,7 +100,7 @@ class Start:
         self, kind: str, name: str, members: Message, shape: Shape = _ANY, call: Callable[[], Call] | None = None
     ) -> Future[Any]:
         for setting in self._settings.keys() - _SETTINGS.get(kind, ()) - {"cleanup"}:
-            raise UsageError(f"`job.{kind}` does not have the option `{setting.replace('Delay', '_delay')}`")
+            raise UsageError(f"`job.{kind}` does not have the option `{option_name(setting)}`")
         return self._submit({"name": text(name, "name"), "kind": kind} | members | self._settings, shape, call)
 
     def _submit(self, request: Message, shape: Shape, call: Callable[[], Call] | None) -> Future[Any]:

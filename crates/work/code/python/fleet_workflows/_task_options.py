@@ -13,7 +13,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from ._errors import UsageError
-from ._settings import length_ms
+from ._settings import length_ms, option_name
 
 # The request of the step whose function is running, and the receiver of its broken rules.
 running_request: ContextVar[tuple[dict[str, Any], Callable[[str], None]] | None] = ContextVar("request", default=None)
@@ -44,7 +44,7 @@ def unguarded(function: Callable[..., Any]) -> Callable[..., Any]:
 
 def option_names(settings: dict[str, Any]) -> str:
     """The options in `settings` that have an effect, for a message. It is empty if there are none."""
-    return ", ".join(f"`{name.replace('Delay', '_delay')}`" for name, value in settings.items() if value)
+    return ", ".join(f"`{option_name(name)}`" for name, value in settings.items() if value)
 
 
 def _begin(task: str, settings: dict[str, Any]) -> Callable[[Any], Any]:

@@ -74,6 +74,8 @@ def run(
     results: Mapping[str, Any] | None = None,
     secrets: Mapping[str, Any] | None = None,
     now: datetime = _START,
+    scheduled_at: datetime | None = None,
+    site: str = "local",
     cancel_at: str | None = None,
 ) -> Outcome:
     """Runs `workflow`. `results` has a value or an exception for steps, by name. Functions without one really run.
@@ -84,7 +86,9 @@ def run(
     If a site would end the job as `failed`, the title is `Cleanup not finished`.
     """
     Program.main = workflow._function.file
-    start = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
+    start: Message = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
+    start["scheduledMs"] = None if scheduled_at is None else epoch_ms(scheduled_at, "scheduled_at")
+    start |= {"site": site, "version": workflow.version}
     start["input"] = workflow._input(input, "the input")
     declared = workflow._entry.get("secrets", [])
     robot = _Robot(workflow, start, results or {}, {k: v for k, v in (secrets or {}).items() if k in declared})

@@ -38,14 +38,26 @@ export type Submit = Execution['request'];
 export class Job {
   /** The id of the job. */
   readonly id: string;
+  /** The name of the site that runs the job. */
+  readonly site: string;
+  /** The version of the job's workflow. */
+  readonly version: string;
   readonly #execution: Execution;
   readonly #submit: Submit;
   #draws = 0;
 
   constructor(execution: Execution, submit: Submit = execution.request.bind(execution)) {
     this.id = execution.start.id;
+    this.site = execution.start.site;
+    this.version = execution.start.version;
     this.#execution = execution;
     this.#submit = submit;
+  }
+
+  /** The time for which a schedule has started the job. It stays the same if the job runs late. */
+  get scheduledAt(): Date | undefined {
+    const { scheduledMs } = this.#execution.start;
+    return typeof scheduledMs === 'number' ? new Date(scheduledMs) : undefined;
   }
 
   /** Steps that also run after a cancellation, as in `finally { await job.cleanup.step(…) }`. */

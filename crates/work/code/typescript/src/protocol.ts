@@ -69,6 +69,9 @@ export interface Start {
   id: string;
   seed: string;
   startedMs: number;
+  scheduledMs?: number | null;
+  site: string;
+  version: string;
   input: unknown;
 }
 

@@ -15,11 +15,13 @@ export interface RetrySettings {
   retries?: number;
   /** The pause before the first retry. It doubles with each retry. The default is 1 s. */
   retryDelay?: Duration;
+  /** Whether the step rejects if it may have had its effect without an answer. By default, that stops the job. */
+  catchLost?: boolean;
 }
 
 /** The settings of a function or a tool call. */
 export interface StepSettings extends RetrySettings {
-  /** If the robot is lost during the step, the step fails instead of running again. */
+  /** Whether the step never runs again after an unknown outcome, such as the loss of its robot. */
   once?: boolean;
 }
 
@@ -51,7 +53,7 @@ export interface ApprovalSettings extends ApprovalLevel {
 }
 
 const UNITS_MS: Record<string, number> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5 };
-const RETRY_SETTINGS = ['timeout', 'retries', 'retryDelay'];
+const RETRY_SETTINGS = ['timeout', 'retries', 'retryDelay', 'catchLost'];
 const DURATIONS = ['timeout', 'retryDelay', 'within', 'remind'];
 /** A misspelled member is `undefined` in JavaScript. It must not let any event match, or anybody decide. */
 const RESTRICTIONS = ['type', 'subject', 'source', 'approvers'];
@@ -90,7 +92,7 @@ function expectation(name: string, value: unknown): string | undefined {
   // The unit of a number would be unclear.
   if (DURATIONS.includes(name) && !isText(value)) return "a duration such as '30s'";
   if (name === 'retries' && !(Number.isInteger(value) && Number(value) >= 0)) return 'an integer from 0';
-  if (name === 'once' && typeof value !== 'boolean') return 'true or false';
+  if (['once', 'catchLost'].includes(name) && typeof value !== 'boolean') return 'true or false';
   return name === 'escalate' && !Array.isArray(value) ? 'a list of levels' : undefined;
 }
 

@@ -37,6 +37,10 @@ export interface RunSettings {
   secrets?: Record<string, unknown>;
   /** The start of the job. The default is the start of 2030. */
   now?: Date;
+  /** The time for which a schedule has started the job. */
+  scheduledAt?: Date;
+  /** The name of its site. The default is `local`. */
+  site?: string;
   /**
    * Cancels the job when it requests this step. After its cleanup, it fails with the title `Job cancelled`.
    * If a site would end the job as `failed`, the title is `Cleanup not finished`.
@@ -77,12 +81,13 @@ export class WorkflowFailed extends Error {
 export async function run<I, O>(
   workflow: Workflow<I, O>,
   input: NoInfer<I> = {} as I,
-  { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z'), cancelAt }: RunSettings = {},
+  { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z'), scheduledAt, site, cancelAt }: RunSettings = {},
 ): Promise<{ output: Stored<O>; requests: Requests } & Seen> {
   setRoot(process.cwd());
   // Node.js opens these streams at their first use, which would count as I/O of the workflow function.
   void [process.stdout, process.stderr];
-  const start = { id: 'test', seed: 'test', startedMs: now.getTime(), input: toJson(input, 'the input') };
+  const origin = { scheduledMs: scheduledAt?.getTime() ?? null, site: site ?? 'local', version: workflow.version };
+  const start = { id: 'test', seed: 'test', startedMs: now.getTime(), ...origin, input: toJson(input, 'the input') };
   const declared = (workflow.manifest as { secrets?: string[] }).secrets ?? [];
   const allowed = Object.fromEntries(Object.entries(secrets).filter(([name]) => declared.includes(name)));
   const problems: string[] = [];

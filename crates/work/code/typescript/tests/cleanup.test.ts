@@ -13,6 +13,7 @@ import { Execution } from '../src/runtime/execution.ts';
 import type { StepSettings } from '../src/settings.ts';
 import { run, type RunSettings, WorkflowFailed } from '../src/testing.ts';
 import type { Workflow } from '../src/workflow.ts';
+import { START } from './support/start.ts';
 
 type Body = (job: Job) => Promise<unknown>;
 
@@ -100,7 +101,7 @@ test('a saga waits for its open steps, and undoes them too', async () => {
 
 test('a running function gets the signal', async () => {
   const waiting = cleaning((job) => job.step('work', ({ signal }) => setTimeout(1e6, null, { signal })));
-  const execution = new Execution(waiting, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+  const execution = new Execution(waiting, START, assert.fail);
   await execution.advance([]);
   const outcome = execution.run({ name: 'work', key: 'k', attempt: 1, secrets: {} });
   execution.stoppers.get('work')?.();
@@ -120,7 +121,7 @@ for (const ending of ['stopped', 'stopped in a race', 'failed']) {
         return ending === 'stopped in a race' ? Promise.race(work) : Promise.all(work);
       }),
     );
-    const execution = new Execution(both, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+    const execution = new Execution(both, START, assert.fail);
     await execution.advance([]);
     const outcome = execution.run({ name: 's', key: 'k', attempt: 1, secrets: {} });
     if (ending !== 'failed') execution.stoppers.get('s')?.();

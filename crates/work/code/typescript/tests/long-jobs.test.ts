@@ -6,6 +6,7 @@ import { type Job, Step, workflow } from '../src/index.ts';
 import type { Turn } from '../src/protocol.ts';
 import { Execution } from '../src/runtime/execution.ts';
 import { run } from '../src/testing.ts';
+import { START } from './support/start.ts';
 
 type Body = (job: Job) => unknown;
 
@@ -13,7 +14,7 @@ const ADD = { id: 'r1', type: 'add', data: 1 };
 
 /** Replays `body` with `results`, in their order. */
 function lastTurn(body: Body, results: Record<string, unknown>): Promise<Turn> {
-  const start = { id: 'j', seed: 'j', startedMs: 0, input: {} };
+  const start = START;
   const execution = new Execution(workflow('t/w', '1.0.0', body), start, assert.fail);
   return execution.advance(Object.entries(results).map(([name, value]) => ({ name, atMs: 1, value })));
 }

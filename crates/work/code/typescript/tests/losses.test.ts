@@ -8,6 +8,7 @@ import { Execution } from '../src/runtime/execution.ts';
 import type { StandardSchema } from '../src/tasks/standard.ts';
 import { DENIED, run } from '../src/testing.ts';
 import { requireTool } from './support/tools.ts';
+import { START } from './support/start.ts';
 
 type Body = (job: Job) => Promise<unknown>;
 
@@ -23,7 +24,7 @@ async function logOf(action: () => Promise<unknown>): Promise<string> {
 /** The log of a job that completes after the steps in `order` have ended. The step `denied` fails. */
 function warnings(order: string, body: Body): Promise<string> {
   const flow = workflow('t/w', { version: '1.0.0', cleanup: '1m' }, body);
-  const execution = new Execution(flow, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+  const execution = new Execution(flow, START, assert.fail);
   const outcome = (id: string): object => (id === 'denied' ? { error: DENIED } : { value: { id, type: 'add' } });
   return logOf(async () => {
     const { end } = await execution.advance(order.split(' ').map((name) => ({ name, atMs: 1, ...outcome(name) })));

@@ -9,6 +9,7 @@ import { setImmediate } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
 import { workflow } from '../src/index.ts';
 import { Execution } from '../src/runtime/execution.ts';
+import { START } from './support/start.ts';
 
 type Action = () => unknown;
 
@@ -36,7 +37,7 @@ async function logAfter(t: TestContext, book: Action, other: Action = () => null
     });
     return Promise.all([failing, job.step('other', other)]);
   });
-  const execution = new Execution(flow, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+  const execution = new Execution(flow, START, assert.fail);
   const attempt = (name: string): Promise<unknown> => execution.run({ name, key: name, attempt: 1, secrets: {} });
   const write = t.mock.method(process.stderr, 'write', () => true);
 
@@ -95,7 +96,7 @@ test("a library's deferred call is named when the job ends or waits, but its upk
         await job.step('book', () => t.after(clearTimeout.bind(null, start())));
         if (waits) await job.sleep('rest', '1d');
       });
-      const execution = new Execution(flow, { id: 'j', seed: 'j', startedMs: 0, input: {} }, assert.fail);
+      const execution = new Execution(flow, START, assert.fail);
       const write = t.mock.method(process.stderr, 'write', () => true);
       await execution.advance([]);
       await execution.run({ name: 'book', key: 'book', attempt: 1, secrets: {} });

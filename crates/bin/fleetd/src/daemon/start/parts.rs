@@ -437,6 +437,7 @@ pub(crate) async fn open_effects(
     let functions = Functions::default();
     let connections = crate::daemon::operations::secrets::connections(settings, site, trust)?;
     let effects = Effects::new(Options {
+        site: site.name().to_owned(),
         http_timeout: HTTP_TIMEOUT,
         allowed: settings.allow.checked_words().into_iter().collect(),
         allowed_hosts: settings.allow.http.clone(),

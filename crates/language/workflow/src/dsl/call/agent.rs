@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 
 use super::connection::{CONNECTION, NAME_RULE, is_name, read_name};
 use super::function::FunctionCall;
+use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Component, Place, Reader};
 use crate::dsl::resource::SchemaContent;
@@ -21,6 +22,8 @@ use crate::source::{self, Position};
 
 /// The value of `call`.
 pub const AGENT: &str = "llm.agent";
+/// In the metadata of the generated task for a tool that runs once for equal arguments.
+pub(crate) const SINGLE_CALL: &str = "agentRunsItOnce";
 const OPTIONAL_ARGUMENTS: [&str; 6] = ["system", "images", "model", "temperature", "maxSteps", "maxTokens"];
 /// The approval's description is missing here, because it shows the arguments.
 const APPROVAL_SETTINGS: [&str; 5] = ["title", "by", "within", "escalate", "remind"];
@@ -43,6 +46,8 @@ struct Tool {
     description: String,
     /// The settings of the approval that each call needs.
     approval: Option<Map<String, Value>>,
+    /// Whether it runs again for equal arguments, even if it has changed something.
+    is_repeatable: bool,
 }
 
 pub(super) fn read(task: &mut Fields<'_>, reader: &mut Reader) -> Option<FunctionCall> {
@@ -93,8 +98,17 @@ fn read_tool(place: &Place<'_>, reader: &mut Reader) -> Option<Tool> {
     });
     let description = fields.required("description", reader, text);
     let approval = fields.optional("approval", reader, read_approval);
+    let is_repeatable = fields.optional("repeatable", reader, |place, reader| {
+        reader.requires_interpreter(Feature::Repetition);
+        boolean(place, reader)
+    });
     fields.finish(what, reader);
-    Some(Tool { function: function?, description: description?, approval })
+    Some(Tool {
+        function: function?,
+        description: description?,
+        approval,
+        is_repeatable: is_repeatable.unwrap_or_default(),
+    })
 }
 
 /// Reads `true`, `false` or settings.

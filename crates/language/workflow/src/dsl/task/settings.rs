@@ -8,6 +8,7 @@ use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::run::RunTarget;
+use crate::dsl::r#try::TryRules;
 use crate::dsl::value::{boolean, integer, list, template, word};
 use crate::machine::command::OnLost;
 use crate::machine::effect::HttpOutput;
@@ -20,9 +21,15 @@ const PARALLEL_MAX: i64 = 1_000;
 pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &mut Reader) -> (OnLost, Option<bool>) {
     let what = "`metadata.fleet` of a task";
     let Some(mut fields) = Fields::open(place, what, reader) else { return Default::default() };
-    let on_lost = fields.optional("onLost", reader, |place, reader| {
-        word(place, reader, &[("retry", OnLost::Retry), ("fail", OnLost::Fail)])
-    });
+    let on_lost = fields.optional("onLost", reader, read_on_lost);
+    let rules = TryRules::read(&mut fields, reader);
+    match kind.as_deref_mut() {
+        Some(TaskKind::Try(trial)) => trial.rules = rules,
+        Some(_) if rules != TryRules::default() => {
+            reader.problem(place, "`repeat` and `catchLost` are allowed only with `try`")
+        }
+        _ => {}
+    }
     let tls = fields.optional("tls", reader, |place, reader| {
         if !matches!(kind, Some(TaskKind::Call(Call::Grpc(_)))) {
             reader.problem(place, "`tls` is allowed only with `call: grpc`");
@@ -40,6 +47,10 @@ pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &
     fields.optional("failOnWarnings", reader, |place, reader| read_fail_on_warnings(place, kind, reader));
     fields.finish(what, reader);
     (on_lost.unwrap_or_default(), tls)
+}
+
+pub(in crate::dsl) fn read_on_lost(place: &Place<'_>, reader: &mut Reader) -> Option<OnLost> {
+    word(place, reader, &[("retry", OnLost::Retry), ("fail", OnLost::Fail)])
 }
 
 fn read_parallel(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {

@@ -101,6 +101,10 @@ pub struct Start {
     pub id: String,
     /// When it began, milliseconds since the epoch.
     pub started_ms: u64,
+    /// The time for which a schedule has started it.
+    pub scheduled_ms: Option<u64>,
+    /// The version of the job's own workflow.
+    pub version: String,
     /// Its input.
     pub input: Val,
 }

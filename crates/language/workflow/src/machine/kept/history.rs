@@ -16,6 +16,7 @@ use crate::machine::effect::{Effect, WorkflowRequest};
 use crate::machine::event::{ErrorObject, Event, Outcome, ToolSession};
 use crate::machine::path::{LANE, is_turn, step_of};
 use crate::machine::plan::TaskId;
+use crate::machine::repetition::{Last, Next, Retried, Safety, decide};
 use crate::machine::retrying::{Effective, earlier_runs_of, effective, is_failure};
 
 /// The steps of an ended job, in the order of its journal.
@@ -96,6 +97,15 @@ impl Recorded {
         self.is_repeated = false;
     }
 
+    /// A later attempt has taken its place, and its key.
+    fn supersede(&mut self) {
+        self.again = Fate::Failed;
+        match &mut self.step.fate {
+            Fate::Ended { matters, .. } => *matters = false,
+            fate => *fate = Fate::Failed,
+        }
+    }
+
     /// Drops its result at the operator's order. The preview then also lists an error that may have had an effect.
     pub(super) fn repeat(&mut self) {
         self.is_repeated |= self.is_finished();
@@ -131,6 +141,10 @@ struct Open {
     is_function: bool,
     /// See [`Recorded::is_by_index`].
     is_by_index: bool,
+    /// Its safety, if its job follows the rule for repetition.
+    safety: Option<Safety>,
+    /// The outcome that this rule has read from its answer.
+    outcome: Option<Last>,
 }
 
 /// The items of a loop.
@@ -168,17 +182,31 @@ impl Open {
             (_, Some(Event::ChildBegun { job, .. }), Some(workflow)) => {
                 Fate::Child { job: job.clone(), workflow: Box::new(workflow.clone()), continued: None }
             }
-            (RequestKind::Call, ..) if is_uncertain => Fate::Unknown { key: self.key.clone(), is_once: self.is_once },
+            (RequestKind::Call, ..) if self.keeps_key(is_uncertain) => {
+                Fate::Unknown { key: self.key.clone(), is_once: self.is_once }
+            }
             _ => Fate::Failed,
         }
+    }
+
+    /// Whether no request may take its place with a new key. `is_uncertain`: this run may have had its effect.
+    fn keeps_key(&self, is_uncertain: bool) -> bool {
+        let Some(safety) = self.safety else { return is_uncertain };
+        let outcome = |is_unknown: bool| if is_unknown { Last::Unknown } else { Last::Failed };
+        // If nobody checks the key, an operator has decided about the earlier run.
+        let last = outcome(self.was_uncertain && !self.is_once).followed_by(outcome(is_uncertain));
+        decide(safety, last, false) != Next::RunWithNewKey
     }
 
     /// Its fate if the robot has answered it with `error`. If that run did nothing, the earlier ones still count.
     fn fate_after(&self, error: &ErrorObject) -> Fate {
         // A function whose result was refused has run too.
         let is_exception = self.is_function && (is_type(error, "runtime") || is_type(error, "validation"));
-        match (self.fate(is_exception || is_uncertain(error) || is_unsent(error) && self.was_uncertain), &self.claimed)
-        {
+        let is_unknown = self.outcome.map_or_else(|| is_uncertain(error), |outcome| outcome == Last::Unknown);
+        let is_unsettled_function = self.is_function && is_uncertain(error);
+        let may_have_acted =
+            is_exception || is_unknown || is_unsettled_function || is_unsent(error) && self.was_uncertain;
+        match (self.fate(may_have_acted), &self.claimed) {
             (Fate::Failed, Some(KeptStep { fate: child @ Fate::Child { .. }, .. })) => child.clone(),
             (Fate::Failed, _) if is_unsent(error) => Fate::Unsent { key: self.key.clone() },
             (fate, _) => fate,
@@ -254,7 +282,8 @@ impl Recorder {
                 open.begun = Some(event.clone());
             }
             _ => {
-                let open = self.open.remove(path)?;
+                let mut open = self.open.remove(path)?;
+                open.outcome = machine.read_reply(event).map(|(outcome, _)| outcome);
                 let earlier = open.begun.iter().cloned().collect();
                 return Some((open, earlier));
             }
@@ -283,7 +312,8 @@ impl Recorder {
             }
             let claimed = machine.state.reserve.as_ref().and_then(|reserve| reserve.claimed(&path));
             if let Some((open, step)) = self.open.get_mut(&path).zip(claimed.filter(|step| !step.has_ended())) {
-                if let (Some(key), None, 0) = (step.fate.key(), &open.claimed, open.key.earlier_runs) {
+                let takes_key = open.claimed.is_none() && (open.safety.is_some() || open.key.earlier_runs == 0);
+                if let Some(key) = step.fate.key().filter(|_| takes_key) {
                     open.key = key.clone();
                     open.was_uncertain |= step.matters();
                 }
@@ -300,10 +330,15 @@ impl Recorder {
             earlier_runs: earlier_runs_of(&self.earlier_runs, path),
             interpreter: machine.workflow.interpreter(),
         };
+        let repeats_unknown_run = machine.repeats_unknown_run(path);
+        let inherited = machine.inherited_key(path, &self.earlier_runs).filter(|_| repeats_unknown_run);
+        let key = inherited.map_or(key, |inherited| inherited.key);
         let is_once = machine.fails_if_lost(path);
         Open {
+            safety: machine.safety_at(path),
+            outcome: None,
             workflow: machine.child_at(path),
-            was_uncertain: self.uncertain.contains(path),
+            was_uncertain: repeats_unknown_run || self.uncertain.contains(path),
             is_function: matches!(machine.effect_at(path).map(Effect::without_secrets), Some(Effect::Code(_))),
             request,
             key,
@@ -322,6 +357,7 @@ impl Recorder {
         let step = match (open.fate(if open.is_once { open.is_started } else { open.is_issued }), open.claimed) {
             // Nothing has happened since the earlier job.
             (Fate::Failed, Some(claimed)) => claimed,
+            (fate @ Fate::Unknown { .. }, _) => KeptStep { request: open.request, fate, choice: None },
             _ if !open.is_issued || open.request.kind.is_harmless() || open.request.kind == RequestKind::Listen => {
                 return;
             }
@@ -350,8 +386,25 @@ fn recorded(open: Open, events: Vec<Event>, session: Option<SessionUse>) -> Reco
         _ => is_error || matches!(kind, RequestKind::Timeout | RequestKind::Read),
     };
     let is_by_index = open.is_by_index;
-    let step = KeptStep { request: open.request, fate: Fate::Ended { events, matters, session }, choice: None };
+    // A changed read needs no choice. Approvals have their own questions.
+    let is_free = open.safety.is_some_and(|safety| decide(safety, Last::Succeeded, true) == Next::RunWithNewKey);
+    let choice = (is_free && *kind == RequestKind::Call && session.is_none()).then_some(Choice::Again);
+    let step = KeptStep { request: open.request, fate: Fate::Ended { events, matters, session }, choice };
     Recorded { step, again, position: None, may_differ, is_repeated: false, is_by_index }
+}
+
+/// Leaves one step for each change whose outcome a `try` has not found out: the last one, which runs again with its key.
+fn join_retried(steps: &mut [Recorded], retried: &Retried) {
+    for place in 0..steps.len() {
+        let recorded = &mut steps[place];
+        if retried.replaced.contains(&recorded.step.request.path) {
+            recorded.supersede();
+        } else if retried.waiting.contains(&recorded.step.request.path) {
+            // A request without an answer was ended by the error or timeout before it.
+            let ending = steps[..=place].iter_mut().rfind(|earlier| earlier.has_failed());
+            ending.into_iter().for_each(Recorded::run_again);
+        }
+    }
 }
 
 /// Leaves the number of equal items only at steps whose task has not finished for all of them.
@@ -405,13 +458,7 @@ pub(super) fn join_attempts(steps: &mut [Recorded], unhandled: &[String]) {
     }
     for (name, mut attempts) in attempts {
         let Some((last, earlier)) = attempts.split_last_mut() else { continue };
-        for attempt in earlier.iter_mut() {
-            attempt.again = Fate::Failed;
-            match &mut attempt.step.fate {
-                Fate::Ended { matters, .. } => *matters = false,
-                fate => *fate = Fate::Failed,
-            }
-        }
+        earlier.iter_mut().for_each(|attempt| attempt.supersede());
         if unhandled.contains(&name) {
             earlier.iter_mut().for_each(|attempt| attempt.run_again());
             last.run_again();
@@ -437,11 +484,12 @@ impl History {
     pub fn read(mut machine: Machine, mut events: Vec<Event>) -> Self {
         // Until the next attempt starts, the job is in the state of the failed one.
         events.pop_if(|event| matches!(event, Event::Retried { .. }));
-        let Effective { mut events, earlier_runs, uncertain } = effective(events);
+        let Effective { mut events, earlier_runs, uncertain } = effective(events, machine.interpreter());
         // They have the state of the ended job, which is not that of the new one.
         events.retain(|(_, event)| !matches!(event, Event::Checkpoint { .. } | Event::Notice { .. }));
         let mut recorder = Recorder { earlier_runs, uncertain, ..Recorder::default() };
         machine.entered_paths = Some(Vec::new());
+        machine.retried = Some(Retried::default());
         for (position, event) in events {
             machine.set_clock(&event);
             recorder.take(&mut machine, Some(position), &event);
@@ -453,6 +501,7 @@ impl History {
         }
         let open: Vec<EffectPath> = recorder.open.keys().cloned().collect();
         open.iter().for_each(|path| recorder.close(path));
+        join_retried(&mut recorder.steps, &machine.retried.take().unwrap_or_default());
         // With a cleanup, further steps may run again: see `drop_undone_work`.
         if machine.workflow.has_code() && !machine.has_cleanup() {
             let unhandled = machine.state.code_failure.as_ref().map_or(&[][..], |failure| &failure.unhandled);

@@ -36,7 +36,7 @@ fn digest(mut value: Value) -> String {
     digits
 }
 
-pub(super) fn item_digest(item: &Val) -> String {
+pub(in crate::machine) fn item_digest(item: &Val) -> String {
     digest(item.to_json())
 }
 
@@ -77,7 +77,7 @@ impl Machine {
     }
 
     /// The effect that is requested at `path`.
-    pub(super) fn effect_at(&self, path: &EffectPath) -> Option<&Effect> {
+    pub(in crate::machine) fn effect_at(&self, path: &EffectPath) -> Option<&Effect> {
         match &self.state.waiting.get(path)?.command {
             Command::Start { effect, .. } => Some(effect),
             _ => None,
@@ -95,7 +95,7 @@ impl Machine {
     }
 
     /// The request at one of [`Self::open_paths`], when it is new.
-    pub(super) fn request_at(&self, path: &EffectPath) -> Request {
+    pub(in crate::machine) fn request_at(&self, path: &EffectPath) -> Request {
         let (kind, content) = match (self.state.waiting.get(path), self.effect_at(path)) {
             (_, Some(effect)) => self.describe_effect(path, effect),
             (Some(waiting), None) if waiting.purpose == Purpose::Wait => (RequestKind::Wait, json!(waiting.length_ms)),
@@ -185,13 +185,15 @@ impl Machine {
         })
     }
 
+    /// The digests of the current items of the loops around `path`, the innermost first.
+    pub(in crate::machine) fn items_at(&self, path: &EffectPath) -> Vec<String> {
+        self.loops_around(path).filter_map(|(_, all, index)| all.get(index).map(item_digest)).collect()
+    }
+
     fn describe(&self, path: &EffectPath, kind: RequestKind, content: Value) -> Request {
         let asker = self.asker(path);
-        let (mut items, mut position) = (Vec::new(), Vec::new());
-        for (_, all, index) in self.loops_around(path) {
-            items.extend(all.get(index).map(item_digest));
-            position.push([index, all.len()]);
-        }
+        let items = self.items_at(path);
+        let position: Vec<[usize; 2]> = self.loops_around(path).map(|(_, all, index)| [index, all.len()]).collect();
         // These requests may look the same for every item, but the answer for one item is no answer for another.
         let is_per_item = matches!(kind, RequestKind::Approval | RequestKind::Listen | RequestKind::Messages)
             || matches!(kind, RequestKind::Wait | RequestKind::Retry | RequestKind::Timeout);

@@ -20,10 +20,15 @@ pub(in crate::machine) type Take<'a> = &'a mut dyn FnMut(&mut Machine, usize, &E
 impl Machine {
     /// The key and the version that the effect at `path` takes over from the ended job, if any.
     pub fn inherited(&self, path: &EffectPath) -> Option<Inherited> {
-        match &self.state.reserve.as_ref()?.claimed(path)?.fate {
+        match self.claimed_fate(path)? {
             Fate::Child { continued, .. } => continued.clone(),
             fate => fate.key().map(|key| Inherited { key: key.clone(), version: None }),
         }
+    }
+
+    /// What became of the request at `path` in the ended job.
+    pub(in crate::machine) fn claimed_fate(&self, path: &EffectPath) -> Option<&Fate> {
+        Some(&self.state.reserve.as_ref()?.claimed(path)?.fate)
     }
 
     /// The number of the job since whose acceptance the listeners receive events, if that is an earlier job.
@@ -116,7 +121,7 @@ impl Machine {
         let held = self.held_work().unwrap_or_default();
         let detail = format!(
             "{what} `{task}` {how} the job that this one continues, so it was not run; continue this job to decide about it: \
-             `fleetctl job retry {} --from failed-task --dry-run` lists the choices{flag}{held}",
+             `fleetctl job retry {} --dry-run` lists the choices{flag}{held}",
             self.context.job_id
         );
         let instance = self.asker(path).map(|asker| self.workflow.tasks[asker.task].pointer.clone());

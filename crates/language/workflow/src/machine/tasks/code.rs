@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use fleet_core::Digest;
 use fleet_journal::error::is_uncertain;
+use fleet_semantics::Semantics;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -51,6 +52,10 @@ pub(in super::super) struct Conversation {
     names: BTreeSet<String>,
     /// The places of the steps that a cancellation does not stop.
     protected: BTreeSet<usize>,
+    /// The places of the steps whose code handles a change without an answer.
+    catching_lost: BTreeSet<usize>,
+    /// The failed steps that only an operator may repeat.
+    unrepeatable: BTreeSet<String>,
     /// The number of turns that were requested.
     turns: u32,
     /// The number of results that the running turn has, if there is one.
@@ -88,10 +93,16 @@ fn invalid_step(asked: &Asked, why: &str) -> ErrorObject {
 impl Machine {
     pub(super) fn start_code(&mut self, id: ActivationId, program: &Arc<CodeProgram>) -> Result<(), ErrorObject> {
         let first_job = self.state.origin.clone().unwrap_or_else(|| self.context.job_id.clone());
+        let scheduled_ms = self.state.scheduled_ms;
+        let version = self.workflow.workflow().document.version.clone();
+        let sees_origin = Semantics::of(self.workflow.interpreter()).code_sees_origin;
+        let origin = if sees_origin { format!(" {version} {scheduled_ms:?}") } else { String::new() };
+
         let activation = self.activation_mut(id)?;
-        let start = Start { id: first_job, started_ms: activation.started_ms, input: activation.input.clone() };
+        let input = activation.input.clone();
+        let start = Start { id: first_job, started_ms: activation.started_ms, scheduled_ms, version, input };
         let digest = Digest::of(
-            format!("{} {} {} {}", program.digest, start.id, start.started_ms, json!(start.input)).as_bytes(),
+            format!("{} {} {} {}{origin}", program.digest, start.id, start.started_ms, json!(start.input)).as_bytes(),
         );
         let past = Past {
             program: Arc::clone(program),
@@ -108,6 +119,8 @@ impl Machine {
             steps,
             names,
             protected: BTreeSet::new(),
+            catching_lost: BTreeSet::new(),
+            unrepeatable: BTreeSet::new(),
             turns: 0,
             given: None,
             answered: 0,
@@ -188,8 +201,19 @@ impl Machine {
     pub(in super::super) fn step_ended(&mut self, id: ActivationId, place: usize, outcome: Result<Val, ErrorObject>) {
         self.note_cleanup_result(id, place, outcome.as_ref().err());
         let at_ms = self.clock_ms();
+        let needs_choice = self.state.needs_choice;
         let Some(conversation) = self.conversation_mut(id) else { return };
         let Some((name, _)) = conversation.steps.get(place).cloned() else { return };
+
+        // No program can tell whether an `except` means such an error, and its fallback could do the work twice.
+        let may_handle = conversation.catching_lost.contains(&place)
+            || conversation.protected.contains(&place)
+            || conversation.past.left.contains_key(&name);
+        if let (Err(error @ ErrorObject { is_unanswered: true, .. }), false) = (&outcome, may_handle) {
+            return self.fault(id, error.clone());
+        }
+        conversation.unrepeatable.extend((needs_choice && outcome.is_err()).then(|| name.clone()));
+
         let received =
             format!("{} {}", conversation.digest, serde_json::to_string(&(&name, at_ms, &outcome)).unwrap_or_default());
         conversation.digest = Digest::of(received.as_bytes());
@@ -254,7 +278,8 @@ impl Machine {
     }
 
     /// Adds the task for `request` to the workflow, and returns the step that enters it.
-    fn add_step(&mut self, id: ActivationId, asked: &Asked, request: Map<String, Value>) -> Result<Step, String> {
+    fn add_step(&mut self, id: ActivationId, asked: &Asked, mut request: Map<String, Value>) -> Result<Step, String> {
+        let catches_lost = request.shift_remove("catchLost") == Some(Value::Bool(true));
         let (Some(around), Some(conversation)) = (self.state.activations.get(&id), self.conversation(id)) else {
             return Err("its workflow function has ended".to_owned());
         };
@@ -289,6 +314,7 @@ impl Machine {
         self.state.reports.resize(self.workflow.tasks.len(), Report::default());
         if let Some(conversation) = self.conversation_mut(id) {
             conversation.names.insert(asked.name.clone());
+            conversation.catching_lost.extend(catches_lost.then_some(place));
             conversation.steps.push((asked.name.clone(), shown));
         }
         Ok(Step::Enter { parent: Some(id), task: outer, place, path, input: Val::from(&input) })
@@ -304,11 +330,12 @@ impl Machine {
     /// Notes why the turn with this `error` has failed, and returns the error of the workflow.
     fn code_failed(&mut self, id: ActivationId, error: &ErrorObject) -> ErrorObject {
         self.note_code_end(id);
-        let Some(Conversation { steps, .. }) = self.conversation(id) else { return error.clone() };
+        let Some(Conversation { steps, unrepeatable, .. }) = self.conversation(id) else { return error.clone() };
         let unhandled = self.unhandled_steps(id);
         let cause = steps.iter().find(|(name, _)| Some(name) == error.instance.as_ref());
         let cause = cause.map(|(_, task)| &self.workflow.tasks[*task]);
         let retry_from = match cause {
+            _ if unhandled.iter().any(|name| unrepeatable.contains(name)) => None,
             Some(task) if is_uncertain(error) && task.on_lost == OnLost::Fail => None,
             // The next attempt does not have the sessions of tool servers.
             _ if error.is_lost() || !self.state.sessions.is_empty() => Some(RetryFrom::Beginning),

@@ -17,6 +17,7 @@ use super::super::event::ErrorObject;
 use super::super::filter::{self, Filter, Keys};
 use super::super::lifecycle::is_task_event;
 use super::super::plan::{BlockId, Builder, Shape};
+use super::super::repetition::Safety;
 use super::super::report::{LossySource, TaskState};
 use super::super::state::{Activation, ActivationId, Listening, Running, Sequence};
 use super::super::variables::Stage;
@@ -166,7 +167,13 @@ impl Machine {
         }
         if plan.to.wants_all && plan.to.filters.is_empty() {
             self.finish(id, Val::from_items([]));
-        } else {
+            return Ok(());
+        }
+
+        // An event is consumed only once, so a retry keeps it.
+        let path = EffectPath(self.activation(id)?.path.clone());
+        let is_run = plan.each.is_none() && self.remembers(id);
+        if !is_run || self.begin_run(id, Safety::Question, &path) {
             self.touch(id, TaskState::Waiting);
         }
         Ok(())

@@ -53,6 +53,7 @@ impl Machine {
         if items.as_items().is_none() {
             return Err(fault::expression(format!("`for.in` must give an array, not {}", items.kind())));
         }
+        self.note_loop(id, &items);
         if plan.parallel.is_some() || plan.collects {
             return self.start_parallel(id, items);
         }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use super::super::engine::Step;
 use super::super::event::ErrorObject;
 use super::super::path::LANE;
+use super::super::repetition::Progress;
 use super::super::report::Round;
 use super::super::state::{Activation, ActivationId, Extended, Iterations, Loop, Running, Sequence};
 use super::super::{Machine, fault};
@@ -158,5 +159,6 @@ fn lane_of(id: ActivationId, whole: &Activation, each: Loop) -> Activation {
         extended: Extended::default(),
         children: Vec::new(),
         waits: Vec::new(),
+        progress: Progress::default(),
     }
 }

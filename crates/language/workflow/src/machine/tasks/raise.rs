@@ -52,6 +52,7 @@ impl Machine {
             response: None,
             exception: None,
             may_have_effect: false,
+            is_unanswered: false,
         })
     }
 }

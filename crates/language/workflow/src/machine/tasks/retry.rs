@@ -4,8 +4,12 @@
 //! constant, n times the delay (linear), or doubled each time (exponential: delay, 2 × delay, 4 × delay …). Jitter is
 //! added to it. It is derived from a hash of the job and the path, so a replay gives the same delay.
 //!
+//! A policy without a limit makes three retries. Without a delay either, it waits 1, 2 and 4 seconds.
+//!
 //! If the error has an HTTP response that asks for a longer delay (`Retry-After`), that delay replaces the one of the
 //! policy, up to [`RETRY_AFTER_MS_MAX`].
+
+use fleet_semantics::Semantics;
 
 use super::super::event::ErrorObject;
 use super::super::hash::hash;
@@ -13,6 +17,7 @@ use super::super::plan::{Builder, Delay};
 use super::super::state::ActivationId;
 use super::super::variables::Stage;
 use super::super::{Machine, fault};
+use crate::dsl::duration::Length;
 use crate::dsl::retry::{Backoff, RetryReference};
 use crate::expr::Template;
 
@@ -31,6 +36,10 @@ pub(in super::super) struct Retry {
 
 /// Longest delay that a server can cause.
 const RETRY_AFTER_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+
+/// The retries of a policy without a limit, and the first delay if it has none.
+const DEFAULT_COUNT: u32 = 3;
+const DEFAULT_DELAY: Length = Length { months: 0, milliseconds: 1_000 };
 
 /// Maximum number of doublings, far beyond any time limit.
 const DOUBLINGS_MAX: u32 = 32;
@@ -61,12 +70,16 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, reference: &Retr
         )),
         None => None,
     };
+
+    let is_unlimited = policy.limit.attempt_count.is_none() && duration.is_none();
+    let has_default_count = is_unlimited && Semantics::of(workflow.interpreter).once_means_once;
+    let has_default_delay = has_default_count && first.is_none();
     Some(Retry {
         when,
         except_when,
-        delay: first,
-        backoff: policy.backoff.unwrap_or(Backoff::Constant),
-        count: policy.limit.attempt_count,
+        delay: first.or(has_default_delay.then_some(Delay::Fixed(DEFAULT_DELAY))),
+        backoff: policy.backoff.unwrap_or(if has_default_delay { Backoff::Exponential } else { Backoff::Constant }),
+        count: policy.limit.attempt_count.or(has_default_count.then_some(DEFAULT_COUNT)),
         attempt_duration,
         duration,
         jitter,

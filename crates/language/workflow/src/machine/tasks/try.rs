@@ -3,12 +3,15 @@
 //! Where the DSL leaves it open: in `catch.when` and `exceptWhen`, `.` is the input of the `try`. An error that is
 //! caught and not retried is passed to `catch.do`. Without `catch.do`, the error is ignored and the output is the
 //! input; but if a retry policy has used up its attempts, the task fails. All attempts have the same input.
+//!
+//! The module `repetition` decides which tasks a further attempt runs.
 
-use fleet_journal::error::canonical_type;
+use fleet_journal::error::{canonical_type, is_type};
 
 use super::super::TaskMilestone;
 use super::super::event::ErrorObject;
 use super::super::plan::{BlockId, Builder, optional};
+use super::super::repetition::{catches_unanswered, explain_uncaught, with_type_lost};
 use super::super::state::{ActivationId, Purpose, Running, Sequence, Trial, TrialPhase};
 use super::super::variables::Stage;
 use super::super::{Machine, fault, path};
@@ -27,11 +30,27 @@ pub(in super::super) struct Try {
     except_when: Option<Template>,
     retry: Option<Retry>,
     handler: Option<BlockId>,
+    repeats_all: bool,
+    catches_lost: bool,
+}
+
+impl Try {
+    pub(in super::super) const fn has_handler(&self) -> bool {
+        self.handler.is_some()
+    }
+
+    /// Whether `error` passes its filter. An unanswered change also passes one for `lost`.
+    fn admits(&self, error: &ErrorObject) -> bool {
+        self.filter.as_ref().is_none_or(|filter| {
+            filter_matches(filter, error) || error.is_unanswered && filter_matches(filter, &with_type_lost(error))
+        })
+    }
 }
 
 pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: &'a Definition) -> Option<Try> {
     let block = builder.block(&definition.tasks);
     let catch = &definition.catch;
+    let defaults = builder.workflow.document.fleet.tries;
     builder.with_locals(&[catch.variable.as_str()], |builder| {
         let mut condition = |text: &Option<String>| match text {
             Some(text) => builder.expression(Stage::TaskBody, pointer, text).map(Some),
@@ -49,6 +68,8 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: 
             except_when: except_when?,
             retry,
             handler,
+            repeats_all: definition.rules.repeats_all.or(defaults.repeats_all).unwrap_or_default(),
+            catches_lost: definition.rules.catches_lost.or(defaults.catches_lost).unwrap_or_default(),
         })
     })
 }
@@ -80,7 +101,8 @@ impl Machine {
     pub(super) fn start_try(&mut self, id: ActivationId, plan: &Try) -> Result<(), ErrorObject> {
         let first_ms = self.state.now_ms;
         let sequence = Sequence::default();
-        let trial = Trial { phase: TrialPhase::Trying, attempt: 0, first_ms, error: None, sequence };
+        let memory = self.new_memory(id, plan.retry.is_some(), plan.repeats_all);
+        let trial = Trial { phase: TrialPhase::Trying, attempt: 0, first_ms, error: None, sequence, memory };
         self.activation_mut(id)?.running = Running::Try(trial);
         self.begin_attempt(id, plan)
     }
@@ -123,14 +145,14 @@ impl Machine {
 
     /// Handles the timeout of an attempt.
     pub(in super::super) fn attempt_timed_out(&mut self, id: ActivationId) {
+        let mut error = self.with_doubt_inside(id, fault::timeout("the try took longer than its limit"));
         self.cancel_children(id);
-        let mut error = fault::timeout("the try took longer than its limit");
         error.instance = self.state.activations.get(&id).map(|task| self.workflow.tasks[task.task].pointer.clone());
         self.try_failed(id, error);
     }
 
     /// Handles the error of a task in `try` or `catch.do`.
-    pub(in super::super) fn try_failed(&mut self, id: ActivationId, error: ErrorObject) {
+    pub(in super::super) fn try_failed(&mut self, id: ActivationId, mut error: ErrorObject) {
         let Some((workflow, task)) = self.try_plan(id) else { return };
         let super::Kind::Try(plan) = &workflow.tasks[task].kind else { return };
         self.cancel_timers(id, Purpose::AttemptTimeout);
@@ -143,18 +165,19 @@ impl Machine {
             trial.error = Some(error.clone());
             trial.phase = TrialPhase::Catching;
         }
-        match self.decide(id, plan, &error).map(|decision| self.carry_out(id, decision, error)) {
+        match self.decide(id, plan, &mut error).map(|decision| self.carry_out(id, decision, error)) {
             Ok(()) => {}
             Err(expression) => self.fault(id, expression),
         }
     }
 
-    fn decide(&mut self, id: ActivationId, plan: &Try, error: &ErrorObject) -> Result<Decision, ErrorObject> {
+    /// Adds to `error` why the rule for repetition has overruled the `catch`, if it does.
+    fn decide(&mut self, id: ActivationId, plan: &Try, error: &mut ErrorObject) -> Result<Decision, ErrorObject> {
         let holds = |machine: &Self, template: &Option<Template>| match template {
             Some(template) => machine.evaluate_body(id, template).map(|value| Some(value.is_truthy())),
             None => Ok(None),
         };
-        if !plan.filter.as_ref().is_none_or(|filter| filter_matches(filter, error))
+        if !plan.admits(error)
             || holds(self, &plan.when)? == Some(false)
             || holds(self, &plan.except_when)? == Some(true)
         {
@@ -166,13 +189,21 @@ impl Machine {
         if let Some(retry) = &plan.retry
             && let Some(due_ms) = self.next_attempt_ms(id, retry)?
         {
-            return Ok(Decision::Retry(due_ms));
+            match self.prepare_attempt(id, is_type(error, "timeout")) {
+                Ok(()) => return Ok(Decision::Retry(due_ms)),
+                Err(obstacle) => self.explain_obstacle(&obstacle, error),
+            }
         }
-        Ok(match plan.handler {
-            Some(block) => Decision::Handle(block),
-            None if plan.retry.is_some() => Decision::Pass,
-            None => Decision::Swallow,
-        })
+
+        if plan.handler.is_none() && plan.retry.is_some() {
+            return Ok(Decision::Pass);
+        }
+        if error.is_unanswered && !plan.catches_lost && !catches_unanswered(plan.filter.as_ref(), error) {
+            explain_uncaught(error);
+            return Ok(Decision::Pass);
+        }
+        self.note_caught(id);
+        Ok(plan.handler.map_or(Decision::Swallow, Decision::Handle))
     }
 
     fn carry_out(&mut self, id: ActivationId, decision: Decision, error: ErrorObject) {
@@ -213,7 +244,7 @@ impl Machine {
         }
     }
 
-    fn trial_mut(&mut self, id: ActivationId) -> Option<&mut Trial> {
+    pub(in super::super) fn trial_mut(&mut self, id: ActivationId) -> Option<&mut Trial> {
         match &mut self.state.activations.get_mut(&id)?.running {
             Running::Try(trial) => Some(trial),
             _ => None,

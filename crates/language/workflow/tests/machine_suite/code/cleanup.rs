@@ -96,7 +96,7 @@ fn next_attempt_gives_an_undone_step_a_new_key_also_after_an_unknown_outcome() {
     assert_eq!(job.retry_from(&machine), Some(RetryFrom::Beginning));
 
     job.journal.push(Event::Retried { failed: None, at_ms: START_MS });
-    let runs = effective(job.journal.into_iter().map(outline).collect()).earlier_runs;
+    let runs = effective(job.journal.into_iter().map(outline).collect(), 10).earlier_runs;
     for attempt in ["try", "try~2"] {
         assert_eq!(earlier_runs_of(&runs, &EffectPath(format!("/do/0/t/~steps/flight/{attempt}/0/flight"))), 1);
     }

@@ -264,8 +264,17 @@ impl Driver {
             let workflow = past.program.workflow.as_str();
             let start = &past.start;
             let id = start.id.as_str();
-            let message =
-                ToProcess::Start { workflow, id, seed: id, started_ms: start.started_ms, input: &start.input };
+            let site = self.processes.site().to_owned();
+            let message = ToProcess::Start {
+                workflow,
+                id,
+                seed: id,
+                started_ms: start.started_ms,
+                scheduled_ms: start.scheduled_ms,
+                site: &site,
+                version: &start.version,
+                input: &start.input,
+            };
             self.send(&message).await?;
         }
 

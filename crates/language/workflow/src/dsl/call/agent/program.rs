@@ -7,7 +7,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Agent, Tool, defaults};
+use super::{Agent, SINGLE_CALL, Tool, defaults};
 use crate::machine::event::ErrorObject;
 
 const START: &str = r#"${ {maxSteps: 10, maxTokens: 100000} + with_entries(select(.value != null)) + {
@@ -127,5 +127,9 @@ fn branch(name: &str, tool: &Tool, schema: &Value) -> Value {
     let catch = json!({ "when": "$error.type | test(\"/(validation|authorization)$\")", "do": [refusal] });
     let run = json!({ "if": ".isAllowed", "input": { "from": "$call.arguments" }, "call": function });
     let steps = [task("check", json!({ "try": checks, "catch": catch })), task("run", run)];
-    task("use", json!({ "if": format!("$call.name == {}", json!(function)), "do": steps }))
+    let mut call = json!({ "if": format!("$call.name == {}", json!(function)), "do": steps });
+    if !tool.is_repeatable {
+        call["metadata"] = json!({ SINGLE_CALL: true });
+    }
+    task("use", call)
 }

@@ -4,6 +4,7 @@
 
 use fleet_journal::error::ErrorObject;
 use fleet_journal::without_nulls;
+use fleet_semantics::Semantics;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -118,9 +119,11 @@ impl Scope<'_> {
                 .map(|member| request.shift_remove(member).filter(|value| !value.is_null()));
         let (mut definition, input) =
             self.body(Work::deserialize(Value::Object(request)).map_err(|error| error.to_string())?)?;
-        let is_once = once == Some(Value::Bool(true)) || definition["metadata"]["fleet"]["onLost"] == "fail";
-        if is_once {
-            definition["metadata"] = json!({ "fleet": { "onLost": "fail" } });
+        let may_repeat = once == Some(Value::Bool(false)) && Semantics::of(self.workflow.interpreter).once_means_once;
+        let is_unsafe = definition["metadata"]["fleet"]["onLost"] == "fail" && !may_repeat;
+        let is_once = once == Some(Value::Bool(true)) || is_unsafe;
+        if is_once || may_repeat {
+            definition["metadata"] = json!({ "fleet": { "onLost": if is_once { "fail" } else { "retry" } } });
         }
         match timeout.map(duration).transpose()? {
             // The robot measures the time of a function, because the start of its process must not count.

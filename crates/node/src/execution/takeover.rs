@@ -1,0 +1,41 @@
+//! The calls that an earlier robot of a job may have sent.
+//!
+//! A call with a key has no record before its result. If its robot dies, the next one sends it again with the same key. The server
+//! may still work on the first request, and refuse the second one with 409. That refusal must not count as a certain failure, or a
+//! retry would use a new key and pay twice.
+
+use std::collections::BTreeSet;
+
+use fleet_workflow::machine::command::EffectPath;
+use fleet_workflow::machine::event::ErrorObject;
+use fleet_workflow::machine::repetition::is_early_refusal;
+
+use super::site_events::SiteEvents;
+use crate::decisions::session::HeldJob;
+
+/// The effects that were outstanding when this robot took the job.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Takeover {
+    /// Those that have no record of their start.
+    pub(super) paths: BTreeSet<EffectPath>,
+    /// Whether the job's previous assignment has ended with a failed attempt, unless a robot was lost since.
+    pub(super) follows_failure: bool,
+}
+
+impl Takeover {
+    /// Whether the effect at `path` may have happened although it has ended with `error`.
+    pub(super) async fn leaves_open(
+        &self,
+        site: &SiteEvents,
+        held_job: HeldJob,
+        path: &EffectPath,
+        error: &ErrorObject,
+    ) -> bool {
+        if !self.paths.contains(path) || !is_early_refusal(error) {
+            return false;
+        }
+        let had_other_robot =
+            site.read_assigned(held_job, |_, job| Ok(job.lost > 0 || job.attempt > 1 && !self.follows_failure));
+        had_other_robot.await.ok().flatten().unwrap_or(true)
+    }
+}
