@@ -306,6 +306,8 @@ operations:
           method: POST
           url: https://sheets.googleapis.com/v4/spreadsheets/{spreadsheet}:batchUpdate
           repeatable: true
+          # The changes name rows by their positions, which may have moved by the time of a repetition.
+          startsOver: true
           json: {requests: '${ $steps.changes }'}
           confirm: *isApplied
       - *detectConflicts

@@ -11,7 +11,10 @@ connection:
   # The address of the user whose mail and OneDrive the connection uses. Default: the person who signed in.
   account: ''
 
-error: '${ $response.content | objects | .error | objects | "\(.code): \(.message)" }'
+# SharePoint also throttles with the status 503, and then says for how long.
+error: |-
+  ${ ($response.content | objects | .error | objects | "\(.code): \(.message)") as $message
+    | if $response.status == 503 and $response.headers["retry-after"] then {message: $message, status: 429} else $message end }
 
 # `&name` marks an argument or a step, and `*name` repeats it in a later operation.
 operations:

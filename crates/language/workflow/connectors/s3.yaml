@@ -117,6 +117,7 @@ operations:
       - request:
           method: PUT
           url: *object
+          repeatable: ${ .overwrite }
           headers: '${ if .overwrite then {} else {"If-None-Match": "*"} end }'
           sendFile: ${ .from }
           confirm: *isObject

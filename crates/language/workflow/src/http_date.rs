@@ -13,6 +13,20 @@ pub fn parse(text: &str) -> Option<u64> {
     Some(u64::try_from(time.as_millisecond()).unwrap_or_default())
 }
 
+/// The delay in the header `Retry-After` with this `text`, milliseconds. `date` is the header `Date` of its response.
+pub fn retry_after_ms(text: &str, date: Option<&str>, received_ms: u64) -> Option<u64> {
+    // The standard has no fractions, but some servers send them.
+    let (whole, fraction) = text.trim().split_once('.').unwrap_or((text.trim(), ""));
+    if let Ok(seconds) = whole.parse::<u64>()
+        && fraction.bytes().all(|byte| byte.is_ascii_digit())
+    {
+        let rounding = u64::from(fraction.bytes().any(|digit| digit != b'0'));
+        return Some(seconds.saturating_add(rounding).saturating_mul(1000));
+    }
+    // The clock of the server may differ from that of this machine.
+    Some(parse(text)?.saturating_sub(date.and_then(parse).unwrap_or(received_ms)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -17,7 +17,7 @@ use std::time::Duration;
 use fleet_core::error::chain;
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_effects::AllowedSecrets;
-use fleet_effects::connections::{Auth, Settings};
+use fleet_effects::connections::{Auth, Gates, Settings};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
 use fleet_site_access::cipher::Cipher;
@@ -43,12 +43,13 @@ pub struct ConnectionKeeper {
     pub(crate) secrets: SecretKeeper,
     client: TokenClient,
     tokens: AccessTokens,
+    gates: Gates,
 }
 
 impl ConnectionKeeper {
     /// The connections of the site of `secrets`.
     pub fn new(secrets: SecretKeeper, client: TokenClient) -> Self {
-        Self { secrets, client, tokens: AccessTokens::default() }
+        Self { secrets, client, tokens: AccessTokens::default(), gates: Gates::default() }
     }
 
     /// The same connections and tokens, with `secrets` that know the settings of this node.

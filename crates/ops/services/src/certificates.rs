@@ -58,6 +58,8 @@ pub(crate) struct Failed {
     /// The beginning of the last one.
     at: Timestamp,
     reason: String,
+    /// The pause that the authority has asked for.
+    asked: Option<Duration>,
 }
 
 impl Failed {
@@ -68,7 +70,7 @@ impl Failed {
 
     fn is_recent(&self, now: Timestamp) -> bool {
         let pause = PAUSES.0.saturating_mul(1 << self.count.saturating_sub(1).min(10)).min(PAUSES.1);
-        Duration::from_millis(now.0.abs_diff(self.at.0)) < pause
+        Duration::from_millis(now.0.abs_diff(self.at.0)) < pause.max(self.asked.unwrap_or_default())
     }
 }
 
@@ -243,7 +245,9 @@ impl Shared {
                 let reason = chain(error);
                 tracing::warn!(host, error = reason, "no certificate was issued");
                 let count = failed.map_or(1, |failed| failed.count.saturating_add(1));
-                self.term().failed_orders.insert(host.to_owned(), Failed { count, at, reason: reason.clone() });
+                self.term()
+                    .failed_orders
+                    .insert(host.to_owned(), Failed { count, at, reason: reason.clone(), asked: error.retry_after });
                 format!("The order has failed: {reason}")
             }
         };

@@ -2,6 +2,7 @@
 //!
 //! Invariant: the credential goes only to the connection's own hosts, whatever address the task or a connector names.
 
+mod gate;
 mod http;
 mod operation;
 mod refusal;
@@ -11,13 +12,16 @@ mod variables;
 mod xml;
 
 use std::fmt;
+use std::time::Duration;
 
-use fleet_core::{Digest, Error, ErrorKind, JobId};
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SystemClock};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::call::McpTransport;
 use fleet_workflow::machine::event::ErrorObject;
 use futures_util::future::BoxFuture;
 
+pub(crate) use self::gate::Passage;
+pub use self::gate::{Admission, GateStep, Gates, Limits, Ticket};
 pub(crate) use self::operation::OperationCall;
 pub use self::settings::{Auth, Settings, types};
 pub use self::variables::ConnectionVariables;
@@ -40,6 +44,21 @@ pub trait ConnectionSource: fmt::Debug + Send + Sync {
         connection: &'a Connection,
         is_refused: bool,
     ) -> BoxFuture<'a, Result<(), Error>>;
+
+    /// Takes a `step` of the call with this `ticket` at the gate of the connection `name`.
+    fn pass_gate<'a>(
+        &'a self,
+        job: JobId,
+        name: &'a str,
+        ticket: Ticket,
+        step: GateStep,
+    ) -> BoxFuture<'a, Result<Admission, Error>>;
+}
+
+/// How long a throttled `response` asks to wait before the next request. `None` if it is not throttled, or does not say.
+pub fn asked_pause(response: &reqwest::Response) -> Option<Duration> {
+    let asked_ms = crate::http::response::retry_after_ms(response.headers(), SystemClock.now().0);
+    asked_ms.filter(|_| matches!(response.status().as_u16(), 429 | 503)).map(Duration::from_millis)
 }
 
 /// A connection that is ready for a call.
@@ -56,6 +75,8 @@ pub struct Connection {
     pub connector: Option<String>,
     /// Whether its source has noted a refusal.
     pub is_refused: bool,
+    /// Whether a call must ask its gate before it sends.
+    pub has_gate: bool,
 }
 
 impl fmt::Debug for Connection {
@@ -170,6 +191,16 @@ mod tests {
     struct RenewsOnce;
 
     impl ConnectionSource for RenewsOnce {
+        fn pass_gate<'a>(
+            &'a self,
+            _: JobId,
+            _: &'a str,
+            _: Ticket,
+            _: GateStep,
+        ) -> BoxFuture<'a, Result<Admission, Error>> {
+            Box::pin(std::future::ready(Ok(Admission::Granted)))
+        }
+
         fn open<'a>(
             &'a self,
             _: JobId,
@@ -183,6 +214,7 @@ mod tests {
                 credential: refused.map_or("first", |_| "second").to_owned(),
                 connector: None,
                 is_refused: false,
+                has_gate: false,
             })))
         }
 

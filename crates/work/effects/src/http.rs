@@ -17,7 +17,7 @@ mod nearby;
 pub(crate) mod proxy;
 pub(crate) mod public_client;
 pub(crate) mod request;
-mod response;
+pub(crate) mod response;
 mod rpc;
 pub(crate) mod targets;
 pub(crate) mod tls;

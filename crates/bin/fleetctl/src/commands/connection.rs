@@ -25,6 +25,7 @@ Types and their settings:
   sftp          server, user, hostKey, knownHostsFile; the secret is a password or a private key
   ftp           server, user, tls, caFile
   a connector   as http, with defaults: google, llm, microsoft, s3, slack, teams, telegram, or your own
+  all types     rate (such as 2/s, 50/m or 1000/h) and concurrency, for all jobs of the site together
 
 Values of auth and their settings:
   bearer              the secret is a token; the default for http

@@ -1,16 +1,18 @@
 //! Runs the steps of an operation. Pure: a function of the caller performs each [`Action`].
 //!
-//! A request is sent again only if the service has refused its token or responded with 429, or if it is safe to repeat.
+//! A request is sent again only if the service has refused its token or throttled it, or if it is safe to repeat. A throttled request
+//! waits as long as its task has time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::media::essence;
+use fleet_journal::error::is_type;
 use serde_json::{Value, json};
 
 use super::expression::Data;
 use super::request::{Pages, Request, RequestStep};
 use super::step::Step;
-use super::{Connector, Operation, is_built_in};
+use super::{Connector, MODELS, Operation, is_built_in};
 use crate::expr::template::to_text;
 use crate::expr::{LARGE_VALUE_BYTES_MAX, Val};
 use crate::machine::event::{ErrorObject, ProcessWarning};
@@ -19,8 +21,6 @@ use crate::machine::schema::Schema;
 
 /// Most requests of one operation, without repetitions.
 const REQUESTS_MAX: u32 = 10_000;
-/// Most repetitions of a request that exceeded a rate limit. Without `Retry-After`, their pauses outlast a limit per minute.
-const THROTTLED_REPEATS_MAX: u32 = 7;
 /// Most repetitions after a failure of the service.
 const FAILED_REPEATS_MAX: u32 = 2;
 /// The first pause without `Retry-After`. Each further one is twice as long.
@@ -50,6 +50,9 @@ pub enum Action {
     },
     /// Wait for these milliseconds. The value is `false` if the task has less time left.
     Pause(u64),
+    /// The service has throttled the latest request, perhaps for these milliseconds. All callers of the connection wait.
+    /// The value is `false` if the task has too little time left.
+    Throttled(Option<u64>),
     /// Replace the access token of the latest request. The value is `false` if it had none.
     RenewToken,
     /// Give the task this warning.
@@ -79,6 +82,8 @@ pub struct Run<'a> {
     requests: u32,
     /// Whether a request that is not safe to repeat has succeeded.
     has_changed: bool,
+    /// Whether a request with `startsOver` has failed in an outage.
+    must_start_over: bool,
 }
 
 impl<'a> Run<'a> {
@@ -90,7 +95,7 @@ impl<'a> Run<'a> {
         perform: &'a mut dyn FnMut(Action) -> Result<Reply, ErrorObject>,
     ) -> Self {
         let data = Data { connection: json!(settings).into(), steps: json!({}).into(), now_ms, ..Data::default() };
-        Self { connector, perform, data, requests: 0, has_changed: false }
+        Self { connector, perform, data, requests: 0, has_changed: false, must_start_over: false }
     }
 
     /// Reads `url`, to find out whether the service accepts the connection.
@@ -125,12 +130,34 @@ impl<'a> Run<'a> {
         self.data.arguments = with_defaults(arguments, &operation.input).into();
         check(&operation.input, &self.data.arguments, &format!("`with` of `{}.{name}`", connector.name))?;
 
-        let output = self.steps(operation).map(|output| output.to_json());
+        let output = self.steps_until_settled(operation).map(|output| output.to_json());
         output.and_then(|output| check_size(&output).map(|()| output)).map_err(|error| match self.has_changed {
             // A retry of the task would repeat that change.
             true if !error.is_lost() => lost("the operation has failed after a change at the service", &error),
             _ => error,
         })
+    }
+
+    /// Runs the steps, and again from the first one if a request has asked for that.
+    fn steps_until_settled(&mut self, operation: &Operation) -> Result<Val, ErrorObject> {
+        let mut repeats = 0;
+        loop {
+            let output = self.steps(operation);
+            if !std::mem::take(&mut self.must_start_over)
+                || self.has_changed
+                || !self.pause_after_failure(&mut repeats)?
+            {
+                return output;
+            }
+            self.data.steps = json!({}).into();
+        }
+    }
+
+    /// Waits before the next of a few `repeats`. Returns false if there is none.
+    fn pause_after_failure(&mut self, repeats: &mut u32) -> Result<bool, ErrorObject> {
+        let pause = Action::Pause(FIRST_PAUSE_MS << *repeats);
+        *repeats += 1;
+        Ok(*repeats <= FAILED_REPEATS_MAX && (self.perform)(pause)?.value == true)
     }
 
     fn steps(&mut self, operation: &Operation) -> Result<Val, ErrorObject> {
@@ -253,24 +280,29 @@ impl<'a> Run<'a> {
         let request = step.evaluate(&self.data, self.requests)?;
         self.requests += 1;
 
+        let is_repeatable = step.is_repeatable_with(&self.data)?;
         let mut repeats = 0;
         while let Err(error) = self.attempt_with_renewal(step, &request) {
-            let error = classify(error, step.is_repeatable());
-            let repeats_max = match error.status {
-                429 => THROTTLED_REPEATS_MAX,
-                500 | 502..=504 | 529 if step.is_repeatable() && error.type_uri.ends_with("/communication") => {
-                    FAILED_REPEATS_MAX
-                }
-                _ => 0,
-            };
+            let error = classify(error, is_repeatable);
             let asked_ms = error.response.as_ref().and_then(|response| response.retry_after_ms);
-            let pause = Action::Pause(asked_ms.unwrap_or(FIRST_PAUSE_MS << repeats));
-            if repeats >= repeats_max || (self.perform)(pause)?.value == false {
+            let is_outage =
+                is_repeatable && matches!(error.status, 500 | 502..=504 | 529) && is_type(&error, "communication");
+            // A model that is overloaded or still loading rarely says for how long.
+            let is_overloaded =
+                matches!(error.status, 503 | 529) && (asked_ms.is_some() || self.connector.name == MODELS);
+            let is_throttled = error.status == 429 || is_outage && is_overloaded && error.response.is_some();
+
+            self.must_start_over = is_outage && step.starts_over;
+            let goes_on = match is_throttled {
+                _ if self.must_start_over => false,
+                true => (self.perform)(Action::Throttled(asked_ms))?.value == true,
+                false => is_outage && self.pause_after_failure(&mut repeats)?,
+            };
+            if !goes_on {
                 return Err(error);
             }
-            repeats += 1;
         }
-        self.has_changed |= !step.is_repeatable();
+        self.has_changed |= !is_repeatable;
 
         self.require_confirmation(step)?;
         match self.status() {
@@ -389,8 +421,7 @@ fn may_hide_error(response: &Value) -> bool {
 /// Gives the type `lost` to exactly those errors after which a repetition could do harm.
 fn classify(error: ErrorObject, is_repeatable: bool) -> ErrorObject {
     // A service that breaks down or points to another page, or a gateway that gives up, does not say whether the work was done.
-    let is_in_doubt =
-        error.is_lost() || error.response.is_some() && matches!(error.status, 302 | 303 | 500 | 502 | 504);
+    let is_in_doubt = error.is_lost() || error.response.is_some() && matches!(error.status, 302 | 303 | 500..);
     match (is_in_doubt, is_repeatable) {
         (true, false) => lost("the service may have done the work; check that before a retry", &error),
         (true, true) => {

@@ -1,19 +1,25 @@
 //! How a robot gets a connection: it asks the leader before each call, and waits through an election.
 
 use std::fmt;
+use std::time::Duration;
 
 use fleet_core::{Digest, Error, ErrorKind, JobId, NodeId};
-use fleet_effects::connections::{Connection, ConnectionSource, Settings, types};
+use fleet_effects::connections::{Admission, Connection, ConnectionSource, GateStep, Limits, Settings, Ticket, types};
 use fleet_protocol::client::until_led;
+use fleet_protocol::pb::peer::gate_request::Step;
 use fleet_protocol::pb::peer::secret_values_client::SecretValuesClient;
-use fleet_protocol::pb::peer::{OpenConnectionRequest, OpenConnectionResponse};
+use fleet_protocol::pb::peer::{GateRequest, OpenConnectionRequest, OpenConnectionResponse};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use super::record::{Confidential, Record, State};
+use super::tokens::FAILURE_LASTS;
 use super::{ConnectionKeeper, check_name, connectors, existing};
 use crate::keeper::held;
 use crate::stored::{PATIENCE, at_leader};
+
+/// The longest time for which a call waits for a provider of tokens that has asked for a pause.
+const THROTTLED_PATIENCE: Duration = Duration::from_secs(300);
 
 impl ConnectionKeeper {
     /// The leader's side: the connection in the namespace of `job`, if `robot` holds the job.
@@ -30,6 +36,14 @@ impl ConnectionKeeper {
         check_name(&name, Vec::new())?;
 
         let record = existing(&state, &name)?.value;
+        // A connection that was replaced begins a new line.
+        let line = format!("{name} {}", record.grant);
+        let limits = Limits::of(&record.settings);
+        if let Some(gate) = &request.gate {
+            drop(state);
+            return Ok(self.pass(&line, limits, gate).await);
+        }
+
         let secret = record.open(&name, &self.cipher(&state)?)?.secret;
         let connector = connectors::file_for(&state, &format!("{namespace}/{}", record.kind), job)?;
         if connector.is_none() && !types().any(|known| known == record.kind) {
@@ -50,7 +64,47 @@ impl ConnectionKeeper {
         };
 
         let settings = record.settings.0.into_iter().collect();
-        Ok(OpenConnectionResponse { r#type: record.kind, settings, credential, connector, is_refused: was_refused })
+        let has_gate = self.gates.is_closed(&line, limits);
+        Ok(OpenConnectionResponse {
+            r#type: record.kind,
+            settings,
+            credential,
+            connector,
+            is_refused: was_refused,
+            has_gate,
+            wait_ms: None,
+        })
+    }
+
+    async fn pass(&self, line: &str, limits: Limits, gate: &GateRequest) -> OpenConnectionResponse {
+        let step = match gate.step() {
+            Step::Enter => GateStep::Enter,
+            Step::Stay => GateStep::Stay,
+            Step::Throttled => GateStep::Throttled(Duration::from_millis(gate.pause_ms)),
+            Step::Leave => GateStep::Leave,
+        };
+        let wait_ms =
+            match self.gates.pass(line, limits, Ticket { since_ms: gate.since_ms, number: gate.number }, step).await {
+                Admission::Granted => None,
+                Admission::Wait(pause) => Some(pause.as_millis() as u64),
+            };
+        OpenConnectionResponse { wait_ms, ..OpenConnectionResponse::default() }
+    }
+
+    /// Only a call that wants to enter waits through an election.
+    async fn tell_gate(&self, job: JobId, name: &str, ticket: Ticket, step: GateStep) -> Result<Admission, Error> {
+        let (own_step, pause, patience) = match step {
+            GateStep::Enter => (Step::Enter, Duration::ZERO, PATIENCE),
+            GateStep::Stay => (Step::Stay, Duration::ZERO, Duration::ZERO),
+            GateStep::Throttled(pause) => (Step::Throttled, pause, Duration::ZERO),
+            GateStep::Leave => (Step::Leave, Duration::ZERO, Duration::ZERO),
+        };
+        let Ticket { since_ms, number } = ticket;
+        let gate = GateRequest { step: own_step.into(), since_ms, number, pause_ms: pause.as_millis() as u64 };
+        let request = OpenConnectionRequest { gate: Some(gate), ..request_for(job, name, None, None) };
+
+        let response = until_led(patience, || self.ask_once(job, &request)).await?;
+        Ok(response.wait_ms.map_or(Admission::Granted, |wait_ms| Admission::Wait(Duration::from_millis(wait_ms))))
     }
 
     /// Jobs still get a refused secret, so the connection recovers by itself if the server was wrong.
@@ -72,7 +126,17 @@ impl ConnectionKeeper {
 
     async fn ask_leader(&self, job: JobId, name: &str, refused: Option<Digest>) -> Result<Connection, Error> {
         let request = request_for(job, name, refused, None);
-        let opened = until_led(PATIENCE, || self.ask_once(job, &request)).await?;
+        let mut patience = THROTTLED_PATIENCE;
+        let opened = loop {
+            let error = match until_led(PATIENCE, || self.ask_once(job, &request)).await {
+                Ok(opened) => break opened,
+                Err(error) => error,
+            };
+            // Only a provider of tokens asks for so long a pause.
+            let pause = error.retry_after.filter(|pause| (FAILURE_LASTS..patience).contains(pause)).ok_or(error)?;
+            patience -= pause;
+            tokio::time::sleep(pause).await;
+        };
 
         Ok(Connection {
             name: name.to_owned(),
@@ -81,6 +145,7 @@ impl ConnectionKeeper {
             credential: opened.credential,
             connector: opened.connector,
             is_refused: opened.is_refused,
+            has_gate: opened.has_gate,
         })
     }
 }
@@ -92,6 +157,7 @@ fn request_for(job: JobId, name: &str, refused: Option<Digest>, accepted: Option
         job: job.as_bytes().to_vec(),
         refused: bytes(refused),
         accepted: bytes(accepted),
+        gate: None,
     }
 }
 
@@ -103,6 +169,16 @@ impl ConnectionSource for ConnectionKeeper {
         refused: Option<Digest>,
     ) -> BoxFuture<'a, Result<Connection, Error>> {
         self.ask_leader(job, name, refused).boxed()
+    }
+
+    fn pass_gate<'a>(
+        &'a self,
+        job: JobId,
+        name: &'a str,
+        ticket: Ticket,
+        step: GateStep,
+    ) -> BoxFuture<'a, Result<Admission, Error>> {
+        self.tell_gate(job, name, ticket, step).boxed()
     }
 
     fn report<'a>(

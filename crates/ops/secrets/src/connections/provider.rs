@@ -12,11 +12,11 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::text::cut;
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
-use fleet_effects::connections::{Auth, Settings};
+use fleet_effects::connections::{Auth, Settings, asked_pause};
 use fleet_effects::oauth::{Issued, read_tokens};
 use fleet_workflow::hosts::{self, JOB_HEADER};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Client, RequestBuilder, StatusCode, Url};
+use reqwest::{Client, RequestBuilder, Response, Url};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::{Value, json};
@@ -68,16 +68,19 @@ impl TokenClient {
         secret: &str,
         grant: &[(&str, &str)],
     ) -> Result<Result<Issued, Refusal>, Error> {
-        let (status, body) = receive(self.prepare(settings, secret, grant)?).await?;
+        let response = self.prepare(settings, secret, grant)?.send().await.map_err(silent)?;
+        let status = response.status();
+        let pause = asked_pause(&response);
+        let body = receive(response).await?;
         let denial = match read_tokens(status.as_u16(), &form_as_json(body), LIFETIME_DEFAULT) {
             Ok(issued) => return Ok(Ok(issued)),
             Err(denial) => denial,
         };
         if denial.is_passing(status.as_u16()) {
-            return Err(Error::new(
-                ErrorKind::Unavailable,
-                format!("the provider of its tokens has returned {status}"),
-            ));
+            let mut error =
+                Error::new(ErrorKind::Unavailable, format!("the provider of its tokens has returned {status}"));
+            error.retry_after = pause;
+            return Err(error);
         }
 
         let code = if denial.error.is_empty() { format!("{status} without a token") } else { denial.error };
@@ -113,11 +116,12 @@ impl TokenClient {
     }
 }
 
-/// The status and the body of the response.
-async fn receive(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), Error> {
-    let silent =
-        |source: reqwest::Error| Error::new(ErrorKind::Unavailable, "ask the provider for a token").with_source(source);
-    let mut response = request.send().await.map_err(silent)?;
+fn silent(source: reqwest::Error) -> Error {
+    Error::new(ErrorKind::Unavailable, "ask the provider for a token").with_source(source)
+}
+
+/// The body of `response`.
+async fn receive(mut response: Response) -> Result<Vec<u8>, Error> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(silent)? {
         body.extend_from_slice(&chunk);
@@ -126,7 +130,7 @@ async fn receive(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), Error
             return Err(Error::new(ErrorKind::Unavailable, message));
         }
     }
-    Ok((response.status(), body))
+    Ok(body)
 }
 
 /// Some providers respond with the fields of a form. Any other `body` stays as it is.

@@ -22,8 +22,8 @@ use super::record::{Confidential, Record, State};
 
 /// A token is not used this long before it expires, unless that is more than half of its life.
 const MARGIN: Duration = Duration::from_secs(60);
-/// For this time, all jobs share a failure instead of asking the provider again.
-const FAILURE_LASTS: Duration = Duration::from_secs(5);
+/// For this time, all jobs share a failure instead of asking the provider again, unless that has asked for a longer pause.
+pub(super) const FAILURE_LASTS: Duration = Duration::from_secs(5);
 /// A server that refuses every token causes a refresh only this often.
 const RENEWALS_APART: Duration = Duration::from_secs(30);
 /// How long a leader that has lost its majority tries to store a new refresh token.
@@ -61,7 +61,8 @@ impl Kept {
     pub(super) fn new(grant: String, outcome: Result<Issued, Error>) -> Self {
         let usable =
             |issued: &Issued| issued.lifetime.saturating_sub(MARGIN).max(issued.lifetime / 2).max(ANSWERED_WITHIN);
-        let until = SystemClock.boot_now().saturating_add(outcome.as_ref().map_or(FAILURE_LASTS, usable));
+        let failed = |error: &Error| error.retry_after.unwrap_or_default().max(FAILURE_LASTS);
+        let until = SystemClock.boot_now().saturating_add(outcome.as_ref().map_or_else(failed, usable));
         Self {
             grant,
             until,
@@ -80,6 +81,8 @@ impl Kept {
         self.outcome.as_ref().cloned().map_err(|error| {
             let mut copy = Error::new(error.kind, chain(error));
             copy.next_step.clone_from(&error.next_step);
+            let pause_left = self.until.saturating_since(SystemClock.boot_now());
+            copy.retry_after = error.retry_after.filter(|asked| *asked > FAILURE_LASTS).map(|_| pause_left);
             copy
         })
     }

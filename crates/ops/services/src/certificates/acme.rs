@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fleet_core::{Digest, Error, ErrorKind};
+use fleet_effects::connections::asked_pause;
 use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::{self, Changes, Document};
 use http_body_util::{BodyExt, Limited};
@@ -24,6 +25,8 @@ use crate::questions::from_json;
 /// The time for one request, and for each wait for the authority.
 const REQUEST_MAX: Duration = Duration::from_secs(30);
 const WAIT_MAX: Duration = Duration::from_secs(90);
+/// The least pause after a throttled request.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// The ends of the problems which mean that the authority does not accept an account any more.
 const ACCOUNT_PROBLEMS: [&str; 2] = [":accountDoesNotExist", ":unauthorized"];
@@ -48,7 +51,11 @@ impl Document for StoredAccount {
 }
 
 fn refused(source: instant_acme::Error) -> Error {
-    Error::new(ErrorKind::FailedPrecondition, "call the authority").with_source(source)
+    let mut error = Error::new(ErrorKind::FailedPrecondition, "call the authority");
+    if let instant_acme::Error::Other(other) = &source {
+        error.retry_after = other.downcast_ref::<Error>().and_then(|throttled| throttled.retry_after);
+    }
+    error.with_source(source)
 }
 
 impl Acme {
@@ -144,6 +151,12 @@ fn lifetime(chain: &str) -> Option<Duration> {
     seconds.filter(|seconds| *seconds > 0).map(Duration::from_secs)
 }
 
+fn throttled(pause: Duration) -> instant_acme::Error {
+    let message =
+        format!("the authority limits the requests of this site, and asks for a pause of {} s", pause.as_secs());
+    instant_acme::Error::Other(Box::new(Error::new(ErrorKind::FailedPrecondition, message).with_retry_after(pause)))
+}
+
 /// The node's client, with its certificates and proxies.
 struct Client(reqwest::Client);
 
@@ -157,9 +170,19 @@ impl HttpClient for Client {
         Box::pin(async move {
             let (head, body) = request.into_parts();
             let Ok(body) = body.collect().await;
-            let request = client.request(head.method, head.uri.to_string()).headers(head.headers);
-            let response = request.body(body.to_bytes()).timeout(REQUEST_MAX).send().await.map_err(failed)?;
-            Ok(Response::from(response).map(|body| Limited::new(body, RESPONSE_BYTES_MAX)).into())
+            let body = body.to_bytes();
+            let mut patience = WAIT_MAX;
+            loop {
+                let request = client.request(head.method.clone(), head.uri.to_string()).headers(head.headers.clone());
+                let response = request.body(body.clone()).timeout(REQUEST_MAX).send().await.map_err(failed)?;
+                let Some(pause) = asked_pause(&response).map(|pause| pause.max(PAUSE_MIN)) else {
+                    return Ok(Response::from(response).map(|body| Limited::new(body, RESPONSE_BYTES_MAX)).into());
+                };
+
+                // If the authority has used up the request's nonce, it says so, and the library signs the request again.
+                patience = patience.checked_sub(pause).ok_or_else(|| throttled(pause))?;
+                tokio::time::sleep(pause).await;
+            }
         })
     }
 }

@@ -203,6 +203,7 @@ mod tests {
             credential: "1:key".to_owned(),
             connector: None,
             is_refused: false,
+            has_gate: false,
         };
         let mut server = Address { uri: uri.to_owned().into(), authentication: None };
         connection.authorize_server(&mut server, &mut Redacted::default()).map_err(|error| error.title.unwrap())?;

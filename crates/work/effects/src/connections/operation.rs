@@ -16,7 +16,7 @@ use fleet_workflow::machine::event::{ErrorObject, ProcessWarning};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{Auth, Opened, Settings, xml};
+use super::{Auth, Opened, Passage, Settings, xml};
 use crate::effects::reached;
 use crate::http::{Download, HttpClient, Received, request};
 use crate::result_size;
@@ -36,6 +36,7 @@ enum Progress {
 pub(crate) struct OperationCall<'a> {
     pub(crate) http: &'a HttpClient,
     pub(crate) opened: Opened<'a>,
+    pub(crate) passage: Passage<'a>,
     /// The idempotency key of the step.
     pub(crate) key: String,
     pub(crate) deadline: Timestamp,
@@ -135,6 +136,7 @@ impl OperationCall<'_> {
                 tokio::time::sleep(Duration::from_millis(ms)).await;
                 Ok(json!(true).into())
             }
+            Action::Throttled(asked_ms) => Ok(json!(self.passage.throttle(asked_ms).await).into()),
             Action::RenewToken if !self.has_sent_credential || !self.opened.connection.settings.auth().has_tokens() => {
                 Ok(json!(false).into())
             }
@@ -148,8 +150,10 @@ impl OperationCall<'_> {
                 () = reached(Some(deadline)) => Err(late("timeout")),
             },
             Action::Send(request) => {
+                self.passage.enter().await?;
+                let passage = self.passage.clone();
                 let received = tokio::select! {
-                    received = self.follow(*request) => received?,
+                    received = passage.stay(Box::pin(self.follow(*request))) => received?,
                     () = reached(Some(deadline)) => return Err(late("lost")),
                 };
                 *download = received.download;

@@ -111,7 +111,7 @@ impl Settings {
             .ok_or_else(|| invalid(format!("`auth` must be one of {}", WAYS.map(|way| way.1).join(", "))))?;
 
         let (servers, further) = of_type(kind);
-        let standard = [&["auth"], servers, further, required, optional].concat();
+        let standard = [&["auth"], servers, further, required, optional, &["rate", "concurrency"]].concat();
         let app_scopes = all.remove("appScopes").filter(|_| auth == Auth::ClientCredentials);
         all.extend(app_scopes.map(|scopes| ("scopes".to_owned(), scopes)));
         let is_of_a_way = |name: &str| WAYS.iter().any(|way| way.2.contains(&name) || way.3.contains(&name));
@@ -236,6 +236,8 @@ fn check_value(kind: &str, name: &str, value: &str) -> Result<(), Error> {
         "hosts" if hosts(value).any(|host| host.is_none()) => "list hosts without a path or `*`, separated by spaces",
         "authorizeUrl" | "tokenUrl" if !JsonClient::accepts(value) => "be an address with https",
         "tls" | "verify" if value.parse::<bool>().is_err() => "be true or false",
+        "rate" if super::gate::read_rate(value).is_none() => "be a number of requests per `s`, `m` or `h`, such as 2/s",
+        "concurrency" if value.parse::<std::num::NonZeroUsize>().is_err() => "be a whole number from 1",
         "clientAuth" if !matches!(value, "basic" | "post") => "be basic or post",
         _ => return Ok(()),
     };

@@ -8,7 +8,7 @@ use fleet_workflow::connector::Connector;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
-use super::{Connection, ConnectionSource, Settings};
+use super::{Admission, Connection, ConnectionSource, GateStep, Gates, Limits, Settings, Ticket};
 use crate::{SecretProvider, SecretVariables};
 
 /// The connections in environment variables.
@@ -16,6 +16,7 @@ use crate::{SecretProvider, SecretVariables};
 pub struct ConnectionVariables {
     variables: SecretVariables,
     connectors: Vec<(Connector, String)>,
+    gates: Gates,
 }
 
 impl ConnectionVariables {
@@ -24,7 +25,11 @@ impl ConnectionVariables {
         variables: impl IntoIterator<Item = (OsString, OsString)>,
         connectors: Vec<(Connector, String)>,
     ) -> Self {
-        Self { variables: SecretVariables::with_prefix("FLEET_CONNECTION_", variables), connectors }
+        Self {
+            variables: SecretVariables::with_prefix("FLEET_CONNECTION_", variables),
+            connectors,
+            gates: Gates::default(),
+        }
     }
 
     fn read(&self, name: &str) -> Result<Connection, Error> {
@@ -49,6 +54,7 @@ impl ConnectionVariables {
             return Err(wrong(r#"needs a site that keeps its tokens, or "auth": "bearer" and an access token"#));
         }
         Ok(Connection {
+            has_gate: self.gates.is_closed(name, Limits::of(&settings)),
             name: name.to_owned(),
             kind,
             settings,
@@ -62,6 +68,16 @@ impl ConnectionVariables {
 impl ConnectionSource for ConnectionVariables {
     fn open<'a>(&'a self, _: JobId, name: &'a str, _: Option<Digest>) -> BoxFuture<'a, Result<Connection, Error>> {
         std::future::ready(self.read(name)).boxed()
+    }
+
+    fn pass_gate<'a>(
+        &'a self,
+        _: JobId,
+        name: &'a str,
+        ticket: Ticket,
+        step: GateStep,
+    ) -> BoxFuture<'a, Result<Admission, Error>> {
+        async move { Ok(self.gates.pass(name, Limits::of(&self.read(name)?.settings), ticket, step).await) }.boxed()
     }
 
     /// A variable has no state.

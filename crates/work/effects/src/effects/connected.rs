@@ -8,7 +8,7 @@ use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use fleet_workflow::machine::secret::ConnectionUse;
 
 use super::{Effects, not_allowed, while_allowed};
-use crate::connections::{Opened, OperationCall};
+use crate::connections::{Opened, OperationCall, Passage};
 use crate::secrets::Mask;
 
 impl Effects {
@@ -38,29 +38,73 @@ impl Effects {
             return self.run_operation(context, request, used, opened).await;
         }
 
-        let report = self.run_through(&context, effect, &opened).await;
+        let mut passage = Passage::new(&opened, self.call_deadline(&context, None));
+        let report = Box::pin(self.run_with_renewal(&context, effect, &mut opened, &mut passage)).await;
+        passage.leave().await;
+        report
+    }
+
+    /// Runs `effect`, and once more with a new token if the server refuses the old one.
+    async fn run_with_renewal(
+        &self,
+        context: &EffectContext,
+        effect: &Effect,
+        opened: &mut Opened<'_>,
+        passage: &mut Passage<'_>,
+    ) -> EffectReport {
+        let report = self.run_at_gate(context, effect, opened, passage).await;
         match &report.outcome {
             Ok(Outcome::Ok(_)) => opened.report(None).await,
             Ok(Outcome::Err(error)) if self.inner.allowed.contains("http") => {
-                Box::pin(opened.report_if_confirmed(error, &self.inner.http, &context)).await;
+                Box::pin(opened.report_if_confirmed(error, &self.inner.http, context)).await;
             }
             _ => {}
         }
 
-        // After a redirect, the first server has already acted.
-        let may_have_acted = matches!(effect, Effect::Http(request) if request.redirect && request.method != "GET");
-        if may_have_acted || !matches!(&report.outcome, Ok(Outcome::Err(error)) if opened.needs_renewal(error)) {
+        if may_act_before_refusal(effect)
+            || !matches!(&report.outcome, Ok(Outcome::Err(error)) if opened.needs_renewal(error))
+        {
             return report;
         }
-        if let Err(report) = in_time(&context, opened.renew()).await {
+        if let Err(report) = in_time(context, opened.renew()).await {
             return *report;
         }
 
-        let mut report = self.run_through(&context, effect, &opened).await;
+        let mut report = self.run_at_gate(context, effect, opened, passage).await;
         if let Ok(Outcome::Err(error)) = &mut report.outcome {
             opened.explain(error);
         }
         report
+    }
+
+    /// Runs `effect` when it is its turn, and again as long as the server throttles it.
+    async fn run_at_gate(
+        &self,
+        context: &EffectContext,
+        effect: &Effect,
+        opened: &Opened<'_>,
+        passage: &mut Passage<'_>,
+    ) -> EffectReport {
+        loop {
+            if let Err(report) = in_time(context, passage.enter()).await {
+                return *report;
+            }
+            let report = passage.stay(self.run_through(context, effect, opened)).await;
+            let (Effect::Http(request), Ok(Outcome::Err(error))) = (effect, &report.outcome) else { return report };
+            let Some(asked_ms) = error.response.as_ref().map(|response| response.retry_after_ms) else { return report };
+
+            // After 503, a write may have happened, which its workflow must learn.
+            let is_throttled =
+                error.status == 429 || error.status == 503 && asked_ms.is_some() && request.method == "GET";
+            if !is_throttled || may_act_before_refusal(effect) {
+                return report;
+            }
+            match while_allowed(context.clone(), None, passage.throttle(asked_ms)).await {
+                Ok(true) => {}
+                Ok(false) => return report,
+                Err(stop) => return stop.report(),
+            }
+        }
     }
 
     async fn run_through(&self, context: &EffectContext, effect: &Effect, opened: &Opened<'_>) -> EffectReport {
@@ -82,6 +126,7 @@ impl Effects {
         }
         let mut call = OperationCall {
             http: &self.inner.http,
+            passage: Passage::new(&opened, self.call_deadline(&context, None)),
             opened,
             key: context.idempotency_key(),
             deadline: self.call_deadline(&context, None),
@@ -96,6 +141,7 @@ impl Effects {
             Err(stop) => return stop.report(),
         };
 
+        call.passage.leave().await;
         if call.has_sent_credential {
             call.opened.report(result.as_ref().err()).await;
         }
@@ -107,6 +153,11 @@ impl Effects {
         report.warnings.extend(warning);
         report
     }
+}
+
+/// Whether a refusal of `effect` may follow a redirect, so that the first server has already acted.
+fn may_act_before_refusal(effect: &Effect) -> bool {
+    matches!(effect, Effect::Http(request) if request.redirect && request.method != "GET")
 }
 
 /// The result of `work`, or the report with which the effect ends.

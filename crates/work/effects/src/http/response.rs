@@ -97,19 +97,14 @@ impl HttpResponse {
 
     /// How long the server asks to wait before the next request, milliseconds.
     fn retry_after_ms(&self) -> Option<u64> {
-        let text = header_text(self.headers.get(RETRY_AFTER)?);
-        // The standard has no fractions, but some servers send them.
-        let (whole, fraction) = text.trim().split_once('.').unwrap_or((text.trim(), ""));
-        if let Ok(seconds) = whole.parse::<u64>()
-            && fraction.bytes().all(|byte| byte.is_ascii_digit())
-        {
-            let rounding = u64::from(fraction.bytes().any(|digit| digit != b'0'));
-            return Some(seconds.saturating_add(rounding).saturating_mul(1000));
-        }
-        // The clock of the server may differ from that of this machine.
-        let sent = self.headers.get(DATE).and_then(|date| http_date::parse(&header_text(date)));
-        Some(http_date::parse(&text)?.saturating_sub(sent.unwrap_or(self.received.0)))
+        retry_after_ms(&self.headers, self.received.0)
     }
+}
+
+/// How long a response with these `headers` asks to wait before the next request, milliseconds.
+pub(crate) fn retry_after_ms(headers: &reqwest::header::HeaderMap, received_ms: u64) -> Option<u64> {
+    let date = headers.get(DATE).map(header_text);
+    http_date::retry_after_ms(&header_text(headers.get(RETRY_AFTER)?), date.as_deref(), received_ms)
 }
 
 /// The result in the requested shape, or a `communication` error. `mask` removes secrets from a body before it is
