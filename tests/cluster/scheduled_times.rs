@@ -72,10 +72,8 @@ async fn new_end_of_a_schedule_keeps_its_waiting_times() {
     operator.must(&words("schedule set s --end 2090-01-01")).await;
     assert_eq!(next().await, waiting);
     let changed = operator.json(&words("schedule set s --every 1h")).await;
-    assert_eq!(
-        changed["notes"][0],
-        format!("the times that waited since {waiting} are dropped; a backfill can run them")
-    );
+    assert_eq!(changed["notes"][0], format!("the times that waited since {waiting} run as a backfill"));
+    assert_eq!(changed["schedule"]["backfill"]["next"], waiting);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,6 +7,7 @@ mod needs;
 mod plan;
 pub(super) mod preview;
 mod view;
+mod waiting_times;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, Timestamp, limits, site_clock};
 use fleet_node::decisions::schedules::next_tick;
@@ -219,6 +220,9 @@ impl FleetService {
         for command in commands.into_iter().flatten() {
             self.propose_schedule(command, &operation).await?;
         }
+        if let Some(before) = &existing {
+            Box::pin(self.keep_waiting_times(&request.name, before)).await?;
+        }
         if follows {
             self.update_follower(&self.catalogs.catalog().workflows(None), &request.name).await?;
         }
@@ -240,7 +244,10 @@ impl FleetService {
             return Ok(v1::PutScheduleResponse { result: "none".to_owned(), ..v1::PutScheduleResponse::default() });
         }
         let next_step = format!("Run `fleetctl schedule delete {name}` when no starts wait, or add `--discard` to it.");
-        let deleted = self.propose_schedule(ScheduleCommand::Delete { name, only_deployed: true }, operation).await;
+        let deleted = match existing.map_or(Ok(()), |existing| waiting_times::check_deletion(&name, existing, 0)) {
+            Ok(()) => self.propose_schedule(ScheduleCommand::Delete { name, only_deployed: true }, operation).await,
+            refused => refused,
+        };
         deleted.map_err(|error| match error.kind {
             ErrorKind::FailedPrecondition => error.with_next_step(next_step),
             _ => error,
@@ -394,6 +401,7 @@ impl FleetService {
                 ("trigger", ScheduleCommand::Trigger { name: name.clone(), job })
             }
             v1::ScheduleAction::Delete => {
+                waiting_times::check_deletion(&name, &schedule, request.discard)?;
                 self.discard_starts(&name, request.discard).await?;
                 ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
             }
@@ -410,6 +418,9 @@ impl FleetService {
             }
         };
         self.propose_schedule(command, &format!("{word} schedule `{name}`")).await?;
+        if action == v1::ScheduleAction::Pause {
+            Box::pin(self.keep_waiting_times(&name, &schedule)).await?;
+        }
         let is_deleted = action == v1::ScheduleAction::Delete;
         let schedule = if is_deleted { None } else { Some(self.schedule_now(name).await?) };
         let job_id = if action == v1::ScheduleAction::Backfill { Vec::new() } else { request.job_id };

@@ -109,7 +109,9 @@ impl Schedule {
             |before: &&Self| before.plan.catch_up.as_deref() == Some("all") && times(&before.plan) != times(&self.plan);
         let oldest = before.filter(was_catching_up).and_then(|before| before.next_at.as_ref());
         if let Some(oldest) = oldest.filter(|oldest| Some(*oldest) <= self.changed_at.as_ref()) {
-            notes.push(format!("the times that waited since {oldest} are dropped; a backfill can run them"));
+            let is_kept = self.backfill.as_ref().is_some_and(|backfill| backfill.waiting > 0);
+            let fate = if is_kept { "run as a backfill" } else { "are dropped; a backfill can run them" };
+            notes.push(format!("the times that waited since {oldest} {fate}"));
         }
 
         let had_other_events = before.is_some_and(|before| !before.plan.on.is_null() && before.plan.on != self.plan.on);

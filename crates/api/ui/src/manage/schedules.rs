@@ -121,7 +121,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         (RUN.button(&visit, &fixed, Look::Plain))
         @if schedule.plan.cron.is_some() || schedule.plan.every_ms.is_some() { (BACKFILL.button(&visit, &fixed, Look::Plain)) }
         (switch(&visit, &schedule, Look::Plain))
-        (delete_button(&visit, DELETE, fixed[0], if schedule.plan.on.is_null() { 0 } else { schedule.waiting }))
+        (delete_button(&visit, DELETE, fixed[0], schedule.waiting))
     };
     let details = html! { (state::badge(state)) span.quiet { (text::name(&words::when(&schedule.plan))) } };
     let content = html! {
@@ -167,7 +167,7 @@ fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
         ),
         "behind" => (
             html! { "The schedule catches up on times since " (next_time(visit, schedule)) },
-            "Each time starts its job after the earlier ones. Pause and resume the schedule to skip them.",
+            "Each time starts its job after the earlier ones. To skip them, pause the schedule and cancel its backfill.",
         ),
         "late" => (
             html! { "A job was due " (next_time(visit, schedule)) " and has not started" },
