@@ -37,6 +37,8 @@ enum JobKind {
     Wait,
     /// A process that makes several calls.
     Process,
+    /// Payments in a `try` with retries. One response is lost, or has this status of a server's error.
+    Payments { fault: u16 },
 }
 
 /// A job to submit, with everything needed to repeat the submit.
@@ -47,6 +49,7 @@ struct PlannedJob {
     steps: Vec<String>,
     output: Option<serde_json::Value>,
     may_park: bool,
+    retries: bool,
 }
 
 /// State shared by all clients of a run.
@@ -176,11 +179,12 @@ impl Shared {
             if self.is_over.load(Ordering::Relaxed) {
                 return;
             }
-            let kind = match random.below(8) {
+            let kind = match random.below(10) {
                 0..=3 => JobKind::Calls,
                 4 | 5 => JobKind::LongCalls,
                 6 => JobKind::Wait,
-                _ => JobKind::Process,
+                7 => JobKind::Process,
+                _ => JobKind::Payments { fault: [0, 0, 500, 504][random.below(4)] },
             };
             let planned = self.plan_job(kind, &format!("{}-c{client}-{number}-", self.site.as_str()));
             let nodes: Vec<usize> = (0..TRIES_MAX).map(|_| random.below(self.nodes.len())).collect();
@@ -251,9 +255,16 @@ impl Shared {
             JobKind::LongCalls => calls(2, 1_500),
             JobKind::Wait => (workflows::wait_then_call(&self.recorder, &format!("{prefix}0"), 1_500), steps(1)),
             JobKind::Process => (workflows::shell_posts(&self.recorder, &format!("{prefix}0"), 3), Vec::new()),
+            JobKind::Payments { fault } => (workflows::retried_payments(&self.recorder, prefix, fault), steps(2)),
         };
-        let output = matches!(kind, JobKind::Calls | JobKind::LongCalls).then(|| serde_json::json!(steps));
-        PlannedJob { key: prefix.to_owned(), workflow, steps, output, may_park: kind == JobKind::Wait }
+        let output = match kind {
+            JobKind::Calls | JobKind::LongCalls => Some(serde_json::json!(steps)),
+            JobKind::Payments { .. } => Some(serde_json::json!("paid")),
+            JobKind::Wait | JobKind::Process => None,
+        };
+
+        let retries = matches!(kind, JobKind::Payments { .. });
+        PlannedJob { key: prefix.to_owned(), workflow, steps, output, may_park: kind == JobKind::Wait, retries }
     }
 
     /// Submits `planned` to these nodes in turn until one accepts it, and records the result.
@@ -287,6 +298,9 @@ impl Shared {
         history.submits.push((job, result, planned.steps.clone()));
         if let Some(output) = &planned.output {
             history.outputs.insert(job, output.clone());
+        }
+        if planned.retries {
+            history.retrying.insert(job);
         }
         if planned.may_park {
             self.parking.lock().unwrap_or_else(PoisonError::into_inner).insert(job);

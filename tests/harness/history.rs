@@ -70,6 +70,8 @@ pub(crate) struct History {
     pub(crate) outputs: BTreeMap<JobId, serde_json::Value>,
     /// Jobs that a client cancelled or recalled, or tried to: they may end as cancelled, or at another site.
     pub(crate) withdrawn: BTreeSet<JobId>,
+    /// Jobs with one call whose first response is spoiled, so that their workflows retry it.
+    pub(crate) retrying: BTreeSet<JobId>,
     /// Jobs observed on nodes. Jobs that may park are left out, because each wake-up assigns them again.
     pub(crate) running_jobs: Vec<RunningJob>,
     /// Nodes that were killed, frozen, stopped or woken, with the time.
@@ -142,6 +144,7 @@ impl History {
         self.submits.extend(other.submits);
         self.outputs.extend(other.outputs);
         self.withdrawn.extend(other.withdrawn);
+        self.retrying.extend(other.retrying);
         self.running_jobs.extend(other.running_jobs);
         self.disturbances.extend(other.disturbances);
         self.views.extend(other.views);

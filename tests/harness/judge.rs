@@ -120,7 +120,8 @@ pub(crate) fn judge(history: &History, jobs: &BTreeMap<JobId, v1::Job>, requests
         let own: Vec<&Request> =
             requests.iter().filter(|request| request.key.starts_with(&job_id.to_string())).collect();
         violations.extend(judge_effects(*job_id, job, steps, &own));
-        violations.extend(judge_repeats(*job_id, job, steps, &own));
+        violations.extend(judge_repeats(*job_id, job, steps, &own, usize::from(history.retrying.contains(job_id))));
+        violations.extend(judge_keys(*job_id, steps, &own));
         violations.extend(judge_commits(*job_id, job, &own));
         violations.extend(judge_turns(*job_id, job, &own));
         violations.extend(history.outputs.get(job_id).and_then(|output| judge_output(*job_id, job, output)));
@@ -200,10 +201,26 @@ fn judge_turns(job_id: JobId, job: Option<&v1::Job>, own: &[&Request]) -> Option
     (is_former && turns.len() > assigned).then(|| violation(Invariant::AtMostOneActor, detail))
 }
 
-/// Each step is requested once, and once more for each lost assignment that left it in flight.
-fn judge_repeats(job_id: JobId, job: Option<&v1::Job>, steps: &[String], own: &[&Request]) -> Option<Violation> {
+/// A server that honors `Idempotency-Key` has one effect for each key. So all requests of a step must have the same key.
+fn judge_keys(job_id: JobId, steps: &[String], own: &[&Request]) -> Option<Violation> {
+    let keys_of = |step: &String| -> BTreeSet<&str> {
+        own.iter().filter(|request| request.step == *step).map(|request| request.key.as_str()).collect()
+    };
+    let (step, keys) = steps.iter().map(|step| (step, keys_of(step))).find(|(_, keys)| keys.len() > 1)?;
+    let detail = format!("step {step} of job {job_id} had its effect {} times, with the keys {keys:?}", keys.len());
+    Some(violation(Invariant::NoFinishedEffectRunsAgain, detail))
+}
+
+/// Each step is requested once, and once more for each lost assignment that left it in flight. The workflow may add `retries`.
+fn judge_repeats(
+    job_id: JobId,
+    job: Option<&v1::Job>,
+    steps: &[String],
+    own: &[&Request],
+    retries: usize,
+) -> Option<Violation> {
     let lost = (job?.attempt as usize).saturating_sub(1);
-    if steps.is_empty() || own.len() <= steps.len() + lost {
+    if steps.is_empty() || own.len() <= steps.len() + lost + retries {
         return None;
     }
     let seen: Vec<(&str, &str)> = own.iter().map(|request| (request.step.as_str(), request.node.as_str())).collect();
@@ -301,6 +318,18 @@ mod tests {
         let refused = SubmitResult::Refused(fleet_core::ErrorKind::InvalidInput);
         let refused = History { submits: vec![(job, refused, Vec::new())], ..History::default() };
         assert_eq!(names(&judge(&refused, &good, &[])), [Invariant::BadInputIsRejectedWhole]);
+    }
+
+    #[test]
+    fn retry_with_a_new_key_is_a_second_effect() {
+        let (job, start) = (JobId::generate(), Instant::now());
+        let history = History { retrying: BTreeSet::from([job]), ..accepted(job) };
+        let jobs = BTreeMap::from([(job, ended("completed", 1))]);
+        let mut requests = [("a", 0), ("b", 5), ("b", 9)].map(|(step, at)| request(job, step, "", at, start));
+        assert_eq!(judge(&history, &jobs, &requests), Vec::new());
+
+        requests[2].key.push_str("/again");
+        assert_eq!(names(&judge(&history, &jobs, &requests)), [Invariant::NoFinishedEffectRunsAgain]);
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! An HTTP service in the test process that records every request.
 //!
 //! It shares nothing with the fleet, so its log is the truth about effects. Routes: `POST /{step}?ms=N` responds after
-//! N milliseconds, `POST /fail/{step}` with status 500.
+//! N milliseconds, `POST /fail/{step}` with status 500. `POST /flaky/{fault}/{step}` spoils its first response to that step: with
+//! the status `fault`, or by closing the connection if that is 0.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -57,8 +58,8 @@ impl Recorder {
         let log = Arc::new(Log { names, ..Log::default() });
         let listener = TcpListener::bind((own, 0)).await.expect("the address has a free port");
         let address = listener.local_addr().expect("a bound listener has an address");
-        let routes =
-            Router::new().route("/{step}", post(take)).route("/fail/{step}", post(fail)).with_state(Arc::clone(&log));
+        let routes = Router::new().route("/{step}", post(take)).route("/fail/{step}", post(fail));
+        let routes = routes.route("/flaky/{fault}/{step}", post(flaky)).with_state(Arc::clone(&log));
         let routes = routes.into_make_service_with_connect_info::<SocketAddr>();
         tokio::spawn(async move { axum::serve(listener, routes).await });
         Self { log, address }
@@ -113,6 +114,21 @@ async fn take(
 async fn fail(State(log): State<Arc<Log>>, Path(step): Path<String>, headers: HeaderMap) -> StatusCode {
     note(&log, &step, String::new(), &headers);
     StatusCode::INTERNAL_SERVER_ERROR
+}
+
+async fn flaky(
+    State(log): State<Arc<Log>>,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    Path((fault, step)): Path<(u16, String)>,
+    headers: HeaderMap,
+) -> StatusCode {
+    let position = note(&log, &step, log.names.get(&from.ip()).cloned().unwrap_or_default(), &headers);
+    let first = log.requests.lock().unwrap_or_else(PoisonError::into_inner).iter().position(|known| known.step == step);
+    if first != Some(position) {
+        return StatusCode::NO_CONTENT;
+    }
+    // Unwinding ends the task of this connection, and prints nothing.
+    StatusCode::from_u16(fault).unwrap_or_else(|_| std::panic::resume_unwind(Box::new(())))
 }
 
 fn note(log: &Log, step: &str, node: String, headers: &HeaderMap) -> usize {

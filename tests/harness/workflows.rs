@@ -89,6 +89,18 @@ pub(crate) fn shell_loop(recorder: &str, step: &str) -> Vec<u8> {
     document("shell-loop", &json!([{ "post": { "run": { "shell": { "command": script } } } }]))
 }
 
+/// Two payments in a `try` with retries. The second has its effect, but its first response has the `fault` of the recorder. The
+/// output is `"paid"`.
+pub(crate) fn retried_payments(recorder: &str, prefix: &str, fault: u16) -> Vec<u8> {
+    let pay = |path: String| json!({ "call": "http", "with": recorded(&format!("{recorder}/{path}")) });
+    let payments =
+        json!([{ "deposit": pay(format!("{prefix}0?ms=300")) }, { "rest": pay(format!("flaky/{fault}/{prefix}1")) }]);
+    let retry = json!({ "delay": { "milliseconds": 200 }, "limit": { "attempt": { "count": 20 } } });
+    let tasks =
+        json!([{ "pay": { "try": payments, "catch": { "retry": retry } } }, { "done": { "set": "${ \"paid\" }" } }]);
+    document("retried-payments", &tasks)
+}
+
 /// Lets the robot finish `workflow` while disconnected, for up to `seconds`.
 pub(crate) fn finish_when_disconnected(workflow: &[u8], seconds: u32) -> Vec<u8> {
     let mut workflow: serde_json::Value = serde_json::from_slice(workflow).expect("it was written as JSON");
