@@ -86,7 +86,7 @@ fn post(recorder: &str, step: &str) -> String {
 /// A shell loop that posts to the recorder every 100 ms, with the effect's key, until its process is ended.
 pub(crate) fn shell_loop(recorder: &str, step: &str) -> Vec<u8> {
     let script = format!("while true; do {}; sleep 0.1; done", post(recorder, step));
-    document("shell-loop", &json!([{ "post": { "run": { "shell": { "command": script } } } }]))
+    repeatable_command("shell-loop", &script)
 }
 
 /// Two payments in a `try` with retries. The second has its effect, but its first response has the `fault` of the recorder. The
@@ -111,7 +111,13 @@ pub(crate) fn finish_when_disconnected(workflow: &[u8], seconds: u32) -> Vec<u8>
 /// A process that posts to the recorder `count` times, 100 ms apart, with the effect's key.
 pub(crate) fn shell_posts(recorder: &str, step: &str, count: usize) -> Vec<u8> {
     let script = format!("for round in $(seq {count}); do {}; sleep 0.1; done", post(recorder, step));
-    document("shell-posts", &json!([{ "post": { "run": { "shell": { "command": script } } } }]))
+    repeatable_command("shell-posts", &script)
+}
+
+/// A workflow whose command ends with its robot's lease, and runs again on another robot.
+fn repeatable_command(name: &str, script: &str) -> Vec<u8> {
+    let task = json!({ "run": { "shell": { "command": script } }, "metadata": { "fleet": { "onLost": "retry" } } });
+    document(name, &json!([{ "post": task }]))
 }
 
 /// Calls the recorder for each event `reading`, with a response after `ms` milliseconds, until an event `stop` arrives.

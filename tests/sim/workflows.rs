@@ -27,11 +27,11 @@ fn document(name: &str, tasks: &Value) -> String {
 
 /// A workflow that continues if `task` fails.
 fn guarded(name: &str, task: &Value) -> String {
-    let caught = json!([{ "caught": { "set": { "failed": true } } }]);
-    document(
-        name,
-        &json!([{ "guarded": { "try": [{ "once": task }], "catch": { "do": caught } } }, { "after": call("after") }]),
-    )
+    let mut catch = json!({ "do": [{ "caught": { "set": { "failed": true } } }] });
+    if task["metadata"]["fleet"]["onLost"] == "fail" {
+        catch["errors"] = json!({ "with": { "type": "https://serverlessworkflow.io/spec/1.0.0/errors/lost" } });
+    }
+    document(name, &json!([{ "guarded": { "try": [{ "once": task }], "catch": catch } }, { "after": call("after") }]))
 }
 
 /// All workflows, by number. Those before [`WAITING_FROM`] never wait for a time.

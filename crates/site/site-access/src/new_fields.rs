@@ -18,16 +18,23 @@ pub(crate) struct NewField {
     pub(crate) can: &'static str,
 }
 
-const NEW_FIELDS: &[NewField] = &[NewField {
-    is_set: |message| {
-        message.downcast_ref().is_some_and(|request: &v1::PutScheduleRequest| request.paused)
-            || message
-                .downcast_ref()
-                .is_some_and(|request: &v1::PutTriggerRequest| request.disabled || request.schedule_paused)
+const NEW_FIELDS: &[NewField] = &[
+    NewField {
+        is_set: |message| {
+            message.downcast_ref().is_some_and(|request: &v1::PutScheduleRequest| request.paused)
+                || message
+                    .downcast_ref()
+                    .is_some_and(|request: &v1::PutTriggerRequest| request.disabled || request.schedule_paused)
+        },
+        version: since::WAITING_STARTS,
+        can: "create paused schedules and disabled triggers",
     },
-    version: since::WAITING_STARTS,
-    can: "create paused schedules and disabled triggers",
-}];
+    NewField {
+        is_set: |message| message.downcast_ref().is_some_and(|request: &v1::RecallRequest| request.resend),
+        version: since::PAUSED_RECALLS,
+        can: "send recalled jobs again",
+    },
+];
 
 /// The newest of the fields that `message` sets.
 pub(crate) fn newest_in(message: &dyn Any) -> Option<&'static NewField> {

@@ -68,6 +68,7 @@ impl ExecutionState {
                 self.waiting.push_back(waiting);
             } else if waiting.record == StartRecord::Needed {
                 self.append_own(Event::EffectStarted { path: waiting.start.path.clone(), at_ms: now.0 })?;
+                self.started.insert(waiting.start.path.clone());
                 waiting.after = self.written;
                 waiting.record = StartRecord::Written;
                 self.waiting.push_back(waiting);
