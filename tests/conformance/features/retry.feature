@@ -153,6 +153,7 @@ Feature: Trying again
             - count: { set: { n: '${ .n + 1 }' }, export: { as: '{ seen: (($context.seen // []) + [ .n ]) }' } }
             - ask: { call: http, with: { method: get, endpoint: 'http://service.test/busy/2' } }
           catch: { retry: { limit: { attempt: { count: 5 } } } }
+          metadata: { fleet: { repeat: all } }
       - look: { set: '${ $context.seen }' }
       """
     And given the workflow input is: { n: 0 }

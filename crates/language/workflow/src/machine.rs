@@ -209,6 +209,7 @@ impl Machine {
         self.state.now_ms = self.state.now_ms.max(event.at_ms());
         self.entered = 0;
         self.state.needs_choice = false;
+        self.state.intakes += 1;
         self.warn_of_stopped_child(event);
         if self.state.ended.is_none() {
             self.warn_of_overtaken_waits(event);

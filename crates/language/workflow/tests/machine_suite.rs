@@ -25,6 +25,7 @@ mod messages;
 mod page;
 mod parallel;
 mod playbooks;
+mod repetition;
 mod replay;
 mod retry_after;
 mod retrying;

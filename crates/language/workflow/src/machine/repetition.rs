@@ -108,7 +108,9 @@ fn is_held_back(error: &ErrorObject) -> bool {
 /// Whether `error` leaves open what became of an earlier request with the same key, such as one of a robot that has died.
 #[must_use]
 pub fn is_early_refusal(error: &ErrorObject) -> bool {
-    is_unsent(error) || is_held_back(error) || error.response.is_some() && EARLY_REFUSALS.contains(&error.status)
+    // A program may have met such a refusal, and ends with only an exit code.
+    let is_exit = error.title.as_deref() == Some("process failed");
+    is_exit || is_unsent(error) || is_held_back(error) || error.response.is_some() && EARLY_REFUSALS.contains(&error.status)
 }
 
 #[cfg(test)]

@@ -361,7 +361,7 @@ pub(super) fn is_failure(event: &Event, error: &ErrorObject) -> bool {
                 && (cause.status, &cause.title) == (error.status, &error.title)
                 && passed.strip_prefix(own).is_some_and(|advice| advice.is_empty() || advice.starts_with("; "))
         }
-        Event::TimerFired { .. } => is_type(error, "timeout"),
+        Event::TimerFired { .. } => is_type(error, "timeout") || error.is_unanswered,
         _ => false,
     }
 }

@@ -94,6 +94,9 @@ pub(super) struct State {
     /// The number of changes outside the job that have begun, and have not failed for certain.
     #[serde(default)]
     pub(super) changes: u64,
+    /// The number of events that tasks have received, including kept results.
+    #[serde(default)]
+    pub(super) intakes: u64,
     /// The number of changes of `$context`.
     #[serde(default)]
     pub(super) exports: u64,

@@ -41,6 +41,8 @@ impl Progress {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct OpenRun {
     safety: Safety,
+    /// The number of the event that has caused it. It leaves the interpreter only after that event.
+    intake: u64,
     /// Present if a `try` remembers it.
     asked: Option<Asked>,
     /// The key of an earlier run with an unknown outcome.
@@ -90,8 +92,7 @@ impl Machine {
 
     /// The task `id` has made its request at `path`. Withdraws that, and returns false, if an earlier run decides its outcome.
     pub(in crate::machine) fn begin_run(&mut self, id: ActivationId, safety: Safety, path: &EffectPath) -> bool {
-        let mut run = OpenRun {
-            safety,
+        let mut run = OpenRun { safety, intake: self.state.intakes,
             asked: None,
             key: None,
             was_unanswered: false,
@@ -423,8 +424,8 @@ impl Machine {
         let may_have_acted = |path: &EffectPath| {
             self.state.waiting.get(path).is_some_and(|waiting| match &waiting.command {
                 Command::Start { effect: Effect::Workflow(_) | Effect::Emit(_), .. } => false,
-                Command::Start { on_lost: OnLost::Fail, .. } => waiting.started,
-                Command::Start { .. } => true,
+                // A job that continues this one lacks the records of starts, and must decide the same.
+                Command::Start { .. } => run.intake < self.state.intakes,
                 Command::AwaitChild { .. } => run.safety == Safety::Unchecked,
                 _ => false,
             })
