@@ -450,8 +450,8 @@ impl Refusal {
             | Self::ObjectChanged { .. }
             | Self::NotSummable(_)
             | Self::StartsWaiting { .. }
-            | Self::TriggerDisabled(_) => ErrorKind::FailedPrecondition,
-            Self::JobElsewhere { .. }
+            | Self::TriggerDisabled(_)
+            | Self::JobElsewhere { .. }
             | Self::JobNotMoving(_)
             | Self::JobBegun(_)
             | Self::GenerationPassed { .. }
@@ -461,14 +461,12 @@ impl Refusal {
             | Self::MovePassed(_)
             | Self::MoveStale { .. } => ErrorKind::FailedPrecondition,
             Self::QueueFull(_) | Self::TooManySites(_) | Self::OutboxFull(_) => ErrorKind::ResourceExhausted,
-            Self::TooManyObjects { .. } | Self::TriggerCooling { .. } | Self::BacklogFull(_) => {
-                ErrorKind::ResourceExhausted
-            }
+            Self::TooManyObjects { .. } | Self::TriggerCooling { .. } => ErrorKind::ResourceExhausted,
+            Self::BacklogFull(_) => ErrorKind::ResourceExhausted,
             Self::StateFull { .. } | Self::TooManyItems(_) | Self::TooManyRequests(_) => ErrorKind::ResourceExhausted,
             Self::Held | Self::MoveUnsettled(_) => ErrorKind::Unavailable,
-            Self::DefinitionMismatch(_) | Self::SiteMismatch(_) | Self::SiteOwn(_) | Self::MoveEmpty(_) => {
-                ErrorKind::InvalidInput
-            }
+            Self::DefinitionMismatch(_) | Self::SiteMismatch(_) => ErrorKind::InvalidInput,
+            Self::SiteOwn(_) | Self::MoveEmpty(_) => ErrorKind::InvalidInput,
             Self::TokenForeign(_)
             | Self::TokenRevoked(_)
             | Self::TokenExpired(_)
