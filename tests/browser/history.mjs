@@ -111,6 +111,20 @@ await scenario('a failed job continues with a corrected version and input', {}, 
   assert.equal(readFileSync(`${input.folder}/paid`, 'utf8'), '10\n10\n', 'each job has paid once');
 });
 
+await scenario('a completed job first names the steps that it repeats', {}, async person => {
+  const input = { folder: temporaryFolder() };
+  const job = await api.run(workflow('charge', { pay: shell('echo paid >> "$1/paid"', '${ $workflow.input.folder }') }), 'completed', { input });
+  await person.open(`/jobs/${job}`);
+  await person.click('link', 'Run again');
+  await person.sees('Repeats', person.find('dialog'));
+  assert.equal(readFileSync(`${input.folder}/paid`, 'utf8'), 'paid\n');
+  await person.find('radio', /^Run again/).check();
+  await person.click('button', 'Run the job again');
+  await person.sees('The job runs again');
+  await api.untilState(new URL(person.page.url()).pathname.split('/').pop(), 'completed');
+  assert.equal(readFileSync(`${input.folder}/paid`, 'utf8'), 'paid\npaid\n');
+});
+
 await scenario('many jobs are run again at once', {}, async person => {
   const definition = workflow('sync', { sync: raise('The ledger is locked') });
   const failed = await Promise.all([1, 2, 3, 4, 5].map(() => api.run(definition, 'failed')));

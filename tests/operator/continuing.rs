@@ -294,7 +294,7 @@ async fn failed_child_job_is_continued_with_its_parent() {
     until_state(&operator, &job, &["failed"]).await;
     for (start, repeats) in [("--from-beginning", true), ("--from=part", true), ("--from=failed-task", false)] {
         let plan = &operator.json(&["job", "retry", &job, start, "--dry-run"]).await["plans"][0];
-        assert_eq!(plan["repeated"] != json!([]), repeats, "{plan:#}");
+        assert_eq!(plan["repeated"] == json!([{ "task": "part > pay", "count": 1 }]), repeats, "{plan:#}");
     }
 
     deploy(&operator, &document("child", "1.0.1", &json!([at("pay"), at("ship")]))).await;

@@ -29,6 +29,8 @@ use crate::tasks::with_big_stack;
 
 /// How long a retry waits for a child job that is being cancelled with its parent.
 const CHILD_ENDS_WITHIN: Duration = Duration::from_secs(2);
+/// Stands between the task of a parent and that of its child job.
+const BELOW: &str = " > ";
 
 /// The journal with which the new job begins.
 pub(super) enum Continuation {
@@ -116,7 +118,7 @@ struct Pair<'a> {
 impl Pair<'_> {
     /// The name of its `task` for the operator.
     fn named(&self, task: &str) -> String {
-        self.above.iter().map(|above| format!("{above} > ")).collect::<String>() + task
+        self.above.iter().map(|above| format!("{above}{BELOW}")).collect::<String>() + task
     }
 
     /// The beginning of the ids of its choices.
@@ -200,12 +202,34 @@ impl FleetService {
         if !planning.view.choices.is_empty() && planning.view.refusal.is_empty() {
             planning.view.refusal = fleet_protocol::retries::open_choices(&planning.view.choices);
         }
+        if order.is_preview && !order.continues() && planned.plan.restarts_children {
+            let mut lost = Box::pin(self.steps_of_children(rows, job)).await?;
+            let view = &mut planning.view;
+            lost.retain(|steps| view.kept.iter().chain(&view.kept_later).all(|kept| kept.task != steps.task));
+            view.repeated.extend(lost);
+        }
         planning.view.from_beginning = planned.plan.is_empty();
         if planned.plan.is_empty() && (order.start != Start::Failure || !planned.plan.needs_journal()) {
             return Ok(Planned { plan: planning.view, continuation: Continuation::None });
         }
         let own = Box::new(planning.journal(&pair, planned));
         Ok(Planned { plan: planning.view, continuation: Continuation::Drafts { own, children: planning.children } })
+    }
+
+    /// The finished steps of the unfinished child jobs of the job with `rows`: those that `new_job` would keep if it continued.
+    async fn steps_of_children(&self, rows: &Rows, new_job: JobId) -> Result<Vec<v1::RetrySteps>, Error> {
+        let order = RetryOrder::plain(Start::Failure).previewed();
+        let new = self.new_job(rows, new_job, &order).await?;
+        match Box::pin(self.plan_retry(rows, &new, &order)).await {
+            Ok(Planned { plan, .. }) => {
+                Ok(plan.kept.into_iter().chain(plan.kept_later).filter(|steps| steps.task.contains(BELOW)).collect())
+            }
+            // A child job that cannot continue can still start from its beginning.
+            Err(error) if !error.kind.is_retryable() => {
+                Ok(vec![v1::RetrySteps { task: "the steps of its child jobs".to_owned(), count: 1 }])
+            }
+            Err(error) => Err(error),
+        }
     }
 
     /// The interpreter of `job` before its first record.
