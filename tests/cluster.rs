@@ -33,6 +33,7 @@ mod scheduled_times;
 mod schedules;
 mod site_removal;
 mod sites;
+mod takeover;
 mod ticks;
 pub(crate) mod transfers;
 mod triggers;

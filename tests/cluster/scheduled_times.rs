@@ -135,3 +135,22 @@ async fn settings_without_an_effect_get_a_note_or_a_refusal() {
         assert_eq!(created.code, Some(code), "{created:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python 3.11"]
+async fn code_of_a_backfill_sees_each_night() {
+    let cluster = Cluster::start("backfill-code", 1, 2).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let file = cluster.root().join("closing.py");
+    let source = "from fleet_workflows import workflow\n\n@workflow('shop/closing', version='1.2.3')\ndef closing(job):\n    \
+                  return [job.scheduled_at.date().isoformat(), job.site, job.version]\n";
+    std::fs::write(&file, source).unwrap();
+    operator.until_accepted(&["schedule", "create", "s", file.to_str().unwrap(), "--cron", "0 0 1,2 1 *"]).await;
+
+    operator.must(&words("schedule backfill s --from 2026-01-01T00:00:00Z --to 2026-01-03T00:00:00Z")).await;
+
+    for (job, day) in completed(&operator, 2).await.iter().zip(["2026-01-01", "2026-01-02"]) {
+        let job = operator.json(&["job", "get", &text(&job["jobId"])]).await;
+        assert_eq!(job["output"], serde_json::json!([day, job["site"], "1.2.3"]));
+    }
+}

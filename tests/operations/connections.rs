@@ -2,6 +2,7 @@
 
 mod agent;
 mod approvals;
+mod gate;
 pub(crate) mod oauth;
 
 use std::sync::atomic::{AtomicBool, Ordering};

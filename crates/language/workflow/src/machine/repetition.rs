@@ -110,7 +110,10 @@ fn is_held_back(error: &ErrorObject) -> bool {
 pub fn is_early_refusal(error: &ErrorObject) -> bool {
     // A program may have met such a refusal, and ends with only an exit code.
     let is_exit = error.title.as_deref() == Some("process failed");
-    is_exit || is_unsent(error) || is_held_back(error) || error.response.is_some() && EARLY_REFUSALS.contains(&error.status)
+    is_exit
+        || is_unsent(error)
+        || is_held_back(error)
+        || error.response.is_some() && EARLY_REFUSALS.contains(&error.status)
 }
 
 #[cfg(test)]

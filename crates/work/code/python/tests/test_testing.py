@@ -42,6 +42,13 @@ READ = {"read": {"text": "bill"}}
 
 
 class Helper(unittest.TestCase):
+    def test_job_has_its_scheduled_time_site_and_version(self):
+        origin = flow(lambda job: [job.scheduled_at and job.scheduled_at.isoformat(), job.site, job.version])
+        night = datetime.fromisoformat("2027-01-01T00:00:00+00:00")
+
+        self.assertEqual(testing.run(origin).output, [None, "local", "1.0.0"])
+        self.assertEqual(testing.run(origin, scheduled_at=night, site="b1").output, [night.isoformat(), "b1", "1.0.0"])
+
     def test_given_results_and_retries_lead_to_the_output(self):
         outcome = run_invoice(results=READ | {"large": None})
         self.assertEqual((outcome.output, list(outcome.requests)), ("bill-s", ["read", "large", "book"]))

@@ -179,3 +179,10 @@ test('values that JSON would change are refused with their place', () => {
   const text = '{"__proto__":{"a":1e+300},"b":"😀"}';
   assert.equal(JSON.stringify(toJson({ ...JSON.parse(text), c: undefined }, 'it')), text);
 });
+
+test('a job has its scheduled time, site and version', async () => {
+  const origin = (job: Job) => [job.scheduledAt?.getTime() ?? null, job.site, job.version];
+
+  assert.deepEqual((await runBody(origin)).output, [null, 'local', '1.0.0']);
+  assert.deepEqual((await runBody(origin, { scheduledAt: new Date(7), site: 'b1' })).output, [7, 'b1', '1.0.0']);
+});

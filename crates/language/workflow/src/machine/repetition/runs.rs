@@ -92,7 +92,9 @@ impl Machine {
 
     /// The task `id` has made its request at `path`. Withdraws that, and returns false, if an earlier run decides its outcome.
     pub(in crate::machine) fn begin_run(&mut self, id: ActivationId, safety: Safety, path: &EffectPath) -> bool {
-        let mut run = OpenRun { safety, intake: self.state.intakes,
+        let mut run = OpenRun {
+            safety,
+            intake: self.state.intakes,
             asked: None,
             key: None,
             was_unanswered: false,
