@@ -13,13 +13,25 @@ fn checksum(text: &str) -> u32 {
     text.bytes().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
 }
 
+/// Release 0.6.0 has added these settings to every file.
+fn remove_rules_for_repetition(document: &mut Value) {
+    let settings = document["metadata"]["fleet"].as_object_mut().expect("an object");
+    let rules = ["onLost", "repeat", "catchLost"].map(|name| settings.shift_remove(name));
+    assert_eq!(rules, [Some("retry".into()), Some("all".into()), Some(true.into())]);
+    if settings.is_empty() {
+        document.as_object_mut().expect("an object").shift_remove("metadata");
+    }
+}
+
 #[test]
 fn unchanged_file_converts_to_the_text_of_the_release() {
     let cases = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/suite/released.jsonl"));
     for line in cases.expect("the cases").lines() {
         let (nodes, edges, expected): (Value, String, u32) = serde_json::from_str(line).expect("a case");
         let converted = fleet_import::convert(graph(nodes, &edges).to_string().as_bytes()).expect("a known format");
-        let yaml = converted.expect("a valid file").yaml();
+        let mut converted = converted.expect("a valid file");
+        remove_rules_for_repetition(&mut converted.workflow["document"]);
+        let yaml = converted.yaml();
         assert_eq!(checksum(&yaml), expected, "{line}\n{yaml}");
     }
 }

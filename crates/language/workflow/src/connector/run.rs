@@ -290,7 +290,7 @@ impl<'a> Run<'a> {
             // A model that is overloaded or still loading rarely says for how long.
             let is_overloaded =
                 matches!(error.status, 503 | 529) && (asked_ms.is_some() || self.connector.name == MODELS);
-            let is_throttled = error.status == 429 || is_outage && is_overloaded && error.response.is_some();
+            let is_throttled = error.response.is_some() && (error.status == 429 || is_outage && is_overloaded);
 
             self.must_start_over = is_outage && step.starts_over;
             let goes_on = match is_throttled {

@@ -10,7 +10,7 @@
 //! A *run* is one request of a task, and what became of it. A *change* is a run that others may notice, such as a payment.
 //!
 //! - `runs` follows each run from its request to its end, and `memory` holds the runs for the next attempt of a `try`.
-//! - `attempts` decides whether that attempt can begin. `sessions` and `exports` take back what it must not see.
+//! - `attempts` decides whether that attempt can begin. `sessions`, `exports` and `clock` let it start as the failed one did.
 //! - `unanswered` keeps a `catch` from starting a fallback for a change that may have happened.
 //! - `agents` lets equal calls of a model's tools run once.
 //!
@@ -18,6 +18,7 @@
 
 mod agents;
 mod attempts;
+mod clock;
 mod exports;
 mod memory;
 mod runs;

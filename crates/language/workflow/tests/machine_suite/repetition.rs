@@ -172,6 +172,53 @@ fn only_a_catch_that_names_it_starts_a_fallback_after_an_unanswered_change() {
 }
 
 #[test]
+fn unanswered_change_prevents_the_fallback_also_if_later_attempts_fail_before_it() {
+    let tasks =
+        "- order: {try: [{look: {GET quote}}, {pay: {POST pay}}], catch: {retry: {}, do: [{other: {POST other}}]}}";
+    let outage = |name: &str, earlier| {
+        if (name, earlier) == ("quote", 0) { Reply::Ok(Value::Null) } else { Reply::Err(no_response()) }
+    };
+
+    assert_eq!(run(&mut job(tasks), outage).1, "quote pay quote quote quote");
+}
+
+#[test]
+fn changed_item_is_recognized_after_an_attempt_that_did_not_reach_it() {
+    let each = "{each: {for: {in: .}, do: [{look: {GET look}}, {pay: {POST pay}}, {ship: {POST ship}}]}}";
+    let mut job = job(&format!("- all: {{try: [{{list: {{GET open}}}}, {each}], catch: {{retry: {{}}}}}}"));
+    let outside = |name: &str, earlier| match (name, earlier) {
+        ("open", _) => Reply::Ok(json!([{"id": 1, "isCharged": earlier > 0}])),
+        ("look", 1) => Reply::Err(status(503)),
+        _ => busy_carrier(name, earlier),
+    };
+
+    assert_eq!(run(&mut job, outside).1, "open look pay ship open look open look ship");
+}
+
+#[test]
+fn time_from_an_earlier_task_does_not_change_a_request() {
+    let tasks = "- all: {try: [{stamp: {set: {at: '${ now }'}}}, {look: {GET look, output: {as: $input}}}, {ship: {POST at/<.at>}}], \
+                 catch: {retry: {}}}";
+    let outside = |name: &str, earlier| busy_carrier(if name == "look" { name } else { "ship" }, earlier);
+
+    let (result, sent) = run(&mut job(tasks), outside);
+
+    assert_eq!((result, sent.split(' ').count()), (Ok(json!(1)), 4), "{sent}");
+}
+
+#[test]
+fn queue_retries_a_failing_program_more_than_once() {
+    let mut job = job("- export: {run: {shell: {command: export}}}");
+    for _ in 0..3 {
+        let (result, sent) =
+            run(&mut job, |_, _| Reply::Err(ErrorObject::standard("runtime", 500, "process failed", "exit code 1")));
+
+        assert_eq!((detail(result).as_str(), sent.as_str()), ("exit code 1", "program"));
+        assert!(job.retry_in_queue());
+    }
+}
+
+#[test]
 fn killed_program_says_what_happened_and_which_setting_repeats_it() {
     let killed_once = |_: &str, earlier| if earlier == 0 { Reply::Kill } else { Reply::Ok(Value::Null) };
 

@@ -78,12 +78,11 @@ impl Gates {
     /// Takes the `step` of the caller with this `ticket`.
     pub async fn pass(&self, name: &str, limits: Limits, ticket: Ticket, step: GateStep) -> Admission {
         let answer_by = Instant::now() + ANSWERED_WITHIN;
-        let mut is_first = true;
         loop {
             let changed = self.0.changed.notified();
             let admission = self.with_line(name, |line, now| line.take(limits, ticket, step, now));
             // A caller that only goes on waiting changes nothing for the others.
-            if std::mem::take(&mut is_first) && step != GateStep::Stay || admission == Admission::Granted {
+            if admission == Admission::Granted && step != GateStep::Stay {
                 self.0.changed.notify_waiters();
             }
 

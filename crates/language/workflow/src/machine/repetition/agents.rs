@@ -10,13 +10,15 @@ use crate::machine::Machine;
 use crate::machine::kept::item_digest;
 use crate::machine::state::ActivationId;
 
+const NOT_RUN: &str = "The tool has not run, because it runs only once for these arguments. Its earlier result was: ";
+
 /// The part of an activation in an agent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum AgentRole {
-    /// The agent itself: the results of its calls that have changed something, by their tool and arguments.
-    Agent(BTreeMap<String, Val>),
-    /// A running call: its tool and arguments, and the number of the job's changes before it.
-    Call(String, u64),
+    /// The agent itself: the results of its calls that have changed something, by their tool and arguments, and the last of these.
+    Agent { results: BTreeMap<String, Val>, latest: String },
+    /// A running call: its tool and arguments, and whether it has changed something.
+    Call(String, bool),
 }
 
 impl Machine {
@@ -27,16 +29,17 @@ impl Machine {
         let call = format!("{} {}", activation.task, item_digest(&activation.input));
 
         let role = self.state.activations.get(&agent).and_then(|agent| agent.progress.agent.as_deref());
-        if let Some(AgentRole::Agent(results)) = role
+        if let Some(AgentRole::Agent { results, latest }) = role
             && let Some(result) = results.get(&call).cloned()
         {
+            // A later call may have undone the first one, and the model must not believe that this one has restored it.
+            let result = if *latest == call { result } else { Val::text(format!("{NOT_RUN}{}", result.to_json())) };
             self.finish(id, result);
             return true;
         }
 
-        let changes = self.state.changes;
         if let Ok(activation) = self.activation_mut(id) {
-            activation.progress.agent = Some(Box::new(AgentRole::Call(call, changes)));
+            activation.progress.agent = Some(Box::new(AgentRole::Call(call, false)));
         }
         false
     }
@@ -44,13 +47,26 @@ impl Machine {
     /// The task `id` has completed with `output`. Its agent remembers that, if it is a call which has changed something.
     pub(super) fn note_call_result(&mut self, id: ActivationId, output: &Val) {
         let role = self.activation_mut(id).ok().and_then(|activation| activation.progress.agent.take());
-        let Some(AgentRole::Call(call, changes)) = role.map(|role| *role) else { return };
-        let agent = self.agent_of_call(id).filter(|_| self.state.changes != changes);
+        let Some(AgentRole::Call(call, true)) = role.map(|role| *role) else { return };
+        let agent = self.agent_of_call(id);
         let Some(agent) = agent.and_then(|agent| self.state.activations.get_mut(&agent)) else { return };
 
-        let role = agent.progress.agent.get_or_insert_with(|| Box::new(AgentRole::Agent(BTreeMap::new())));
-        if let AgentRole::Agent(results) = &mut **role {
-            results.insert(call, output.clone());
+        let mut results = match agent.progress.agent.take().map(|role| *role) {
+            Some(AgentRole::Agent { results, .. }) => results,
+            _ => BTreeMap::new(),
+        };
+        results.insert(call.clone(), output.clone());
+        agent.progress.agent = Some(Box::new(AgentRole::Agent { results, latest: call }));
+    }
+
+    /// The task `id` has changed something, or may have. So have the calls of tools around it.
+    pub(super) fn note_change_of_call(&mut self, id: ActivationId) {
+        let mut next = Some(id);
+        while let Some(outer) = next.and_then(|outer| self.state.activations.get_mut(&outer)) {
+            if let Some(AgentRole::Call(_, has_changed)) = outer.progress.agent.as_deref_mut() {
+                *has_changed = true;
+            }
+            next = outer.parent;
         }
     }
 

@@ -3,7 +3,7 @@
 //! A request finds its run by its task and the items of the loops around it, and not by its position. So a list may lose the
 //! items that are done, and two equal items stay two runs.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fleet_journal::kept::{EffectKey, Request};
 use serde::{Deserialize, Serialize};
@@ -83,6 +83,8 @@ pub(in crate::machine) struct Memory {
     /// `repeat: all`.
     pub(super) repeats_all: bool,
     pub(super) exports: Exports,
+    /// The latest value of `now` in each `set` task, by its place and loop items.
+    pub(super) set_clocks: BTreeMap<String, u64>,
     /// The lists of this attempt's loops. Their digests are computed only for a retry.
     pub(super) loops: Vec<Val>,
     /// The digests of the items in the loops of this attempt.
@@ -126,21 +128,25 @@ impl Memory {
         }
 
         self.digest_loops();
-        let is_gone = |item: &String| self.earlier_items.contains(item) && !self.items.contains(item);
-        let is_replaced =
-            |run: &Run| run.asked.place == asked.place && run.matters() && run.asked.request.items.iter().any(is_gone);
+        let is_replaced = |run: &Run| run.asked.place == asked.place && self.has_lost_item(run);
         let is_equal = |run: &Run| run.has_content_of(asked) && run.asked.request.position == asked.request.position;
 
         let equal = self.earlier.iter().position(|run| is_replaced(run) && is_equal(run));
         equal.map(|index| (index, false)).or_else(|| Some((self.earlier.iter().position(is_replaced)?, true)))
     }
 
+    /// Whether `run` is a change for an item that this attempt's loops no longer have.
+    fn has_lost_item(&self, run: &Run) -> bool {
+        let is_gone = |item: &String| self.earlier_items.contains(item) && !self.items.contains(item);
+        run.matters() && run.asked.request.items.iter().any(is_gone)
+    }
+
     /// The value that `now` had in the next remembered request for these loop `items`, of the task at `place` if that is given.
-    pub(super) fn clock_ms(&self, place: Option<&[TaskId]>, items: &[String]) -> Option<u64> {
+    pub(super) fn clock_ms(&self, place: Option<&Vec<TaskId>>, items: &[String]) -> Option<u64> {
         let is_next = |run: &&Run| {
             run.next(false) != Next::RunWithNewKey
                 && run.asked.request.items.ends_with(items)
-                && place.is_none_or(|place| run.asked.place == place)
+                && place.is_none_or(|place| run.asked.place == *place)
         };
         self.earlier.iter().find(is_next).map(|run| run.asked.clock_ms)
     }
@@ -148,7 +154,11 @@ impl Memory {
     /// Offers the runs of this attempt to the next one.
     pub(super) fn begin_attempt(&mut self) {
         self.digest_loops();
-        self.earlier_items.append(&mut self.items);
+        // While an item with a change is gone, the new ones stay under suspicion.
+        if !self.earlier.iter().any(|run| self.has_lost_item(run)) {
+            self.earlier_items.append(&mut self.items);
+        }
+        self.items.clear();
         self.has_read = false;
 
         self.end_attempts();
@@ -169,6 +179,7 @@ impl Memory {
         self.current.append(&mut inner.current);
         self.has_read |= inner.has_read;
         self.exports.append(inner.exports);
+        self.set_clocks.append(&mut inner.set_clocks);
         self.loops.append(&mut inner.loops);
         self.items.append(&mut inner.items);
         self.earlier_items.append(&mut inner.earlier_items);

@@ -138,7 +138,7 @@ impl Machine {
     }
 
     /// The task of `id`, followed by those that have called or extended it.
-    fn place_of(&self, id: ActivationId) -> Vec<TaskId> {
+    pub(super) fn place_of(&self, id: ActivationId) -> Vec<TaskId> {
         let activations = self.task_and_outer(id).filter_map(|id| self.state.activations.get(&id));
         let callers = activations.enumerate().filter(|(depth, outer)| {
             *depth == 0
@@ -168,7 +168,10 @@ impl Machine {
         // An attempt may pass through many finished tasks at once, which is no endless loop.
         self.entered = 0;
         crate::expr::begin_event();
-        self.state.changes += u64::from(earlier.safety.is_change() && earlier.last != Last::Failed);
+        if earlier.safety.is_change() && earlier.last != Last::Failed {
+            self.state.changes += 1;
+            self.note_change_of_call(id);
+        }
         self.state.needs_choice |= earlier.next(false) == Next::Ask;
 
         if let Ok(activation) = self.activation_mut(id) {
@@ -204,30 +207,6 @@ impl Machine {
     fn note_replaced(&mut self, path: &EffectPath) {
         if let Some(retried) = &mut self.retried {
             retried.replaced.extend(retried.waiting.take(path));
-        }
-    }
-
-    /// The value of `now` in the expressions of the task `id`.
-    pub(in crate::machine) fn clock_of(&self, id: Option<ActivationId>) -> u64 {
-        let own = id.and_then(|id| self.state.activations.get(&id)?.progress.clock_ms);
-        own.unwrap_or_else(|| self.clock_ms())
-    }
-
-    /// The task `id` was entered. If it may compute a request that an earlier attempt has made, it gets the time of that.
-    pub(in crate::machine) fn repeat_clock(&mut self, id: ActivationId) {
-        let memories = self.remembering(id).filter_map(|outer| self.memory(outer));
-        let mut memories = memories.filter(|memory| !memory.earlier.is_empty()).peekable();
-        let (Some(_), Ok(activation)) = (memories.peek(), self.activation(id)) else { return };
-
-        let is_set = matches!(self.workflow.tasks[activation.task].kind, Kind::Set(_));
-        let place = (!is_set).then(|| self.place_of(id));
-        let items = self.items_at(&EffectPath(activation.path.clone()));
-        let found = memories.find_map(|memory| memory.clock_ms(place.as_deref(), &items));
-        drop(memories);
-
-        if let (Some(clock_ms), Ok(activation)) = (found, self.activation_mut(id)) {
-            activation.progress.clock_ms = Some(clock_ms);
-            activation.started_ms = clock_ms;
         }
     }
 
@@ -305,7 +284,9 @@ impl Machine {
             Effect::Tool(request) if session.is_some() => {
                 error.is_lost() || is_timeout && !matches!(request.server.as_str(), "browser" | "desktop")
             }
-            _ if run.is_resumed && is_early_refusal(error) => return Some((Last::Unknown, has_no_answer(error))),
+            _ if run.is_resumed && run.safety == Safety::Keyed && is_early_refusal(error) => {
+                return Some((Last::Unknown, has_no_answer(error)));
+            }
             _ => return Some((Last::of_error(error), has_no_answer(error))),
         };
         Some((if is_lost { Last::Unknown } else { Last::Failed }, is_lost))
@@ -407,10 +388,7 @@ impl Machine {
         let is_unanswered = !self.is_child_task(id) && self.outcome_without_reply(id) == Last::Unknown;
         let is_unchecked = activation.progress.run.as_ref().is_some_and(|run| run.safety == Safety::Unchecked);
 
-        // A `try` may be waiting to repeat such a change.
-        let is_unanswered_run =
-            |run: &Run| !run.is_final && run.result.as_ref().is_err_and(|error| error.is_unanswered);
-        let waits = self.memory(id).is_some_and(|memory| memory.earlier.iter().any(is_unanswered_run));
+        let waits = self.waits_for_answer(id);
         Doubt {
             is_unanswered: is_unanswered || waits,
             unrepeatable: (is_unanswered && is_unchecked).then_some(activation.task),
@@ -466,7 +444,11 @@ impl Machine {
 
     /// Adds the ended `run` of the task `id` to the memory around it.
     fn remember(&mut self, id: ActivationId, mut run: OpenRun, last: Last, result: Result<Val, ErrorObject>) {
-        self.state.changes -= u64::from(run.safety.is_change() && last == Last::Failed);
+        match (run.safety.is_change(), last) {
+            (true, Last::Failed) => self.state.changes -= 1,
+            (true, _) => self.note_change_of_call(id),
+            (false, _) => {}
+        }
         let Some(asked) = run.asked.take() else { return };
         let path = &asked.request.path;
         let key = self.key_source(path, Some(&run)).unwrap_or_else(|| KeySource::Own(path.clone()));

@@ -123,7 +123,9 @@ fn is_reading_function(request: &ToolRequest) -> bool {
 
 /// A statement that changes data returns rows only with `RETURNING`, or as the call of a procedure.
 fn only_selects(sql: &str) -> bool {
-    let mut words = sql.split(|character: char| !character.is_alphanumeric() && character != '_');
+    let outside_texts = sql.split('\'').step_by(2);
+    let mut words =
+        outside_texts.flat_map(|part| part.split(|character: char| !character.is_alphanumeric() && character != '_'));
     !words.any(|word| ["returning", "call", "insert", "delete"].iter().any(|change| word.eq_ignore_ascii_case(change)))
 }
 
@@ -133,7 +135,7 @@ mod tests {
 
     #[test]
     fn query_that_returns_changed_rows_is_no_read() {
-        assert!(only_selects("SELECT call_id, deleted FROM orders FOR UPDATE"));
+        assert!(only_selects("SELECT call_id, deleted FROM orders WHERE kind = 'call' FOR UPDATE"));
         assert!(!only_selects("update orders set paid = true returning id"));
         assert!(!only_selects("CALL pay(7)"));
     }

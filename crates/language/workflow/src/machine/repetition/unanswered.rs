@@ -3,10 +3,12 @@
 
 use fleet_journal::error::{canonical_type, is_type};
 
+use super::memory::Run;
 use crate::dsl::error::ErrorFilter;
 use crate::machine::Machine;
 use crate::machine::event::ErrorObject;
 use crate::machine::plan::TaskId;
+use crate::machine::state::ActivationId;
 
 /// The status of all errors without a response, so a filter for it does not single them out.
 const NO_RESPONSE_STATUS: i64 = 500;
@@ -65,6 +67,17 @@ impl Machine {
         let advice = self.advice_after_loss(task);
         error.detail.get_or_insert_default().push_str(&advice);
         if is_type(&error, "timeout") { error } else { with_type_lost(&error) }
+    }
+
+    /// Whether the task `id` is a `try` that has not yet repeated an unanswered change.
+    pub(super) fn waits_for_answer(&self, id: ActivationId) -> bool {
+        let is_unanswered = |run: &Run| !run.is_final && run.result.as_ref().is_err_and(|error| error.is_unanswered);
+        self.memory(id).is_some_and(|memory| memory.earlier.iter().any(is_unanswered))
+    }
+
+    /// The `error` of an attempt of the `try` with the activation `id`. It may have failed before it reached such a change.
+    pub(in crate::machine) fn with_earlier_doubt(&mut self, id: ActivationId, error: ErrorObject) -> ErrorObject {
+        self.with_doubt(error, Doubt { is_unanswered: self.waits_for_answer(id), unrepeatable: None })
     }
 
     /// The words about a run of `task` that may have had its effect, and does not run again.

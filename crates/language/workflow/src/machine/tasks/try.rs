@@ -160,6 +160,7 @@ impl Machine {
             self.fault(id, error);
             return;
         }
+        error = self.with_earlier_doubt(id, error);
         // Store the error first, because the expressions below may read it.
         if let Some(trial) = self.trial_mut(id) {
             trial.error = Some(error.clone());

@@ -11,6 +11,7 @@ use crate::connections::Settings;
 /// A caller that has not asked for this long is gone, for example with its robot.
 const WAITS_FOR: Duration = Duration::from_secs(3);
 pub(super) const SENDS_FOR: Duration = Duration::from_secs(10);
+const EXPIRES_EVERY: Duration = Duration::from_millis(500);
 /// The longest pause that a server can cause.
 const PAUSE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -53,6 +54,8 @@ pub(super) struct Line {
     next_start: Option<Instant>,
     /// After a throttled request: how many may run at once. It begins at one, and grows with each request that gets through.
     window: Option<usize>,
+    /// When it last looked for callers that are gone.
+    expired_at: Option<Instant>,
 }
 
 impl Line {
@@ -62,6 +65,10 @@ impl Line {
     }
 
     pub(super) fn expire(&mut self, now: Instant) {
+        if self.expired_at.is_some_and(|last| now < last + EXPIRES_EVERY) {
+            return;
+        }
+        self.expired_at = Some(now);
         self.waiting.retain(|_, gone_at| now < *gone_at);
         self.sending.retain(|_, gone_at| now < *gone_at);
     }
