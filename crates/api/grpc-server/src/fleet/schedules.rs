@@ -220,17 +220,12 @@ impl FleetService {
         for command in commands.into_iter().flatten() {
             self.propose_schedule(command, &operation).await?;
         }
-        if let Some(before) = &existing {
-            Box::pin(self.keep_waiting_times(&request.name, before)).await?;
-        }
+        Box::pin(self.keep_waiting_times(&request.name, existing.as_ref())).await?;
         if follows {
             self.update_follower(&self.catalogs.catalog().workflows(None), &request.name).await?;
         }
-        Ok(v1::PutScheduleResponse {
-            schedule: Some(self.schedule_now(request.name).await?),
-            result: result.to_owned(),
-            was_paused: false,
-        })
+        let schedule = Some(self.schedule_now(request.name).await?);
+        Ok(v1::PutScheduleResponse { schedule, result: result.to_owned(), was_paused: false })
     }
 
     /// Removes the schedule that an earlier version of a workflow created.
@@ -419,7 +414,7 @@ impl FleetService {
         };
         self.propose_schedule(command, &format!("{word} schedule `{name}`")).await?;
         if action == v1::ScheduleAction::Pause {
-            Box::pin(self.keep_waiting_times(&name, &schedule)).await?;
+            Box::pin(self.keep_waiting_times(&name, Some(&schedule))).await?;
         }
         let is_deleted = action == v1::ScheduleAction::Delete;
         let schedule = if is_deleted { None } else { Some(self.schedule_now(name).await?) };

@@ -17,7 +17,8 @@ use crate::fleet::FleetService;
 
 impl FleetService {
     /// Gives a backfill to the times that waited `before` the schedule was paused or got other times.
-    pub(super) async fn keep_waiting_times(&self, name: &str, before: &Schedule) -> Result<(), Error> {
+    pub(super) async fn keep_waiting_times(&self, name: &str, before: Option<&Schedule>) -> Result<(), Error> {
+        let Some(before) = before else { return Ok(()) };
         let mut times = self.dropped_times(name, before)?;
         let Some(first) = times.first().copied() else { return Ok(()) };
         let beyond = times.get(BACKFILL_TIMES_MAX).copied();
