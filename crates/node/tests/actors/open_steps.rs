@@ -26,10 +26,13 @@ async fn cut_off_in_step(words: &str) -> (Fleet, JobId, Run) {
     let mut fleet = Fleet::start_severable(2, &[]).await;
     fleet.log.commit(Action::Gate { version: COMMAND_VERSION }).await.unwrap().accepted().unwrap();
     fleet.kill(2).await;
+    // The job must not be assigned to the session of the killed process.
+    sleep(LEASE * 2).await;
     start_robot(&mut fleet, 2).await;
 
     let job = fleet.submit(1, words).await;
     let run = fleet.effects.next().await;
+    assert_eq!(fleet.log.job(job).attempt, 1);
     fleet.sever(2);
     (fleet, job, run)
 }
@@ -58,7 +61,7 @@ async fn step_finishes_whenever_it_ends_during_the_outage() {
 
         fleet.restore(2);
         finish(&fleet, job).await;
-        assert_eq!(fleet.log.job(job).lost, 0);
+        assert_eq!(fleet.log.job(job).lost, 0, "after {ends_after:?}: {:?}", fleet.log.job(job));
     }
 }
 
