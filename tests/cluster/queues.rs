@@ -87,7 +87,7 @@ async fn refused_payment_is_retried_then_resolved() {
     until_state(&cluster.client(), id, "dead_lettered").await;
     let keys: Vec<String> = recorder.of_step("pay").into_iter().map(|request| request.key).collect();
     assert_eq!(keys.len(), 3, "{keys:?}");
-    assert_eq!(keys.iter().collect::<BTreeSet<_>>().len(), 3, "the server responded, so each attempt has its own key");
+    assert_eq!(keys.iter().collect::<BTreeSet<_>>().len(), 1, "after a 5xx the payment may have happened");
 
     let listed = async |more: &[&str]| {
         let list = operator.json(&[["deadletter", "list", "--queue", "payments"].as_slice(), more].concat()).await;

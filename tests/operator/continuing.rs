@@ -26,7 +26,7 @@ use crate::operator::jobs::until_state;
 struct Ledger {
     /// The idempotency key of each successful request, by its path.
     keys: BTreeMap<String, Vec<String>>,
-    /// The paths that fail.
+    /// The paths that fail for certain, so that their requests may be corrected.
     broken: BTreeSet<String>,
     /// The number of requests that succeed before one fails.
     fails_after: Option<usize>,
@@ -81,7 +81,7 @@ async fn receive(
     let fails = is_due || ledger.broken.contains(&label);
     ledger.fails_after = ledger.fails_after.and_then(|requests| requests.checked_sub(1));
     if fails {
-        return Err(StatusCode::INTERNAL_SERVER_ERROR);
+        return Err(StatusCode::UNPROCESSABLE_ENTITY);
     }
     let key = headers["idempotency-key"].to_str().expect("it is text").to_owned();
     ledger.keys.entry(label.clone()).or_default().push(key);

@@ -60,7 +60,7 @@ const COMMANDS: [&str; 20] = [
     "approval get JOB",
     "approval grant JOB",
     "job watch JOB",
-    "job retry JOB",
+    "job retry JOB --again",
     "submit FILE --queue TEAM",
     "queue add TEAM --data {}",
     "queue get TEAM",

@@ -140,15 +140,19 @@ async fn past(visit: &Visit, job: &Job) -> Result<(JobJournal, Vec<Approval>), E
     Ok((records?, approvals?))
 }
 
+/// Selects the latest deployed version of the workflow of `job`.
+fn latest_version(job: &Job) -> workflows::Which {
+    let (namespace, name) = job.workflow_name().split_once('/').unwrap_or_default();
+    workflows::Which { namespace: namespace.to_owned(), name: name.to_owned(), version: String::new() }
+}
+
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let which = || jobs::Which { job: visit.segment("job").to_owned() };
     let job = visit.read(jobs::GET, which()).await?;
-    let (namespace, name) = job.workflow_name().split_once('/').unwrap_or_default();
-    let latest = workflows::Which { namespace: namespace.to_owned(), name: name.to_owned(), version: String::new() };
     let (past, definition, deployed) = tokio::join!(
         Box::pin(past(&visit, &job)),
         Box::pin(visit.glance(jobs::DEFINITION, which())),
-        Box::pin(visit.glance(workflows::GET, latest)),
+        Box::pin(visit.glance(workflows::GET, latest_version(&job))),
     );
     let ((JobJournal { records, total, next, .. }, approvals), tab) = (past?, visit.query("tab"));
     let records: Vec<Record> = records.into_iter().map(Record::from).collect();

@@ -5,6 +5,7 @@ use fleet_replication::command::{Action, Next, QueueCommand, Refusal, Submission
 use fleet_store::record::batch::{Batch, BatchFile, BatchRow, RowPlace, RowState};
 use fleet_store::record::queue::NoRetryStatuses;
 use fleet_store::record::{Content, QueueRules, Resolution, ResolutionKind, Terms};
+use fleet_store::since;
 use fleet_store::state::{batches, queues};
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
@@ -68,6 +69,7 @@ fn site_with_failures() -> TestSite {
 #[test]
 fn continued_row_gets_its_corrected_cells() {
     let mut site = site_with_failures();
+    site.must(Action::Gate { version: since::CONTINUED_ROWS });
     let submission = Submission { input: Content::inline(r#"{"id":7}"#), ..retry(2, Some(1)) };
     site.must(action(QueueCommand::Submit { submission: submission.clone(), terms: terms(), kept_records: None }));
     let stored = |site: &TestSite| batches::row(&site.reader(), place(2)).unwrap().unwrap().cells;
