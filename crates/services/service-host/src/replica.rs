@@ -90,7 +90,7 @@ impl Runner {
             let end = if order.has_exited {
                 End::Failed(Failure { exit_code: Some(0), ..Failure::default() })
             } else {
-                self.attempt().await
+                Box::pin(self.attempt()).await
             };
             let pause = match end {
                 End::Stopped => break,
