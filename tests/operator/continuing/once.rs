@@ -102,6 +102,14 @@ async fn corrected_rows_keep_their_payments() {
     assert_eq!(add(&operator, "named", flags, &rows.replace("refused-3", "shop")).await.code, Some(0));
     assert_eq!(["di", "ed", "shop"].map(|label| service.count(label)), [1, 1, 2]);
     assert_eq!(operator.json(&words("queue rows named")).await["batch"]["refused"], 0);
+
+    // After a correction of its reference, the original row still does not run again.
+    let rows = "pay,ship\nflo,refused-4\n";
+    add(&operator, "named", "--reference-field pay", rows).await;
+    let corrected = failed_rows(&cluster, &operator, "named").await.replace("flo,refused-4", "flora,depot");
+    assert_eq!(add(&operator, "named", "--keep pay", &corrected).await.code, Some(0));
+    add(&operator, "named", "--reference-field pay", rows).await;
+    assert_eq!(["flo", "flora", "depot"].map(|label| service.count(label)), [1, 0, 1]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

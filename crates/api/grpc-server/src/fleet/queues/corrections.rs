@@ -173,7 +173,9 @@ impl FleetService {
 
         self.keep_cells(new_job, &item).await?;
         let old_terms = queues::terms(&self.site.reader()?, failed).map_err(read_failed)?;
-        if old_terms.is_some_and(|terms| terms.reference != reference) {
+        // If steps have finished under the old reference, it must still keep the original row from running them again.
+        let has_finished_steps = [&plan.kept, &plan.kept_later, &plan.repeated].iter().any(|steps| !steps.is_empty());
+        if !has_finished_steps && old_terms.is_some_and(|terms| terms.reference != reference) {
             let resolution =
                 Resolution::of_operator(ResolutionKind::Retried(new_job), site_clock().now(), String::new());
             self.site
