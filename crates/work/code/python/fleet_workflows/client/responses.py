@@ -106,6 +106,7 @@ class JobRecord(TypedDict):
     continuedFrom: NotRequired[str | None]
     continuedAs: NotRequired[str | None]
     currentJob: NotRequired[str | None]
+    recalledFrom: NotRequired[str | None]
 
 
 class Rules(TypedDict):

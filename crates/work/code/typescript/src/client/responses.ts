@@ -96,6 +96,7 @@ export interface JobRecord {
   continuedFrom?: string | null;
   continuedAs?: string | null;
   currentJob?: string | null;
+  recalledFrom?: string | null;
 }
 
 /** The rules of a queue, named as in the queue itself. */
