@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::content::Content;
 
+/// The reason of a job that has lost its file. Every member writes this text into its state, so it must never change.
+pub const FILE_LOST: &str = "its file was changed or removed before the job began, so the reported content is gone";
+
 /// The totals of a schedule's waiting starts. It exists only while at least one waits.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Backlog {

@@ -1,5 +1,5 @@
-//! The retries that need `--again`: of a job that has completed or was retried before, and among many jobs, of one whose
-//! approval was denied.
+//! The retries that need `--again`: of a job that has completed, was retried before or has lost its file, and among many jobs,
+//! of one whose approval was denied.
 
 use fleet_core::error::APPROVAL_DENIED;
 use fleet_core::{Error, ErrorKind, JobId};
@@ -8,7 +8,8 @@ use fleet_protocol::retries::JOB_AGAIN;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::approval::ApprovalVerdict;
-use fleet_store::record::{Ending, JobState};
+use fleet_store::record::backlog::FILE_LOST;
+use fleet_store::record::{Ending, JobState, Reason};
 use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{approvals, jobs};
 use fleet_workflow::machine::event::ErrorObject;
@@ -22,17 +23,24 @@ pub(super) struct LatestRun {
     pub(super) id: JobId,
     /// `None` if it was deleted.
     pub(super) state: Option<JobState>,
+    /// Whether its file changed before it began. The present file has a job of its own.
+    has_lost_file: bool,
 }
 
 impl LatestRun {
     /// The last of the `retries` of the job `named`.
     pub(super) fn of(reader: &StateReader, named: JobId, retries: &[JobId]) -> Result<Self, Error> {
         let id = retries.last().copied().unwrap_or(named);
-        let state = listed(reader, id).map_err(read_failed)?.map(|row| match row {
+        let row = listed(reader, id).map_err(read_failed)?;
+        let has_lost_file = match &row {
+            Some(Listed::Here(job)) => matches!(&job.reason, Some(Reason::Text(text)) if text == FILE_LOST),
+            _ => false,
+        };
+        let state = row.map(|row| match row {
             Listed::Here(job) => job.state,
             Listed::Elsewhere(_, mirror) => mirror.standing.state,
         });
-        Ok(Self { named, id, state })
+        Ok(Self { named, id, state, has_lost_file })
     }
 
     /// Whether it is a retry that has not ended.
@@ -49,6 +57,9 @@ impl LatestRun {
     pub(super) fn choice(self) -> Option<v1::RetryChoice> {
         let reason = match (self.id == self.named, self.state) {
             (true, Some(JobState::Completed)) => "it has completed".to_owned(),
+            (true, _) if self.has_lost_file => {
+                "its file was changed or removed, so it would read a file that has another job".to_owned()
+            }
             (true, _) => return None,
             (false, Some(state)) => format!("it was already retried as job {}, which is {state}", self.id),
             (false, None) => format!("it was already retried as job {}", self.id),
@@ -67,6 +78,9 @@ impl LatestRun {
         let next_step = match self.leaves_no_work() {
             true => format!(
                 "Run `fleetctl job get {id}` for its result. To repeat its steps, add `--again` (the choice `{JOB_AGAIN}`)."
+            ),
+            false if self.has_lost_file => format!(
+                "Deliver the lost content under a new name. To read the present file anyway, add `--again` (the choice `{JOB_AGAIN}`)."
             ),
             false => format!("Run `fleetctl job retry {id}` to continue that job."),
         };
@@ -106,6 +120,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn job_that_has_lost_its_file_needs_a_choice() {
+        let id = JobId::from_bytes([1; 16]);
+        let latest = LatestRun { named: id, id, state: Some(JobState::DeadLettered), has_lost_file: true };
+
+        let plan = latest.refusal(latest.choice().expect("it needs a choice"));
+        assert!(plan.refusal.contains("its file") && plan.next_step.contains("`--again`"), "{plan:?}");
+    }
+
+    #[test]
     fn only_the_first_retry_of_a_failure_needs_no_choice() {
         let [named, retry] = [1, 2].map(|byte| JobId::from_bytes([byte; 16]));
         for (id, state, needs_choice, leaves_no_work) in [
@@ -117,7 +140,7 @@ mod tests {
             (retry, JobState::Running, true, true),
             (retry, JobState::Completed, true, true),
         ] {
-            let latest = LatestRun { named, id, state: Some(state) };
+            let latest = LatestRun { named, id, state: Some(state), has_lost_file: false };
             assert_eq!(
                 (latest.choice().is_some(), latest.leaves_no_work()),
                 (needs_choice, leaves_no_work),

@@ -11,7 +11,7 @@ use std::time::Duration;
 use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::numbered::Numbered;
-use fleet_store::record::backlog::{Backlog, Obstacle, WaitingStart};
+use fleet_store::record::backlog::{Backlog, FILE_LOST, Obstacle, WaitingStart};
 use fleet_store::record::{Content, EventPlace, JobState, OccurrenceResult, Reason, Schedule};
 use fleet_store::state::events::EVERY_TYPE;
 use fleet_store::state::tables::{BACKLOG_TIMES, BACKLOGS, DISCARDED_STARTS, WAITING_STARTS};
@@ -31,8 +31,6 @@ const SCHEDULES_PER_ENTRY_MAX: usize = 10;
 const STARTS_PER_ENTRY_MAX: usize = 100;
 /// The pause after the site has refused a job.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
-/// Every member writes this text into its state, so it must never change.
-const FILE_LOST: &str = "its file was changed or removed before the job began, so the reported content is gone";
 
 /// Moves the read position to `upto`. Each of the `starts` gets its job or waits, unless it is outside the schedule's life.
 pub(super) fn accept(
