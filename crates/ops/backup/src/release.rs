@@ -51,6 +51,8 @@ impl Restore {
 }
 
 /// Resumes what the restore has paused, and ends the hold. The record is deleted last, so a failed release can be repeated.
+///
+/// A schedule with waiting starts stays paused, because the lost site may have run them after the backup.
 pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
     let state = site.current_reader().await?;
     let restore = documents::get::<Restore>(&state, Restore::NAME)?.ok_or_else(|| {
@@ -58,8 +60,15 @@ pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
             .with_next_step("After `fleetctl site recover`, use `fleetctl site recover --release-hold`.")
     })?;
     let (now, mut actions) = (site_clock().now(), Vec::new());
+    let mut resumed = 0;
     for name in restore.schedules.iter().cloned() {
         let Some(schedule) = schedules::schedule(&state, &name).map_err(read_failed)? else { continue };
+        if schedule.is_paused && schedules::backlog(&state, &name).map_err(read_failed)?.is_some() {
+            tracing::warn!(schedule = %name, "a schedule stays paused, because its waiting starts may have run already");
+            continue;
+        }
+
+        resumed += 1;
         let next = match schedule.plan.timing {
             Timing::After(delay_ms) => Some(now.saturating_add(Duration::from_millis(delay_ms))),
             _ => next_tick(&schedule.plan, schedule.created_at, now)?,
@@ -81,5 +90,5 @@ pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
     changes.delete(&restore);
     changes.commit(site).await?;
     tracing::info!("the restored site is released");
-    Ok(restore.message())
+    Ok(v1::SiteRestore { schedules: resumed, ..restore.message() })
 }

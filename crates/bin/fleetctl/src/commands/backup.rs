@@ -16,6 +16,7 @@ use fleet_operations::{Nothing, backups};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use uuid::Uuid;
 
 use crate::error::Failure;
@@ -129,18 +130,36 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                  Reports can miss them. `fleetd restore` restores a lost site completely.",
             );
         }
-        Command::Release { site } => {
-            let client = client_of(session, &site_named(session, site.as_deref()).await?)?;
-            let releasing = client.call(BackupClient::release_restore, v1::ReleaseRestoreRequest {});
-            let restore = session.call(releasing).await?;
-            render::data(session.format, &Restore::from(&restore), String::new)?;
-            let v1::SiteRestore { schedules, triggers, .. } = restore;
-            render::say(&format!(
-                "The site starts jobs again. Resumed schedules: {schedules}. Enabled triggers: {triggers}."
-            ));
-        }
+        Command::Release { site } => release(session, site.as_deref()).await?,
     }
     Ok(())
+}
+
+/// Releases a restored site, and names the schedules that stay paused with waiting starts.
+async fn release(session: &Session, site: Option<&str>) -> Result<(), Failure> {
+    let client = client_of(session, &site_named(session, site).await?)?;
+    let releasing = client.call(BackupClient::release_restore, v1::ReleaseRestoreRequest {});
+    let restore = session.call(releasing).await?;
+    render::data(session.format, &Restore::from(&restore), String::new)?;
+    let v1::SiteRestore { schedules, triggers, .. } = restore;
+    render::say(&format!("The site starts jobs again. Resumed schedules: {schedules}. Enabled triggers: {triggers}."));
+
+    let mut page = String::new();
+    loop {
+        let request = v1::ListSchedulesRequest { page, ..v1::ListSchedulesRequest::default() };
+        let listed = session.call(client.call(FleetClient::list_schedules, request)).await?;
+        for v1::Schedule { name, waiting, .. } in listed.schedules.iter().filter(|one| one.paused && one.waiting > 0) {
+            render::say(&render::one_line(&format!(
+                "Schedule `{name}` stays paused, because its waiting starts may have run after the backup. \
+                 Run them with `fleetctl schedule resume {name}`, or add `--discard {waiting}` to drop them."
+            )));
+        }
+
+        if listed.next.is_empty() {
+            return Ok(());
+        }
+        page = listed.next;
+    }
 }
 
 /// Backs up each site. A failure at one site does not stop the others.
