@@ -43,11 +43,13 @@ impl Unpacked {
         let (actions, restore) = self.actions(&self.state()?)?;
         let founding = Founding { fleet, ..self.manifest.founding.clone() };
         let is_new_fleet = fleet != self.manifest.founding.fleet;
+        let restored_at = restore.restored_at;
         let changed = self.store.apply(self.group(), move |state| {
             if is_new_fleet {
                 remove_principals(state)?;
             }
             triggers::bequeath_files(state)?;
+            schedules::doubt_job_times(state, restored_at)?;
             // The node writes new gossip keys at its first start, which old nodes do not have.
             state.remove(&KEYRING, &())?;
             let site = fleet_store::record::Site { founding: Some(founding), ..jobs::site(state)? };

@@ -70,6 +70,19 @@ fn times_with_jobs_are_recorded_from_the_upgrade_on() {
 }
 
 #[test]
+fn times_between_a_backup_and_its_restore_are_unknown() {
+    let mut site = site_with(Overlap::Queue);
+    site.must(Action::Gate { version: since::WAITING_STARTS });
+    site.must(tick(FIRST, Some(FIRST + 1)));
+
+    site.store.apply(site.group, |state| schedules::doubt_job_times(state, Timestamp(FIRST + 2))).wait().unwrap();
+
+    let times = schedules::job_times(&site.reader(), NAME).unwrap();
+    let had_jobs = [FIRST, FIRST + 1, FIRST + 2].map(|time| times.had_job(Timestamp(time)));
+    assert_eq!(had_jobs, [Some(true), None, Some(false)]);
+}
+
+#[test]
 fn regular_tick_waits_for_one_job_of_a_backfill() {
     for overlap in [Overlap::Queue, Overlap::Skip, Overlap::CancelPrevious] {
         let mut site = site_with(overlap);

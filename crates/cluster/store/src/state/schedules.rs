@@ -1,16 +1,18 @@
 //! Queries about schedules: their rows, their due ticks, the events for which they wait, and their jobs.
 
+use fleet_core::limits::SCHEDULES_MAX;
 use fleet_core::{JobId, Timestamp};
 
-use super::queue;
 use super::tables::{
     BACKFILLS, BACKLOGS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, JOB_TIMES, SCHEDULED_JOBS,
     SCHEDULED_TIMES, SCHEDULES, STARTED_TICKS, TICKS, WAITING_STARTS,
 };
+use super::{jobs, queue};
+use crate::numbered::Numbered;
 use crate::record::backlog::{Backlog, Obstacle, WaitingStart};
 use crate::record::job_times::JobTimes;
 use crate::record::{Backfill, EventPlace, Overlap, Schedule, StartedTicks};
-use crate::{Error, StateRead};
+use crate::{Error, StateRead, StateTransaction, since};
 
 /// The schedule with this name.
 pub fn schedule(state: &impl StateRead, name: &str) -> Result<Option<Schedule>, Error> {
@@ -37,6 +39,21 @@ pub fn started_ticks(state: &impl StateRead, name: &str) -> Result<StartedTicks,
 /// The times for which a schedule has had jobs.
 pub fn job_times(state: &impl StateRead, name: &str) -> Result<JobTimes, Error> {
     Ok(state.get(&JOB_TIMES, &name.to_owned())?.unwrap_or_default().0)
+}
+
+/// Notes that any time before `restored_at` may have had a job, because a backup lacks the jobs that came after it.
+pub fn doubt_job_times(state: &mut StateTransaction<'_>, restored_at: Timestamp) -> Result<(), Error> {
+    // The upgrade of an older state does the same.
+    if jobs::site(state)?.gate < since::WAITING_STARTS {
+        return Ok(());
+    }
+
+    for (name, _) in list(state, None, usize::try_from(SCHEDULES_MAX).unwrap_or(usize::MAX))? {
+        let mut times = job_times(state, &name)?;
+        times.known_from_ms = times.known_from_ms.max(restored_at.0);
+        state.put(&JOB_TIMES, &name, &Numbered(times))?;
+    }
+    Ok(())
 }
 
 /// The totals of a schedule's waiting starts, if it has any.
