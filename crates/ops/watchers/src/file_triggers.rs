@@ -30,6 +30,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 
 use crate::WatchingNode;
+use fingerprint::Fingerprints;
 use listing::Listing;
 use memory::{FileMemory, NewFile};
 
@@ -82,6 +83,7 @@ struct Watcher {
 #[derive(Default)]
 struct Directory {
     memory: FileMemory,
+    fingerprints: Fingerprints,
     reported: Remembered<Arc<BTreeMap<Digest, SeenFile>>>,
     /// A listing that has not ended. A thread that hangs on a network directory must not be started again.
     listing: Option<JoinHandle<(Result<Listing, String>, Writers)>>,
@@ -160,7 +162,7 @@ impl Watcher {
                 let unsettled = directory.memory.unsettled(watch, now.1).filter(|_| is_free || has_warning);
                 let warning = Self::warning(&directory.memory, watch, now.1).filter(|_| is_free);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
-                self.report(&about, trigger, &new, &removed)
+                self.report(&about, trigger, &new, &removed, &mut directory.fingerprints)
                     .await
                     .err()
                     .or(listing.problem)
@@ -216,6 +218,7 @@ impl Watcher {
         trigger: &Trigger,
         new: &[NewFile],
         removed: &[Digest],
+        fingerprints: &mut Fingerprints,
     ) -> Result<(), String> {
         let lasting = |error: Error| if error.kind.is_retryable() { Ok(()) } else { Err(chain(&error)) };
         for some in removed.chunks(REMOVED_PER_REPORT) {
@@ -226,10 +229,15 @@ impl Watcher {
         }
         // The cooldown allows one event at a time.
         let new = if trigger.cooldown_ms > 0 { &new[..new.len().min(1)] } else { new };
+        fingerprints.keep_only(new);
         for some in new.chunks(REPORTS_AT_ONCE) {
-            let reports = some.iter().map(|file| async move {
-                // The robots of a shared directory have one list of files anyway.
-                let fingerprint = if about.node_id.is_empty() { None } else { fingerprint::of(file).await };
+            // The robots of a shared directory have one list of files anyway.
+            let ready = match about.node_id.is_empty() {
+                true => some.iter().map(|file| (file, None)).collect(),
+                false => fingerprints.of(some).await,
+            };
+            let has_slow_file = ready.len() < some.len();
+            let reports = ready.into_iter().map(|(file, fingerprint)| async move {
                 let request = v1::FireTriggerRequest {
                     event: self.event(&about.name, trigger, file),
                     file: Some(v1::TriggerFile {
@@ -245,8 +253,11 @@ impl Watcher {
             if let Some(error) = join_all(reports).await.into_iter().find_map(Result::err) {
                 return lasting(error);
             }
+            if has_slow_file {
+                break;
+            }
         }
-        Ok(())
+        fingerprints.slow_path().map_or(Ok(()), |path| Err(format!("{path} responds slowly")))
     }
 
     /// The event for a new file, JSON.

@@ -51,11 +51,23 @@ impl Report<'_> {
     }
 
     fn is_known_elsewhere(&self, scope: &Scope<'_, '_>, trigger: &Trigger) -> Result<bool, Halt> {
-        if self.fingerprint.is_empty() {
-            return Ok(false);
-        }
+        Ok(!self.equal_reports(scope, trigger)?.is_empty())
+    }
+
+    /// The reports of other robots about the same file. If one of two robots could not read it, its size and time decide.
+    fn equal_reports(&self, scope: &Scope<'_, '_>, trigger: &Trigger) -> Result<Vec<(NodeId, FileStart)>, Halt> {
         let rows = scope.transaction.scan(&FILE_STARTS, &(trigger.id, self.path), None, ROBOTS_COMPARED_MAX)?;
-        Ok(rows.iter().any(|((.., node), start)| *node != self.node && start.0.fingerprint == self.fingerprint))
+        let mut equal = Vec::new();
+        for ((.., node), Numbered(start)) in rows {
+            let is_equal = match self.fingerprint.is_empty() || start.fingerprint.is_empty() {
+                true => scope.transaction.get(&SEEN_FILES, &(trigger.id, node, self.path))? == Some(self.file),
+                false => start.fingerprint == self.fingerprint,
+            };
+            if is_equal && node != self.node {
+                equal.push((node, start));
+            }
+        }
+        Ok(equal)
     }
 
     /// Stores the file in place of its earlier state. `place` is its event, if that has a start.

@@ -117,6 +117,20 @@ fn equal_files_on_two_robots_are_one() {
 }
 
 #[test]
+fn file_that_one_robot_cannot_read_is_known_by_size_and_time() {
+    let unread = |number, node| {
+        let file = (node_id(node), Digest::of(b"orders.csv"), SeenFile { bytes: 1, modified_ms: 1 });
+        fire(number, Some("[]"), Some(file))
+    };
+    for (first, second) in [(report(1, 1, 1), unread(2, 2)), (unread(1, 1), report(2, 2, 1))] {
+        let mut site = upgraded_site();
+        assert_eq!(site.must(first), published(1));
+        assert_eq!(site.must(second), Outcome::Done);
+        assert_eq!(site.must(report(3, 3, 2)), published(2), "this file has another time");
+    }
+}
+
+#[test]
 fn poll_passes_on_its_cursor_and_keeps_its_error() {
     let mut site = TestSite::new();
     let end = |number| polling::step(number, PollStep::End { has_listed: true, error: String::new() });
