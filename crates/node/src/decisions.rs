@@ -8,7 +8,6 @@ pub mod policies;
 pub mod queue;
 pub mod queue_key;
 pub mod quotas;
-pub(crate) mod reach;
 pub mod retention;
 pub mod routing;
 pub mod schedules;

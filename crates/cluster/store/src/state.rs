@@ -20,6 +20,7 @@ pub mod moves;
 pub mod pause;
 pub mod queue;
 pub mod queues;
+pub mod reach;
 pub mod retention;
 pub mod runs;
 pub mod schedules;

@@ -11,13 +11,13 @@ use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_replication::Attention;
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Envelope, EventOrigin, Job, JobSpec, KeptEvent, Milestone, TaskMilestone};
+use fleet_store::state::reach::Reach;
 use fleet_store::state::{chains, events, jobs};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use crate::decisions::reach::Reach;
 use crate::decisions::session::HeldJob;
 use crate::ports::Group;
 use crate::watch::Watchers;

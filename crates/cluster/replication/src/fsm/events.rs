@@ -37,7 +37,7 @@ pub(super) fn receive(scope: &mut Scope<'_, '_>, publications: &[Publication]) -
         for Publication { type_name, key, .. } in publications {
             // Robots report their tasks only once.
             if TaskMilestone::of_type(type_name).is_none() && scope.transaction.get(&EVENT_KEYS, key)?.is_none() {
-                schedules::backlog::check_readers(scope, type_name)?;
+                schedules::backlog::check_readers(scope, type_name, None)?;
             }
         }
     }

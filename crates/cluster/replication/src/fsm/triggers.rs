@@ -11,7 +11,7 @@ mod polling;
 
 use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, TRIGGERS_MAX};
 use fleet_core::{Digest, NodeId};
-use fleet_store::record::{Awaited, Content, Schedule, Trigger, TriggerStats};
+use fleet_store::record::{Awaited, Content, EventOrigin, OriginKind, Schedule, Trigger, TriggerStats};
 use fleet_store::since;
 use fleet_store::state::events::EVERY_TYPE;
 use fleet_store::state::tables::{EVENT_KEYS, FILE_STARTS, LEFT_FILES, SEEN_FILES, TRIGGERS};
@@ -229,13 +229,16 @@ fn fire(
 
 /// Refuses an event that would get neither a job nor a waiting start. A trigger with a workflow never falls back to plain events.
 fn check_accepted(scope: &Scope<'_, '_>, name: &str, known: &Trigger) -> Result<(), Halt> {
-    schedules::backlog::check_readers(scope, &known.event_type)?;
+    let schedule = own_schedule(scope, name, known)?;
+    let namespace = schedule.as_ref().map(|own| own.plan.spec.workflow.namespace.clone()).unwrap_or_default();
+    let origin = EventOrigin { kind: OriginKind::Trigger, name: name.to_owned(), namespace };
+    schedules::backlog::check_readers(scope, &known.event_type, Some(&origin))?;
     if known.schedule.is_none() {
         return Ok(());
     }
 
     let changed = || ManagedObject::Schedule.changed(name);
-    let schedule = own_schedule(scope, name, known)?.ok_or_else(changed)?;
+    let schedule = schedule.ok_or_else(changed)?;
     let types = schedule.awaited_types(scope.site.gate);
     let is_awaited = types.iter().any(|awaited| *awaited == known.event_type || awaited == EVERY_TYPE);
     if !is_awaited || !schedule.plan.is_open(scope.now) {

@@ -12,8 +12,9 @@ use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::numbered::Numbered;
 use fleet_store::record::backlog::{Backlog, FILE_LOST, Obstacle, WaitingStart};
-use fleet_store::record::{Content, EventPlace, JobState, OccurrenceResult, Reason, Schedule};
+use fleet_store::record::{Content, EventOrigin, EventPlace, JobState, OccurrenceResult, Reason, Schedule};
 use fleet_store::state::events::EVERY_TYPE;
+use fleet_store::state::reach::Reach;
 use fleet_store::state::tables::{BACKLOG_TIMES, BACKLOGS, DISCARDED_STARTS, WAITING_STARTS};
 use fleet_store::state::{jobs, queue, schedules};
 use fleet_store::{Error, StateRead};
@@ -202,14 +203,25 @@ pub(super) fn check_at_most(scope: &Scope<'_, '_>, name: &str, count: u64) -> Re
     }
 }
 
-/// Refuses an event of this type if a schedule that reads it is full.
-pub(in crate::fsm) fn check_readers(scope: &Scope<'_, '_>, type_name: &str) -> Result<(), Halt> {
+/// Refuses an event of this type if a schedule that may receive it is full. Without a `trigger`, it is for the whole site.
+pub(in crate::fsm) fn check_readers(
+    scope: &Scope<'_, '_>,
+    type_name: &str,
+    trigger: Option<&EventOrigin>,
+) -> Result<(), Halt> {
     for (name, Numbered(backlog)) in all(scope)? {
         if !backlog.is_full() {
             continue;
         }
-        let types = load(scope, &name)?.awaited_types(scope.site.gate);
-        if types.iter().any(|awaited| awaited == type_name || awaited == EVERY_TYPE) {
+        let schedule = load(scope, &name)?;
+        let types = schedule.awaited_types(scope.site.gate);
+        let is_awaited = types.iter().any(|awaited| awaited == type_name || awaited == EVERY_TYPE);
+        if !is_awaited || !schedule.plan.is_open(scope.now) {
+            continue;
+        }
+
+        let is_own = trigger.is_some_and(|trigger| trigger.name == name);
+        if is_own || Reach::of(&schedule.plan.spec).receives(scope.transaction, trigger)? {
             return Err(Refusal::BacklogFull(backlog.count).into());
         }
     }

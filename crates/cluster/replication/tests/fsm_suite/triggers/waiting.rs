@@ -1,20 +1,21 @@
 //! Waiting starts: the upgrade, their limit, files that change, the cursor of a poll, and stored bytes.
 
 use fleet_core::limits::WAITING_STARTS_BYTES_MAX;
-use fleet_core::{Digest, JobId};
+use fleet_core::{Digest, JobId, Timestamp};
 use fleet_replication::command::{Action, Outcome, PollStep, Publication, Refusal, ScheduleCommand, TriggerCommand};
 use fleet_store::numbered::{Added, Numbered};
 use fleet_store::record::backlog::{Backlog, WaitingStart};
 use fleet_store::record::poll::PollPosition;
 use fleet_store::record::trigger::{AddedFiring, FileStart};
-use fleet_store::record::{Content, JobState, SeenFile};
+use fleet_store::record::{AccessKind, AccessRow, Content, EventPlace, JobState, Overlap, Payload, SeenFile};
+use fleet_store::state::tables::ACCESS;
 use fleet_store::state::{jobs, schedules};
 use fleet_store::{codec, since};
 
 use super::{
     ID, NAME, SCHEDULE, TYPE, command, enable, fire, polling, published, put_schedule, site_with_schedule, trigger,
 };
-use crate::fsm_suite::schedules::command as schedule_command;
+use crate::fsm_suite::schedules::{self as other, command as schedule_command};
 use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, node_id};
 
 const UPGRADE: Action = Action::Gate { version: since::WAITING_STARTS };
@@ -85,6 +86,37 @@ fn full_schedule_refuses_senders_until_it_has_room() {
     site.must(Action::FireTimers);
     assert_eq!(jobs::blob_uses(&site.reader(), digest).unwrap(), 0);
     check_consistency(&site.reader());
+}
+
+#[test]
+fn full_schedule_refuses_only_events_that_it_may_receive() {
+    let mut site = upgraded_site();
+    let mut plan = other::plan(other::on(&[]), Overlap::Queue);
+    plan.spec.workflow.namespace = "shop".to_owned();
+    site.must(other::put(plan.clone(), None, true));
+    site.must(schedule_command(ScheduleCommand::Pause { name: other::NAME.to_owned(), is_paused: true, next: None }));
+    site.must(Action::Publish(Box::new(Publication { type_name: "other".to_owned(), ..publication(9) })));
+    let (from, upto) = (EventPlace(0), EventPlace(1));
+    let jobs = vec![(upto, Content::Blob { digest: Digest::of(b"large"), length: WAITING_STARTS_BYTES_MAX })];
+    site.must(schedule_command(ScheduleCommand::Events {
+        name: other::NAME.to_owned(),
+        id: other::ID,
+        from,
+        upto,
+        jobs,
+    }));
+    assert_eq!(site.refused(fire(1, Some("[]"), None)), Refusal::BacklogFull(1));
+
+    // With this key, the namespace belongs to a team, which does not receive the trigger's events.
+    let key = AccessRow { value: Payload::from(r#"{"scope":{"namespaces":["shop"]}}"#), created_at: Timestamp(1) };
+    let row = (AccessKind::Key.number(), "1".to_owned());
+    site.store.apply(site.group, move |state| state.put(&ACCESS, &row, &key)).wait().unwrap();
+    site.must(fire(1, Some("[]"), None));
+    assert_eq!(site.refused(Action::Publish(Box::new(publication(2)))), Refusal::BacklogFull(1));
+
+    plan.ends_at = Some(Timestamp(0));
+    site.must(other::put(plan, None, false));
+    site.must(Action::Publish(Box::new(publication(2))));
 }
 
 #[test]

@@ -13,6 +13,7 @@ use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::{
     Content, Envelope, EventOrigin, EventPlace, Milestone, OriginKind, Payload, Schedule, TaskMilestone, Timing,
 };
+use fleet_store::state::reach::Reach;
 use fleet_store::state::{children, events, jobs, queues, schedules, triggers};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::consumption::Consumption;
@@ -20,7 +21,6 @@ use fleet_workflow::machine::on_big_stack;
 use tokio::sync::Notify;
 
 use super::RETRY_AFTER;
-use crate::decisions::reach::Reach;
 use crate::execution::site_events::StoredPage;
 use crate::ports::Group;
 

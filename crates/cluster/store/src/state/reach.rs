@@ -7,13 +7,13 @@
 //! A caller that may not deploy can choose any namespace for a file of its own. In a site with teams, such a definition
 //! receives none of these events.
 
-use fleet_store::record::{EventOrigin, JobSpec, OriginKind};
-use fleet_store::state::access;
-use fleet_store::{Error, StateRead};
+use super::access;
+use crate::record::{EventOrigin, JobSpec, OriginKind};
+use crate::{Error, StateRead};
 
 /// The events for the jobs of a namespace.
 #[derive(Debug, Default)]
-pub(crate) struct Reach {
+pub struct Reach {
     namespace: String,
     /// Whether somebody who may deploy to the namespace has brought the definition.
     is_vouched: bool,
@@ -23,13 +23,13 @@ pub(crate) struct Reach {
 
 impl Reach {
     /// For the jobs with `spec`.
-    pub(crate) fn of(spec: &JobSpec) -> Self {
+    pub fn of(spec: &JobSpec) -> Self {
         let is_vouched = spec.principal.may_use_secrets();
         Self { namespace: spec.workflow.namespace.clone(), is_vouched, scopes: None }
     }
 
     /// Whether the jobs receive an event from `origin`. An earlier release stored events without one, for the whole site.
-    pub(crate) fn receives(&mut self, state: &impl StateRead, origin: Option<&EventOrigin>) -> Result<bool, Error> {
+    pub fn receives(&mut self, state: &impl StateRead, origin: Option<&EventOrigin>) -> Result<bool, Error> {
         let is_open = |owner: &&String| self.is_vouched && **owner == self.namespace;
         let Some(owner) = origin.and_then(owner_of).filter(|owner| !is_open(owner)) else { return Ok(true) };
         let scopes = match &mut self.scopes {
@@ -52,11 +52,11 @@ fn owner_of(origin: &EventOrigin) -> Option<&String> {
 #[cfg(test)]
 mod tests {
     use fleet_core::{GroupId, Timestamp};
-    use fleet_store::Store;
-    use fleet_store::record::{AccessKind, AccessRow, Payload};
-    use fleet_store::state::tables::ACCESS;
 
     use super::*;
+    use crate::Store;
+    use crate::record::{AccessKind, AccessRow, Payload};
+    use crate::state::tables::ACCESS;
 
     #[test]
     fn namespace_receives_what_all_its_readers_may_read() {
