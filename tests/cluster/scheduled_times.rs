@@ -74,6 +74,9 @@ async fn new_end_of_a_schedule_keeps_its_waiting_times() {
     let changed = operator.json(&words("schedule set s --every 1h")).await;
     assert_eq!(changed["notes"][0], format!("the times that waited since {waiting} run as a backfill"));
     assert_eq!(changed["schedule"]["backfill"]["next"], waiting);
+
+    let refused = operator.run(&words("schedule delete s")).await;
+    assert!(refused.stderr.contains("--discard"), "{refused:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -239,7 +239,9 @@ impl FleetService {
             return Ok(v1::PutScheduleResponse { result: "none".to_owned(), ..v1::PutScheduleResponse::default() });
         }
         let next_step = format!("Run `fleetctl schedule delete {name}` when no starts wait, or add `--discard` to it.");
-        let deleted = match existing.map_or(Ok(()), |existing| waiting_times::check_deletion(&name, existing, 0)) {
+        let checked =
+            existing.map_or(Ok(()), |existing| waiting_times::check_deletion(&self.site.reader()?, &name, existing, 0));
+        let deleted = match checked {
             Ok(()) => self.propose_schedule(ScheduleCommand::Delete { name, only_deployed: true }, operation).await,
             refused => refused,
         };
@@ -396,7 +398,7 @@ impl FleetService {
                 ("trigger", ScheduleCommand::Trigger { name: name.clone(), job })
             }
             v1::ScheduleAction::Delete => {
-                waiting_times::check_deletion(&name, &schedule, request.discard)?;
+                waiting_times::check_deletion(&reader, &name, &schedule, request.discard)?;
                 self.discard_starts(&name, request.discard).await?;
                 ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
             }

@@ -8,8 +8,8 @@ use fleet_node::decisions::schedules::{past_ticks, waiting_ticks};
 use fleet_replication::command::{Refusal, ScheduleCommand};
 use fleet_site_access::read_failed;
 use fleet_store::record::{CatchUp, Schedule, Timing};
-use fleet_store::since;
 use fleet_store::state::{jobs, schedules};
+use fleet_store::{StateReader, since};
 use uuid::Uuid;
 
 use super::find;
@@ -74,8 +74,15 @@ fn due_times(schedule: &Schedule, now: Timestamp) -> Result<Vec<Timestamp>, Erro
 }
 
 /// Refuses to delete a schedule for which more times wait than the operator wants to `discard`.
-pub(super) fn check_deletion(name: &str, schedule: &Schedule, discard: u64) -> Result<(), Error> {
-    let count = if catches_up(schedule) { waiting_ticks(schedule, site_clock().now())? } else { 0 };
+pub(super) fn check_deletion(reader: &StateReader, name: &str, schedule: &Schedule, discard: u64) -> Result<(), Error> {
+    if !catches_up(schedule) {
+        return Ok(());
+    }
+
+    // A pause or other times have moved the waiting times into the backfill.
+    let backfill = schedules::backfill(reader, name).map_err(read_failed)?;
+    let moved = backfill.map_or(0, |backfill| backfill.waiting.len() as u64);
+    let count = waiting_ticks(schedule, site_clock().now())? + moved;
     if count <= discard {
         return Ok(());
     }
