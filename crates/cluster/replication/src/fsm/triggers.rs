@@ -52,7 +52,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Resu
             let known = load_exact(scope, name, *id)?;
             let mut outcome = Outcome::Unchanged;
             for path in paths {
-                if files::forget(scope, name, &known, *node, *path)? {
+                if files::remove(scope, name, &known, *node, *path)? {
                     outcome = Outcome::Done;
                 }
             }

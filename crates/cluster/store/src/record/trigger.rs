@@ -314,6 +314,9 @@ pub struct FileStart {
     /// The place of its event, if the trigger's schedule has accepted a start for this robot's report.
     #[prost(uint64, optional, tag = "2")]
     pub place: Option<u64>,
+    /// The ids of the other robots that have seen this file disappear. If one of them finds it again, it is a new file.
+    #[prost(bytes = "vec", repeated, tag = "3")]
+    pub gone_at: Vec<Vec<u8>>,
 }
 
 /// The [numbered fields](crate::numbered) of the command that fires a trigger.

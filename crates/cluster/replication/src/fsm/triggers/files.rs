@@ -51,7 +51,8 @@ impl Report<'_> {
     }
 
     fn is_known_elsewhere(&self, scope: &Scope<'_, '_>, trigger: &Trigger) -> Result<bool, Halt> {
-        Ok(!self.equal_reports(scope, trigger)?.is_empty())
+        let own_id = self.node.as_bytes().to_vec();
+        Ok(self.equal_reports(scope, trigger)?.iter().any(|(_, start)| !start.gone_at.contains(&own_id)))
     }
 
     /// The reports of other robots about the same file. If one of two robots could not read it, its size and time decide.
@@ -81,21 +82,45 @@ impl Report<'_> {
         forget(scope, name, trigger, self.node, self.path)?;
         scope.transaction.put(&SEEN_FILES, &(trigger.id, self.node, self.path), &self.file)?;
         if scope.site.gate >= since::WAITING_STARTS {
-            let start = FileStart { fingerprint: self.fingerprint.to_vec(), place: place.map(|place| place.0) };
+            let start = FileStart {
+                fingerprint: self.fingerprint.to_vec(),
+                place: place.map(|place| place.0),
+                gone_at: Vec::new(),
+            };
             scope.transaction.put(&FILE_STARTS, &(trigger.id, self.path, self.node), &Numbered(start))?;
         }
         Ok(())
     }
 }
 
-/// Forgets a file that was changed or removed. Returns whether it was known.
-pub(super) fn forget(
+/// Forgets a file that was removed. Returns whether it was known.
+///
+/// A robot that is offline keeps its report, which must not hide the file from `node` if it comes back.
+pub(super) fn remove(
     scope: &mut Scope<'_, '_>,
     name: &str,
     trigger: &Trigger,
     node: NodeId,
     path: Digest,
 ) -> Result<bool, Halt> {
+    let start = scope.transaction.get(&FILE_STARTS, &(trigger.id, path, node))?;
+    let file = scope.transaction.get(&SEEN_FILES, &(trigger.id, node, path))?;
+    if let Some((Numbered(start), file)) = start.zip(file) {
+        let own_id = node.as_bytes().to_vec();
+        let report = Report { node, path, file, fingerprint: &start.fingerprint };
+        for (other, mut equal) in report.equal_reports(scope, trigger)? {
+            if !equal.gone_at.contains(&own_id) {
+                equal.gone_at.push(own_id.clone());
+                scope.transaction.put(&FILE_STARTS, &(trigger.id, path, other), &Numbered(equal))?;
+            }
+        }
+    }
+
+    forget(scope, name, trigger, node, path)
+}
+
+/// Forgets a file that was changed or removed. Returns whether it was known.
+fn forget(scope: &mut Scope<'_, '_>, name: &str, trigger: &Trigger, node: NodeId, path: Digest) -> Result<bool, Halt> {
     let place = scope.transaction.take(&FILE_STARTS, &(trigger.id, path, node))?.and_then(|start| start.0.place);
     if let Some((schedule, place)) = trigger.schedule.zip(place) {
         backlog::lose_file(scope, name, schedule, EventPlace(place))?;

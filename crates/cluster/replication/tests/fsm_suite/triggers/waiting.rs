@@ -163,6 +163,21 @@ fn file_that_one_robot_cannot_read_is_known_by_size_and_time() {
 }
 
 #[test]
+fn file_that_comes_back_is_new_despite_an_offline_robot() {
+    for (online, offline) in [(1, 2), (2, 1)] {
+        let mut site = upgraded_site();
+        site.must(report(1, 1, 1));
+        site.must(report(2, 2, 1));
+        let files = vec![Digest::of(b"orders.csv")];
+        site.must(command(TriggerCommand::ForgetFiles { name: NAME.to_owned(), id: ID, node: node_id(online), files }));
+
+        assert_eq!(site.must(report(3, online, 1)), published(2));
+        assert_eq!(site.must(report(4, offline, 1)), Outcome::Unchanged);
+        assert_eq!(site.must(report(5, 3, 1)), Outcome::Done);
+    }
+}
+
+#[test]
 fn poll_passes_on_its_cursor_and_keeps_its_error() {
     let mut site = TestSite::new();
     let end = |number| polling::step(number, PollStep::End { has_listed: true, error: String::new() });
@@ -205,7 +220,7 @@ fn new_commands_wait_for_the_gate() {
 fn rows_keep_their_bytes() {
     let backlog = Backlog { after: 1, count: 2, bytes: 3, due_ms: Some(0) };
     assert_eq!(codec::encode(&Numbered(backlog)).unwrap(), [1, 8, 8, 1, 16, 2, 24, 3, 32, 0]);
-    let file = FileStart { fingerprint: vec![7], place: Some(2) };
+    let file = FileStart { fingerprint: vec![7], place: Some(2), gone_at: Vec::new() };
     assert_eq!(codec::encode(&Numbered(file)).unwrap(), [1, 5, 10, 1, 7, 16, 2]);
     let position = PollPosition { cursor: "1".to_owned(), cut_source: vec![2], lasting_error: "3".to_owned() };
     assert_eq!(codec::encode(&Numbered(position)).unwrap(), [1, 9, 10, 1, b'1', 18, 1, 2, 26, 1, b'3']);
