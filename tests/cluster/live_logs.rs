@@ -81,7 +81,12 @@ fn waits_for(file: &Path) -> Vec<u8> {
     let file = file.display();
     let script =
         format!("echo $FLEET_NODE begins; until [ -e '{file}' ]; do sleep 0.05; done; echo $FLEET_NODE ends >&2");
-    workflows::document("waits-for-file", &json!([{ "it": { "run": { "shell": { "command": script } } } }]))
+    repeatable("waits-for-file", &script)
+}
+
+fn repeatable(name: &str, script: &str) -> Vec<u8> {
+    let task = json!({ "run": { "shell": { "command": script } }, "metadata": { "fleet": { "onLost": "retry" } } });
+    workflows::document(name, &json!([{ "it": task }]))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -133,7 +138,7 @@ async fn lost_robot_without_a_copy_is_reported() {
     let mut cluster = Cluster::start("live-logs-no-copy", 3, 2).await;
     let file = cluster.root().join("go");
     let script = format!("until [ -e '{}' ]; do sleep 0.05; done", file.display());
-    let silent = workflows::document("silent", &json!([{ "it": { "run": { "shell": { "command": script } } } }]));
+    let silent = repeatable("silent", &script);
     let client = cluster.client();
     let job = submit(&client, silent).await;
     let lost = cluster.index_of(&until_assigned(&client, &job).await);

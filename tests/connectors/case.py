@@ -60,6 +60,7 @@ class ConnectorCase(unittest.TestCase):
             "output": {"as": f"${{ {{result: ({select})}} }}"},
         }
         attempt = {"try": [{"operation": call}], "catch": {"do": [{"report": {"set": {"error": "${ $error }"}}}]}}
+        attempt["metadata"] = {"fleet": {"catchLost": True}}
         document = {"dsl": "1.0.3", "namespace": "test", "name": "connector", "version": "1.0.0"}
         workflow = json.dumps({"document": document | self.document, "do": [{"attempt": attempt}]})
 

@@ -140,7 +140,11 @@ impl Scenario {
         let tasks =
             self.block("a workflow with the tasks").unwrap_or_else(|| panic!("{} has no workflow", self.title()));
         let mut definition = Map::new();
-        let head = json!({"dsl": "1.0.3", "namespace": "conformance", "name": "scenario", "version": "1.0.0"});
+        let mut head = json!({"dsl": "1.0.3", "namespace": "conformance", "name": "scenario", "version": "1.0.0"});
+        if tasks.contains("shell:") || tasks.contains("script:") {
+            // The scenario must also pass if its robot is killed during the command.
+            head["metadata"] = json!({"fleet": {"onLost": "retry"}});
+        }
         definition.insert("document".to_owned(), head);
         if let Some(Value::Object(members)) = self.block("the workflow has").map(yaml) {
             definition.extend(members);
