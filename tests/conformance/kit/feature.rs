@@ -141,12 +141,13 @@ impl Scenario {
             self.block("a workflow with the tasks").unwrap_or_else(|| panic!("{} has no workflow", self.title()));
         let mut definition = Map::new();
         let mut head = json!({"dsl": "1.0.3", "namespace": "conformance", "name": "scenario", "version": "1.0.0"});
-        if tasks.contains("shell:") || tasks.contains("script:") {
+        let members = self.block("the workflow has");
+        if members.into_iter().chain([tasks]).any(|text| text.contains("shell:") || text.contains("script:")) {
             // The scenario must also pass if its robot is killed during the command.
             head["metadata"] = json!({"fleet": {"onLost": "retry"}});
         }
         definition.insert("document".to_owned(), head);
-        if let Some(Value::Object(members)) = self.block("the workflow has").map(yaml) {
+        if let Some(Value::Object(members)) = members.map(yaml) {
             definition.extend(members);
         }
         definition.insert("do".to_owned(), yaml(tasks));
