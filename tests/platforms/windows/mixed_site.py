@@ -42,7 +42,8 @@ class MixedSite(Case):
     def start_job_on_windows(self):
         """Its second step blocks on Windows, and ends at once on Linux."""
         code = "import os, sys\nif os.name != 'nt': sys.exit()\n" + holder(self.witness)
-        file = self.save(workflow(self.witness.call("/before"), script("python", code), self.witness.call("/after")))
+        blocking = script("python", code) | {"metadata": {"fleet": {"onLost": "retry"}}}
+        file = self.save(workflow(self.witness.call("/before"), blocking, self.witness.call("/after")))
         for node in self.nodes:
             self.json_of(self.control("node", "drain", node.name))
         job = self.json_of(self.control("submit", file))["jobId"]
