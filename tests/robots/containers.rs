@@ -86,7 +86,10 @@ async fn container_of_a_service_is_killed_with_its_lease() {
     let mut fleet = engine.node("container-lease", &[&address]).await;
     // The only node of a site never loses its lease. This one may run no containers.
     fleet.cluster.add_node(&[]).await;
-    fleet.submit(&engine.task(STUBBORN), &[]).await;
+    // Any other container may finish without a lease.
+    let mut task = engine.task(STUBBORN);
+    task["metadata"] = json!({"fleet": {"onLost": "retry"}});
+    fleet.submit(&task, &[]).await;
     until_exists(&engine.path("volume/ticks")).await;
     fleet.node().freeze();
     engine.assert_killed_at_once().await;
