@@ -194,7 +194,7 @@ impl Effects for FailingEffects {
         let fails = run == ("/do/1/b".to_owned(), 0);
         self.0.lock().unwrap().push(run);
         let response = Some(Box::new(ErrorResponse::default()));
-        let error = ErrorObject { response, ..ErrorObject::standard("communication", 500, "down", "it is down") };
+        let error = ErrorObject { response, ..ErrorObject::standard("communication", 429, "busy", "it is busy") };
         let outcome = if fails { EffectOutcome::Err(error) } else { EffectOutcome::Ok(serde_json::Value::Null) };
         Box::pin(async { EffectReport::of(outcome) })
     }
