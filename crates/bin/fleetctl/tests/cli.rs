@@ -137,7 +137,10 @@ fn help_lists_every_command() {
         assert!(text.lines().any(|line| line.trim_start().starts_with(word)), "{word} is missing in:\n{text}");
     }
     for (noun, verbs) in [
-        ("job", "list get watch logs files journal runs definition send cancel recall retry pause resume export"),
+        (
+            "job",
+            "list get watch logs files journal runs definition send cancel recall resend retry pause resume export",
+        ),
         ("queue", "create list get set pause resume delete add batches rows download"),
         ("deadletter", "list get retry discard resolve"),
         ("schedule", "create list get set pause resume trigger backfill cancel-backfill delete preview"),
