@@ -35,7 +35,9 @@ class BuiltInTest(ConnectorCase):
         ]:
             self.settings = settings
             self.server.inject(reply)
-            self.assertIn("/lost", self.fails("is not from", operation, **arguments)["type"])
+            # An upload that overwrites can safely run again.
+            kind = "/communication" if operation == "s3.upload" else "/lost"
+            self.assertIn(kind, self.fails("is not from", operation, **arguments)["type"])
 
     def test_web_page_does_not_replace_the_file(self) -> None:
         self.settings = {"url": self.server.url, "user": "fleet-test"}
