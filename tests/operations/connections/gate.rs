@@ -26,7 +26,7 @@ async fn limited_server(seen: &Arc<Mutex<Seen>>, refusals: usize, together: usiz
     let group = Arc::new(Barrier::new(together));
     let handle = move |request: Request| async move {
         {
-            let mut seen = seen.lock().unwrap();
+            let mut seen = seen.lock().expect("the lock is whole");
             if seen.refused < refusals {
                 seen.refused += 1;
                 return (StatusCode::TOO_MANY_REQUESTS, [("retry-after", "1")]).into_response();
@@ -36,7 +36,7 @@ async fn limited_server(seen: &Arc<Mutex<Seen>>, refusals: usize, together: usiz
             seen.accepted.push(request.uri().path().to_owned());
         }
         group.wait().await;
-        seen.lock().unwrap().running -= 1;
+        seen.lock().expect("the lock is whole").running -= 1;
         StatusCode::OK.into_response()
     };
     serve(Router::new().fallback(handle)).await

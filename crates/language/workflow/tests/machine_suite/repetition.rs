@@ -57,7 +57,7 @@ fn busy_carrier(name: &str, earlier: usize) -> Reply {
 }
 
 fn detail(result: Result<Value, ErrorObject>) -> String {
-    result.unwrap_err().detail.unwrap()
+    result.expect_err("the job fails").detail.expect("the error has a detail")
 }
 
 #[test]
@@ -295,7 +295,7 @@ fn agent_calls(turns: &Value, tool_settings: &str, outage: usize) -> String {
             _ => Reply::Ok(json!("ok")),
         }
     });
-    assert_eq!(result.unwrap()["text"], "done");
+    assert_eq!(result.expect("the job completes")["text"], "done");
     names.join(" ")
 }
 
