@@ -15,7 +15,7 @@ use super::{Source, without_version};
 use crate::calls::Calls;
 use crate::queues::{self, Rules};
 use crate::schedules;
-use crate::triggers::{self, Settings};
+use crate::triggers::{self, Beginning, Settings};
 use crate::views::workflow::{DeployedWorkflow, StartChange};
 use crate::views::{Queue, Trigger};
 
@@ -209,9 +209,9 @@ impl Start {
     /// Replaces its trigger by a new one for the deployed `workflow`. A disabled trigger and a paused schedule stay so.
     pub async fn replace_trigger(&self, calls: &Calls, workflow: &str) -> Result<StartChange, Error> {
         let own = self.at_its_site(calls)?;
-        let stopped = Stopped::read(&own, &self.name).await?;
+        let beginning = beginning_after(&own, &self.name).await?;
         triggers::DELETE.call(own, triggers::Deletion::of(self.name.clone())).await?;
-        self.put_trigger(calls, workflow, &Earlier::default(), stopped).await
+        self.put_trigger(calls, workflow, &Earlier::default(), beginning).await
     }
 
     pub async fn present_trigger(&self, calls: &Calls) -> Result<Option<Trigger>, Error> {
@@ -239,7 +239,7 @@ impl Start {
         calls: &Calls,
         workflow: &str,
         earlier: &Earlier,
-        stopped: Stopped,
+        beginning: Beginning,
     ) -> Result<StartChange, Error> {
         let name = self.name.clone();
         let present = self.present_trigger(calls).await?;
@@ -262,11 +262,7 @@ impl Start {
         let source = Source { bytes: Some(file), ..Source::default() };
         let calls = self.at_its_site(calls)?;
         let trigger = match step {
-            Step::Create => {
-                let Stopped { is_disabled, is_schedule_paused } = stopped;
-                let beginning = triggers::Beginning { schedule: None, is_disabled, is_schedule_paused };
-                triggers::create_with(&calls, triggers::New { name, source, settings }, beginning).await?
-            }
+            Step::Create => triggers::create_with(&calls, triggers::New { name, source, settings }, beginning).await?,
             _ => triggers::SET.call(calls, triggers::Change { trigger: name, source, settings }).await?,
         };
 
@@ -301,22 +297,14 @@ impl Start {
     }
 }
 
-/// How an operator has stopped a trigger. The trigger that replaces it begins the same way.
-#[derive(Clone, Copy, Default)]
-struct Stopped {
-    is_disabled: bool,
-    is_schedule_paused: bool,
-}
+/// How the trigger that replaces `name` begins: it is stopped in the same way.
+async fn beginning_after(calls: &Calls, name: &str) -> Result<Beginning, Error> {
+    let trigger = triggers::GET.call(calls.clone(), triggers::Which { trigger: name.to_owned() }).await;
+    let is_disabled = if_present(trigger)?.is_some_and(|trigger| !trigger.enabled);
 
-impl Stopped {
-    async fn read(calls: &Calls, name: &str) -> Result<Self, Error> {
-        let trigger = triggers::GET.call(calls.clone(), triggers::Which { trigger: name.to_owned() }).await;
-        let is_disabled = if_present(trigger)?.is_some_and(|trigger| !trigger.enabled);
-
-        let schedule = schedules::GET.call(calls.clone(), schedules::Which { schedule: name.to_owned() }).await;
-        let is_schedule_paused = if_present(schedule)?.is_some_and(|schedule| schedule.of_trigger && schedule.paused);
-        Ok(Self { is_disabled, is_schedule_paused })
-    }
+    let schedule = schedules::GET.call(calls.clone(), schedules::Which { schedule: name.to_owned() }).await;
+    let is_schedule_paused = if_present(schedule)?.is_some_and(|schedule| schedule.of_trigger && schedule.paused);
+    Ok(Beginning { schedule: None, is_disabled, is_schedule_paused })
 }
 
 /// The public address of a webhook or form, or else its path.
@@ -350,11 +338,11 @@ pub(super) async fn apply(
     match &wanted {
         Some(queue) if queue.is_queue() => deployed.start.push(queue.put_queue(calls, &message.workflow).await?),
         Some(trigger) => {
-            let stopped = match earlier.dropped.first() {
-                Some(dropped) => Stopped::read(&dropped.calls, &dropped.name).await?,
-                None => Stopped::default(),
+            let beginning = match earlier.dropped.first() {
+                Some(dropped) => beginning_after(&dropped.calls, &dropped.name).await?,
+                None => Beginning::default(),
             };
-            deployed.start.push(trigger.put_trigger(calls, &message.workflow, &earlier, stopped).await?);
+            deployed.start.push(trigger.put_trigger(calls, &message.workflow, &earlier, beginning).await?);
             deployed.pinned_schedules.retain(|name| *name != trigger.name);
         }
         None => {}
