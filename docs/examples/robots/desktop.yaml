@@ -48,6 +48,8 @@ do:
       catch:
         errors: {with: {type: 'https://serverlessworkflow.io/spec/1.0.0/errors/lost'}}
         retry: {limit: {attempt: {count: 3}}}
+      # Typing the note twice does no harm.
+      metadata: {fleet: {repeat: all}}
   - release:
       call: desktop.release
   - result:

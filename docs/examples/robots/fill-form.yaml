@@ -18,7 +18,7 @@ do:
   - rows:
       for: {each: row, in: .rows}
       do:
-        # If the robot dies, another one starts a new browser and repeats only this row.
+        # If the robot dies, another one starts a new browser and repeats only this row. After the click, the job asks instead.
         - enter:
             try:
               - open:

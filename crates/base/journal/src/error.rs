@@ -42,6 +42,10 @@ pub struct ErrorObject {
     #[serde(default, rename = "unanswered", skip_serializing_if = "std::ops::Not::not")]
     #[schemars(skip)]
     pub is_unanswered: bool,
+    /// Whether the job has stopped because an operator must decide whether a step runs again.
+    #[serde(default, rename = "needsChoice", skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(skip)]
+    pub needs_choice: bool,
 }
 
 /// An exception in Python or TypeScript.
@@ -57,6 +61,16 @@ pub struct Exception {
 }
 
 impl Exception {
+    /// Whether it says that a request has got no response, in the terms of the usual HTTP clients of both languages.
+    pub fn is_broken_exchange(&self) -> bool {
+        let is_a = |names: &[&str]| self.classes.iter().any(|class| names.contains(&class.as_str()));
+        let is_broken =
+            is_a(&["ConnectionError", "ClientConnectionError", "TransportError", "TimeoutError", "Timeout"])
+                || self.message == "fetch failed"
+                || matches!(self.data["code"].as_str(), Some("ECONNRESET" | "ECONNABORTED" | "ETIMEDOUT"));
+        is_broken && !is_a(&["ConnectionRefusedError", "ConnectError"])
+    }
+
     /// The packages stay well below these limits.
     fn is_within_limits(&self) -> bool {
         depth(&self.data) <= CONTENT_DEPTH_MAX
@@ -95,6 +109,17 @@ impl ErrorObject {
     /// Base of the type URIs that Fleet emits. Three other bases are in use and are treated as equal.
     pub const TYPE_BASE: &'static str = "https://serverlessworkflow.io/spec/1.0.0/errors/";
 
+    /// Appends `advice`, which begins with a semicolon, to its detail, unless that ends with it.
+    pub fn advise(&mut self, advice: &str) {
+        let detail = self.detail.get_or_insert_default();
+        if detail.is_empty() {
+            detail.push_str(&self.type_uri);
+        }
+        if !detail.ends_with(advice) {
+            detail.push_str(advice);
+        }
+    }
+
     /// Its title and detail, or its type if it has neither. The title of an HTTP error, such as `404 Not Found`, is left out
     /// if the detail repeats it.
     pub fn summary(&self) -> String {
@@ -128,6 +153,7 @@ impl ErrorObject {
             exception: None,
             may_have_effect: false,
             is_unanswered: false,
+            needs_choice: false,
         }
     }
 

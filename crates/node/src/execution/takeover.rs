@@ -2,10 +2,12 @@
 //!
 //! A call with a key has no record before its result. If its robot dies, the next one sends it again with the same key. The server
 //! may still work on the first request, and refuse the second one with 409. That refusal must not count as a certain failure, or a
-//! retry would use a new key and pay twice.
+//! retry would use a new key and pay twice. A function of code may have met such a refusal whatever it raises, unless its author has
+//! made that error final.
 
 use std::collections::BTreeSet;
 
+use fleet_journal::error::is_type;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::machine::repetition::is_early_refusal;
@@ -31,11 +33,16 @@ impl Takeover {
         path: &EffectPath,
         error: &ErrorObject,
     ) -> bool {
-        if !self.paths.contains(path) || !is_early_refusal(error) {
+        let is_refusal = is_early_refusal(error);
+        let is_exception = error.exception.is_some() && !is_type(error, "validation");
+        if !self.paths.contains(path) || !(is_refusal || is_exception) {
             return false;
         }
+
+        // Workflows catch exceptions as a matter of course, so only the loss of a robot puts one in doubt.
+        let counts_moves = is_refusal && !self.follows_failure;
         let had_other_robot =
-            site.read_assigned(held_job, |_, job| Ok(job.lost > 0 || job.attempt > 1 && !self.follows_failure));
+            site.read_assigned(held_job, |_, job| Ok(job.lost > 0 || job.attempt > 1 && counts_moves));
         had_other_robot.await.ok().flatten().unwrap_or(true)
     }
 }

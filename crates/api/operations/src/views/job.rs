@@ -109,7 +109,7 @@ impl Job {
     /// Whether it has stopped for a choice that nobody has made yet. The preview of its retry has that choice.
     pub fn awaits_choice(&self) -> bool {
         let is_lost = self.error["type"].as_str().is_some_and(|kind| kind.ends_with("/errors/lost"));
-        self.state.is_failure() && self.resolution.is_none() && (is_lost || self.error["title"] == "Choice needed")
+        self.state.is_failure() && self.resolution.is_none() && (is_lost || self.error["needsChoice"] == true)
     }
 
     /// How long it ran, or has run until `now_ms`. `None` if it has not started.

@@ -419,6 +419,7 @@ impl Machine {
         let mut error = self.fit(self.with_input_advice(error));
         // A parent must not start such a job again from its beginning.
         error.may_have_effect |= self.state.changes > 0;
+        error.needs_choice |= self.state.needs_choice;
         self.end(Command::Fail { error });
     }
 
@@ -442,6 +443,8 @@ impl Machine {
     fn fit(&self, error: ErrorObject) -> ErrorObject {
         let mut error = error.bounded();
         error.response.take_if(|_| !Semantics::of(self.workflow.interpreter()).errors_have_responses);
+        // The error may come from a child job with a newer version.
+        error.is_unanswered &= self.means_once();
         error
     }
 

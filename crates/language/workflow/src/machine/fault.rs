@@ -17,6 +17,11 @@ pub(crate) fn configuration(detail: impl Into<String>) -> ErrorObject {
     ErrorObject::standard("configuration", 400, "Configuration Error", detail)
 }
 
+/// An operator must decide whether the task at the pointer `instance` runs again.
+pub(super) fn choice(instance: Option<String>, detail: String) -> ErrorObject {
+    ErrorObject { instance, title: Some("Choice needed".to_owned()), needs_choice: true, ..configuration(detail) }
+}
+
 /// A timeout expired.
 pub(super) fn timeout(detail: impl Into<String>) -> ErrorObject {
     ErrorObject::standard("timeout", 408, "Timeout", detail)

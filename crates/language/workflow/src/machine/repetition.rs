@@ -33,7 +33,7 @@ pub(super) use self::memory::Memory;
 pub(super) use self::runs::{Progress, Retried};
 pub use self::safety::Safety;
 use self::unanswered::Doubt;
-pub(super) use self::unanswered::{catches_unanswered, explain_uncaught, with_type_lost};
+pub(super) use self::unanswered::{NOT_RAISED, catches_unanswered, explain_uncaught, with_type_lost};
 use super::event::ErrorObject;
 
 /// The titles of the errors with which a robot refuses to send a request.

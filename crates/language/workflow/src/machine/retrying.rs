@@ -374,7 +374,7 @@ fn is_in_try(error: &ErrorObject) -> bool {
 
 impl Machine {
     /// Where another attempt can avoid the error with which `last` has just ended the workflow. `None` if the error is
-    /// final: the author raised it, every attempt would repeat it, or an approver denied the step. An effect that was
+    /// final: the author raised it, every attempt would repeat it, or an approver denied the step. An effect that
     /// may have happened is final too, unless it has a key. So are a cancellation and a half undone saga.
     pub fn retry_from(&self, last: &Event) -> Option<RetryFrom> {
         let Some(Command::Fail { error }) = self.ended() else { return None };

@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fleet_journal::error::Exception;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::code::CodeRequest;
@@ -18,11 +19,16 @@ use serde_json::{Value, json};
 
 use crate::machine_suite::driver::{Driver, START_MS, compile, context, run, web};
 use crate::machine_suite::fixtures::Fixture;
+use crate::machine_suite::repetition::site;
 
 /// The beginning of the source of a workflow with the setting `cleanup`.
 const CLEANING: &str = "cleaning";
 
 fn code(source: &str) -> Arc<CompiledWorkflow> {
+    compile(&definition(source))
+}
+
+fn definition(source: &str) -> String {
     let mut document = json!({ "dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0" });
     if source.starts_with(CLEANING) {
         document["metadata"] = json!({ "fleet": { "cleanup": "5m" } });
@@ -31,7 +37,7 @@ fn code(source: &str) -> Arc<CompiledWorkflow> {
         "language": "python", "main": "a.py", "files": { "a.py": source }, "tools": ["pdf"], "children": ["t/report"],
     });
     let tasks = json!([{ "t": { "call": "code", "with": with } }]);
-    compile(&json!({ "document": document, "use": { "secrets": ["erp"] }, "do": tasks }).to_string())
+    json!({ "document": document, "use": { "secrets": ["erp"] }, "do": tasks }).to_string()
 }
 
 /// The turn of a function that runs the steps of each stage in parallel, and returns all results. It catches the errors of
@@ -281,6 +287,31 @@ fn step_that_runs_once_has_no_attempt_after_a_timeout() {
         let mut job = Job::new("");
         let (machine, _) = job.run(&[vec![request("slow", json!({ "kind": "step", "once": once }))]], &["slow"]);
         assert_eq!(job.retry_from(&machine), expected);
+    }
+}
+
+#[test]
+fn function_that_may_have_acted_reaches_no_handler() {
+    let raised = |class: &str, may_have_effect: bool| {
+        let exception = Some(Box::new(Exception { classes: vec![class.to_owned()], ..Exception::default() }));
+        ErrorObject { exception, may_have_effect, ..ErrorObject::standard("runtime", 500, class, "no") }
+    };
+    for (once, error, expected_runs, is_caught) in [
+        (false, raised("ConnectionError", false), 2, true),
+        (true, raised("KeyError", false), 2, true),
+        (true, raised("ConnectionError", false), 1, false),
+        (false, raised("HTTPError", true), 2, false),
+    ] {
+        let stages = [vec![request("caught", json!({ "kind": "step", "once": once, "retries": 1 }))]];
+        let mut runs = 0;
+        let result = site::Job::new(&site::newest(&definition(""))).run(&mut |sent| match sent.effect {
+            Effect::Code(call) if call.step.is_none() => site::Reply::Tool(turn(&stages, call), false),
+            _ => {
+                runs += 1;
+                site::Reply::Err(error.clone())
+            }
+        });
+        assert_eq!((runs, result.is_ok()), (expected_runs, is_caught), "{error:?}, once: {once}");
     }
 }
 

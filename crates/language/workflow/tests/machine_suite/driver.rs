@@ -265,7 +265,7 @@ const CHANNELS: &str = "{asyncapi: 2.6.0, \
 
 /// The replies of an AsyncAPI document and a broker. Each effect that receives gets up to three messages `n`, numbered
 /// by the step.
-fn broker(effect: &Effect, path: &str) -> Option<Outcome> {
+pub(crate) fn broker(effect: &Effect, path: &str) -> Option<Outcome> {
     match effect {
         Effect::Resource(ResourceRequest { uri, part, .. }) if uri.public().contains("channels") => Some(
             part.of(CHANNELS.as_bytes(), uri.public(), INTERPRETER_VERSION)

@@ -1,7 +1,7 @@
 //! The rule for repetition, by example. `model` combines all kinds of effects and outcomes.
 
 mod model;
-mod site;
+pub(super) mod site;
 
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use self::site::{Job, Reply, Sent, newest, no_response, status};
 use crate::machine_suite::agents::obedient_model;
-use crate::machine_suite::driver::{START_MS, workflow};
+use crate::machine_suite::driver::{START_MS, broker, workflow};
 
 /// A job with `tasks`, in which `POST name` and `GET name` stand for calls.
 fn job(tasks: &str) -> Job {
@@ -124,6 +124,39 @@ fn list_may_lose_its_finished_items_but_not_exchange_them() {
     );
     let (result, sent) = second_list(json!([{"id": "ship"}, {"id": "a", "paid": true}]));
     assert_eq!((result.unwrap_err().title.as_deref(), sent.as_str()), (Some("Choice needed"), "open a ship open ship"));
+}
+
+#[test]
+fn retry_loses_no_message_that_it_has_taken() {
+    let run_with = |tasks: &str| {
+        let receive =
+            "call: asyncapi, with: {document: {endpoint: 'http://h/channels'}, channel: readings, subscription";
+        let mut job =
+            job(&format!("- order: {{try: [{}], catch: {{retry: {{}}}}}}", tasks.replace("RECEIVE", receive)));
+        let mut sent = Vec::new();
+        let result = job.run(&mut |one| match broker(one.effect, one.path) {
+            Some(Outcome::Ok(value)) => {
+                sent.extend(value.is_array().then(|| "receive".to_owned()));
+                Reply::Ok(value)
+            }
+            _ => {
+                sent.push(name_of(&one));
+                if sent.len() == 2 { Reply::Err(status(429)) } else { Reply::Ok(Value::Null) }
+            }
+        });
+        (result, sent.join(" "))
+    };
+
+    assert_eq!(run_with("{take: {RECEIVE: {consume: {amount: 1}}}}}, {pay: {POST pay}}").1, "receive pay pay");
+    let (result, sent) = run_with("{take: {RECEIVE: {consume: {amount: 1}, foreach: {do: [{pay: {POST pay}}]}}}}}");
+    assert_eq!(sent, "receive pay");
+    assert!(detail(result).contains("Put the `try` into its `foreach`"));
+}
+
+#[test]
+fn command_that_exceeds_its_timeout_needs_a_choice() {
+    let mut job = job("- pay: {run: {shell: {command: ./pay}}, timeout: {after: PT5S}}");
+    assert!(run(&mut job, |_, _| Reply::Silence).0.unwrap_err().needs_choice);
 }
 
 #[test]
@@ -275,7 +308,8 @@ fn failed_child_starts_again_only_if_it_has_done_nothing() {
 /// The calls of an agent whose model asks for `turns`, and is overloaded at its call number `outage`.
 fn agent_calls(turns: &Value, tool_settings: &str, outage: usize) -> String {
     let function = |name: &str, method: &str| {
-        format!("{name}: {{call: http, with: {{method: {method}, endpoint: 'http://h/{name}'}}}}")
+        let input = "{schema: {document: {type: object, properties: {amount: {type: number}}}}}";
+        format!("{name}: {{call: http, with: {{method: {method}, endpoint: 'http://h/{name}'}}, input: {input}}}")
     };
     let tools = format!("[{{function: refund, description: a{tool_settings}}}, {{function: look, description: b}}]");
     let agent = format!("{{call: llm.agent, with: {{connection: model, prompt: '{turns}', tools: {tools}}}}}");
@@ -308,6 +342,9 @@ fn agent_runs_equal_changes_once_and_continues_after_an_outage() {
     ]);
 
     assert_eq!(agent_calls(&turns, "", 0), "chat refund look chat look chat");
+    let refund = |amount: Value| json!({"id": amount.to_string(), "name": "refund", "arguments": {"amount": amount}});
+    let spellings = json!([[refund(json!(5)), refund(json!(5.0)), refund(json!(5.5))]]);
+    assert_eq!(agent_calls(&spellings, "", 0), "chat refund refund chat");
     assert_eq!(agent_calls(&turns, "", 2), "chat refund look chat look chat look chat");
     assert_eq!(agent_calls(&turns, ", repeatable: true", 0), "chat refund refund look chat refund look chat");
 }

@@ -216,6 +216,7 @@ fn raised_error_names_its_task() {
             exception: None,
             may_have_effect: false,
             is_unanswered: false,
+            needs_choice: false,
         })
     );
 }

@@ -7,7 +7,7 @@ use super::request::Request;
 use super::reserve::{Claim, Likeness, Reserve};
 use super::{Choice, Fate, Inherited, KeptStep, Rule, Subject};
 use crate::machine::command::{Command, EffectPath};
-use crate::machine::event::{ErrorObject, Event};
+use crate::machine::event::Event;
 use crate::machine::state::Purpose;
 use crate::machine::{Machine, TaskState, fault};
 
@@ -125,7 +125,7 @@ impl Machine {
             self.context.job_id
         );
         let instance = self.asker(path).map(|asker| self.workflow.tasks[asker.task].pointer.clone());
-        self.fail(ErrorObject { instance, title: Some("Choice needed".to_owned()), ..fault::configuration(detail) });
+        self.fail(fault::choice(instance, detail));
     }
 
     /// The words about the completed work that a stop leaves in place, if the workflow has a cleanup.

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::expr::Val;
 use crate::machine::Machine;
@@ -21,12 +22,26 @@ pub(super) enum AgentRole {
     Call(String, bool),
 }
 
+/// `value` with one spelling for each number. A model may write `5` in one call, and `5.0` in the next.
+fn with_plain_numbers(value: Value) -> Value {
+    match value {
+        Value::Number(number) if number.is_f64() => {
+            let whole = number.to_string().strip_suffix(".0").and_then(|digits| digits.parse().ok());
+            Value::Number(whole.unwrap_or(number))
+        }
+        Value::Array(items) => items.into_iter().map(with_plain_numbers).collect(),
+        Value::Object(members) => members.into_iter().map(|(name, one)| (name, with_plain_numbers(one))).collect(),
+        other => other,
+    }
+}
+
 impl Machine {
     /// Ends the task `id` if it is a call of a tool that its agent has made before. Returns whether it did.
     pub(in crate::machine) fn answer_equal_call(&mut self, id: ActivationId) -> bool {
         let Some(agent) = self.agent_of_call(id) else { return false };
         let Ok(activation) = self.activation(id) else { return false };
-        let call = format!("{} {}", activation.task, item_digest(&activation.input));
+        let call =
+            format!("{} {}", activation.task, item_digest(&Val::from(&with_plain_numbers(activation.input.to_json()))));
 
         let role = self.state.activations.get(&agent).and_then(|agent| agent.progress.agent.as_deref());
         if let Some(AgentRole::Agent { results, latest }) = role

@@ -21,6 +21,8 @@ pub(in crate::machine) enum Obstacle {
     Child(TaskId),
     /// The session of this tool server has submitted something, and is lost.
     LostSession(String),
+    /// This task has taken events or messages that it has not finished, and would not get them again.
+    Consumed(TaskId),
     /// All tasks would keep their results.
     NothingToRun,
     /// A parallel task has built on the attempt's exports.
@@ -75,6 +77,17 @@ impl Machine {
         }
     }
 
+    /// The task `id` ends without a result. If it listens, it may have taken events or messages that nothing has processed.
+    pub(super) fn note_interrupted_listener(&mut self, id: ActivationId) {
+        let Ok(activation) = self.activation(id) else { return };
+        let Running::Listen(listening) = &activation.running else { return };
+        let count = |list: &Val| list.as_items().map_or(0, <[Val]>::len);
+        let unfinished = (count(&listening.items) > count(&listening.outputs)).then_some(activation.task);
+        if let Some(memory) = self.memory_around(id) {
+            memory.interrupted_listener = memory.interrupted_listener.or(unfinished);
+        }
+    }
+
     /// Prepares the next attempt of the `try` with the activation `id`. `is_timed_out`: a timeout has ended this one.
     pub(in crate::machine) fn prepare_attempt(&mut self, id: ActivationId, is_timed_out: bool) -> Result<(), Obstacle> {
         let Some(mut memory) = self.trial_mut(id).and_then(|trial| trial.memory.take()) else { return Ok(()) };
@@ -101,6 +114,9 @@ impl Machine {
         }
         if memory.repeats_all {
             return Ok(());
+        }
+        if let Some(task) = memory.interrupted_listener {
+            return Err(Obstacle::Consumed(task));
         }
 
         let keeps_all =
@@ -134,6 +150,11 @@ impl Machine {
                     "; there was no retry, because the lost session of `{server}` may have submitted something. {repeat_all}"
                 )
             }
+            Obstacle::Consumed(task) => format!(
+                "; there was no retry, because `{}` would not get the events or messages again that it has taken. \
+                 Put the `try` into its `foreach`. To drop them, give the `try` the setting `repeat: all`",
+                self.workflow.tasks[*task].name
+            ),
             Obstacle::NothingToRun => {
                 format!("; there was no retry, because all tasks would keep their results. {repeat_all}")
             }
@@ -143,10 +164,7 @@ impl Machine {
                     .to_owned()
             }
         };
-        let detail = error.detail.get_or_insert_default();
-        if !detail.ends_with(&advice) {
-            detail.push_str(&advice);
-        }
+        error.advise(&advice);
     }
 
     /// The `try` with the activation `id` has caught its error for good. An outer retry meets the same error at a task that must
@@ -157,6 +175,7 @@ impl Machine {
         }
         let Some(memory) = self.memory_mut(id) else { return };
         memory.end_attempts();
+        memory.interrupted_listener = None;
         for run in memory.current.iter_mut().filter(|run| run.next(false) == Next::Ask) {
             run.is_final = true;
         }

@@ -80,6 +80,8 @@ pub(in crate::machine) struct Memory {
     pub(super) current: Vec<Run>,
     /// Whether this attempt has made a read that is not among them.
     pub(super) has_read: bool,
+    /// A task of this attempt that has ended with unprocessed events or messages.
+    pub(super) interrupted_listener: Option<TaskId>,
     /// `repeat: all`.
     pub(super) repeats_all: bool,
     pub(super) exports: Exports,
@@ -160,6 +162,7 @@ impl Memory {
         }
         self.items.clear();
         self.has_read = false;
+        self.interrupted_listener = None;
 
         self.end_attempts();
         let is_repeated =
@@ -178,6 +181,7 @@ impl Memory {
         inner.end_attempts();
         self.current.append(&mut inner.current);
         self.has_read |= inner.has_read;
+        self.interrupted_listener = self.interrupted_listener.or(inner.interrupted_listener);
         self.exports.append(inner.exports);
         self.set_clocks.append(&mut inner.set_clocks);
         self.loops.append(&mut inner.loops);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_journal::cleanup::CHILD_CANCELLED;
-use fleet_journal::error::is_type;
+use fleet_journal::error::{Exception, is_type};
 use serde::{Deserialize, Serialize};
 
 use super::agents::AgentRole;
@@ -21,6 +21,8 @@ use crate::machine::retrying::earlier_runs_of;
 use crate::machine::state::{ActivationId, Purpose, Running};
 use crate::machine::tasks::Kind;
 use crate::machine::{Machine, fault};
+
+const EARLIER_UNANSWERED: &str = "; an earlier attempt has got no answer, so the call may have had its effect";
 
 /// What the rule knows about a running task.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -200,7 +202,7 @@ impl Machine {
             task.name
         );
         let instance = Some(task.pointer.clone());
-        self.fail(ErrorObject { instance, title: Some("Choice needed".to_owned()), ..fault::configuration(detail) });
+        self.fail(fault::choice(instance, detail));
         false
     }
 
@@ -276,8 +278,11 @@ impl Machine {
         let is_lost = match effect.without_secrets() {
             // Only its record gives such a request an effect.
             Effect::Workflow(_) | Effect::Emit(_) => false,
-            // A function keeps its key in any case, and its errors are those of any code.
-            Effect::Code(_) => run.safety == Safety::Unchecked && (error.is_lost() || is_timeout),
+            Effect::Code(_) if run.safety == Safety::Unchecked => {
+                error.is_lost() || is_timeout || error.exception.as_deref().is_some_and(Exception::is_broken_exchange)
+            }
+            // A function keeps its key in any case, and its errors are those of any code, unless a lost robot has run it before.
+            Effect::Code(_) => error.may_have_effect,
             Effect::Tool(_) if is_connector(effect) => error.is_lost(),
             Effect::Tool(request) if request.session.is_some() && !SessionCall::of(request).outlasts => false,
             // The timeout of these tools means that they have not found their element.
@@ -336,6 +341,7 @@ impl Machine {
 
     /// The task `id` fails with `error`. Returns that with all that is unknown about its run.
     pub(in crate::machine) fn fail_run(&mut self, id: ActivationId, mut error: ErrorObject) -> ErrorObject {
+        self.note_interrupted_listener(id);
         let unreplied = self.outcome_without_reply(id);
         let Some(run) = self.take_run(id) else { return error };
         let is_child = self.is_child_task(id);
@@ -347,6 +353,9 @@ impl Machine {
             let is_unrepeatable = last == Last::Unknown && run.safety == Safety::Unchecked;
             let unrepeatable = self.activation(id).ok().map(|activation| activation.task).filter(|_| is_unrepeatable);
             let is_unanswered = is_unrepeatable || last == Last::Unknown && (has_no_answer || run.was_unanswered);
+            if run.was_unanswered && !has_no_answer {
+                error.advise(EARLIER_UNANSWERED);
+            }
             error = self.with_doubt(error, Doubt { is_unanswered, unrepeatable });
         }
         self.state.needs_choice |= is_child && last == Last::Unknown;
@@ -357,6 +366,7 @@ impl Machine {
     /// Ends the runs inside the task `id`, which are cancelled.
     pub(in crate::machine) fn abandon_runs(&mut self, id: ActivationId) {
         for inner in self.task_and_inner(id).into_iter().skip(1).rev() {
+            self.note_interrupted_listener(inner);
             let unreplied = self.outcome_without_reply(inner);
             let is_unanswered = self.doubt_about(inner).is_unanswered;
             if let Some(run) = self.take_run(inner) {

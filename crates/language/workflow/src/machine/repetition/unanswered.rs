@@ -15,6 +15,10 @@ const NO_RESPONSE_STATUS: i64 = 500;
 const NOT_CAUGHT: &str = "; the call may have had its effect, so a `catch` that does not name `lost` has not handled this error. \
                           Retry the job, or give the `try` the setting `catchLost: true`";
 
+/// Why a step has stopped a workflow of code without an exception.
+pub(in crate::machine) const NOT_RAISED: &str = "; the step may have had its effect, so the workflow has got no exception that could \
+    start a fallback. Retry the job, or give the step the option `catch_lost` (TypeScript: `catchLost`)";
+
 /// What is unknown about the changes that an error has ended.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::machine) struct Doubt {
@@ -46,10 +50,8 @@ pub(in crate::machine) fn with_type_lost(error: &ErrorObject) -> ErrorObject {
 
 /// Says in `error` why no `catch` has handled it.
 pub(in crate::machine) fn explain_uncaught(error: &mut ErrorObject) {
-    let is_lost = error.is_lost();
-    let detail = error.detail.get_or_insert_default();
-    if !is_lost && !detail.ends_with(NOT_CAUGHT) {
-        detail.push_str(NOT_CAUGHT);
+    if !error.is_lost() {
+        error.advise(NOT_CAUGHT);
     }
 }
 
@@ -64,8 +66,7 @@ impl Machine {
         let Some(task) = doubt.unrepeatable else { return error };
 
         self.state.needs_choice = true;
-        let advice = self.advice_after_loss(task);
-        error.detail.get_or_insert_default().push_str(&advice);
+        error.advise(&self.advice_after_loss(task));
         if is_type(&error, "timeout") { error } else { with_type_lost(&error) }
     }
 

@@ -186,7 +186,10 @@ impl Machine {
         let subscription = Subscription { channel, due_ms, steps: 0, phase: SubscriptionPhase::Receiving };
         let listening = Listening { subscription: Some(subscription), ..Listening::default() };
         self.activation_mut(id)?.running = Running::Listen(Box::new(listening));
-        self.receive_messages(id, plan, receive)
+        if self.begin_listening(id, receive.each.is_some())? {
+            self.receive_messages(id, plan, receive)?;
+        }
+        Ok(())
     }
 
     fn send_message(&mut self, id: ActivationId, plan: &AsyncApi, channel: &Channel) -> Result<(), ErrorObject> {
@@ -283,7 +286,10 @@ impl Machine {
         let effect =
             self.make_effect(|machine| machine.message_request(id, plan, &channel, address.clone(), step.clone()))?;
         let on_lost = match phase {
-            SubscriptionPhase::Receiving => self.workflow.tasks[self.activation(id)?.task].on_lost,
+            // The setting of the whole workflow is only for changes.
+            SubscriptionPhase::Receiving => {
+                self.workflow.tasks[self.activation(id)?.task].chosen_on_lost.unwrap_or_default()
+            }
             _ => OnLost::Retry,
         };
         self.start_effect_at(id, &below, Purpose::Resource, on_lost, effect);

@@ -210,7 +210,12 @@ impl Machine {
             || conversation.protected.contains(&place)
             || conversation.past.left.contains_key(&name);
         if let (Err(error @ ErrorObject { is_unanswered: true, .. }), false) = (&outcome, may_handle) {
-            return self.fault(id, error.clone());
+            let mut error = error.clone();
+            // A step that needs a choice has its advice already.
+            if !needs_choice {
+                error.advise(crate::machine::repetition::NOT_RAISED);
+            }
+            return self.fault(id, error);
         }
         conversation.unrepeatable.extend((needs_choice && outcome.is_err()).then(|| name.clone()));
 

@@ -170,13 +170,16 @@ impl Machine {
             return Ok(());
         }
 
-        // An event is consumed only once, so a retry keeps it.
-        let path = EffectPath(self.activation(id)?.path.clone());
-        let is_run = plan.each.is_none() && self.remembers(id);
-        if !is_run || self.begin_run(id, Safety::Question, &path) {
+        if self.begin_listening(id, plan.each.is_some())? {
             self.touch(id, TaskState::Waiting);
         }
         Ok(())
+    }
+
+    /// Whether the task `id` must listen. An event or message is consumed only once, so a retry gets those of the earlier attempt.
+    pub(super) fn begin_listening(&mut self, id: ActivationId, has_each: bool) -> Result<bool, ErrorObject> {
+        let path = EffectPath(self.activation(id)?.path.clone());
+        Ok(has_each || !self.remembers(id) || self.begin_run(id, Safety::Question, &path))
     }
 
     /// The tasks that are waiting for events, in the order of their start. For each of them, the driver passes on the

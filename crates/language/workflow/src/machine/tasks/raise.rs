@@ -53,6 +53,7 @@ impl Machine {
             exception: None,
             may_have_effect: false,
             is_unanswered: false,
+            needs_choice: false,
         })
     }
 }

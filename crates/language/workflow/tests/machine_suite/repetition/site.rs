@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::machine_suite::driver::START_MS;
 
 /// `definition`, pinned to the newest interpreter.
-pub(super) fn newest(definition: &str) -> Arc<CompiledWorkflow> {
+pub(crate) fn newest(definition: &str) -> Arc<CompiledWorkflow> {
     let mut parsed =
         fleet_workflow::parse(definition.as_bytes()).unwrap_or_else(|problems| panic!("{problems:?}\n{definition}"));
     parsed.workflow.pin(INTERPRETER_VERSION);
@@ -23,23 +23,23 @@ pub(super) fn newest(definition: &str) -> Arc<CompiledWorkflow> {
 }
 
 /// The error of a response with `status`.
-pub(super) fn status(status: u16) -> ErrorObject {
+pub(crate) fn status(status: u16) -> ErrorObject {
     ErrorObject { response: Some(Box::default()), ..ErrorObject::standard("communication", status, "refused", "no") }
 }
 
-pub(super) fn no_response() -> ErrorObject {
+pub(crate) fn no_response() -> ErrorObject {
     ErrorObject::standard("communication", 500, "no response", "the connection was closed")
 }
 
 /// An effect as the outside sees it.
-pub(super) struct Sent<'a> {
-    pub(super) effect: &'a Effect,
-    pub(super) path: &'a str,
-    pub(super) key: String,
+pub(crate) struct Sent<'a> {
+    pub(crate) effect: &'a Effect,
+    pub(crate) path: &'a str,
+    pub(crate) key: String,
 }
 
 /// What becomes of an effect.
-pub(super) enum Reply {
+pub(crate) enum Reply {
     Ok(Value),
     Err(ErrorObject),
     /// The outcome of a tool, and whether its server holds state afterwards.
@@ -50,20 +50,20 @@ pub(super) enum Reply {
     Kill,
 }
 
-pub(super) struct Job {
+pub(crate) struct Job {
     id: String,
     workflow: Arc<CompiledWorkflow>,
     input: Value,
-    pub(super) journal: Vec<Event>,
-    pub(super) machine: Machine,
+    pub(crate) journal: Vec<Event>,
+    pub(crate) machine: Machine,
     earlier_runs: BTreeMap<EffectPath, u32>,
     /// The effects that an earlier robot may have sent.
     taken_over: Vec<EffectPath>,
-    pub(super) now_ms: u64,
+    pub(crate) now_ms: u64,
 }
 
 impl Job {
-    pub(super) fn new(workflow: &Arc<CompiledWorkflow>) -> Self {
+    pub(crate) fn new(workflow: &Arc<CompiledWorkflow>) -> Self {
         Self::with_journal("job".to_owned(), workflow, json!({}), vec![Event::started(START_MS)], START_MS)
     }
 
@@ -98,7 +98,7 @@ impl Job {
     }
 
     /// Another robot takes the job.
-    pub(super) fn move_on(&mut self) {
+    pub(crate) fn move_on(&mut self) {
         self.replay();
         self.taken_over.clear();
         for command in self.machine.outstanding() {
@@ -122,7 +122,7 @@ impl Job {
     }
 
     /// Runs the job to its end.
-    pub(super) fn run(&mut self, outside: &mut impl FnMut(Sent<'_>) -> Reply) -> Result<Value, ErrorObject> {
+    pub(crate) fn run(&mut self, outside: &mut impl FnMut(Sent<'_>) -> Reply) -> Result<Value, ErrorObject> {
         while !self.machine.is_ended() {
             self.step(outside);
         }
@@ -133,7 +133,7 @@ impl Job {
     }
 
     /// Answers the first outstanding effect, or else lets the next timer fire.
-    pub(super) fn step(&mut self, outside: &mut impl FnMut(Sent<'_>) -> Reply) {
+    pub(crate) fn step(&mut self, outside: &mut impl FnMut(Sent<'_>) -> Reply) {
         assert!(self.journal.len() < 500, "the job does not end");
         self.now_ms += 10;
         let is_request = |command: &Command| matches!(command, Command::Start { .. } | Command::AwaitChild { .. });
@@ -205,7 +205,7 @@ impl Job {
     }
 
     /// Begins the next attempt of the failed job, if a queue with the default rules would.
-    pub(super) fn retry_in_queue(&mut self) -> bool {
+    pub(crate) fn retry_in_queue(&mut self) -> bool {
         let last = self.journal.last().expect("it has started");
         if self.machine.retry_from(last) != Some(RetryFrom::Failure) {
             return false;
@@ -219,13 +219,13 @@ impl Job {
     }
 
     /// The plan of `job retry` with these `choices`.
-    pub(super) fn plan(&self, choices: &Choices) -> Plan {
+    pub(crate) fn plan(&self, choices: &Choices) -> Plan {
         let history = History::read(fresh(&self.workflow, &self.id, &self.input), self.journal.clone());
         history.plan(&fresh(&self.workflow, &format!("{}+", self.id), &self.input), choices)
     }
 
     /// The job that continues this one by `plan`.
-    pub(super) fn continued(&self, plan: Plan) -> Self {
+    pub(crate) fn continued(&self, plan: Plan) -> Self {
         let now_ms = self.now_ms + 1_000;
         let journal = plan.journal(&self.id, 1, now_ms).into_iter().map(|(_, event)| event).collect();
         Self::with_journal(format!("{}+", self.id), &self.workflow, self.input.clone(), journal, now_ms)

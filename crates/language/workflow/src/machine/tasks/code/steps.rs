@@ -193,6 +193,12 @@ impl Scope<'_> {
 
     /// Refuses a `tool` whose server the workflow does not declare.
     fn check_server(&self, tool: &str) -> Result<(), String> {
+        if tool == "http" {
+            return Err(
+                "`http` is not the name of a tool; give the call a `connection`, or send the request in a step"
+                    .to_owned(),
+            );
+        }
         let server = tool.split_once('.').filter(|(_, name)| !name.is_empty() && !name.contains(['@', ':']));
         let (server, _) = server.ok_or(format!("`{tool}` is not the name of a tool, such as `pdf.text`"))?;
         // Placement and policies rely on the declared needs.
