@@ -40,6 +40,8 @@ pub(crate) struct OperationCall<'a> {
     /// The idempotency key of the step.
     pub(crate) key: String,
     pub(crate) deadline: Timestamp,
+    /// Whether the deadline is that of its task. Otherwise the time at the gate does not count.
+    pub(crate) has_timeout: bool,
     pub(crate) may_use_files: bool,
     pub(crate) interpreter: u32,
     /// Whether the latest request had the credential. Only then does the outcome say something about it.
@@ -136,7 +138,11 @@ impl OperationCall<'_> {
                 tokio::time::sleep(Duration::from_millis(ms)).await;
                 Ok(json!(true).into())
             }
-            Action::Throttled(asked_ms) => Ok(json!(self.passage.throttle(asked_ms).await).into()),
+            Action::Throttled(asked_ms) => {
+                let has_time = self.passage.throttle(asked_ms).await;
+                self.restore_time(time_left);
+                Ok(json!(has_time).into())
+            }
             Action::RenewToken if !self.has_sent_credential || !self.opened.connection.settings.auth().has_tokens() => {
                 Ok(json!(false).into())
             }
@@ -151,6 +157,8 @@ impl OperationCall<'_> {
             },
             Action::Send(request) => {
                 self.passage.enter().await?;
+                self.restore_time(time_left);
+                let deadline = self.deadline;
                 let passage = self.passage.clone();
                 let received = tokio::select! {
                     received = passage.stay(Box::pin(self.follow(*request))) => received?,
@@ -172,6 +180,13 @@ impl OperationCall<'_> {
                 self.check_files()?;
                 self.http.write_file(&path, base64).await.map(Reply::from)
             }
+        }
+    }
+
+    /// Gives a call without a timeout the `time_left` that it had before it waited at the gate.
+    fn restore_time(&mut self, time_left: Duration) {
+        if !self.has_timeout {
+            self.deadline = site_clock().now().saturating_add(time_left);
         }
     }
 

@@ -38,7 +38,7 @@ impl Effects {
             return self.run_operation(context, request, used, opened).await;
         }
 
-        let mut passage = Passage::new(&opened, self.call_deadline(&context, None));
+        let mut passage = Passage::new(&opened, context.deadline, self.inner.http_timeout);
         let report = Box::pin(self.run_with_renewal(&context, effect, &mut opened, &mut passage)).await;
         passage.leave().await;
         report
@@ -126,10 +126,11 @@ impl Effects {
         }
         let mut call = OperationCall {
             http: &self.inner.http,
-            passage: Passage::new(&opened, self.call_deadline(&context, None)),
+            passage: Passage::new(&opened, context.deadline, self.inner.http_timeout),
             opened,
             key: context.idempotency_key(),
             deadline: self.call_deadline(&context, None),
+            has_timeout: context.deadline.is_some(),
             may_use_files: used.may_use_files && self.inner.has_files,
             interpreter: context.interpreter,
             has_sent_credential: false,

@@ -13,8 +13,9 @@ use crate::secrets::unserved;
 
 /// The pause after a throttled request without `Retry-After`. Each further one is twice as long, up to the second value.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(64));
-/// A call stops waiting this long before its deadline, so that it fails as unsent and not with an unknown outcome.
-const MARGIN_MAX: Duration = Duration::from_secs(2);
+/// A task with a timeout keeps a quarter of it for its request, up to this time. Otherwise the request would be cut off, with an
+/// unknown outcome.
+const MARGIN_MAX: Duration = Duration::from_secs(60);
 
 /// One call at the gate of its connection.
 #[derive(Clone)]
@@ -33,16 +34,17 @@ pub(crate) struct Passage<'a> {
 }
 
 impl<'a> Passage<'a> {
-    /// A call through `opened` that must end by `deadline`.
-    pub(crate) fn new(opened: &Opened<'a>, deadline: Timestamp) -> Self {
+    /// A call through `opened` that must end by `deadline`. Without one, it may wait for `default_patience`.
+    pub(crate) fn new(opened: &Opened<'a>, deadline: Option<Timestamp>, default_patience: Duration) -> Self {
         let now = site_clock().now();
-        let patience = deadline.saturating_since(now);
+        let time_left = deadline.map(|deadline| deadline.saturating_since(now));
+        let patience = time_left.map_or(default_patience, |left| left - MARGIN_MAX.min(left / 4));
         Self {
             source: opened.source,
             job: opened.job,
             name: opened.connection.name.clone(),
             ticket: Ticket { since_ms: now.0, number: uuid::Uuid::new_v4().as_u64_pair().1 },
-            gives_up_at: now.saturating_add(patience - MARGIN_MAX.min(patience / 4)),
+            gives_up_at: now.saturating_add(patience),
             is_gated: opened.connection.has_gate,
             is_in_line: false,
             throttles: 0,
