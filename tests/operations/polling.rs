@@ -87,6 +87,32 @@ async fn new_items_start_jobs_and_problems_are_shown() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_pages_of_existing_items_start_no_jobs() {
+    let cluster = Cluster::start("polling-pages", 1, 4).await;
+    let operator = ready_operator(&cluster).await;
+    deploy(&operator).await;
+    let page = "[.value[] | select(.id > ($input.cursor // 0))][:2] | {items: ., cursor: (map(.id) | max)}";
+    let read = json!({ "call": "state.get", "with": { "key": "rows" }, "output": { "as": page } });
+    let count = json!({ "call": "state.add", "with": { "key": "polls" }, "output": { "as": "$input" } });
+    let source = document("pages", &json!([{ "count": count }, { "read": read }]));
+    operator.run_with(&words("workflow deploy - -o json"), &source).await.json(0);
+    let rows_until = |last: u64| (1..=last).map(|id| json!({ "id": id })).collect();
+    set_rows(&operator, rows_until(5)).await;
+
+    operator.must(&words(&CREATE.replace("test/source", "test/pages"))).await;
+    until("a poll after the three pages", JOB_BOUND, || async {
+        let polls = operator.try_run(&words("state get test polls -o json")).await?;
+        let count = serde_json::from_str::<Value>(&polls).expect("it is JSON")["value"].as_u64();
+        if count > Some(3) { Ok(()) } else { Err(polls) }
+    })
+    .await;
+    set_rows(&operator, rows_until(8)).await;
+
+    until_counted_once(&operator, 6..9).await;
+    assert_eq!(operator.json(&words("trigger get rows")).await["error"], Value::Null);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: kills nodes"]
 async fn each_item_has_one_job_although_the_leader_dies() {
     let mut cluster = Cluster::start("polling-kill", 3, 4).await;

@@ -2,6 +2,9 @@
 //!
 //! If the schedule refuses an item, the poll stays open, and the same list is processed again. The cursor moves only after the whole
 //! list was accepted.
+//!
+//! The items that a source has at first start no jobs. With a cursor, they may fill many pages. So polls follow each other at once, until
+//! a page is shorter than the one before it.
 
 use std::time::Duration;
 
@@ -40,11 +43,20 @@ static COMPARISONS: Semaphore = Semaphore::const_new(1);
 pub(super) async fn repeat(hooks: Hooks, name: String, trigger: Trigger) {
     let Some(watch) = trigger.poll() else { return };
     let interval = Duration::from_millis(watch.check_every_ms);
+    let mut last_page = None;
     loop {
-        let poll = Poll { hooks: &hooks, name: &name, trigger: &trigger, watch, number: 0 };
-        let Err(error) = poll.run().await else {
-            tokio::time::sleep(interval).await;
-            continue;
+        let poll =
+            Poll { hooks: &hooks, name: &name, trigger: &trigger, watch, number: 0, last_page: last_page.take() };
+        let error = match poll.run().await {
+            Ok(Next::FurtherPage { after_items }) => {
+                last_page = Some(after_items);
+                continue;
+            }
+            Ok(Next::AfterInterval) => {
+                tokio::time::sleep(interval).await;
+                continue;
+            }
+            Err(error) => error,
         };
 
         let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
@@ -57,17 +69,28 @@ pub(super) async fn repeat(hooks: Hooks, name: String, trigger: Trigger) {
     }
 }
 
+/// When the next poll begins.
+enum Next {
+    AfterInterval,
+    /// At once, because this one has returned a page with this many existing items.
+    FurtherPage {
+        after_items: usize,
+    },
+}
+
 struct Poll<'a> {
     hooks: &'a Hooks,
     name: &'a str,
     trigger: &'a Trigger,
     watch: &'a PollWatch,
     number: u64,
+    /// The number of existing items on the page that it follows at once.
+    last_page: Option<usize>,
 }
 
 impl Poll<'_> {
     /// Completes the open poll, or else the next one.
-    async fn run(mut self) -> Result<(), Error> {
+    async fn run(mut self) -> Result<Next, Error> {
         let progress =
             triggers::poll_progress(&self.hooks.site.current_reader().await?, self.trigger.id).map_err(read_failed)?;
         self.number = progress.number + u64::from(!progress.is_open);
@@ -91,18 +114,19 @@ impl Poll<'_> {
         }
         match compared {
             Ok(changes) => self.process(changes, doubts, progress.has_listed).await,
-            Err(problem) => self.end(false, &problem).await,
+            Err(problem) => self.end(false, &problem).await.map(|()| Next::AfterInterval),
         }
     }
 
     /// Starts the jobs of a list, moves the position, and closes the poll.
-    async fn process(&self, mut changes: Changes, doubts: Doubts, has_listed: bool) -> Result<(), Error> {
+    async fn process(&self, mut changes: Changes, doubts: Doubts, has_listed: bool) -> Result<Next, Error> {
         let position = self.position()?;
         let spec = jobs::spec(&self.hooks.site.reader()?, self.source_job()).map_err(read_failed)?;
         let source = spec.map_or(self.watch.source.definition, |spec| spec.definition);
         let cut_source = Digest::from_slice(&position.cut_source);
         // While all lists were cut, another source may show old items for the first time.
         let is_existing = !self.watch.includes_existing && (!has_listed || cut_source.is_some_and(|cut| cut != source));
+        let page_items = changes.new.len();
         if is_existing {
             self.count_as_existing(&mut changes).await?;
         }
@@ -117,13 +141,12 @@ impl Poll<'_> {
             {
                 let problem =
                     format!("new items start no jobs, because {POLLED_ITEMS_MAX} are remembered; shorten `--remember`");
-                return self.end(true, &problem).await;
+                return self.end(true, &problem).await.map(|()| Next::AfterInterval);
             }
             self.fire(item).await?;
         }
 
-        // With a cursor, the next lists are the further pages of the existing items.
-        let has_further_pages = is_existing && doubts.is_cut() && changes.cursor.is_some();
+        let has_cursor = changes.cursor.is_some();
         let is_still_cut = doubts.is_cut() && (is_existing || cut_source.is_some());
         let next_cut = Some(source).filter(|_| is_still_cut);
         let cursor = changes.cursor.filter(|_| changes.problem.is_empty()).unwrap_or_else(|| position.cursor.clone());
@@ -132,15 +155,22 @@ impl Poll<'_> {
             self.propose(PollStep::Advance { cursor, cut_source: next_cut }).await?;
         }
 
+        let may_be_full = has_moved && page_items >= self.last_page.unwrap_or(1).max(1);
+        let has_further_pages = is_existing && has_cursor && (doubts.is_cut() || may_be_full);
         let problems: Vec<String> =
             doubts.problem().into_iter().chain([changes.problem]).filter(|text| !text.is_empty()).collect();
-        self.end(!has_further_pages, &problems.join("; ")).await
+        self.end(!has_further_pages, &problems.join("; ")).await?;
+        Ok(if has_further_pages && has_moved && page_items > 0 {
+            Next::FurtherPage { after_items: page_items }
+        } else {
+            Next::AfterInterval
+        })
     }
 
     /// Lets the new items start no jobs. After the first poll, some of them may have arrived since the trigger's creation.
     async fn count_as_existing(&self, changes: &mut Changes) -> Result<(), Error> {
         let count = changes.new.len();
-        if self.number > 1 && count > 0 {
+        if self.number > 1 && count > 0 && self.last_page.is_none() {
             self.keep_error(&format!(
                 "earlier polls had no complete list, so {count} of its items count as existing and get no job; submit those \
                  that are newer than the trigger"
