@@ -5,11 +5,13 @@ document:
   dsl: 1.0.3
   namespace: fleet
   name: backup
-  version: 1.0.0
+  version: 1.1.0
   title: Back up the site each night
   metadata:
     fleet:
       schedule: { zone: UTC, overlap: skip }
+      # Its handlers also apply to a call that has got no answer.
+      catchLost: true
 schedule:
   cron: 0 2 * * *
 do:

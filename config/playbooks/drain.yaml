@@ -5,13 +5,15 @@ document:
   dsl: 1.0.3
   namespace: fleet
   name: drain
-  version: 1.0.0
+  version: 1.1.0
   title: Drain an unhealthy node
   metadata:
     fleet:
       priority: critical
       # Only one job runs. It also handles the alerts that fire in the meantime.
-      schedule: { overlap: skip }
+      schedule: { overlap: drop }
+      # Its handlers also apply to a call that has got no answer.
+      catchLost: true
 schedule:
   on:
     one:

@@ -5,10 +5,13 @@ document:
   dsl: 1.0.3
   namespace: fleet
   name: maintenance
-  version: 1.0.0
+  version: 1.1.0
   title: Maintain a node
   metadata:
-    fleet: { priority: critical }
+    fleet:
+      priority: critical
+      # Its handlers also apply to a call that has got no answer.
+      catchLost: true
 input:
   schema:
     document:

@@ -5,13 +5,13 @@ document:
   dsl: 1.0.3
   namespace: fleet
   name: scale
-  version: 1.0.0
+  version: 1.1.0
   title: Add robots for a long queue
   metadata:
     fleet:
       # The job passes the waiting ones, but it needs a free slot.
       priority: critical
-      schedule: { overlap: skip }
+      schedule: { overlap: drop }
 schedule:
   on:
     one:

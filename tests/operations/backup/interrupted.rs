@@ -19,6 +19,7 @@ use crate::harness::node::{Machine, TestNode};
 use crate::harness::raw::{local_request, tcp};
 use crate::harness::tool::{Operator, send, text, until_api};
 use crate::harness::wait::until;
+use crate::harness::workflows::document;
 use crate::harness::workflows::set_only;
 
 async fn assert_start_is_refused(node: &mut TestNode) {
@@ -90,6 +91,30 @@ async fn webhooks_ask_for_a_repeat_until_the_release() {
     operator.must(&["backup", "release"]).await;
     assert_eq!(send(port, "POST", "/hooks/orders", &[], "{}").await.0, 202);
     assert_eq!(send(port, "POST", "/hooks/unknown", &[], "{}").await.0, 404);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn release_does_not_continue_a_backfill() {
+    let mut cluster = Cluster::start("restore-backfill", 1, 4).await;
+    let (folder, file) = (path(&cluster, "backups"), passphrase(&cluster, "passphrase"));
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let long = cluster.root().join("long.json");
+    fs::write(&long, document("long", &json!([{ "rest": { "wait": { "hours": 1 } } }]))).expect("it is written");
+    for name in ["idle", "nightly"] {
+        let create = ["schedule", "create", name, long.to_str().expect("UTF-8"), "--cron", "0 3 1 1 *"];
+        operator.until_accepted(&create).await;
+    }
+    operator.must(&["schedule", "backfill", "nightly", "--from", "2020-01-01", "--to", "2023-06-01"]).await;
+    operator.must(&["backup", "create", "--to", &folder, "--passphrase-file", &file]).await;
+    cluster.nodes[0].kill();
+
+    let (node, _) = restore(&mut cluster, &[&folder, "--passphrase-file", &file], &["--dev"]).await;
+    let operator = Operator::at(cluster.nodes[node].endpoint());
+    operator.until_accepted(&["schedule", "get", "nightly"]).await;
+    assert_eq!(operator.json(&["backup", "release"]).await["stillPaused"], json!(["nightly"]));
+    for (name, is_paused) in [("idle", false), ("nightly", true)] {
+        assert_eq!(operator.json(&["schedule", "get", name]).await["paused"], is_paused, "{name}");
+    }
 }
 
 /// A bucket for one object, which it returns only when it `is_readable`.

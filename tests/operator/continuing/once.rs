@@ -122,13 +122,32 @@ async fn same_rows_are_added_only_with_again() {
     {
         assert_refused(&add(&operator, "orders", "", saved).await, &[&batch, "--again"]);
     }
-    let (_, preview) = visitor.post("/queues/orders/add", [("text".to_owned(), rows.to_owned())]).await;
-    assert!(preview.contains("These rows were already added") && preview.contains(&batch), "{preview}");
+    let (_, page) = visitor.add_jobs("orders", &[("text", rows)]).await;
+    assert!(page.contains("Run the items again") && page.contains(&batch), "{page}");
     assert_eq!(["ann", "bo", "cy", "di"].map(|customer| service.count(customer)), [1, 1, 1, 0]);
 
     assert_eq!(add(&operator, "orders", "", "pay,ship\ndi,home\ned,home\n").await.code, Some(0));
     assert_eq!(add(&operator, "orders", "--again", rows).await.code, Some(0));
     assert_eq!(["ann", "di"].map(|customer| service.count(customer)), [2, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_are_recognized_in_a_much_longer_file_and_beside_corrected_ones() {
+    let (_cluster, operator, _) = start("op-once-long-file").await;
+    open_shop(&operator, &["orders", "paused"]).await;
+    add(&operator, "orders", "", "pay,ship\nann,home\nbo,refused-1\ncy,refused-2\n").await;
+    let corrected = "pay,ship\nann,home\nbo,shop\ncy,shop\n";
+    assert_refused(&add(&operator, "orders", "", corrected).await, &["--failed"]);
+
+    operator.must(&words("queue pause paused")).await;
+    let add_numbers = async |numbers: std::ops::Range<u32>| {
+        let rows: String = numbers.map(|number| format!("{number},home\n")).collect();
+        operator.run_with(&words("queue add paused --data -"), format!("pay,ship\n{rows}").as_bytes()).await
+    };
+    assert_eq!(add_numbers(590..591).await.code, Some(0));
+    assert_refused(&add_numbers(0..600).await, &["--again"]);
+    assert_eq!(add_numbers(0..590).await.code, Some(0));
+    assert_refused(&add_numbers(580..581).await, &["--again"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -78,7 +78,7 @@ pub struct Settings {
     pub queue: Option<String>,
     /// Priority of the jobs, 0 to 20.
     pub priority: Option<u32>,
-    /// While an earlier job has not ended: `queue` (default), `allow`, `skip` or `cancel-previous`.
+    /// While an earlier job has not ended: `queue` (default), `allow`, `skip`, `cancel-previous` or `drop`.
     pub overlap: Option<String>,
     /// For missed times: `last`, `none` or `all`. The default is `all` if the workflow reads its scheduled time, else `last`.
     pub catch_up: Option<String>,
@@ -100,7 +100,7 @@ pub struct Settings {
 
 impl Settings {
     /// The values of `overlap`, the default first.
-    pub const OVERLAPS: [&str; 4] = ["queue", "allow", "skip", "cancel-previous"];
+    pub const OVERLAPS: [&str; 5] = ["queue", "allow", "skip", "cancel-previous", "drop"];
     /// The values of `catch_up`, the default first.
     pub const CATCH_UPS: [&str; 3] = ["last", "none", "all"];
     /// By default, older missed ticks are only counted.

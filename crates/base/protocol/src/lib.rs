@@ -30,7 +30,7 @@ mod reach;
 pub mod retries;
 pub mod revocation;
 pub mod roles;
-pub mod row_sample;
+pub mod row_digests;
 pub mod rpc;
 pub mod scope;
 pub mod status;

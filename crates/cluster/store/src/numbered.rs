@@ -24,9 +24,9 @@ use prost::Message;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
 use crate::record::Payload;
-use crate::record::batch::AddedBatchFile;
+use crate::record::batch::{AddedBatchFile, RowDigests};
 use crate::record::queue::AddedQueueRules;
-use crate::record::schedule::AddedSchedulePut;
+use crate::record::schedule::AddedScheduleChange;
 use crate::record::trigger::AddedFiring;
 use crate::since;
 
@@ -39,9 +39,12 @@ pub struct Additions {
     /// The fields of `BatchFile`.
     #[prost(message, optional, tag = "9")]
     pub batch_file: Option<AddedBatchFile>,
-    /// The fields of the command that creates or changes a schedule.
+    /// The fields of the command that opens a batch.
+    #[prost(message, optional, tag = "10")]
+    pub row_digests: Option<RowDigests>,
+    /// The fields of the commands that create, change or pause a schedule.
     #[prost(message, optional, tag = "8")]
-    pub schedule_put: Option<AddedSchedulePut>,
+    pub schedule_change: Option<AddedScheduleChange>,
     /// The fields of the command that fires a trigger.
     #[prost(message, optional, tag = "7")]
     pub firing: Option<AddedFiring>,
@@ -56,11 +59,12 @@ impl Additions {
 
     /// The oldest version of commands that knows all these fields; 0 if there are none.
     pub fn version(&self) -> u32 {
-        let Self { queue_rules, batch_file, schedule_put, firing } = self;
+        let Self { queue_rules, batch_file, row_digests, schedule_change, firing } = self;
         let versions = [
             queue_rules.as_ref().map(AddedQueueRules::version),
             batch_file.as_ref().map(|_| since::CONTINUED_ROWS),
-            schedule_put.as_ref().map(|_| since::WAITING_STARTS),
+            row_digests.as_ref().map(|_| since::CONTINUED_ROWS),
+            schedule_change.as_ref().map(|_| since::WAITING_STARTS),
             firing.as_ref().map(|_| since::WAITING_STARTS),
         ];
         versions.into_iter().flatten().max().unwrap_or(0)

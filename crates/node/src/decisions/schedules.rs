@@ -144,7 +144,7 @@ pub fn must_wait(schedule: &Schedule, running: usize) -> bool {
         && match schedule.plan.overlap {
             Overlap::Queue => schedule.pending.is_some(),
             Overlap::Allow => running as u64 >= SCHEDULED_JOBS_MAX,
-            Overlap::Skip | Overlap::CancelPrevious => false,
+            Overlap::Skip | Overlap::Drop | Overlap::CancelPrevious => false,
         }
 }
 

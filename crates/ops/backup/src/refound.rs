@@ -71,7 +71,7 @@ impl Unpacked {
         for (name, schedule) in schedules::list(state, None, limit).map_err(damaged)? {
             if !schedule.is_paused {
                 restore.schedules.push(name.clone());
-                actions.push(Action::Schedule(Box::new(ScheduleCommand::Pause { name, is_paused: true, next: None })));
+                actions.push(Action::Schedule(Box::new(ScheduleCommand::pause(name))));
             }
         }
         for (name, trigger) in triggers::all(state).map_err(damaged)? {

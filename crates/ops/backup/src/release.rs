@@ -8,6 +8,7 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, ScheduleCommand, TriggerCommand};
 use fleet_site_access::documents::{self, Changes, Document};
 use fleet_site_access::{Site, read_failed};
+use fleet_store::StateReader;
 use fleet_store::record::Timing;
 use fleet_store::state::{schedules, triggers};
 use futures_util::future::try_join_all;
@@ -37,22 +38,35 @@ impl Restore {
 
     /// The restore of `site`, if it is not released.
     pub(crate) fn of(site: &Site) -> Result<Option<v1::SiteRestore>, Error> {
-        Ok(documents::get::<Self>(&site.reader()?, Self::NAME)?.map(|restore| restore.message()))
+        let state = site.reader()?;
+        documents::get::<Self>(&state, Self::NAME)?.map(|restore| restore.message(&state)).transpose()
     }
 
-    fn message(&self) -> v1::SiteRestore {
-        v1::SiteRestore {
+    fn message(&self, state: &StateReader) -> Result<v1::SiteRestore, Error> {
+        let mut still_paused = Vec::new();
+        for name in &self.schedules {
+            if stays_paused(state, name).map_err(read_failed)? {
+                still_paused.push(name.clone());
+            }
+        }
+        Ok(v1::SiteRestore {
             backup_ms: self.backup_at.0,
             restored_ms: self.restored_at.0,
             schedules: self.schedules.len() as u64,
             triggers: self.triggers.len() as u64,
-        }
+            still_paused,
+        })
     }
 }
 
+/// Whether the schedule `name` is paused with starts or times that the lost site may have run after the backup.
+fn stays_paused(state: &StateReader, name: &str) -> Result<bool, fleet_store::Error> {
+    let is_paused = schedules::schedule(state, name)?.is_some_and(|schedule| schedule.is_paused);
+    let has_times = schedules::backfill(state, name)?.is_some_and(|backfill| !backfill.waiting.is_empty());
+    Ok(is_paused && (has_times || schedules::backlog(state, name)?.is_some()))
+}
+
 /// Resumes what the restore has paused, and ends the hold. The record is deleted last, so a failed release can be repeated.
-///
-/// A schedule with waiting starts stays paused, because the lost site may have run them after the backup.
 pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
     let state = site.current_reader().await?;
     let restore = documents::get::<Restore>(&state, Restore::NAME)?.ok_or_else(|| {
@@ -60,20 +74,16 @@ pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
             .with_next_step("After `fleetctl site recover`, use `fleetctl site recover --release-hold`.")
     })?;
     let (now, mut actions) = (site_clock().now(), Vec::new());
+    let message = restore.message(&state)?;
     let mut resumed = 0;
-    for name in restore.schedules.iter().cloned() {
+    for name in restore.schedules.iter().filter(|name| !message.still_paused.contains(name)).cloned() {
         let Some(schedule) = schedules::schedule(&state, &name).map_err(read_failed)? else { continue };
-        if schedule.is_paused && schedules::backlog(&state, &name).map_err(read_failed)?.is_some() {
-            tracing::warn!(schedule = %name, "a schedule stays paused, because its waiting starts may have run already");
-            continue;
-        }
-
         resumed += 1;
         let next = match schedule.plan.timing {
             Timing::After(delay_ms) => Some(now.saturating_add(Duration::from_millis(delay_ms))),
             _ => next_tick(&schedule.plan, schedule.created_at, now)?,
         };
-        actions.push(Action::Schedule(Box::new(ScheduleCommand::Pause { name, is_paused: false, next })));
+        actions.push(Action::Schedule(Box::new(ScheduleCommand::resume(name, next))));
     }
     for name in restore.triggers.iter().cloned() {
         if triggers::trigger(&state, &name).map_err(read_failed)?.is_some() {
@@ -89,6 +99,6 @@ pub(crate) async fn release(site: &Site) -> Result<v1::SiteRestore, Error> {
     let mut changes = Changes::default();
     changes.delete(&restore);
     changes.commit(site).await?;
-    tracing::info!("the restored site is released");
-    Ok(v1::SiteRestore { schedules: resumed, ..restore.message() })
+    tracing::info!(still_paused = ?message.still_paused, "the restored site is released");
+    Ok(v1::SiteRestore { schedules: resumed, ..message })
 }

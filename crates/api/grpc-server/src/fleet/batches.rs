@@ -115,15 +115,7 @@ fn find(reader: &StateReader, queue: &str, name: &str) -> Result<(JobId, Batch),
     Ok((id, batch.filter(|batch| batch.file.queue == queue).ok_or_else(missing)?))
 }
 
-/// The sample of the rows of `file`. It has no digests if the file was added before all nodes knew samples.
-pub(super) fn sample_of(file: &BatchFile) -> v1::RowSample {
-    let has_references = file.added.has_references || !file.reference_field.is_empty();
-    let reference_field = has_references.then(|| file.reference_field.clone());
-    v1::RowSample { digests: file.added.sample.clone(), reference_field }
-}
-
 fn message(id: JobId, batch: Batch) -> v1::Batch {
-    let sample = Some(sample_of(&batch.file));
     let BatchFile { queue, workflow, name, total, columns, separator, .. } = batch.file;
     let [unfinished, completed, failed, refused, skipped, dismissed] = batch.rows;
     let received = batch.rows.iter().sum::<u64>() + batch.deleted;
@@ -145,6 +137,5 @@ fn message(id: JobId, batch: Batch) -> v1::Batch {
         missing: total.saturating_sub(received),
         deleted: batch.deleted,
         deleted_failures: batch.deleted_failures,
-        sample,
     }
 }

@@ -21,7 +21,7 @@ use fleet_site_access::forward::answer;
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::numbered::Added;
-use fleet_store::record::schedule::{AddedSchedulePut, SCHEDULES_QUEUE};
+use fleet_store::record::schedule::{AddedScheduleChange, SCHEDULES_QUEUE};
 use fleet_store::record::{
     Authorship, CatchUp, Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName,
 };
@@ -30,6 +30,7 @@ use prost::Message;
 use tonic::{Request, Response};
 use uuid::Uuid;
 
+use self::waiting_times::WaitingTimes;
 use super::FleetService;
 use crate::contents::Contents;
 
@@ -204,8 +205,9 @@ impl FleetService {
         if follows && !(followed && request.workflow.is_empty()) {
             self.check_follower(&plan, !request.workflow.is_empty()).await.map_err(during(&operation))?;
         }
-        let command =
-            put_command(&reader, &request, existing.as_ref(), plan, definition).map_err(during(&operation))?;
+        let waiting = WaitingTimes::of_change(&reader, &request.name, existing.as_ref(), &plan)?;
+        let command = put_command(&reader, &request, existing.as_ref(), plan, definition, &waiting)
+            .map_err(during(&operation))?;
         let follow = (follows != followed).then(|| ScheduleCommand::Follow { name: request.name.clone(), follows });
         let result = match existing {
             None => "created",
@@ -220,7 +222,7 @@ impl FleetService {
         for command in commands.into_iter().flatten() {
             self.propose_schedule(command, &operation).await?;
         }
-        Box::pin(self.keep_waiting_times(&request.name, existing.as_ref())).await?;
+        waiting.check_all_kept(&request.name)?;
         if follows {
             self.update_follower(&self.catalogs.catalog().workflows(None), &request.name).await?;
         }
@@ -381,14 +383,17 @@ impl FleetService {
         self.check_change(&schedule.plan.spec)?;
         let action = request.action();
         let name = request.name.clone();
+        let mut waiting = WaitingTimes::default();
         let (word, command) = match action {
             v1::ScheduleAction::Pause => {
-                ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None })
+                waiting = WaitingTimes::of_pause(&reader, &name, &schedule)?;
+                let added = Added(AddedScheduleChange { waiting_ms: waiting.kept_ms.clone(), is_paused: false });
+                ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None, added })
             }
             v1::ScheduleAction::Resume => {
                 self.discard_starts(&name, request.discard).await?;
                 let next = next_after(&reader, &name, &schedule.plan, schedule.created_at, site_clock().now())?;
-                ("resume", ScheduleCommand::Pause { name: name.clone(), is_paused: false, next })
+                ("resume", ScheduleCommand::resume(name.clone(), next))
             }
             v1::ScheduleAction::Trigger => {
                 self.check_reserve()?;
@@ -415,9 +420,7 @@ impl FleetService {
             }
         };
         self.propose_schedule(command, &format!("{word} schedule `{name}`")).await?;
-        if action == v1::ScheduleAction::Pause {
-            Box::pin(self.keep_waiting_times(&name, Some(&schedule))).await?;
-        }
+        waiting.check_all_kept(&name)?;
         let is_deleted = action == v1::ScheduleAction::Delete;
         let schedule = if is_deleted { None } else { Some(self.schedule_now(name).await?) };
         let job_id = if action == v1::ScheduleAction::Backfill { Vec::new() } else { request.job_id };
@@ -456,6 +459,7 @@ fn put_command(
     existing: Option<&Schedule>,
     plan: SchedulePlan,
     definition: Content,
+    dropped: &WaitingTimes,
 ) -> Result<Option<ScheduleCommand>, Error> {
     if existing.is_some_and(|existing| existing.plan == plan && (existing.is_deployed || !request.deployed)) {
         return Ok(None);
@@ -479,7 +483,7 @@ fn put_command(
         next: next.filter(|_| existing.is_none_or(|existing| !existing.is_paused)),
         is_new: request.create,
         is_deployed: request.deployed,
-        added: Added(AddedSchedulePut { is_paused: request.paused }),
+        added: Added(AddedScheduleChange { is_paused: request.paused, waiting_ms: dropped.kept_ms.clone() }),
     }))
 }
 

@@ -6,7 +6,6 @@ use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::row_sample::Sampler;
 use fleet_tables::annotations::{Annotations, ROW, ROW_PREFIX};
 use fleet_tables::batch_rows::{self, BadRow};
 use schemars::JsonSchema;
@@ -65,9 +64,9 @@ pub struct AddedFile {
     /// The field with the references, from which corrected rows get theirs.
     #[serde(default)]
     pub reference_field: String,
-    /// Has seen all its valid rows. The default has seen those of this request.
+    /// Stands for all its valid rows, until its batch exists. The default stands for those of this request.
     #[serde(skip)]
-    pub sampler: Option<Sampler>,
+    pub sample: Option<v1::RowSample>,
 }
 
 /// A job to add.
@@ -213,9 +212,8 @@ fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, 
         bytes += name.len() + 1;
         bytes < INLINE_BYTES_MAX
     };
-    let sample = file.sampler.unwrap_or_else(|| sampler_of(&request.items)).sample(&file.reference_field);
     request.file = Some(v1::AddedFile {
-        sample: Some(sample),
+        sample: file.sample,
         batch_id: JobId::of_child(run, "batch").as_bytes().to_vec(),
         name: file.file,
         total: file.total.unwrap_or((request.items.len() + request.bad_rows.len()) as u64),
@@ -223,14 +221,6 @@ fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, 
         separator: file.separator.map(String::from).unwrap_or_default(),
         reference_field: file.reference_field,
     });
-}
-
-fn sampler_of(items: &[v1::JobItem]) -> Sampler {
-    let mut sampler = Sampler::default();
-    for item in items {
-        sampler.add(&serde_json::from_slice(&item.input).unwrap_or_default(), &item.reference);
-    }
-    sampler
 }
 
 /// The error for an item that is meant to replace a failed job, but has nothing by which to find it.

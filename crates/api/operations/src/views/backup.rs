@@ -237,6 +237,7 @@ pub struct Restore {
     pub restored_at: Option<String>,
     pub schedules: u64,
     pub triggers: u64,
+    pub still_paused: Vec<String>,
 }
 
 impl From<&v1::SiteRestore> for Restore {
@@ -246,6 +247,7 @@ impl From<&v1::SiteRestore> for Restore {
             restored_at: time(restore.restored_ms),
             schedules: restore.schedules,
             triggers: restore.triggers,
+            still_paused: restore.still_paused.clone(),
         }
     }
 }

@@ -33,9 +33,6 @@ pub struct Batch {
     pub missing: u64,
     pub deleted: u64,
     pub deleted_failures: u64,
-    /// Recognizes its rows in another file.
-    #[serde(skip)]
-    pub sample: v1::RowSample,
 }
 
 impl From<&v1::Batch> for Batch {
@@ -58,7 +55,6 @@ impl From<&v1::Batch> for Batch {
             missing: batch.missing,
             deleted: batch.deleted,
             deleted_failures: batch.deleted_failures,
-            sample: batch.sample.clone().unwrap_or_default(),
         }
     }
 }

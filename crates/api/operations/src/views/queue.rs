@@ -153,7 +153,8 @@ impl AddedJob {
     pub fn problem(&self) -> Option<String> {
         let job = self.job_id.as_deref().unwrap_or_default();
         let which = if self.failed { "the failed job" } else { "job" };
-        self.error.clone().or_else(|| self.differs.then(|| format!("not added: {which} {job} has other data")))
+        let remedy = if self.failed { "" } else { "; if it waits for a retry, `fleetctl job retry` corrects it" };
+        self.error.clone().or_else(|| self.differs.then(|| format!("not added: {which} {job} has other data{remedy}")))
     }
 }
 

@@ -71,7 +71,8 @@ impl Schedule {
     /// Its settings that may not mean what their author expects.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = notes(self.plan.cron.as_deref());
-        let losing = self.plan.overlap.as_deref().filter(|overlap| matches!(*overlap, "skip" | "cancel-previous"));
+        let losing =
+            self.plan.overlap.as_deref().filter(|overlap| matches!(*overlap, "skip" | "drop" | "cancel-previous"));
         if let Some(overlap) = losing.filter(|_| self.plan.catch_up.as_deref() == Some("all")) {
             notes.push(format!(
                 "missed times are due at once, so the overlap `{overlap}` lets only one of their jobs finish; \

@@ -175,6 +175,9 @@ fn restored(visit: &Visit, restore: &Restore) -> Markup {
     let reason = html! {
         "It starts no jobs. " (text::count(restore.schedules, "schedule")) " and "
         (text::count(restore.triggers, "trigger")) " are paused. Cancel the jobs that must not continue, then release it."
+        @for name in &restore.still_paused {
+            " Schedule " (text::name(name)) " will stay paused, because the starts or times that wait for it may have run already."
+        }
     };
     notice::warning(title, reason, html! { @if !visit.is_elsewhere() { (RELEASE.button(visit, &[], Look::Main)) } })
 }

@@ -245,7 +245,7 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
             ("Calendar", html! { @if words::has_calendar(plan) { (code(&plan.calendar)) } }),
             ("Queue", html! { @if !queue.is_empty() { a href=(visit.to("/queues").below(queue)) { (text::name(queue)) } } }),
             ("Priority", member(&json!(plan.priority))),
-            ("While a job runs", html! { (words::overlap(overlap)) }),
+            ("While a job runs", html! { (words::overlap(overlap, !plan.on.is_null())) }),
             ("After an outage", html! { @if plan.on.is_null() { (words::catch_up(catch_up)) } }),
             ("Random delay", milliseconds_or_nothing(plan.jitter_ms)),
             ("Starts", time::exact(time_ms(&plan.starts_at))),

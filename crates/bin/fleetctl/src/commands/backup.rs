@@ -16,7 +16,6 @@ use fleet_operations::{Nothing, backups};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
-use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use uuid::Uuid;
 
 use crate::error::Failure;
@@ -135,31 +134,23 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     Ok(())
 }
 
-/// Releases a restored site, and names the schedules that stay paused with waiting starts.
+/// Releases a restored site, and names the schedules that stay paused.
 async fn release(session: &Session, site: Option<&str>) -> Result<(), Failure> {
     let client = client_of(session, &site_named(session, site).await?)?;
     let releasing = client.call(BackupClient::release_restore, v1::ReleaseRestoreRequest {});
     let restore = session.call(releasing).await?;
     render::data(session.format, &Restore::from(&restore), String::new)?;
-    let v1::SiteRestore { schedules, triggers, .. } = restore;
+    let v1::SiteRestore { schedules, triggers, still_paused, .. } = restore;
     render::say(&format!("The site starts jobs again. Resumed schedules: {schedules}. Enabled triggers: {triggers}."));
 
-    let mut page = String::new();
-    loop {
-        let request = v1::ListSchedulesRequest { page, ..v1::ListSchedulesRequest::default() };
-        let listed = session.call(client.call(FleetClient::list_schedules, request)).await?;
-        for v1::Schedule { name, waiting, .. } in listed.schedules.iter().filter(|one| one.paused && one.waiting > 0) {
-            render::say(&render::one_line(&format!(
-                "Schedule `{name}` stays paused, because its waiting starts may have run after the backup. \
-                 Run them with `fleetctl schedule resume {name}`, or add `--discard {waiting}` to drop them."
-            )));
-        }
-
-        if listed.next.is_empty() {
-            return Ok(());
-        }
-        page = listed.next;
+    for name in still_paused {
+        render::say(&render::one_line(&format!(
+            "Schedule `{name}` stays paused, because the starts or times that wait for it may have run after the backup. \
+             `fleetctl schedule get {name}` shows them, and `fleetctl schedule resume {name}` runs them. \
+             To drop them, add `--discard COUNT`, or run `fleetctl schedule cancel-backfill {name}` first."
+        )));
     }
+    Ok(())
 }
 
 /// Backs up each site. A failure at one site does not stop the others.

@@ -211,7 +211,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Resume { which, discard } => {
             if let Some(schedule) = which.run_discarding(session, schedules::RESUME, discard).await? {
-                render::say(&render::one_line(&format!("Resumed schedule {}. {}", which.name, next(&schedule))));
+                let name = &which.name;
+                render::say(&render::one_line(&format!("Resumed schedule {name}. {}", next(&schedule))));
+                if schedule.plan.catch_up.as_deref() == Some("all") && schedule.plan.on.is_null() {
+                    let backfill = format!("fleetctl schedule backfill {name} --from TIME");
+                    render::say(&render::one_line(&format!(
+                        "Times during the pause have no jobs. `{backfill}` runs them."
+                    )));
+                }
             }
             Ok(())
         }

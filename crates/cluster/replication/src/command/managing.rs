@@ -2,11 +2,12 @@
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
 use fleet_store::numbered::{Added, Additions, Extensible};
-use fleet_store::record::batch::{BatchFile, BatchRow, RowPlace};
-use fleet_store::record::schedule::AddedSchedulePut;
+use fleet_store::record::batch::{BatchFile, BatchRow, RowDigests, RowPlace};
+use fleet_store::record::schedule::AddedScheduleChange;
 use fleet_store::record::trigger::AddedFiring;
 use fleet_store::record::{
-    Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
+    Content, EventPlace, JobSpec, Overlap, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger,
+    WebhookOptions,
 };
 use fleet_store::since;
 use serde::{Deserialize, Serialize};
@@ -103,6 +104,8 @@ pub enum QueueCommand {
         id: JobId,
         /// Its file.
         file: BatchFile,
+        /// The valid rows that follow this command.
+        rows: Added<RowDigests>,
     },
     /// Like `Submit`, for a row of a batch. If the job has inherited that row without cells, the row gets these.
     SubmitRow {
@@ -152,8 +155,9 @@ impl Extensible for QueueCommand {
     fn swap_additions(&mut self, additions: &mut Additions) {
         if let Self::Put { rules, .. } | Self::PutLimited { rules, .. } | Self::PutWithStatuses { rules, .. } = self {
             rules.swap_additions(additions);
-        } else if let Self::OpenBatch { file, .. } = self {
+        } else if let Self::OpenBatch { file, rows, .. } = self {
             file.swap_additions(additions);
+            rows.swap(&mut additions.row_digests);
         }
     }
 }
@@ -179,7 +183,7 @@ pub enum ScheduleCommand {
         /// Whether the deployment of a workflow creates or changes it.
         is_deployed: bool,
         /// All further fields.
-        added: Added<AddedSchedulePut>,
+        added: Added<AddedScheduleChange>,
     },
     /// Pauses or resumes a schedule.
     Pause {
@@ -189,6 +193,8 @@ pub enum ScheduleCommand {
         is_paused: bool,
         /// Its next tick after this command.
         next: Option<Timestamp>,
+        /// All further fields.
+        added: Added<AddedScheduleChange>,
     },
     /// Deletes a schedule, unless starts wait for it. Its jobs continue.
     Delete {
@@ -287,16 +293,27 @@ pub enum ScheduleCommand {
 
 impl Extensible for ScheduleCommand {
     fn swap_additions(&mut self, additions: &mut Additions) {
-        if let Self::Put { added, .. } = self {
-            added.swap(&mut additions.schedule_put);
+        if let Self::Put { added, .. } | Self::Pause { added, .. } = self {
+            added.swap(&mut additions.schedule_change);
         }
     }
 }
 
 impl ScheduleCommand {
+    /// Pauses the schedule `name`, and drops the times that wait for it.
+    pub fn pause(name: String) -> Self {
+        Self::Pause { name, is_paused: true, next: None, added: Added::default() }
+    }
+
+    /// Resumes the schedule `name` with the tick `next`.
+    pub fn resume(name: String, next: Option<Timestamp>) -> Self {
+        Self::Pause { name, is_paused: false, next, added: Added::default() }
+    }
+
     /// The version that introduced this command.
     pub(super) fn version(&self) -> u32 {
         match self {
+            Self::Put { plan, .. } if plan.overlap == Overlap::Drop => since::WAITING_STARTS,
             Self::Put { .. }
             | Self::Pause { .. }
             | Self::Delete { .. }

@@ -4,11 +4,12 @@
 //! while no job names it. A correction replaces only a row that has failed, in the command that creates its job.
 
 use fleet_core::{JobId, Timestamp};
-use fleet_store::record::batch::{Batch, BatchFile, BatchRow, RowPlace, RowState};
+use fleet_store::numbered::Numbered;
+use fleet_store::record::batch::{Batch, BatchFile, BatchRow, RowDigests, RowPlace, RowState};
 use fleet_store::record::{Content, JobState, Resolution, ResolutionKind, Terms};
-use fleet_store::state::tables::{BATCH_ROWS, BATCHES, BATCHES_BY_QUEUE, JOBLESS_BATCHES, ROWS_OF_JOBS};
+use fleet_store::state::tables::{BATCH_ROWS, BATCHES, BATCHES_BY_QUEUE, JOBLESS_BATCHES, ROW_DIGESTS, ROWS_OF_JOBS};
 use fleet_store::state::{batches, jobs, queues as stored_queues};
-use fleet_store::{Error, since};
+use fleet_store::{Error, StateRead, since};
 
 use super::queues;
 use super::scope::{Halt, Scope};
@@ -19,7 +20,7 @@ use crate::command::{Outcome, Refusal, Submission};
 const ADDED_AGAIN: &str = "its row was added again";
 
 /// Creates a batch. A repeat may describe the file anew, because a command can be repeated with a corrected file.
-pub(super) fn open(scope: &mut Scope<'_, '_>, id: JobId, file: &BatchFile) -> Result<Outcome, Halt> {
+pub(super) fn open(scope: &mut Scope<'_, '_>, id: JobId, file: &BatchFile, rows: &RowDigests) -> Result<Outcome, Halt> {
     queues::check_namespace(scope, &file.queue, file.workflow.split('/').next().unwrap_or_default())?;
     let batch = match batches::batch(scope.transaction, id)? {
         Some(known) if (&known.file.queue, &known.file.workflow) == (&file.queue, &file.workflow) => known,
@@ -31,6 +32,9 @@ pub(super) fn open(scope: &mut Scope<'_, '_>, id: JobId, file: &BatchFile) -> Re
         }
     };
     scope.transaction.put(&BATCHES, &id, &Batch { file: file.clone(), ..batch })?;
+    if !rows.digests.is_empty() {
+        scope.transaction.put(&ROW_DIGESTS, &(id, rows.first_line), &Numbered(rows.clone()))?;
+    }
     Ok(Outcome::Done)
 }
 
@@ -120,6 +124,8 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, before: Timestamp, rows_left: &m
         *rows_left -= 1;
         if let Some((line, row)) = batches::rows(scope.transaction, id, 0, 1)?.pop() {
             delete_row(scope, RowPlace { batch: id, line }, &row)?;
+        } else if let Some((key, _)) = scope.transaction.scan(&ROW_DIGESTS, &id, None, 1)?.pop() {
+            scope.transaction.remove(&ROW_DIGESTS, &key)?;
         } else if let Some(batch) = scope.transaction.take(&BATCHES, &id)? {
             scope.transaction.remove(&JOBLESS_BATCHES, &(batch.created_at, id))?;
             scope.transaction.remove(&BATCHES_BY_QUEUE, &(batch.file.queue, batch.created_at, id))?;

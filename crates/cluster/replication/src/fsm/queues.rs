@@ -49,7 +49,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
         }
         QueueCommand::EndAttempts { job, attempt } => retries::end_attempts(scope, *job, *attempt),
         QueueCommand::ForceCancel { job } => cleanup::force(scope, *job),
-        QueueCommand::OpenBatch { id, file } => batches::open(scope, *id, file),
+        QueueCommand::OpenBatch { id, file, rows } => batches::open(scope, *id, file, rows),
         QueueCommand::SubmitRow { submission, terms, place, cells } => {
             batches::submit(scope, submission, terms, *place, cells.as_ref())
         }

@@ -21,14 +21,14 @@ use fleet_core::{JobId, Timestamp};
 use fleet_store::Error;
 use fleet_store::record::backlog::Backlog;
 use fleet_store::record::job_times::JobTimes;
-use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use fleet_store::record::schedule::{AddedScheduleChange, SCHEDULES_QUEUE};
 use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules,
     Schedule, SchedulePlan, Timing,
 };
 use fleet_store::since;
 use fleet_store::state::tables::{
-    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, JOB_TIMES, SCHEDULES, STARTED_TICKS, TICKS,
+    BACKFILLS, DROPPED_TIMES, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, STARTED_TICKS, TICKS,
 };
 use fleet_store::state::{events, queues, schedules};
 
@@ -57,9 +57,11 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
                 recent: Vec::new(),
                 counts: OccurrenceCounts::default(),
             };
-            put(scope, name, wanted, definition, *is_new)
+            keeping_times(scope, name, added, |scope| put(scope, name, wanted, definition, *is_new))
         }
-        ScheduleCommand::Pause { name, is_paused, next } => pause(scope, name, *is_paused, *next),
+        ScheduleCommand::Pause { name, is_paused, next, added } => {
+            keeping_times(scope, name, added, |scope| pause(scope, name, *is_paused, *next))
+        }
         ScheduleCommand::Delete { name, only_deployed } => delete(scope, name, *only_deployed),
         ScheduleCommand::Trigger { name, job } => trigger(scope, name, *job),
         ScheduleCommand::Tick { name, id, tick, starts, missed, next } => {
@@ -102,6 +104,25 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
         }
         ScheduleCommand::Rewind { name, id, from, to } => rewinding::rewind(scope, name, *id, *from, *to),
     }
+}
+
+/// Makes a `change`, and gives the times that it drops to the backfill. A repeated change drops none.
+fn keeping_times(
+    scope: &mut Scope<'_, '_>,
+    name: &str,
+    added: &AddedScheduleChange,
+    change: impl FnOnce(&mut Scope<'_, '_>) -> Result<Outcome, Halt>,
+) -> Result<Outcome, Halt> {
+    // Some may have got their jobs since the leader has listed them.
+    let had_jobs = schedules::job_times(scope.transaction, name)?;
+    let mut dropped: Vec<Timestamp> = added.waiting_ms.iter().copied().map(Timestamp).collect();
+    dropped.retain(|time| had_jobs.had_job(*time) != Some(true));
+
+    let outcome = change(scope)?;
+    if outcome != Outcome::Unchanged && !dropped.is_empty() {
+        backfills::take_over(scope, name, dropped)?;
+    }
+    Ok(outcome)
 }
 
 /// Adapts the schedules when the gate reaches [`since::WAITING_STARTS`]. Until then, paused ones have skipped their events, and
@@ -156,7 +177,12 @@ fn put(
     if !known.plan.has_same_ticks(&wanted.plan) {
         scope.transaction.remove(&STARTED_TICKS, &name.to_owned())?;
         let now = scope.now;
-        job_times::change(scope, name, |times| times.end_at(now))?;
+        let has_other_times = known.plan.timing != wanted.plan.timing;
+        job_times::change(
+            scope,
+            name,
+            |times| if has_other_times { times.doubt_until(now) } else { times.end_at(now) },
+        )?;
     }
     // The position moves when a job starts, so it can be old. With other conditions, old events could start jobs.
     let has_same_events = known.plan.timing == wanted.plan.timing && !known.awaited_types(scope.site.gate).is_empty();
@@ -259,8 +285,8 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<
     backlog::check_at_most(scope, name, 0)?;
 
     index(scope, name, Some(&known), None)?;
-    scope.transaction.remove(&JOB_TIMES, &name.to_owned())?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
+    job_times::note_deletion(scope, name)?;
     scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
     scope.transaction.remove(&DROPPED_TIMES, &name.to_owned())?;
     scope.transaction.remove(&STARTED_TICKS, &name.to_owned())?;

@@ -2,6 +2,8 @@
 
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::{Action, Outcome, ScheduleCommand};
+use fleet_store::numbered::Added;
+use fleet_store::record::schedule::AddedScheduleChange;
 use fleet_store::record::{Overlap, StopCause, Timing};
 use fleet_store::since;
 use fleet_store::state::schedules;
@@ -27,7 +29,12 @@ fn backfill(id: u128, times: &[u64]) -> Action {
 }
 
 fn pause(is_paused: bool, next: u64) -> Action {
-    command(ScheduleCommand::Pause { name: NAME.to_owned(), is_paused, next: Some(Timestamp(next)) })
+    command(ScheduleCommand::Pause {
+        name: NAME.to_owned(),
+        is_paused,
+        next: Some(Timestamp(next)),
+        added: Default::default(),
+    })
 }
 
 /// The jobs that have not ended, with their times, oldest first.
@@ -67,6 +74,45 @@ fn times_with_jobs_are_recorded_from_the_upgrade_on() {
 
     site.must(backfill(1, &[FIRST + 2]));
     assert_eq!(had_jobs(&site), [None, Some(true), Some(true), Some(true)]);
+}
+
+#[test]
+fn pause_moves_its_waiting_times_into_the_backfill() {
+    let mut site = site_with(Overlap::Queue);
+    site.must(Action::Gate { version: since::WAITING_STARTS });
+    site.must(tick(FIRST, Some(FIRST + 1)));
+    let pause_with = |times: &[u64]| {
+        let added = Added(AddedScheduleChange { waiting_ms: times.to_vec(), is_paused: false });
+        command(ScheduleCommand::Pause { name: NAME.to_owned(), is_paused: true, next: None, added })
+    };
+
+    // The first time has got its job since the leader has read the schedule.
+    site.must(pause_with(&[FIRST, FIRST + 1, FIRST + 2]));
+    assert_eq!(site.must(pause_with(&[FIRST + 3])), Outcome::Unchanged);
+    site.must(pause(false, FIRST + 10));
+    site.must(pause_with(&[FIRST + 10]));
+    site.must(pause(false, FIRST + 20));
+
+    assert_eq!(end_all(&mut site), [FIRST, FIRST + 1, FIRST + 2, FIRST + 10]);
+    let times = schedules::job_times(&site.reader(), NAME).unwrap();
+    assert_eq!(times.had_job(Timestamp(FIRST + 5)), Some(false), "a tick of the first pause");
+}
+
+#[test]
+fn past_is_unknown_after_a_deletion_or_with_other_times() {
+    for is_deleted in [true, false] {
+        let mut site = site_with(Overlap::Queue);
+        site.must(Action::Gate { version: since::WAITING_STARTS });
+        site.must(tick(FIRST, Some(FIRST + 1)));
+        if is_deleted {
+            site.must(command(ScheduleCommand::Delete { name: NAME.to_owned(), only_deployed: false }));
+        }
+        let interval = if is_deleted { 1 } else { 2 };
+        site.must(put(plan(Timing::Every(interval), Overlap::Queue), Some(FIRST + 9), is_deleted));
+
+        let times = schedules::job_times(&site.reader(), NAME).unwrap();
+        assert_eq!([FIRST, FIRST + 1].map(|time| times.had_job(Timestamp(time))), [None; 2], "deleted: {is_deleted}");
+    }
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use fleet_core::Timestamp;
 use fleet_replication::command::{Action, Next, QueueCommand, Refusal, Submission};
-use fleet_store::record::batch::{Batch, BatchFile, BatchRow, RowPlace, RowState};
+use fleet_store::numbered::Added;
+use fleet_store::record::batch::{Batch, BatchFile, BatchRow, RowDigests, RowPlace, RowState};
 use fleet_store::record::queue::NoRetryStatuses;
 use fleet_store::record::{Content, QueueRules, Resolution, ResolutionKind, Terms};
 use fleet_store::since;
@@ -58,7 +59,7 @@ fn bad_row() -> BatchRow {
 fn site_with_failures() -> TestSite {
     let mut site = TestSite::new();
     site.must(put_queue("q"));
-    site.must(action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file() }));
+    site.must(action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file(), rows: Added::default() }));
     site.must(action(QueueCommand::LeaveOutRow { place: place(3), row: bad_row() }));
     site.must(submit_row(1, None));
     let fence = site.assign(job_id(1), 1, 1);
@@ -81,11 +82,19 @@ fn continued_row_gets_its_corrected_cells() {
 }
 
 #[test]
-fn batch_keeps_the_sample_of_its_rows() {
-    let (mut site, mut file) = (site_with_failures(), file());
-    file.added.sample = vec![1, u64::MAX];
-    site.must(action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file.clone() }));
-    assert_eq!(batches::batch(&site.reader(), job_id(BATCH)).unwrap().unwrap().file, file);
+fn batch_keeps_the_digests_of_its_rows_until_it_expires() {
+    let mut site = TestSite::new();
+    site.must(put_queue("q"));
+    // The last request is a repeat.
+    for (first_line, digests) in [(2, vec![1, u64::MAX]), (4, vec![7]), (4, vec![7])] {
+        let rows = Added(RowDigests { first_line, digests });
+        site.must(action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file(), rows }));
+    }
+    let stored = |site: &TestSite| batches::row_digests(&site.reader(), job_id(BATCH)).unwrap();
+    assert_eq!(stored(&site), [1, u64::MAX, 7]);
+
+    site.must(Action::Forget { before: Timestamp(site.now.0 + 10) });
+    assert_eq!((counts(&site), stored(&site)), (None, Vec::new()));
 }
 
 fn counts(site: &TestSite) -> Option<[u64; 6]> {
@@ -144,7 +153,7 @@ fn commands_and_records_of_batches_keep_their_bytes() {
     let commands = vec![
         ("time-statuses", action(put)),
         ("time-end-attempts", action(QueueCommand::EndAttempts { job: job_id(1), attempt: 2 })),
-        ("time-open", action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file() })),
+        ("time-open", action(QueueCommand::OpenBatch { id: job_id(BATCH), file: file(), rows: Added::default() })),
         ("time-submit", submit_row(2, Some(1))),
         ("time-leave-out", action(QueueCommand::LeaveOutRow { place: place(3), row: bad_row() })),
     ];

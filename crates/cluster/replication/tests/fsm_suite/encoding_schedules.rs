@@ -55,7 +55,7 @@ fn schedule_commands_keep_their_bytes() {
     let (spec, definition) = (submission(1).spec, Content::inline("{}"));
     let commands = [
         ("put", put),
-        ("pause", ScheduleCommand::Pause { name: name(), is_paused: true, next: None }),
+        ("pause", ScheduleCommand::Pause { name: name(), is_paused: true, next: None, added: Default::default() }),
         ("delete", ScheduleCommand::Delete { name: name(), only_deployed: true }),
         ("trigger", ScheduleCommand::Trigger { name: name(), job: job_id(1) }),
         ("tick", ScheduleCommand::Tick { name: name(), id: ID, tick, starts: true, missed: 0, next }),

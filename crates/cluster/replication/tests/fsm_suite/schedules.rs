@@ -64,7 +64,12 @@ pub(crate) fn tick(at: u64, next: Option<u64>) -> Action {
 }
 
 fn pause(is_paused: bool, next: Option<u64>) -> Action {
-    command(ScheduleCommand::Pause { name: NAME.to_owned(), is_paused, next: next.map(Timestamp) })
+    command(ScheduleCommand::Pause {
+        name: NAME.to_owned(),
+        is_paused,
+        next: next.map(Timestamp),
+        added: Default::default(),
+    })
 }
 
 pub(crate) fn events(from: u64, upto: u64, jobs: &[u64]) -> Action {

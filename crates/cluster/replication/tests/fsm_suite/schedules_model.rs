@@ -79,7 +79,7 @@ impl Model {
                 self.start(job);
             }
             Overlap::Queue if self.pending.is_none() => self.pending = Some(at),
-            Overlap::Queue | Overlap::Skip => self.skipped += 1,
+            Overlap::Queue | Overlap::Skip | Overlap::Drop => self.skipped += 1,
         }
         self.move_to(at + 1);
     }
@@ -165,7 +165,12 @@ fn take(model: &mut Model, step: &Step, upcoming: u64, number: u8) -> Option<Act
         }
         Step::Pause(is_paused) => {
             model.pause(*is_paused, upcoming);
-            Some(command(ScheduleCommand::Pause { name, is_paused: *is_paused, next: Some(Timestamp(upcoming)) }))
+            Some(command(ScheduleCommand::Pause {
+                name,
+                is_paused: *is_paused,
+                next: Some(Timestamp(upcoming)),
+                added: Default::default(),
+            }))
         }
         Step::Trigger => {
             model.trigger(job_id(number));

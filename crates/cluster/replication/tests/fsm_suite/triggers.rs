@@ -154,7 +154,8 @@ fn schedule_that_cannot_start_the_job_refuses_the_event() {
     assert_eq!(site.must(fire(1, None, None)), published(2), "the leader reads both");
 
     let mut site = site_with_schedule();
-    let pause = ScheduleCommand::Pause { name: NAME.to_owned(), is_paused: true, next: None };
+    let pause =
+        ScheduleCommand::Pause { name: NAME.to_owned(), is_paused: true, next: None, added: Default::default() };
     site.must(Action::Schedule(Box::new(pause)));
     assert_eq!(site.refused(fire(1, Some("[]"), None)), changed(ManagedObject::Schedule));
     assert_eq!(events::log(&site.reader()).unwrap().last, 0);

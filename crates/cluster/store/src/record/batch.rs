@@ -47,6 +47,13 @@ pub struct BatchFile {
     pub added: Added<AddedBatchFile>,
 }
 
+impl BatchFile {
+    /// Whether each of its jobs has a reference. Files of earlier releases are known only by their field.
+    pub fn has_references(&self) -> bool {
+        self.added.has_references || !self.reference_field.is_empty()
+    }
+}
+
 impl Extensible for BatchFile {
     fn swap_additions(&mut self, additions: &mut Additions) {
         self.added.swap(&mut additions.batch_file);
@@ -56,12 +63,20 @@ impl Extensible for BatchFile {
 /// The [numbered fields](crate::numbered) of a file.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct AddedBatchFile {
-    /// The smallest digests of its valid rows, by which the same rows are recognized in another file.
-    #[prost(fixed64, repeated, tag = "1")]
-    pub sample: Vec<u64>,
-    /// Whether all these rows have references.
-    #[prost(bool, tag = "2")]
+    /// Whether all its valid rows have references.
+    #[prost(bool, tag = "1")]
     pub has_references: bool,
+}
+
+/// The valid rows of one request, by which the same rows are recognized in another file.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct RowDigests {
+    /// The line of the first one.
+    #[prost(uint64, tag = "1")]
+    pub first_line: u64,
+    /// Their digests.
+    #[prost(fixed64, repeated, tag = "2")]
+    pub digests: Vec<u64>,
 }
 
 /// The place of a row.

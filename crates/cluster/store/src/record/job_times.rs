@@ -17,6 +17,9 @@ pub struct JobTimes {
     /// The tick after the one that waits for an earlier job.
     #[prost(uint64, optional, tag = "3")]
     pub after_pending_ms: Option<u64>,
+    /// The times of the backfill that are followed by ticks without a job, because further times have joined it.
+    #[prost(uint64, repeated, tag = "4")]
+    pub before_gaps_ms: Vec<u64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
@@ -56,6 +59,22 @@ impl JobTimes {
 
         if self.ranges.len() > RANGES_MAX {
             self.known_from_ms = self.known_from_ms.max(self.ranges.remove(0).end_ms);
+        }
+    }
+
+    /// Notes that a backfill has started `tick`, and continues with `next`. It has left out the ticks that had jobs.
+    pub fn add_backfilled(&mut self, tick: Timestamp, next: Option<Timestamp>) {
+        let has_gap = self.before_gaps_ms.contains(&tick.0);
+        self.before_gaps_ms.retain(|time| next.is_some() && *time != tick.0);
+        self.add(tick, next.filter(|_| !has_gap));
+    }
+
+    /// Makes all times up to `now` unknown, unless there was no job. Other ticks than the recorded ones may stand for the same work.
+    pub fn doubt_until(&mut self, now: Timestamp) {
+        self.end_at(now);
+        if !self.ranges.is_empty() {
+            self.ranges.clear();
+            self.known_from_ms = now.0.saturating_add(1);
         }
     }
 

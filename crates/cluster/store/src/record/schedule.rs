@@ -113,12 +113,15 @@ impl SchedulePlan {
     }
 }
 
-/// The [numbered fields](crate::numbered) of the command that creates or changes a schedule.
+/// The [numbered fields](crate::numbered) of the commands that create, change or pause a schedule.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
-pub struct AddedSchedulePut {
+pub struct AddedScheduleChange {
     /// Whether a new schedule is paused.
     #[prost(bool, tag = "1")]
     pub is_paused: bool,
+    /// The due times that the change would drop, oldest first. Those without a job join its backfill.
+    #[prost(uint64, repeated, tag = "2")]
+    pub waiting_ms: Vec<u64>,
 }
 
 /// The latest backfill of a schedule: past times whose jobs start one after the other.
@@ -175,6 +178,8 @@ pub enum Overlap {
     Skip,
     /// The earlier job is cancelled.
     CancelPrevious,
+    /// The tick or event is skipped.
+    Drop,
 }
 
 /// The missed ticks that start jobs. A tick that is at most a minute late is not missed.

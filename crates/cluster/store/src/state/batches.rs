@@ -2,7 +2,7 @@
 
 use fleet_core::{JobId, Timestamp};
 
-use super::tables::{BATCH_ROWS, BATCHES, BATCHES_BY_QUEUE, JOBLESS_BATCHES, ROWS_OF_JOBS};
+use super::tables::{BATCH_ROWS, BATCHES, BATCHES_BY_QUEUE, JOBLESS_BATCHES, ROW_DIGESTS, ROWS_OF_JOBS};
 use crate::record::batch::{Batch, BatchRow, RowPlace};
 use crate::{Error, StateRead};
 
@@ -37,6 +37,12 @@ pub fn row(state: &impl StateRead, place: RowPlace) -> Result<Option<BatchRow>, 
 pub fn rows(state: &impl StateRead, batch: JobId, after: u64, limit: usize) -> Result<Vec<(u64, BatchRow)>, Error> {
     let rows = state.scan(&BATCH_ROWS, &batch, Some(&(batch, after)), limit)?;
     Ok(rows.into_iter().map(|((_, line), row)| (line, row)).collect())
+}
+
+/// The digests of all valid rows of a batch. Files that were added before all nodes knew digests have none.
+pub fn row_digests(state: &impl StateRead, batch: JobId) -> Result<Vec<u64>, Error> {
+    let parts = state.scan(&ROW_DIGESTS, &batch, None, usize::MAX)?;
+    Ok(parts.into_iter().flat_map(|(_, part)| part.0.digests).collect())
 }
 
 /// The row that `job` runs or has run.

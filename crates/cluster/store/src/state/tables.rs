@@ -5,7 +5,7 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, SessionId, Timestamp};
 use crate::codec::Record;
 use crate::numbered::{Additions, Numbered};
 use crate::record::backlog::{Backlog, WaitingStart};
-use crate::record::batch::{Batch, BatchRow, RowPlace};
+use crate::record::batch::{Batch, BatchRow, RowDigests, RowPlace};
 use crate::record::chain::{Chain, ChainLink, RequestReceipt, SentRequest};
 use crate::record::graph::{
     Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
@@ -166,7 +166,7 @@ pub const WAITING_STARTS: StateTable<(u128, u64), WaitingStart> = StateTable::ne
 pub const BACKLOG_TIMES: StateTable<(Timestamp, String), ()> = StateTable::new(182, "backlog_times");
 /// Discarded starts that are still stored, by (id of the schedule, place of the last one).
 pub const DISCARDED_STARTS: StateTable<(u128, u64), ()> = StateTable::new(183, "discarded_starts");
-/// The times for which each schedule has had jobs.
+/// The times for which each schedule has had jobs. A row outlives its schedule.
 pub const JOB_TIMES: StateTable<String, Numbered<JobTimes>> = StateTable::new(184, "job_times");
 /// Approvals, by id.
 pub const APPROVALS: StateTable<JobId, Approval> = StateTable::new(90, "approvals");
@@ -272,6 +272,8 @@ pub const BATCHES_BY_QUEUE: StateTable<(String, Timestamp, JobId), ()> = StateTa
 pub const JOBLESS_BATCHES: StateTable<(Timestamp, JobId), ()> = StateTable::new(162, "jobless_batches");
 /// The rows of each batch, by line.
 pub const BATCH_ROWS: StateTable<(JobId, u64), BatchRow> = StateTable::new(163, "batch_rows");
+/// The digests of the rows of each batch, by the first line of the request that brought them.
+pub const ROW_DIGESTS: StateTable<(JobId, u64), Numbered<RowDigests>> = StateTable::new(185, "row_digests");
 /// The row that a job runs.
 pub const ROWS_OF_JOBS: StateTable<JobId, RowPlace> = StateTable::new(164, "rows_of_jobs");
 /// The statuses that a queue does not retry.
@@ -599,6 +601,10 @@ impl Record for Numbered<Backlog> {
 
 impl Record for WaitingStart {
     const NAME: &'static str = "waiting start";
+}
+
+impl Record for Numbered<RowDigests> {
+    const NAME: &'static str = "digests of rows";
 }
 
 impl Record for Numbered<JobTimes> {

@@ -95,7 +95,7 @@ impl FleetSettings {
 pub struct ScheduleSettings {
     /// The time zone of a cron expression.
     pub zone: Option<String>,
-    /// The behavior while an earlier job has not ended: `queue`, `allow`, `skip` or `cancel-previous`.
+    /// The behavior while an earlier job has not ended: `queue`, `allow`, `skip`, `cancel-previous` or `drop`.
     pub overlap: Option<&'static str>,
     /// The missed ticks that start jobs: `last`, `none` or `all`.
     pub catch_up: Option<&'static str>,
@@ -247,7 +247,7 @@ fn read_schedule(place: &Place<'_>, reader: &mut Reader) -> Option<ScheduleSetti
     // Older versions refuse files with this key.
     reader.requires_interpreter(Feature::Schedules);
     let named = |word: &'static str| (word, word);
-    let overlaps = ["queue", "allow", "skip", "cancel-previous"].map(named);
+    let overlaps = ["queue", "allow", "skip", "cancel-previous", "drop"].map(named);
     let settings = ScheduleSettings {
         zone: fields.optional("zone", reader, non_empty_text),
         overlap: fields.optional("overlap", reader, |place, reader| word(place, reader, &overlaps)),

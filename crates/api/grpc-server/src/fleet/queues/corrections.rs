@@ -7,7 +7,7 @@ use fleet_core::{Clock, Error, JobId, site_clock};
 use fleet_node::JobRequest;
 use fleet_protocol::pb::v1;
 use fleet_protocol::retries::{self, FAILED};
-use fleet_protocol::row_sample::FILE_AGAIN;
+use fleet_protocol::row_digests::FILE_AGAIN;
 use fleet_replication::command::{Action, QueueCommand, Submission};
 use fleet_site_access::read_failed;
 use fleet_store::record::batch::{BatchRow, RowPlace, RowState};

@@ -2,47 +2,57 @@
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
-use fleet_protocol::row_sample::{FILE_AGAIN, merged, repeats};
+use fleet_protocol::row_digests::{FILE_AGAIN, Sampler, repeats};
 use fleet_replication::command::{Action, QueueCommand};
 use fleet_site_access::read_failed;
-use fleet_store::record::batch::{Batch, BatchFile, RowState};
+use fleet_store::numbered::Added;
+use fleet_store::record::batch::{Batch, BatchFile, RowDigests, RowState};
 use fleet_store::state::{batches, jobs, queues};
 use fleet_store::{StateReader, since};
 use tokio::sync::Mutex;
 
 use super::FleetService;
 use super::rows::COUNTED_BATCHES;
-use crate::fleet::batches::sample_of;
 
 /// Held from the search for earlier batches until the new one is stored. Only the leader opens batches, so of two equal files
 /// that arrive together, the second one finds the first.
 static OPENING: Mutex<()> = Mutex::const_new(());
 
 impl FleetService {
-    /// Creates the batch `id` for the first `request` of `file`, and updates it for the others.
+    /// Creates the batch `id` for the first `request` of `file`, and updates it for the others. `sample` stands for the whole file.
     pub(super) async fn open_batch(
         &self,
         id: JobId,
         mut file: BatchFile,
-        sample: v1::RowSample,
+        sample: Option<v1::RowSample>,
         request: &v1::AddJobsRequest,
     ) -> Result<(), Error> {
+        let own_sample = sample_of(&request.items);
         let known = batches::batch(&self.site.reader()?, id).map_err(read_failed)?;
         let _opening = if known.is_none() { Some(OPENING.lock().await) } else { None };
         let reader = self.site.current_reader().await?;
         if known.is_none() && !request.again.iter().any(|choice| choice == FILE_AGAIN) {
-            check_earlier(&reader, id, &file, &sample, request)?;
+            check_earlier(&reader, id, &file, sample.as_ref().unwrap_or(&own_sample), request)?;
         }
 
+        let mut rows = Added::default();
         if jobs::site(&reader).map_err(read_failed)?.gate >= since::CONTINUED_ROWS {
-            let known = known.map(|batch| batch.file.added.0);
-            file.added.has_references =
-                sample.reference_field.is_some() && known.as_ref().is_none_or(|known| known.has_references);
-            file.added.sample = merged(&sample.digests, &known.unwrap_or_default().sample);
+            let had_references = known.is_none_or(|known| known.file.added.has_references);
+            file.added.has_references = had_references && own_sample.has_references;
+            let first_line = request.items.first().map_or(0, |item| item.line);
+            rows = Added(RowDigests { first_line, digests: own_sample.digests });
         }
         drop(reader);
-        self.site.propose(Action::Queue(Box::new(QueueCommand::OpenBatch { id, file }))).await.map(drop)
+        self.site.propose(Action::Queue(Box::new(QueueCommand::OpenBatch { id, file, rows }))).await.map(drop)
     }
+}
+
+fn sample_of(items: &[v1::JobItem]) -> v1::RowSample {
+    let mut sampler = Sampler::default();
+    for item in items {
+        sampler.add(&serde_json::from_slice(&item.input).unwrap_or_default(), &item.reference);
+    }
+    sampler.sample()
 }
 
 /// Refuses the `file` of the new batch `own` if it would run the rows of an earlier one anew.
@@ -58,19 +68,23 @@ fn check_earlier(
     for id in batches::of_queue(reader, queue, None, COUNTED_BATCHES).map_err(read_failed)? {
         let batch = batches::batch(reader, id).map_err(read_failed)?;
         let Some(batch) = batch.filter(|batch| id != own && batch.file.workflow == file.workflow) else { continue };
-        let earlier = sample_of(&batch.file);
         let correct = format!(
             "To correct failed rows, edit and add the file of `fleetctl queue download {queue} --batch {id} --failed`."
         );
 
-        if repeats(sample, &earlier) {
+        // A known reference adds no job, so such rows need no comparison.
+        let has_same_references =
+            sample.has_references && batch.file.has_references() && batch.file.reference_field == file.reference_field;
+        if !has_same_references && (is_corrected_whole(file, &batch) || repeats_batch(reader, sample, id, &batch)?) {
             let message = format!("add jobs: rows of `{}` were already added with {}", file.name, named(id, &batch));
-            let next_step = format!(
-                "Remove these rows, or add `--again` (the choice `{FILE_AGAIN}`) to run all rows again. {correct}"
-            );
+            let next_step = interruption(id, &batch).unwrap_or_else(|| {
+                format!(
+                    "Remove these rows, or add `--again` (the choice `{FILE_AGAIN}`) to run all rows again. {correct}"
+                )
+            });
             return Err(Error::new(ErrorKind::Conflict, message).with_next_step(next_step));
         }
-        if is_unmatched && earlier.reference_field.is_none() && batch.rows[RowState::Failed as usize] > 0 {
+        if is_unmatched && !batch.file.has_references() && batch.rows[RowState::Failed as usize] > 0 {
             let message = format!(
                 "add jobs: the failed rows of {} have no references, so `--replace-failed` cannot find their jobs",
                 named(id, &batch)
@@ -79,6 +93,31 @@ fn check_earlier(
         }
     }
     Ok(())
+}
+
+/// Whether `file` may be that of `batch` with a correction in each row, so that no row is equal.
+fn is_corrected_whole(file: &BatchFile, batch: &Batch) -> bool {
+    let has_only_failures = batch.rows[RowState::Failed as usize] == batch.file.total;
+    has_only_failures && file.total > 1 && (&file.name, file.total) == (&batch.file.name, batch.file.total)
+}
+
+fn repeats_batch(reader: &StateReader, sample: &v1::RowSample, id: JobId, batch: &Batch) -> Result<bool, Error> {
+    let open_rows = batch.rows[RowState::Unfinished as usize] + batch.rows[RowState::Failed as usize];
+    let digests = batches::row_digests(reader, id).map_err(read_failed)?;
+    Ok(repeats(sample, digests, usize::try_from(open_rows).unwrap_or(usize::MAX)))
+}
+
+/// How to add the rest of `batch`, if not all its rows have arrived.
+fn interruption(id: JobId, batch: &Batch) -> Option<String> {
+    let BatchFile { queue, total, .. } = &batch.file;
+    let received = batch.rows.iter().sum::<u64>() + batch.deleted;
+    (received < *total).then(|| {
+        format!(
+            "Only {received} of its {total} rows have arrived. If that command was interrupted, repeat it with the \
+             idempotency key that it has printed. Otherwise remove the rows that `fleetctl queue download {queue} --batch {id}` \
+             lists, and add the rest with `--again` (the choice `{FILE_AGAIN}`)."
+        )
+    })
 }
 
 /// Whether one of the `items` has a reference that no job has.

@@ -62,7 +62,7 @@ impl FleetService {
         let queue = request.queue.clone();
         let file =
             BatchFile { queue, workflow, name, total, columns, separator, reference_field, ..BatchFile::default() };
-        self.open_batch(batch, file, sample.unwrap_or_default(), &request).await?;
+        self.open_batch(batch, file, sample, &request).await?;
 
         let service = self.clone();
         let bad =

@@ -22,11 +22,12 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// Largest random delay of a job.
 const JITTER_MS_MAX: u64 = DAY_MS;
 
-const OVERLAPS: [(&str, Overlap); 4] = [
+const OVERLAPS: [(&str, Overlap); 5] = [
     ("queue", Overlap::Queue),
     ("allow", Overlap::Allow),
     ("skip", Overlap::Skip),
     ("cancel-previous", Overlap::CancelPrevious),
+    ("drop", Overlap::Drop),
 ];
 const CATCH_UPS: [(&str, CatchUp); 3] = [("last", CatchUp::Last), ("none", CatchUp::None), ("all", CatchUp::All)];
 
@@ -72,7 +73,7 @@ pub(super) fn reads_time(workflow: &Workflow) -> bool {
 /// `plan` with the default for a workflow that `reads_time`: each of its jobs processes a period, so no time may be left out.
 pub(super) fn for_periods(plan: v1::SchedulePlan, reads_time: bool) -> v1::SchedulePlan {
     let has_periods = reads_time && (plan.cron.is_some() || plan.every_ms.is_some());
-    let leaves_out = matches!(plan.overlap.as_deref(), Some("skip" | "cancel-previous"));
+    let leaves_out = matches!(plan.overlap.as_deref(), Some("skip" | "drop" | "cancel-previous"));
     let default = name_of(&CATCH_UPS, &CatchUp::All).filter(|_| has_periods && !leaves_out);
     v1::SchedulePlan { catch_up: plan.catch_up.or(default), ..plan }
 }

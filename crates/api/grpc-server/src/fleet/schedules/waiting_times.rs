@@ -1,63 +1,70 @@
 //! The due times of a schedule that catches up on all of them.
 //!
-//! They exist only as a next tick in the past, which a pause or other times replace. So they become a backfill then.
+//! They exist only as a next tick in the past, which a pause or other times replace. So the command for such a change carries them,
+//! and they join the schedule's backfill in the same log entry.
 
 use fleet_core::limits::BACKFILL_TIMES_MAX;
 use fleet_core::{Clock, Error, ErrorKind, Timestamp, site_clock};
 use fleet_node::decisions::schedules::{past_ticks, waiting_ticks};
-use fleet_replication::command::{Refusal, ScheduleCommand};
+use fleet_replication::command::Refusal;
 use fleet_site_access::read_failed;
-use fleet_store::record::{CatchUp, Schedule, Timing};
+use fleet_store::record::{CatchUp, Schedule, SchedulePlan, Timing};
 use fleet_store::state::{jobs, schedules};
 use fleet_store::{StateReader, since};
-use uuid::Uuid;
 
-use super::find;
-use crate::fleet::FleetService;
+/// The times that a change of a schedule would drop.
+#[derive(Default)]
+pub(super) struct WaitingTimes {
+    /// Those that fit into its backfill, oldest first.
+    pub(super) kept_ms: Vec<u64>,
+    /// The first one that does not fit.
+    beyond: Option<Timestamp>,
+}
 
-impl FleetService {
-    /// Gives a backfill to the times that waited `before` the schedule was paused or got other times.
-    pub(super) async fn keep_waiting_times(&self, name: &str, before: Option<&Schedule>) -> Result<(), Error> {
-        let Some(before) = before else { return Ok(()) };
-        let mut times = self.dropped_times(name, before)?;
-        let Some(first) = times.first().copied() else { return Ok(()) };
-        let beyond = times.get(BACKFILL_TIMES_MAX).copied();
-        times.truncate(BACKFILL_TIMES_MAX);
-
-        let left_from = |time: Timestamp| {
-            let message = format!("schedule `{name}` is changed, but its times that waited since {time} have no jobs");
-            let next_step =
-                format!("When its backfill has ended, run `fleetctl schedule backfill {name} --from {time}`.");
-            Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step)
+impl WaitingTimes {
+    /// The times of `schedule` if it gets the settings `plan`.
+    pub(super) fn of_change(
+        reader: &StateReader,
+        name: &str,
+        schedule: Option<&Schedule>,
+        plan: &SchedulePlan,
+    ) -> Result<Self, Error> {
+        let Some(schedule) = schedule.filter(|known| known.plan.timing != plan.timing && catches_up(plan)) else {
+            return Ok(Self::default());
         };
-        let command = ScheduleCommand::Backfill { name: name.to_owned(), id: Uuid::new_v4().as_u128(), times };
-        self.propose_schedule(command, "keep the waiting times")
-            .await
-            .map_err(|error| left_from(first).with_source(error))?;
-        beyond.map_or(Ok(()), |time| Err(left_from(time)))
+
+        // The time that waits for an earlier job stays.
+        let changed = SchedulePlan { runs_max: plan.runs_max, ..schedule.plan.clone() };
+        Self::of_pause(reader, name, &Schedule { pending: None, plan: changed, ..schedule.clone() })
     }
 
-    fn dropped_times(&self, name: &str, before: &Schedule) -> Result<Vec<Timestamp>, Error> {
-        let reader = self.site.reader()?;
-        let after = find(&reader, name)?;
-        let has_dropped = after.is_paused || after.plan.timing != before.plan.timing;
-        let is_recorded = jobs::site(&reader).map_err(read_failed)?.gate >= since::WAITING_STARTS;
-        if !(has_dropped && is_recorded && catches_up(before) && catches_up(&after)) {
-            return Ok(Vec::new());
+    /// The times of `schedule` if it is paused.
+    pub(super) fn of_pause(reader: &StateReader, name: &str, schedule: &Schedule) -> Result<Self, Error> {
+        if !catches_up(&schedule.plan) || jobs::site(reader).map_err(read_failed)?.gate < since::WAITING_STARTS {
+            return Ok(Self::default());
         }
 
-        let mut times = due_times(before, site_clock().now())?;
-        let had_jobs = schedules::job_times(&reader, name).map_err(read_failed)?;
-        times.retain(|time| had_jobs.had_job(*time) != Some(true) && Some(time.0) != after.pending);
-        if let Some(max) = after.plan.runs_max {
-            times.truncate(usize::try_from(max.saturating_sub(after.counts.started)).unwrap_or(usize::MAX));
+        let mut times = due_times(schedule, site_clock().now())?;
+        if let Some(max) = schedule.plan.runs_max {
+            times.truncate(usize::try_from(max.saturating_sub(schedule.counts.started)).unwrap_or(usize::MAX));
         }
-        Ok(times)
+
+        let backfill = schedules::backfill(reader, name).map_err(read_failed)?;
+        let room = BACKFILL_TIMES_MAX.saturating_sub(backfill.map_or(0, |backfill| backfill.waiting.len()));
+        Ok(Self { kept_ms: times.iter().take(room).map(|time| time.0).collect(), beyond: times.get(room).copied() })
+    }
+
+    /// After the change of the schedule `name`, fails if some of its times have no jobs.
+    pub(super) fn check_all_kept(&self, name: &str) -> Result<(), Error> {
+        let Some(time) = self.beyond else { return Ok(()) };
+        let message = format!("schedule `{name}` is changed, but its times that waited since {time} have no jobs");
+        let next_step = format!("When its backfill has ended, run `fleetctl schedule backfill {name} --from {time}`.");
+        Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step))
     }
 }
 
-fn catches_up(schedule: &Schedule) -> bool {
-    schedule.plan.catch_up == CatchUp::All && matches!(schedule.plan.timing, Timing::Every(_) | Timing::Cron { .. })
+fn catches_up(plan: &SchedulePlan) -> bool {
+    plan.catch_up == CatchUp::All && matches!(plan.timing, Timing::Every(_) | Timing::Cron { .. })
 }
 
 /// The times of `schedule` that wait at `now`, oldest first. There may be a few more than fit into a backfill.
@@ -75,7 +82,7 @@ fn due_times(schedule: &Schedule, now: Timestamp) -> Result<Vec<Timestamp>, Erro
 
 /// Refuses to delete a schedule for which more times wait than the operator wants to `discard`.
 pub(super) fn check_deletion(reader: &StateReader, name: &str, schedule: &Schedule, discard: u64) -> Result<(), Error> {
-    if !catches_up(schedule) {
+    if !catches_up(&schedule.plan) {
         return Ok(());
     }
 

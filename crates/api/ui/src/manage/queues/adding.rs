@@ -65,7 +65,6 @@ pub(in crate::manage) async fn run(visit: Visit, body: Body) -> Response {
         }
         Ok(mut checked) => {
             checked.existing = Box::pin(existing::find(&visit, &checked)).await;
-            checked.earlier = Box::pin(existing::earlier_batch(&visit, &draft, &checked)).await;
             editing::page(&visit, &draft, Some(&Ok(checked)))
         }
         refused => editing::page(&visit, &draft, Some(&refused)),
@@ -83,7 +82,7 @@ async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -
         columns: checked.layout.columns.unwrap_or_default(),
         separator: checked.layout.separator.filter(|_| draft.has_file()),
         reference_field: draft.field(draft::REFERENCE).to_owned(),
-        sampler: Some(checked.sampler),
+        sample: Some(checked.sampler.sample()),
     };
     for entries in checked.requests {
         let last_line = entries.last().map_or(tally.last_line, checking::line_of);

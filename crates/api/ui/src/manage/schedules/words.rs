@@ -116,11 +116,13 @@ pub(super) fn outcome(occurrence: &Occurrence) -> (&str, String) {
     }
 }
 
-pub(super) fn overlap(setting: &str) -> &str {
+pub(super) fn overlap(setting: &str, is_for_events: bool) -> &str {
     match setting {
+        "queue" if is_for_events => "the next one starts too",
+        "skip" if is_for_events => "the next one waits for it",
         "queue" => "the next one waits for it",
         "allow" => "the next one starts too",
-        "skip" => "the next one is skipped",
+        "skip" | "drop" => "the next one is skipped",
         "cancel-previous" => "the next one cancels it",
         other => other,
     }

@@ -18,7 +18,7 @@ use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues;
 use fleet_operations::workflows::Source;
-use fleet_protocol::row_sample::{FILE_AGAIN, Sampler};
+use fleet_protocol::row_digests::{FILE_AGAIN, Sampler};
 
 use self::data::{Data, DataFlags};
 use self::report::Report;
@@ -117,10 +117,11 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
             columns: items.layout().columns.clone().unwrap_or_default(),
             separator: items.layout().separator,
             reference_field: options.reference_field.clone().unwrap_or_default(),
-            sampler: Some(sampler),
+            sample: Some(sampler.sample()),
         });
         // The report has the bad items already.
-        let is_needed = |entry: &Result<Entry, Error>| sender.file.is_some() || !matches!(entry, Ok(Err(_)));
+        let has_file = sender.file.is_some();
+        let is_needed = |entry: &Result<Entry, Error>| has_file || !matches!(entry, Ok(Err(_)));
         sender.send_all(checked.items()?.filter(is_needed), &mut report).await
     };
     progress::show("");
@@ -200,7 +201,7 @@ struct Sender<'a> {
 
 impl Sender<'_> {
     async fn send_all(
-        &self,
+        &mut self,
         entries: impl Iterator<Item = Result<Entry, Error>>,
         report: &mut Report,
     ) -> Result<(), Error> {
@@ -221,7 +222,7 @@ impl Sender<'_> {
         }
     }
 
-    async fn send(&self, entries: Vec<Entry>, report: &mut Report) -> Result<(), Error> {
+    async fn send(&mut self, entries: Vec<Entry>, report: &mut Report) -> Result<(), Error> {
         let Self { session, flags, source, key, file } = self;
         let moment = |ms: Option<u64>| Moment(Timestamp(ms.unwrap_or_default()));
         let job = |item: Item| queues::Item {
@@ -245,6 +246,9 @@ impl Sender<'_> {
         };
         interruption::advise(how_to_continue(report, key))?;
         let added = session.run(queues::ADD, flags.site.as_deref(), request).await?;
+        if let Some(file) = file.as_mut().filter(|_| added.batch_id.is_some()) {
+            file.sample = None;
+        }
         report.batch_id = added.batch_id.or(report.batch_id.take());
         report.warning = added.warning.or(report.warning.take());
         added.jobs.into_iter().for_each(|job| report.add(job));

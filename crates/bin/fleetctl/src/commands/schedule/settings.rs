@@ -46,7 +46,7 @@ pub(crate) struct SettingFlags {
     #[arg(long, value_parser = parse_priority)]
     priority: Option<u32>,
     /// If the previous job is still running: start the next one after it, start both, skip the next one, or cancel the
-    /// previous one [default: queue]
+    /// previous one. Events start their jobs at once, except that `skip` lets them wait, and `drop` skips them [default: queue]
     #[arg(long, value_parser = Settings::OVERLAPS)]
     overlap: Option<String>,
     /// Times that were missed, such as during a power failure: start a job for the last one, none or all [default: all

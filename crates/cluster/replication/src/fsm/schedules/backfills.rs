@@ -33,6 +33,29 @@ pub(super) fn begin(scope: &mut Scope<'_, '_>, name: &str, id: u128, times: &[Ti
     Ok(Outcome::Done)
 }
 
+/// Adds the due times that a pause or a change has dropped to the schedule's backfill.
+pub(super) fn take_over(scope: &mut Scope<'_, '_>, name: &str, mut times: Vec<Timestamp>) -> Result<(), Halt> {
+    let pending = load(scope, name)?.pending;
+    let mut backfill = match schedules::backfill(scope.transaction, name)? {
+        Some(known) if !known.waiting.is_empty() => known,
+        known => {
+            Backfill { id: scope.now.0.into(), waiting: Vec::new(), started: 0, job: known.and_then(|one| one.job) }
+        }
+    };
+
+    times.retain(|time| Some(time.0) != pending && !backfill.waiting.contains(time));
+    if times.is_empty() {
+        return Ok(());
+    }
+
+    let last_earlier = backfill.waiting.last().map(|time| time.0);
+    job_times::change(scope, name, |times| times.before_gaps_ms.extend(last_earlier))?;
+    backfill.waiting.extend(times);
+    scope.transaction.remove(&DROPPED_TIMES, &name.to_owned())?;
+    scope.transaction.put(&BACKFILLS, &name.to_owned(), &backfill)?;
+    Ok(advance(scope, name)?)
+}
+
 /// Drops the times that have no job yet.
 pub(super) fn cancel(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
     load(scope, name)?;
@@ -66,9 +89,8 @@ pub(super) fn advance(scope: &mut Scope<'_, '_>, name: &str) -> Result<(), Error
     if result != OccurrenceResult::Started(job) {
         return Ok(());
     }
-    // The ticks between two times of a backfill were left out because they had jobs.
     let next = backfill.waiting.first().copied();
-    job_times::change(scope, name, |times| times.add(Timestamp(tick), next))?;
+    job_times::change(scope, name, |times| times.add_backfilled(Timestamp(tick), next))?;
     let backfill = Backfill { started: backfill.started + 1, job: Some(job), ..backfill };
     scope.transaction.put(&BACKFILLS, &name.to_owned(), &backfill)?;
     let mut schedule = known.clone();

@@ -3,8 +3,8 @@
 //! The entry that moves a read position either creates the job, or stores its whole input here. So a waiting start depends
 //! neither on the retention of events nor on the schedule's later settings. Commands that fire timers create the jobs, oldest first.
 //!
-//! Invariants: a start leaves only with its job, or by `Discard`. A backlog has a time unless it waits for a change of its schedule or
-//! for the end of a job, and both call [`plan_next`].
+//! Invariants: a start leaves only with its job, by `Discard`, or by the overlap `drop`. A backlog has a time unless it waits for a change
+//! of its schedule or for the end of a job, and both call [`plan_next`].
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::numbered::Numbered;
 use fleet_store::record::backlog::{Backlog, FILE_LOST, Obstacle, WaitingStart};
-use fleet_store::record::{Content, EventOrigin, EventPlace, JobState, OccurrenceResult, Reason, Schedule};
+use fleet_store::record::{Content, EventOrigin, EventPlace, JobState, OccurrenceResult, Overlap, Reason, Schedule};
 use fleet_store::state::events::EVERY_TYPE;
 use fleet_store::state::reach::Reach;
 use fleet_store::state::tables::{BACKLOG_TIMES, BACKLOGS, DISCARDED_STARTS, WAITING_STARTS};
@@ -65,7 +65,7 @@ pub(super) fn accept(
     Ok(Outcome::Done)
 }
 
-/// Creates the job of `start` if nothing prevents it, and adds the earlier jobs to `replaced`.
+/// Creates the job of `start` if nothing prevents it, and adds the earlier jobs to `replaced`. Returns false if it must wait.
 fn try_start(
     scope: &mut Scope<'_, '_>,
     name: &str,
@@ -78,6 +78,11 @@ fn try_start(
         return Ok(false);
     }
     let earlier = earlier_jobs(scope, name)?;
+    if schedule.plan.overlap == Overlap::Drop && !earlier.is_empty() {
+        note(schedule, place, scope.now, OccurrenceResult::Overlapped);
+        return Ok(true);
+    }
+
     let wanted = Start { job: start.job, tick: place, input: &start.input, cause: Cause::Event };
     let result = accept_or_note(scope, name, &schedule.plan, &wanted)?;
     if result != OccurrenceResult::Started(start.job) {

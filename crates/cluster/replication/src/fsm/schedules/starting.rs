@@ -53,7 +53,9 @@ pub(super) fn begin(
     let is_full = start.cause == Cause::Tick && earlier as u64 >= SCHEDULED_JOBS_MAX;
     let overlap = match schedule.plan.overlap {
         // A tick waits for the job of a backfill. It is not skipped for it, and does not cancel it.
-        Overlap::Skip | Overlap::CancelPrevious if earlier > 0 && backfills::has_job(scope, name)? => Overlap::Queue,
+        Overlap::Skip | Overlap::Drop | Overlap::CancelPrevious if earlier > 0 && backfills::has_job(scope, name)? => {
+            Overlap::Queue
+        }
         overlap => overlap,
     };
     match overlap {
@@ -63,7 +65,7 @@ pub(super) fn begin(
             schedule.pending = Some(start.tick);
             return Ok(OccurrenceResult::Pending);
         }
-        Overlap::Queue | Overlap::Skip => return Ok(OccurrenceResult::Overlapped),
+        Overlap::Queue | Overlap::Skip | Overlap::Drop => return Ok(OccurrenceResult::Overlapped),
         Overlap::Allow if is_full => return Ok(OccurrenceResult::LimitReached),
         Overlap::CancelPrevious if start.cause == Cause::Tick && longest_cleanup_ms(scope, name)?.is_some() => {
             if let Some(replaced) = schedule.pending.replace(start.tick) {

@@ -325,7 +325,12 @@ impl World {
             }
             Step::Kill(which) if !self.sent.is_empty() => drop(self.site.propose(which.get(&self.sent).clone())),
             Step::Pause(is_paused) => {
-                let pause = ScheduleCommand::Pause { name: NAME.to_owned(), is_paused: *is_paused, next: None };
+                let pause = ScheduleCommand::Pause {
+                    name: NAME.to_owned(),
+                    is_paused: *is_paused,
+                    next: None,
+                    added: Default::default(),
+                };
                 self.site.propose(schedule_command(pause));
             }
             Step::Close(is_closed) => self.change_plan(|plan| plan.starts_at = is_closed.then_some(Timestamp(1 << 50))),

@@ -21,7 +21,7 @@ use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, node_id};
 const UPGRADE: Action = Action::Gate { version: since::WAITING_STARTS };
 
 fn pause(is_paused: bool) -> Action {
-    schedule_command(ScheduleCommand::Pause { name: NAME.to_owned(), is_paused, next: None })
+    schedule_command(ScheduleCommand::Pause { name: NAME.to_owned(), is_paused, next: None, added: Default::default() })
 }
 
 fn upgraded_site() -> TestSite {
@@ -62,6 +62,27 @@ fn schedule_that_was_paused_before_the_upgrade_collects() {
 }
 
 #[test]
+fn only_the_overlap_drop_skips_an_event() {
+    for (overlap, waiting, skipped) in [(Overlap::Skip, Some(1), 0), (Overlap::Drop, None, 1)] {
+        let mut site = upgraded_site();
+        site.must(other::put(other::plan(other::on(&[]), overlap), None, true));
+        let jobs = [1, 2].map(|place| (EventPlace(place), Content::inline("[]"))).to_vec();
+        let name = other::NAME.to_owned();
+        site.must(schedule_command(ScheduleCommand::Events {
+            name,
+            id: other::ID,
+            from: EventPlace(0),
+            upto: EventPlace(2),
+            jobs,
+        }));
+
+        let counts = schedules::schedule(&site.reader(), other::NAME).unwrap().unwrap().counts;
+        let backlog = schedules::backlog(&site.reader(), other::NAME).unwrap().map(|backlog| backlog.count);
+        assert_eq!((counts.started, backlog, counts.skipped), (1, waiting, skipped), "{overlap:?}");
+    }
+}
+
+#[test]
 fn full_schedule_refuses_senders_until_it_has_room() {
     let mut site = upgraded_site();
     site.must(pause(true));
@@ -94,7 +115,12 @@ fn full_schedule_refuses_only_events_that_it_may_receive() {
     let mut plan = other::plan(other::on(&[]), Overlap::Queue);
     plan.spec.workflow.namespace = "shop".to_owned();
     site.must(other::put(plan.clone(), None, true));
-    site.must(schedule_command(ScheduleCommand::Pause { name: other::NAME.to_owned(), is_paused: true, next: None }));
+    site.must(schedule_command(ScheduleCommand::Pause {
+        name: other::NAME.to_owned(),
+        is_paused: true,
+        next: None,
+        added: Default::default(),
+    }));
     site.must(Action::Publish(Box::new(Publication { type_name: "other".to_owned(), ..publication(9) })));
     let (from, upto) = (EventPlace(0), EventPlace(1));
     let jobs = vec![(upto, Content::Blob { digest: Digest::of(b"large"), length: WAITING_STARTS_BYTES_MAX })];

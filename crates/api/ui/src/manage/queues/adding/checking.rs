@@ -3,9 +3,8 @@
 use fleet_batch::{Batch, Entry, Items, Layout, Options, Preview, Schema, unchecked};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::Workflow;
-use fleet_operations::views::batch;
 use fleet_operations::{Calls, queues, workflows};
-use fleet_protocol::row_sample::Sampler;
+use fleet_protocol::row_digests::Sampler;
 use serde_json::Value;
 
 use super::draft::{Draft, WORKFLOW};
@@ -39,8 +38,6 @@ pub(super) struct Checked {
     pub(super) existing: Existing,
     /// Has seen the valid items that are no downloaded rows.
     pub(super) sampler: Sampler,
-    /// The file whose rows these items would run again. Only a preview looks for it.
-    pub(super) earlier: Option<batch::Batch>,
 }
 
 /// The next step begins after the line `added_until`.
@@ -139,6 +136,5 @@ fn read(data: &[u8], options: &Options, schema: Option<&Schema>, added_until: u6
         workflow: None,
         existing: Existing::default(),
         sampler,
-        earlier: None,
     })
 }

@@ -3,9 +3,6 @@
 use fleet_batch::Preview;
 use fleet_core::Error;
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
-use fleet_operations::views::batch::Batch;
-use fleet_operations::views::time_ms;
-use fleet_protocol::row_sample::FILE_AGAIN;
 use maud::{Markup, html};
 use serde_json::Value;
 
@@ -14,7 +11,7 @@ use super::draft::{self, Draft, INTENT, LABELS};
 use super::existing::Existing;
 use super::queue_page;
 use crate::page::Page;
-use crate::parts::{self, notice, text, time};
+use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 /// Largest upload, bytes. In Base64, it still fits into the body of a request.
@@ -41,10 +38,7 @@ pub(super) fn page(visit: &Visit, draft: &Draft, checked: Option<&Result<Checked
             @match checked {
                 None => {}
                 Some(Err(error)) => div.stack { (notice::error(error, html! {})) },
-                Some(Ok(checked)) => div.stack {
-                    @if let Some(batch) = &checked.earlier { (added_before(visit, batch)) }
-                    (result(draft, checked, &columns))
-                 },
+                Some(Ok(checked)) => div.stack { (result(draft, checked, &columns)) },
             }
         }
     };
@@ -155,8 +149,6 @@ fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Markup {
             h2 {
                 @if preview.refused > 0 {
                     span.state.faulted { (text::number(preview.refused)) " of " (text::count(total, "item")) " cannot be added" }
-                } @else if checked.earlier.is_some() {
-                    (text::count(valid, "item")) " would run again"
                 } @else if existing.count > 0 {
                     @if existing.unchecked > 0 { "At least " }
                     (text::number(existing.count)) " of " (text::count(total, "item")) " already in the queue"
@@ -171,10 +163,7 @@ fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Markup {
             }
             @if preview.refused > 0 { (problems(preview, &unit)) }
             div.buttons.below {
-                @if checked.earlier.is_some() {
-                    input type="hidden" name=(draft::AGAIN) value=(FILE_AGAIN);
-                    button name=(INTENT) value=(draft::ADD_VALID) { "Run " (text::count(valid, "item")) " again" }
-                } @else if valid > 0 && preview.refused == 0 {
+                @if valid > 0 && preview.refused == 0 {
                     button.main name=(INTENT) value=(draft::ADD) {
                         @if preview.corrections == valid { "Run the failed rows again" } @else { (adding_label(valid, *existing)) }
                     }
@@ -186,19 +175,6 @@ fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Markup {
         }
         @if valid > 0 { (parts::sheet(title, items(preview, &unit, columns))) }
     }
-}
-
-fn added_before(visit: &Visit, batch: &Batch) -> Markup {
-    let reason = html! {
-        "They are in " (text::name(&batch.file)) ", which was added " (time::relative(time_ms(&batch.created_at), visit.now_ms()))
-        ": " (batch.summary()) ". Adding them again repeats all their steps. To correct failed rows, download them from that file."
-    };
-    let address = queue_page(visit).below("batches").below(&batch.batch_id);
-    notice::warning(
-        html! { "These rows were already added" },
-        reason,
-        html! { a.button href=(address) { "Open that file" } },
-    )
 }
 
 fn references(Existing { count, unchecked }: Existing) -> Markup {

@@ -1,15 +1,11 @@
-//! Finds the items of a preview that the queue has already: by their references, or in an earlier file.
+//! Finds the items of a preview that the queue has already, by their references.
 
-use fleet_operations::batches;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::jobs::{LIST, Page};
-use fleet_operations::views::batch::Batch;
-use fleet_protocol::row_sample::repeats;
 use futures_util::future::join_all;
 
 use super::checking::Checked;
-use super::draft::{Draft, REFERENCE};
 use crate::visit::Visit;
 
 /// Items whose references are looked up. Each needs a request.
@@ -43,14 +39,6 @@ pub(super) async fn find(visit: &Visit, checked: &Checked) -> Existing {
         }
     }
     existing
-}
-
-/// The recent batch whose rows the items would run again. The site also refuses the rows of older ones.
-pub(super) async fn earlier_batch(visit: &Visit, draft: &Draft, checked: &Checked) -> Option<Batch> {
-    let listing = batches::Listing { queue: visit.segment("name").to_owned(), ..batches::Listing::default() };
-    let (workflow, sample) = (checked.workflow.as_ref()?, checked.sampler.sample(draft.field(REFERENCE)));
-    let recent = visit.glance(batches::LIST, listing).await?.batches;
-    recent.into_iter().find(|batch| batch.workflow == *workflow && repeats(&sample, &batch.sample))
 }
 
 /// Whether a job of `workflow` has `reference` in the queue; `None` if the visitor cannot find out.

@@ -6,7 +6,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::queue::AddedJob;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{AddedJobs, Queue};
-use fleet_protocol::row_sample::FILE_AGAIN;
+use fleet_protocol::row_digests::FILE_AGAIN;
 use maud::{Markup, html};
 
 use super::draft::{AGAIN, Draft, KEEP, REPLACE_FAILED};
