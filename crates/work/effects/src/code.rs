@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fleet_core::JobId;
-use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
+use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption, Lease};
 use fleet_workflow::machine::effect::code::CodeRequest;
 use fleet_workflow::machine::event::Outcome;
 use parking_lot::{Mutex, MutexGuard};
@@ -41,8 +41,8 @@ pub(crate) struct Code {
 #[derive(Debug, Default)]
 struct Sessions {
     of_jobs: BTreeMap<JobId, Arc<Session>>,
-    /// The one that has waited longest comes first.
-    idle: Vec<Arc<Session>>,
+    /// The one that has waited longest comes first. Each ends with the lease of its last job.
+    idle: Vec<(Arc<Session>, Lease)>,
 }
 
 impl Code {
@@ -68,7 +68,7 @@ impl Code {
             match (answer, session.reason()) {
                 (Some(Answer::Report(report)), _) => return report,
                 (Some(Answer::Completed(report)), _) => {
-                    self.release(context.job, session);
+                    self.release(&context, session);
                     return report;
                 }
                 (_, Some(Reason::JobLeft)) => return EffectReport::interrupted(Interruption::Cancelled),
@@ -91,22 +91,23 @@ impl Code {
         {
             return Arc::clone(session);
         }
-        sessions.idle.retain(|session| !session.has_ended());
-        let session = match sessions.idle.iter().rposition(|session| session.fits(context, request)) {
-            Some(position) => sessions.idle.remove(position),
-            None => Arc::new(Session::start(self, context, request)),
+        sessions.idle.retain(|(session, lease)| !session.has_ended() && lease.is_live());
+        let session = match sessions.idle.iter().rposition(|(session, _)| session.fits(request)) {
+            Some(position) => sessions.idle.remove(position).0,
+            None => Arc::new(Session::start(self, request)),
         };
         sessions.of_jobs.insert(context.job, Arc::clone(&session));
         session
     }
 
-    /// Lets other jobs use `session`, unless `job` still has calls in it.
-    fn release(&self, job: JobId, session: Arc<Session>) {
+    /// Lets other jobs use `session`, unless the job of `context` still has calls in it.
+    fn release(&self, context: &EffectContext, session: Arc<Session>) {
+        let job = context.job;
         let mut sessions = self.sessions();
         if sessions.of_jobs.get(&job).is_some_and(|own| Arc::ptr_eq(own, &session)) && Arc::strong_count(&session) == 2
         {
             sessions.of_jobs.remove(&job);
-            sessions.idle.push(session);
+            sessions.idle.push((session, context.lease.clone()));
             let excess = sessions.idle.len().saturating_sub(IDLE_MAX);
             sessions.idle.drain(..excess);
         }
@@ -118,7 +119,7 @@ impl Code {
             Some(job) => self.sessions().of_jobs.remove(&job).into_iter().collect(),
             None => {
                 let Sessions { of_jobs, idle } = std::mem::take(&mut *self.sessions());
-                of_jobs.into_values().chain(idle).collect()
+                of_jobs.into_values().chain(idle.into_iter().map(|(session, _)| session)).collect()
             }
         };
         ending.iter().for_each(|session| session.stop(Reason::JobLeft));

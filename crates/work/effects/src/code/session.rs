@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use fleet_core::Digest;
-use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease};
+use fleet_effect_api::{EffectContext, EffectReport, Interruption};
 use fleet_workflow::machine::effect::code::CodeRequest;
 use fleet_workflow::machine::event::ErrorObject;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
@@ -55,12 +55,11 @@ pub(super) struct Session {
     /// Tells the process's task that the grace period of a step has begun.
     interrupted: Arc<Notify>,
     program: Digest,
-    lease: Lease,
 }
 
 impl Session {
     /// A session for the code of `request`. Its first call starts the process.
-    pub(super) fn start(code: &Code, context: &EffectContext, request: &CodeRequest) -> Self {
+    pub(super) fn start(code: &Code, request: &CodeRequest) -> Self {
         let (orders, receiver) = mpsc::channel(1);
         let (reason, stopped) = watch::channel(None);
         let is_retiring = Arc::default();
@@ -73,19 +72,12 @@ impl Session {
             Arc::clone(&is_retiring),
             Arc::clone(&interrupted),
         ));
-        Self {
-            orders,
-            reason,
-            is_retiring,
-            interrupted,
-            program: request.past.program.digest,
-            lease: context.lease.clone(),
-        }
+        Self { orders, reason, is_retiring, interrupted, program: request.past.program.digest }
     }
 
-    /// Whether the process has the code of `request`, and ends with the lease of `context`.
-    pub(super) fn fits(&self, context: &EffectContext, request: &CodeRequest) -> bool {
-        self.program == request.past.program.digest && self.lease.is_same(&context.lease)
+    /// Whether the process has the code of `request`.
+    pub(super) fn fits(&self, request: &CodeRequest) -> bool {
+        self.program == request.past.program.digest
     }
 
     pub(super) fn call(&self, call: Call) -> Pending<'_> {

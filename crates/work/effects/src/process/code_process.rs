@@ -179,6 +179,11 @@ impl CodeProcess {
         Some(ProcessIds { guard: guarded.guard_id()?, child: guarded.process_id()? })
     }
 
+    /// Lets the process live within `lease` from now on.
+    pub(crate) async fn follow(&mut self, lease: &Lease) {
+        self.process.follow(lease).await;
+    }
+
     /// Whether the guard has ended the process because it did not receive a renewal of the lease in time.
     pub(crate) fn has_lost_lease(&self) -> bool {
         self.process.has_lost_lease()

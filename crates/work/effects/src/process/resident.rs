@@ -30,6 +30,14 @@ impl Resident {
         Ok(Self { guarded, lease, pending: Vec::new(), searched: 0, ending: None })
     }
 
+    /// Lets the process live within `lease` from now on.
+    pub(super) async fn follow(&mut self, lease: &Lease) {
+        if !self.lease.is_same(lease) {
+            self.lease = lease.clone();
+            self.guarded.renew(lease.end()).await;
+        }
+    }
+
     /// The number of bytes that have not been taken.
     pub(super) fn pending_bytes(&self) -> usize {
         self.pending.len()

@@ -253,8 +253,10 @@ impl Driver {
 
     /// Brings the process to the end of the job's completed turns.
     async fn prepare(&mut self, context: &EffectContext, past: &Past) -> Result<(), ErrorObject> {
-        if self.process.is_none() {
-            self.start_process(context, past).await?;
+        match &mut self.process {
+            // Each job has its own lease.
+            Some(process) => process.follow(&context.lease).await,
+            None => self.start_process(context, past).await?,
         }
 
         let previous_job = self.job.replace(context.job);
