@@ -133,7 +133,7 @@ async fn next_attempt_ignores_the_checkpoints_of_the_failed_one() {
     pages.until_all_called().await;
     output_of(&cluster.client(), &job).await;
     let keys = repeated_keys(&operator, &job, &pages).await;
-    assert!(keys.len() == 2 && keys[0] != keys[1], "{keys:?}");
+    assert!(keys.len() == 2 && keys[0] == keys[1], "a call keeps its key after 503: {keys:?}");
     assert_eq!(checkpoints(&operator, &job).await, 2);
 }
 

@@ -24,7 +24,7 @@ def tour(job: Job, outside: Outside, pause: int) -> dict[str, object]:
     # A replay with other values would change this request, and fail.
     job.emit("begun", "test.begun", [job.uuid(), job.random(), job.now().isoformat()])
     seen["retried"] = job.options(retries=1, retry_delay="10ms").step("retried", fail_at_first, outside)
-    seen["tool"] = job.call("tool", "ledger.book", outside=outside)["position"]
+    seen["tool"] = job.options(once=False).call("tool", "ledger.book", outside=outside)["position"]
     before, length = job.now(), timedelta(milliseconds=pause)
     job.sleep("pause", length)
     seen["slept"] = job.now() - before >= length

@@ -21,7 +21,7 @@ workflow('test/tour', settings, async (job, { outside, pause }: Input & { pause:
   // A replay with other values would change this request, and fail.
   await job.emit('begun', { type: 'test.begun', data: [job.uuid(), job.random(), job.now().toISOString()] });
   const retried = await job.step('retried', failAtFirst, { input: outside, retries: 1, retryDelay: '10ms' });
-  const tool = (await job.call('tool', 'ledger.book', { outside })).position;
+  const tool = (await job.call('tool', 'ledger.book', { outside }, { once: false })).position;
   const before = job.now().getTime();
   await job.sleep('pause', `${pause}ms`);
   const slept = job.now().getTime() - before >= pause;
