@@ -139,6 +139,9 @@ async fn rows_are_recognized_in_a_much_longer_file_and_beside_corrected_ones() {
     let corrected = "pay,ship\nann,home\nbo,shop\ncy,shop\n";
     assert_refused(&add(&operator, "orders", "", corrected).await, &["--failed"]);
 
+    add(&operator, "orders", "", "pay,ship\ndi,refused-3\ned,refused-4\n").await;
+    assert_refused(&add(&operator, "orders", "", "pay,ship\ndi,shop\ned,shop\n").await, &["name and length"]);
+
     operator.must(&words("queue pause paused")).await;
     let add_numbers = async |numbers: std::ops::Range<u32>| {
         let rows: String = numbers.map(|number| format!("{number},home\n")).collect();

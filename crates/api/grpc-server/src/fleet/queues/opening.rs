@@ -6,6 +6,7 @@ use fleet_protocol::row_digests::{FILE_AGAIN, Sampler, repeats};
 use fleet_replication::command::{Action, QueueCommand};
 use fleet_site_access::read_failed;
 use fleet_store::numbered::Added;
+use fleet_store::record::JobState;
 use fleet_store::record::batch::{Batch, BatchFile, RowDigests, RowState};
 use fleet_store::state::{batches, jobs, queues};
 use fleet_store::{StateReader, since};
@@ -75,13 +76,20 @@ fn check_earlier(
         // A known reference adds no job, so such rows need no comparison.
         let has_same_references =
             sample.has_references && batch.file.has_references() && batch.file.reference_field == file.reference_field;
-        if !has_same_references && (is_corrected_whole(file, &batch) || repeats_batch(reader, sample, id, &batch)?) {
+        if !has_same_references && repeats_batch(reader, sample, id, &batch)? {
             let message = format!("add jobs: rows of `{}` were already added with {}", file.name, named(id, &batch));
             let next_step = interruption(id, &batch).unwrap_or_else(|| {
                 format!(
                     "Remove these rows, or add `--again` (the choice `{FILE_AGAIN}`) to run all rows again. {correct}"
                 )
             });
+            return Err(Error::new(ErrorKind::Conflict, message).with_next_step(next_step));
+        }
+        let looks_equal = file.total > 1 && (&file.name, file.total) == (&batch.file.name, batch.file.total);
+        if !has_same_references && looks_equal && has_only_failures(reader, id, &batch).map_err(read_failed)? {
+            let message =
+                format!("add jobs: the file has the name and length of {}, whose rows fail", named(id, &batch));
+            let next_step = format!("{correct} If these are other rows, add `--again` (the choice `{FILE_AGAIN}`).");
             return Err(Error::new(ErrorKind::Conflict, message).with_next_step(next_step));
         }
         if is_unmatched && !batch.file.has_references() && batch.rows[RowState::Failed as usize] > 0 {
@@ -95,10 +103,14 @@ fn check_earlier(
     Ok(())
 }
 
-/// Whether `file` may be that of `batch` with a correction in each row, so that no row is equal.
-fn is_corrected_whole(file: &BatchFile, batch: &Batch) -> bool {
-    let has_only_failures = batch.rows[RowState::Failed as usize] == batch.file.total;
-    has_only_failures && file.total > 1 && (&file.name, file.total) == (&batch.file.name, batch.file.total)
+/// Whether no row of `batch` has completed, and some have failed or the first one waits for a retry. A correction may then
+/// change every row.
+fn has_only_failures(reader: &StateReader, id: JobId, batch: &Batch) -> Result<bool, fleet_store::Error> {
+    let first_job = batches::rows(reader, id, 0, 1)?.pop().and_then(|(_, row)| row.job);
+    let first_job = first_job.map(|job| jobs::job(reader, job)).transpose()?.flatten();
+    let awaits_retry = first_job.is_some_and(|job| job.state == JobState::Queued && job.attempt > 0);
+    let has_failed = awaits_retry || batch.rows[RowState::Failed as usize] > 0;
+    Ok(has_failed && batch.rows[RowState::Completed as usize] == 0)
 }
 
 fn repeats_batch(reader: &StateReader, sample: &v1::RowSample, id: JobId, batch: &Batch) -> Result<bool, Error> {
@@ -113,9 +125,9 @@ fn interruption(id: JobId, batch: &Batch) -> Option<String> {
     let received = batch.rows.iter().sum::<u64>() + batch.deleted;
     (received < *total).then(|| {
         format!(
-            "Only {received} of its {total} rows have arrived. If that command was interrupted, repeat it with the \
-             idempotency key that it has printed. Otherwise remove the rows that `fleetctl queue download {queue} --batch {id}` \
-             lists, and add the rest with `--again` (the choice `{FILE_AGAIN}`)."
+            "Only {received} of its {total} rows have arrived. If that command has printed an \
+             idempotency key, repeat it with that key. Otherwise remove the rows that `fleetctl queue download {queue} --batch {id} \
+             --partial` lists, and add the rest with `--again` (the choice `{FILE_AGAIN}`)."
         )
     })
 }

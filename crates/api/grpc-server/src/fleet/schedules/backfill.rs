@@ -58,7 +58,9 @@ fn without_jobs(mut times: Vec<Timestamp>, had_jobs: &JobTimes) -> Result<Vec<Ti
     let refused = |message: String| Error::new(ErrorKind::FailedPrecondition, message);
     if times.iter().any(|time| had_jobs.had_job(*time).is_none()) {
         let known_from = Timestamp(had_jobs.known_from_ms);
-        let error = refused(format!("the site has no record of which times before {known_from} had jobs"));
+        let error = refused(format!(
+            "the site has no record of which times before {known_from} had jobs, such as after a change of the times"
+        ));
         return Err(error.with_next_step("Begin the range there, or add `--again` to run every time of the range."));
     }
 
