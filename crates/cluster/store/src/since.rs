@@ -72,9 +72,9 @@ pub const GUARDED_COMMITS: u32 = 19;
 
 /// Records and commands with numbered fields: see [`crate::numbered`].
 pub const NUMBERED_FIELDS: u32 = 20;
-/// Samples of the rows of files, and the cells of a corrected row whose job continues the failed one.
+/// Digests of the rows of files, and the cells of a corrected row whose job continues the failed one.
 pub const CONTINUED_ROWS: u32 = 20;
-/// A disconnected robot keeps a job for its open steps.
+/// A disconnected robot keeps a job for its open steps, and a job shows whether its last robot has left it in order.
 pub const OPEN_STEPS: u32 = 20;
 /// A recalled job is paused, and can be sent again.
 pub const PAUSED_RECALLS: u32 = 20;

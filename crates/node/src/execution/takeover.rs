@@ -20,7 +20,7 @@ use crate::decisions::session::HeldJob;
 pub(super) struct Takeover {
     /// Those that have no record of their start.
     pub(super) paths: BTreeSet<EffectPath>,
-    /// Whether the job's previous assignment has ended with a failed attempt, unless a robot was lost since.
+    /// Whether the job's previous assignment has ended with a failed attempt.
     pub(super) follows_failure: bool,
 }
 
@@ -41,8 +41,10 @@ impl Takeover {
 
         // Workflows catch exceptions as a matter of course, so only the loss of a robot puts one in doubt.
         let counts_moves = is_refusal && !self.follows_failure;
-        let had_other_robot =
-            site.read_assigned(held_job, |_, job| Ok(job.lost > 0 || job.attempt > 1 && counts_moves));
+        let had_other_robot = site.read_assigned(held_job, |_, job| {
+            let was_lost = job.settled.is_none();
+            Ok(job.attempt > 1 && (was_lost || counts_moves))
+        });
         had_other_robot.await.ok().flatten().unwrap_or(true)
     }
 }

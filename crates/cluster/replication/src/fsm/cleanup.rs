@@ -40,7 +40,7 @@ pub(super) fn limit_ms(scope: &Scope<'_, '_>, id: JobId, job: &Job) -> Result<Op
 pub(super) fn note_release(scope: &Scope<'_, '_>, transition: &mut Transition) -> Result<(), Error> {
     let job = &transition.job;
     let is_outdated = job.settled.zip(job.assignment).is_some_and(|(settled, held)| settled.fence != held.fence);
-    if is_outdated && limit_ms(scope, transition.id, job)?.is_some() {
+    if is_outdated && (scope.site.gate >= since::OPEN_STEPS || limit_ms(scope, transition.id, job)?.is_some()) {
         transition.job.settled = None;
     }
     Ok(())
