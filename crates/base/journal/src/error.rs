@@ -42,7 +42,7 @@ pub struct ErrorObject {
     #[serde(default, rename = "unanswered", skip_serializing_if = "std::ops::Not::not")]
     #[schemars(skip)]
     pub is_unanswered: bool,
-    /// Whether the job has stopped because an operator must decide whether a step runs again.
+    /// Whether the job has stopped at a step that may have had its effect, and does not run again without an operator's decision.
     #[serde(default, rename = "needsChoice", skip_serializing_if = "std::ops::Not::not")]
     #[schemars(skip)]
     pub needs_choice: bool,
@@ -61,16 +61,6 @@ pub struct Exception {
 }
 
 impl Exception {
-    /// Whether it says that a request has got no response, in the terms of the usual HTTP clients of both languages.
-    pub fn is_broken_exchange(&self) -> bool {
-        let is_a = |names: &[&str]| self.classes.iter().any(|class| names.contains(&class.as_str()));
-        let is_broken =
-            is_a(&["ConnectionError", "ClientConnectionError", "TransportError", "TimeoutError", "Timeout"])
-                || self.message == "fetch failed"
-                || matches!(self.data["code"].as_str(), Some("ECONNRESET" | "ECONNABORTED" | "ETIMEDOUT"));
-        is_broken && !is_a(&["ConnectionRefusedError", "ConnectError"])
-    }
-
     /// The packages stay well below these limits.
     fn is_within_limits(&self) -> bool {
         depth(&self.data) <= CONTENT_DEPTH_MAX
@@ -108,6 +98,20 @@ const CONTENT_DEPTH_MAX: u32 = 32;
 impl ErrorObject {
     /// Base of the type URIs that Fleet emits. Three other bases are in use and are treated as equal.
     pub const TYPE_BASE: &'static str = "https://serverlessworkflow.io/spec/1.0.0/errors/";
+    /// The title of the error with which a job stops before it repeats a step with another request.
+    pub const CHOICE_TITLE: &'static str = "Choice needed";
+
+    /// Whether it is the exception with which a usual HTTP client of Python or Node.js says that a request has got no response.
+    pub fn is_broken_exchange(&self) -> bool {
+        let Some(exception) = &self.exception else { return false };
+        let is_a =
+            |names: &[&str]| exception.classes.iter().chain(&self.title).any(|own| names.contains(&own.as_str()));
+        let is_broken =
+            is_a(&["ConnectionError", "ClientConnectionError", "TransportError", "TimeoutError", "Timeout"])
+                || exception.message == "fetch failed"
+                || matches!(exception.data["code"].as_str(), Some("ECONNRESET" | "ECONNABORTED" | "ETIMEDOUT"));
+        is_broken && !is_a(&["ConnectionRefusedError", "ConnectError"])
+    }
 
     /// Appends `advice`, which begins with a semicolon, to its detail, unless that ends with it.
     pub fn advise(&mut self, advice: &str) {

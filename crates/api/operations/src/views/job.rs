@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use fleet_journal::error::ErrorObject;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -109,7 +110,8 @@ impl Job {
     /// Whether it has stopped for a choice that nobody has made yet. The preview of its retry has that choice.
     pub fn awaits_choice(&self) -> bool {
         let is_lost = self.error["type"].as_str().is_some_and(|kind| kind.ends_with("/errors/lost"));
-        self.state.is_failure() && self.resolution.is_none() && (is_lost || self.error["needsChoice"] == true)
+        let asks = self.error["needsChoice"] == true || self.error["title"] == ErrorObject::CHOICE_TITLE;
+        self.state.is_failure() && self.resolution.is_none() && (is_lost || asks)
     }
 
     /// How long it ran, or has run until `now_ms`. `None` if it has not started.

@@ -18,7 +18,7 @@ use fleet_site_access::ending::until_ended;
 use fleet_site_access::{check_reserve, not_found, read_failed};
 use fleet_store::StateRead;
 use fleet_store::record::poll::{POLLED_ITEMS_MAX, PollPosition, PollWatch};
-use fleet_store::record::{Ending, Schedule, Trigger};
+use fleet_store::record::{Ending, Overlap, Schedule, Trigger};
 use fleet_store::state::listing::listed;
 use fleet_store::state::tables::POLLED_ITEMS;
 use fleet_store::state::{jobs, triggers};
@@ -310,7 +310,7 @@ impl Poll<'_> {
 
         let input = self.hooks.site.store_content(item.json.into_bytes().into()).await?;
         match self.propose(PollStep::Fire { item: item.digest, publication, input }).await? {
-            Outcome::Published { place } => self.hooks.check_started(
+            Outcome::Published { place } if schedule.plan.overlap != Overlap::Drop => self.hooks.check_started(
                 &report_about(self.name, self.trigger),
                 place,
                 JobId::of_tick(schedule.id, place.0),

@@ -258,6 +258,9 @@ fn read_schedule(place: &Place<'_>, reader: &mut Reader) -> Option<ScheduleSetti
         calendar: fields.optional("calendar", reader, literal_object),
         queue: fields.optional("queue", reader, non_empty_text),
     };
+    if settings.overlap == Some("drop") {
+        reader.requires_interpreter(Feature::Repetition);
+    }
     fields.finish(what, reader);
     Some(settings)
 }

@@ -445,6 +445,7 @@ impl Machine {
         error.response.take_if(|_| !Semantics::of(self.workflow.interpreter()).errors_have_responses);
         // The error may come from a child job with a newer version.
         error.is_unanswered &= self.means_once();
+        error.needs_choice &= self.means_once();
         error
     }
 

@@ -19,7 +19,7 @@ pub(crate) fn configuration(detail: impl Into<String>) -> ErrorObject {
 
 /// An operator must decide whether the task at the pointer `instance` runs again.
 pub(super) fn choice(instance: Option<String>, detail: String) -> ErrorObject {
-    ErrorObject { instance, title: Some("Choice needed".to_owned()), needs_choice: true, ..configuration(detail) }
+    ErrorObject { instance, title: Some(ErrorObject::CHOICE_TITLE.to_owned()), ..configuration(detail) }
 }
 
 /// A timeout expired.

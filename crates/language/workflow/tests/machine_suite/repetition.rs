@@ -148,6 +148,8 @@ fn retry_loses_no_message_that_it_has_taken() {
     };
 
     assert_eq!(run_with("{take: {RECEIVE: {consume: {amount: 1}}}}}, {pay: {POST pay}}").1, "receive pay pay");
+    let none = "{take: {RECEIVE: {filter: '${ false }', consume: {amount: 1, for: PT0.01S}}}}}, {pay: {POST pay}}";
+    assert_eq!(run_with(none).1, "receive pay receive pay", "it has taken nothing");
     let (result, sent) = run_with("{take: {RECEIVE: {consume: {amount: 1}, foreach: {do: [{pay: {POST pay}}]}}}}}");
     assert_eq!(sent, "receive pay");
     assert!(detail(result).contains("Put the `try` into its `foreach`"));

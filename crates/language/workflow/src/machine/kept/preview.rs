@@ -8,6 +8,7 @@ use super::plan::Trial;
 use super::request::RequestKind;
 use super::reserve::{Claim, Reserve};
 use super::{Choice, Fate, KeptStep, Rule, are_concurrent};
+use crate::machine::command::EffectPath;
 
 /// Most steps that a question names.
 const NAMED_MAX: usize = 5;
@@ -299,7 +300,11 @@ impl Preview {
         let used = || trial.used.iter().map(|number| &steps[*number]);
         let running =
             machine.open_paths().into_iter().filter(|path| stopped.iter().all(|claim| claim.request.path != *path));
-        let running = running.filter_map(|path| machine.asker(&path));
+        let is_kept = |path: &EffectPath| {
+            let step = reserve.claims.get(path).and_then(|claim| unused.get(&claim.step?));
+            step.is_some_and(|step| step.choice == Some(Choice::Keep) && step.has_ended())
+        };
+        let running = running.filter(|path| !is_kept(path)).filter_map(|path| machine.asker(&path));
         let running = counted(running.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
         let last =
             used().rfind(|recorded| recorded.has_failed()).or_else(|| used().rfind(|recorded| recorded.step.matters()));

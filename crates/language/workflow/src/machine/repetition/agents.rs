@@ -22,15 +22,18 @@ pub(super) enum AgentRole {
     Call(String, bool),
 }
 
-/// `value` with one spelling for each number. A model may write `5` in one call, and `5.0` in the next.
-fn with_plain_numbers(value: Value) -> Value {
+/// A model may write `5` in one call and `5.0` in the next, or `null` for an argument that it has left out before.
+fn in_one_spelling(value: Value) -> Value {
     match value {
         Value::Number(number) if number.is_f64() => {
             let whole = number.to_string().strip_suffix(".0").and_then(|digits| digits.parse().ok());
             Value::Number(whole.unwrap_or(number))
         }
-        Value::Array(items) => items.into_iter().map(with_plain_numbers).collect(),
-        Value::Object(members) => members.into_iter().map(|(name, one)| (name, with_plain_numbers(one))).collect(),
+        Value::Array(items) => items.into_iter().map(in_one_spelling).collect(),
+        Value::Object(members) => {
+            let given = members.into_iter().filter(|(_, one)| !one.is_null());
+            given.map(|(name, one)| (name, in_one_spelling(one))).collect()
+        }
         other => other,
     }
 }
@@ -41,7 +44,7 @@ impl Machine {
         let Some(agent) = self.agent_of_call(id) else { return false };
         let Ok(activation) = self.activation(id) else { return false };
         let call =
-            format!("{} {}", activation.task, item_digest(&Val::from(&with_plain_numbers(activation.input.to_json()))));
+            format!("{} {}", activation.task, item_digest(&Val::from(&in_one_spelling(activation.input.to_json()))));
 
         let role = self.state.activations.get(&agent).and_then(|agent| agent.progress.agent.as_deref());
         if let Some(AgentRole::Agent { results, latest }) = role

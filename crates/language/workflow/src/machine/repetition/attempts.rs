@@ -77,14 +77,16 @@ impl Machine {
         }
     }
 
-    /// The task `id` ends without a result. If it listens, it may have taken events or messages that nothing has processed.
-    pub(super) fn note_interrupted_listener(&mut self, id: ActivationId) {
-        let Ok(activation) = self.activation(id) else { return };
-        let Running::Listen(listening) = &activation.running else { return };
+    /// An error ends the task `id`. Listeners in it may have taken events or messages that nothing has processed.
+    pub(in crate::machine) fn note_interrupted_listeners(&mut self, id: ActivationId) {
         let count = |list: &Val| list.as_items().map_or(0, <[Val]>::len);
-        let unfinished = (count(&listening.items) > count(&listening.outputs)).then_some(activation.task);
-        if let Some(memory) = self.memory_around(id) {
-            memory.interrupted_listener = memory.interrupted_listener.or(unfinished);
+        for inner in self.task_and_inner(id) {
+            let Ok(activation) = self.activation(inner) else { continue };
+            let Running::Listen(listening) = &activation.running else { continue };
+            let unfinished = (count(&listening.items) > count(&listening.outputs)).then_some(activation.task);
+            if let Some(memory) = self.memory_around(inner) {
+                memory.interrupted_listener = memory.interrupted_listener.or(unfinished);
+            }
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_journal::cleanup::CHILD_CANCELLED;
-use fleet_journal::error::{Exception, is_type};
+use fleet_journal::error::is_type;
 use serde::{Deserialize, Serialize};
 
 use super::agents::AgentRole;
@@ -279,7 +279,7 @@ impl Machine {
             // Only its record gives such a request an effect.
             Effect::Workflow(_) | Effect::Emit(_) => false,
             Effect::Code(_) if run.safety == Safety::Unchecked => {
-                error.is_lost() || is_timeout || error.exception.as_deref().is_some_and(Exception::is_broken_exchange)
+                error.is_lost() || is_timeout || error.is_broken_exchange()
             }
             // A function keeps its key in any case, and its errors are those of any code, unless a lost robot has run it before.
             Effect::Code(_) => error.may_have_effect,
@@ -324,7 +324,13 @@ impl Machine {
     /// The task `id` has its raw `output`.
     pub(in crate::machine) fn complete_run(&mut self, id: ActivationId, output: &Val) {
         self.note_call_result(id, output);
-        let Some(run) = self.take_run(id) else { return };
+        let Some(mut run) = self.take_run(id) else { return };
+        // A listener that has consumed nothing has only looked.
+        let listens = self.activation(id).is_ok_and(|activation| matches!(activation.running, Running::Listen(_)));
+        if listens && output.as_items().is_some_and(<[Val]>::is_empty) {
+            run.safety = Safety::Read;
+        }
+
         let ended_server = run.session.as_ref().map(|call| call.server.clone());
         self.remember(id, run, Last::Succeeded, Ok(output.clone()));
 
@@ -341,7 +347,7 @@ impl Machine {
 
     /// The task `id` fails with `error`. Returns that with all that is unknown about its run.
     pub(in crate::machine) fn fail_run(&mut self, id: ActivationId, mut error: ErrorObject) -> ErrorObject {
-        self.note_interrupted_listener(id);
+        self.note_interrupted_listeners(id);
         let unreplied = self.outcome_without_reply(id);
         let Some(run) = self.take_run(id) else { return error };
         let is_child = self.is_child_task(id);
@@ -366,7 +372,6 @@ impl Machine {
     /// Ends the runs inside the task `id`, which are cancelled.
     pub(in crate::machine) fn abandon_runs(&mut self, id: ActivationId) {
         for inner in self.task_and_inner(id).into_iter().skip(1).rev() {
-            self.note_interrupted_listener(inner);
             let unreplied = self.outcome_without_reply(inner);
             let is_unanswered = self.doubt_about(inner).is_unanswered;
             if let Some(run) = self.take_run(inner) {
@@ -442,7 +447,7 @@ impl Machine {
     }
 
     /// The task `id` and all tasks inside it, each before its children.
-    fn task_and_inner(&self, id: ActivationId) -> Vec<ActivationId> {
+    pub(super) fn task_and_inner(&self, id: ActivationId) -> Vec<ActivationId> {
         let mut found = vec![id];
         let mut next = 0;
         while let Some(outer) = found.get(next) {

@@ -146,6 +146,7 @@ impl Machine {
     /// Handles the timeout of an attempt.
     pub(in super::super) fn attempt_timed_out(&mut self, id: ActivationId) {
         let mut error = self.with_doubt_inside(id, fault::timeout("the try took longer than its limit"));
+        self.note_interrupted_listeners(id);
         self.cancel_children(id);
         error.instance = self.state.activations.get(&id).map(|task| self.workflow.tasks[task.task].pointer.clone());
         self.try_failed(id, error);
