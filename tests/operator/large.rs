@@ -49,7 +49,7 @@ async fn large_logs_and_journals_are_shown_completely() {
     assert_eq!(chunks.len(), 2 * TASKS);
     assert!(chunks.iter().all(|chunk| chunk["text"].as_str().map(str::len) == Some(65_536)));
     let journal = operator.json(&["job", "journal", &id]).await;
-    // The start, the results, and one checkpoint.
-    assert_eq!(journal["records"].as_array().map(Vec::len), Some(TASKS + 2));
-    assert_eq!(journal["total"], TASKS + 2);
+    // The start of the job, the start and the result of each command, and one checkpoint.
+    assert_eq!(journal["records"].as_array().map(Vec::len), Some(2 * TASKS + 2));
+    assert_eq!(journal["total"], 2 * TASKS + 2);
 }
