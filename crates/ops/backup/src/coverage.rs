@@ -30,7 +30,7 @@ pub fn of_table(number: u8) -> Option<Coverage> {
         130..=159, // graphs, the state between jobs, time and patience
         160..=167, // batches, statuses without retries, and cleanups
         168..=175, // chains of jobs, their requests and states
-        180..=184, // waiting starts, and times with jobs
+        180..=185, // waiting starts, times with jobs, and digests of rows
     ];
     let encrypted = [
         14..=19,   // trust and other sites

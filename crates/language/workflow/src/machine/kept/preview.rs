@@ -8,7 +8,7 @@ use super::plan::Trial;
 use super::request::RequestKind;
 use super::reserve::{Claim, Reserve};
 use super::{Choice, Fate, KeptStep, Rule, are_concurrent};
-use crate::machine::command::EffectPath;
+use crate::machine::Machine;
 
 /// Most steps that a question names.
 const NAMED_MAX: usize = 5;
@@ -242,6 +242,19 @@ fn counted<'a>(names: impl Iterator<Item = &'a str>) -> Vec<(String, u64)> {
     counts.into_iter().map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
+/// The names of the tasks that run first: their requests neither need a choice, nor get the result of an `unused` step.
+fn running_tasks(machine: &Machine, reserve: &Reserve, unused: &BTreeMap<usize, KeptStep>) -> Vec<String> {
+    let is_kept = |step: &KeptStep| step.choice == Some(Choice::Keep) && step.has_ended();
+    let is_held = |claim: &Claim| {
+        reserve.needs_choice(claim) || claim.step.and_then(|number| unused.get(&number)).is_some_and(is_kept)
+    };
+
+    let running = machine.open_paths().into_iter().filter(|path| !reserve.claims.get(path).is_some_and(is_held));
+    let askers = running.filter_map(|path| machine.asker(&path));
+    let names = counted(askers.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
+    names.into_iter().map(|(name, _)| name).collect()
+}
+
 impl Preview {
     /// The preview of `trial`, which has run with `steps`, and the steps that the running job may still use.
     pub(super) fn of(trial: &Trial, steps: &[Recorded]) -> (Self, BTreeMap<usize, KeptStep>) {
@@ -298,14 +311,6 @@ impl Preview {
             *asked.entry((Subject::Session, server)).or_default() += calls.count() as u64;
         }
         let used = || trial.used.iter().map(|number| &steps[*number]);
-        let running =
-            machine.open_paths().into_iter().filter(|path| stopped.iter().all(|claim| claim.request.path != *path));
-        let is_kept = |path: &EffectPath| {
-            let step = reserve.claims.get(path).and_then(|claim| unused.get(&claim.step?));
-            step.is_some_and(|step| step.choice == Some(Choice::Keep) && step.has_ended())
-        };
-        let running = running.filter(|path| !is_kept(path)).filter_map(|path| machine.asker(&path));
-        let running = counted(running.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
         let last =
             used().rfind(|recorded| recorded.has_failed()).or_else(|| used().rfind(|recorded| recorded.step.matters()));
         let kept = used().filter(|recorded| recorded.step.matters());
@@ -316,7 +321,7 @@ impl Preview {
             kept: counted(kept.map(|recorded| recorded.step.request.task.as_str())),
             kept_later: counted(later.into_iter()),
             repeated: counted(repeated.map(|recorded| recorded.step.request.task.as_str())),
-            runs: running.into_iter().map(|(name, _)| name).collect(),
+            runs: running_tasks(machine, reserve, &unused),
             questions: questions.chain(about_new_steps(&stopped, reserve)).collect(),
             last_task: last.filter(|_| machine.error().is_some()).map(|recorded| recorded.step.request.task.clone()),
         };
