@@ -1,8 +1,9 @@
 //! Runs the command line; turns an error into a message and an exit code.
 
+mod data_owner;
 mod desktop_vote;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -20,9 +21,6 @@ use crate::{daemon, platform, telemetry};
 
 /// The variable with the seeds of `join`.
 const JOIN_VARIABLE: &str = "FLEET_SEED";
-/// The data directory of the packages, and their file that names its user.
-const PACKAGED_DATA_DIR: &str = "/var/lib/fleet";
-const PACKAGED_USER_FILE: &str = "/usr/lib/systemd/system/fleetd.service.d/user.conf";
 
 /// Runs the command line and prints the error, if any.
 pub fn run() -> ExitCode {
@@ -77,6 +75,9 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
         Command::Restore(mut flags) => {
             flags.dry_run |= flags.node.check;
             let settings = resolve(&flags.node)?;
+            if !flags.dry_run {
+                data_owner::check(&settings.data_dir)?;
+            }
             runtime("fleet-restore")?.block_on(Box::pin(daemon::restore(&flags, &settings))).map(|()| ExitCode::SUCCESS)
         }
         Command::IssueCredential(flags) => run_for_owner(OwnerRequest::IssueCredential, flags),
@@ -126,24 +127,8 @@ fn has_token(settings: &Settings, (_, token, token_file): &JoinWords) -> bool {
         || token_file.as_ref().or(settings.token_file.as_ref()).is_some_and(has_content)
 }
 
-/// Refuses the data directory of the packages to another user than theirs. Their unit could not read the files of root.
-fn check_packaged_owner(settings: &Settings) -> Result<(), Error> {
-    let is_foreign = |path: &Path| std::fs::metadata(path).map(|found| platform::other_owner(&found).is_some());
-    let is_packaged = settings.data_dir == Path::new(PACKAGED_DATA_DIR) && Path::new(PACKAGED_USER_FILE).exists();
-    let is_refused =
-        is_foreign(&settings.data_dir.join(identity::FILE_NAME)).or_else(|_| is_foreign(&settings.data_dir));
-    if !is_packaged || !is_refused.unwrap_or(false) {
-        return Ok(());
-    }
-    Err(Error::new(ErrorKind::PermissionDenied, format!("{PACKAGED_DATA_DIR} belongs to the user of fleetd.service"))
-        .with_next_step(
-            "Run `systemctl enable --now fleetd`. To join a fleet, first write FLEET_SEEDS=… and FLEET_TOKEN=… to \
-             /etc/fleet/fleetd.env (mode 600).",
-        ))
-}
-
 fn run_node((configuration, mut settings): (Configuration, Settings), join: JoinWords) -> Result<ExitCode, Error> {
-    check_packaged_owner(&settings)?;
+    data_owner::check(&settings.data_dir)?;
     let (has_token, beginning) = (has_token(&settings, &join), beginning(&settings, join));
     let founds = matches!(beginning, Beginning::Found) && is_new(&settings);
     if cfg!(windows) {

@@ -19,5 +19,6 @@ pub(crate) use installation::{install, supervise, uninstall};
 #[cfg(unix)]
 pub(crate) use no_installation::{install, supervise, uninstall};
 pub(crate) use system::{
-    DATA_DIR_IN_HOME, ReloadRequests, is_root, other_owner, reload_requests, settings_dir, system_data_dir, termination,
+    DATA_DIR_IN_HOME, ReloadRequests, is_root, other_owner, reload_requests, settings_dir, system_data_dir,
+    termination, user_name,
 };

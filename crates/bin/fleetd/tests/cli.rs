@@ -47,6 +47,33 @@ fn wrong_settings_are_all_reported_and_leave_no_files() {
     assert!(!root.path().join("data").exists(), "a refused start must leave no trace");
 }
 
+#[cfg(unix)]
+#[test]
+fn directory_of_another_user_is_refused() {
+    use std::os::unix::fs::{MetadataExt, chown, symlink};
+
+    let data_dir = tempfile::tempdir().expect("a temporary directory");
+    // Only root can give a directory away. Others link to a file of root.
+    let owner = if data_dir.path().metadata().expect("it exists").uid() == 0 {
+        chown(data_dir.path(), Some(65_534), None).expect("root may do that");
+        "nobody"
+    } else {
+        symlink("/etc/passwd", data_dir.path().join("identity.json")).expect("the directory is writable");
+        "root"
+    };
+    let files = || data_dir.path().read_dir().expect("it is readable").count();
+    let before = files();
+
+    let output =
+        fleetd(&["start", "--listen", "127.0.0.1:0", "--data-dir", data_dir.path().to_str().expect("a plain path")]);
+    assert!(
+        !output.status.success() && stderr(&output).contains(&format!("belongs to the user {owner}")),
+        "{}",
+        stderr(&output)
+    );
+    assert_eq!(files(), before);
+}
+
 /// A founder has no other node that checks its values, so it must refuse the same values as a seed would.
 #[test]
 fn values_refused_at_join_are_refused_at_founding() {

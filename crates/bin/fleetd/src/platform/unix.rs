@@ -40,6 +40,11 @@ pub(crate) fn other_owner(file: &Metadata) -> Option<u32> {
     Some(file.uid()).filter(|owner| *owner != rustix::process::geteuid().as_raw())
 }
 
+/// The name of the user with this id, if the machine has one.
+pub(crate) fn user_name(id: u32) -> Option<String> {
+    fleet_effects::Account::name_of(id)
+}
+
 /// The default data directory of root.
 pub(crate) fn system_data_dir() -> PathBuf {
     "/var/lib/fleet".into()

@@ -48,6 +48,11 @@ pub(crate) fn other_owner(_: &Metadata) -> Option<u32> {
     None
 }
 
+/// None, because Windows has no numbers for users.
+pub(crate) fn user_name(_: u32) -> Option<String> {
+    None
+}
+
 /// The default data directory of an account without a profile.
 pub(crate) fn system_data_dir() -> PathBuf {
     common_folder("ProgramData", r"C:\ProgramData").join(r"Fleet\data")

@@ -40,6 +40,14 @@ impl Account {
         found.map_err(|reason| Error::User { name: name.to_owned(), reason })
     }
 
+    /// The name of the user with the id `user` in `/etc/passwd`.
+    pub fn name_of(user: u32) -> Option<String> {
+        fs::read_to_string(USERS_FILE).ok()?.lines().find_map(|line| match line.split(':').collect::<Vec<_>>()[..] {
+            [name, _, number, ..] if id(number) == Some(user) => Some(name.to_owned()),
+            _ => None,
+        })
+    }
+
     fn read(name: &str) -> Result<Self, String> {
         if let Some((user, group)) = name.split_once(':') {
             let numbers = id(user).zip(id(group));
