@@ -61,6 +61,8 @@ pub struct Semantics {
     pub once_means_once: bool,
     /// Code sees the scheduled time, the site and the version of its job.
     pub code_sees_origin: bool,
+    /// A gRPC call with credentials is encrypted, except on loopback. Otherwise only a call to port 443 is.
+    pub encrypted_credentials: bool,
 }
 
 impl Semantics {
@@ -90,6 +92,7 @@ impl Semantics {
             long_code_jobs: version >= 10,
             once_means_once: version >= 11,
             code_sees_origin: version >= 11,
+            encrypted_credentials: version >= 11,
         }
     }
 }

@@ -7,13 +7,33 @@ use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::call::{Address, Agent, GrpcRequest, McpTransport};
 use serde_json::json;
 
-use crate::machine_suite::driver::{compile, result, run_tasks, web, with_components, workflow};
+use crate::machine_suite::driver::{compile, result, run, run_tasks, web, with_components, workflow};
+use crate::machine_suite::versions::pinned;
 
 fn grpc(task: &str) -> GrpcRequest {
     let run = run_tasks(&format!("- a: {task}"), &json!({"n": 7}), web);
     match run.commands.into_iter().next() {
         Some(Command::Start { effect: Effect::Grpc(request), .. }) => *request,
         other => panic!("{task}: {other:?}"),
+    }
+}
+
+#[test]
+fn grpc_credentials_leave_the_machine_only_encrypted() {
+    for (version, host, metadata, is_tls) in [
+        (11, "h", "{}", true),
+        (11, "h", "{fleet: {tls: false}}", false),
+        (11, "127.0.0.1", "{}", false),
+        (11, "localhost", "{}", false),
+        (10, "h", "{}", false),
+    ] {
+        let service = format!("{{name: s, host: {host}, port: 9, authentication: {{bearer: {{token: t}}}}}}");
+        let with = format!("{{proto: {{endpoint: 'file:///a'}}, service: {service}, method: m}}");
+        let compiled = pinned(&format!("- a: {{call: grpc, with: {with}, metadata: {metadata}}}"), version);
+
+        let first = run(&compiled, &json!({}), web).commands.into_iter().next();
+        let Some(Command::Start { effect: Effect::Grpc(request), .. }) = first else { panic!("{first:?}") };
+        assert_eq!(request.is_tls, is_tls, "{version} {host} {metadata}");
     }
 }
 

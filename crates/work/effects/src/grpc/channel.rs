@@ -15,7 +15,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Connects to `url`. `name` is the name of the call in messages.
 pub(super) async fn open(tls: &TlsClient, url: &Url, name: &str) -> Result<Channel, ErrorObject> {
     let failed = |error: tonic::transport::Error| {
-        let detail = format!("{name}: {}", chain(&error));
+        // The address has no port if it is 443.
+        let may_lack_tls = url.scheme() == "https" && url.port().is_some();
+        let advice = if may_lack_tls { "; for a service without TLS, set `metadata.fleet.tls: false`" } else { "" };
+        let detail = format!("{name}: {}{advice}", chain(&error));
         ErrorObject::standard("communication", 500, "connection failed", detail)
     };
     let mut endpoint = Endpoint::from_shared(url.to_string())

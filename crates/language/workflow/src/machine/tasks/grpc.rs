@@ -1,6 +1,10 @@
 //! `call: grpc`: one effect. The robot reads the service's proto file, so the interpreter needs no knowledge of its
 //! messages.
 
+use std::net::IpAddr;
+
+use fleet_semantics::Semantics;
+
 use super::super::Machine;
 use super::super::effect::Effect;
 use super::super::effect::call::{Address, GrpcRequest};
@@ -23,9 +27,19 @@ pub(in super::super) struct Grpc {
     method: Template,
     host: String,
     port: u16,
-    is_tls: bool,
+    /// Whether the task asks for encryption; `None` if it says nothing.
+    tls: Option<bool>,
     authentication: Option<Policy>,
     arguments: Template,
+}
+
+impl Grpc {
+    fn is_encrypted(&self, semantics: Semantics) -> bool {
+        let address = self.host.trim_matches(['[', ']']).parse::<IpAddr>();
+        let is_loopback = self.host == "localhost" || address.is_ok_and(|address| address.is_loopback());
+        let sends_credentials = semantics.encrypted_credentials && self.authentication.is_some() && !is_loopback;
+        self.tls.unwrap_or(self.port == TLS_PORT || sends_credentials)
+    }
 }
 
 pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &GrpcCall, tls: Option<bool>) -> Option<Grpc> {
@@ -36,7 +50,7 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &GrpcCall,
         method: builder.text(pointer, &call.method)?,
         host: call.service.host.clone(),
         port,
-        is_tls: tls.unwrap_or(port == TLS_PORT),
+        tls,
         authentication: optional(call.service.authentication.as_ref(), |reference| {
             compile_policy(builder, pointer, reference)
         })?,
@@ -55,7 +69,7 @@ impl Machine {
                 method: text(&plan.method)?,
                 host: plan.host.clone(),
                 port: plan.port,
-                is_tls: plan.is_tls,
+                is_tls: plan.is_encrypted(Semantics::of(machine.workflow.interpreter())),
                 authentication: machine.evaluate_policy_of(id, plan.authentication.as_ref())?,
                 arguments: machine.evaluate_body(id, &plan.arguments)?.to_json().into(),
             })))
