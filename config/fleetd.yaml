@@ -43,7 +43,7 @@ node:
   public-url: null
   # Requests to the HTTP API per minute for each API key or certificate. A fifth of them may arrive at once.
   http-rate: 60000
-  # Let clients of other sites change jobs, queues, schedules, triggers and nodes here (`--site`) on the word of their site. With false, they
+  # Let clients of admitted sites change jobs, queues, schedules, triggers and nodes here (`--site`) on the word of their site. With false, they
   # need an API key of the first site, and a machine stolen elsewhere cannot make such changes. Use the same value on all nodes of a site.
   trust-sites: true
 
@@ -52,8 +52,9 @@ sites:
   # Other sites whose workflows and jobs get the secrets of this site, and that may replace or delete its workflows, or ["*"] for all.
   # null: the first site.
   trusted: null
-  # Other sites that may send jobs here, and whose clients may read and change this site (`--site`), or ["*"] for all.
-  admitted: ["*"]
+  # Other sites that may send any job here, and whose clients may read and change this site (`--site`), or ["*"] for all. The rest
+  # need `fleetctl grant add`. null: the first site.
+  admitted: null
   # Let other sites use this one as a hub, and send their jobs through it. Turn it off behind a slow or metered line.
   hub: true
 

@@ -7,6 +7,8 @@ mod connections;
 mod events;
 mod fixture;
 mod folders;
+mod grants;
+mod lists;
 mod queues;
 mod references;
 mod routes;

@@ -26,8 +26,9 @@ pub(crate) const PORTS: (u16, u16) = (7000, 8000);
 const HEAL_BOUND: Duration = Duration::from_secs(60);
 /// Time limit for a node to report its leader.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(500);
-/// Permissions for the jobs, and stores that fit the small disks.
+/// Permissions for the jobs, which travel between all sites, and stores that fit the small disks.
 const CONFIG: &str = "robot: {allow: {http: [\"*\"], shell: true}}\n\
+                      sites: {admitted: [\"*\"]}\n\
                       store: {reserve-bytes: 16777216, cache-bytes: 16777216}\n";
 
 /// The layout of a fleet.

@@ -13,7 +13,7 @@ use crate::harness::wait::until;
 /// The first site and `plant`, with one voter each, and an administrator at each.
 async fn two_sites(name: &str) -> (Cluster, [Operator; 2]) {
     let mut cluster = Cluster::new_secured(name, 4);
-    let config = cluster.write_config("node: {trust-sites: false}");
+    let config = cluster.write_config("node: {trust-sites: false}\nsites: {admitted: [plant]}");
     cluster.add_node(&["--config", &config]).await;
     let token = cluster.token_for("plant", 1).await;
     cluster.add_node_at(crate::harness::node::Machine::LOOPBACK, Some(token), &["--site", "plant"]).await;

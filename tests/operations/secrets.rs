@@ -71,7 +71,7 @@ async fn secret_is_stored_scoped_rotated_and_deleted() {
     set(&operator, &["db", "--namespace", "shop"], "\u{feff}first value\r\n").await;
     assert_eq!(used(&operator, "shop", "db").await.as_deref(), Ok("FIRST VALUE"));
     set(&operator, &["db"], "second").await;
-    assert_fails(used(&operator, "other", "db").await, "jobs of the namespace `other` may not use it");
+    assert_fails(used(&operator, "other", "db").await, "`fleetctl grant add secret db --to other`");
 
     let rotate = operator.command(&["secret", "rotate", "db"]);
     let words: Vec<_> =

@@ -131,6 +131,11 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetLogOut | Method::FleetGetProvider | Method::FleetGetCaller | Method::FleetListPolicies => {
             Vec::new()
         }
+        Method::FleetListGrants => Vec::new(),
+        Method::FleetPutGrant | Method::FleetDeleteGrant => {
+            v1::Grant { kind: text("secret"), name: text("noise"), to: text("noise"), ..Default::default() }
+                .encode_to_vec()
+        }
         Method::FleetPutPolicy | Method::FleetDeletePolicy => {
             v1::DeletePolicyRequest { namespace: text("noise"), capability: text("shell") }.encode_to_vec()
         }
@@ -337,7 +342,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::CatalogListWorkflows => {
             let (namespace, page) = (text("a"), text("a/b:1.0.0"));
-            v1::ListWorkflowsRequest { namespace, page, limit: 7, with_files: true }.encode_to_vec()
+            v1::ListWorkflowsRequest { namespace, page, limit: 7, with_files: true, within: None }.encode_to_vec()
         }
         Method::CatalogGetWorkflow => {
             v1::GetWorkflowRequest { namespace: text("a"), name: text("b"), ..Default::default() }.encode_to_vec()

@@ -182,11 +182,12 @@ async fn ten_nodes_are_upgraded_with_seven_copies() {
 /// Upgrades sites of one node from `earlier`, the first site in the middle. After each, jobs travel once around all sites.
 pub(super) async fn upgrade_sites(earlier: &Path, sites: &[&str]) {
     let mut cluster = Cluster::new_secured("upgrade-sites", 2);
+    let config = cluster.write_config("sites: {admitted: ['*']}");
     for (index, site) in sites.iter().enumerate() {
         let token = if index == 0 { None } else { Some(cluster.token_for(site, 1).await) };
         cluster.prepare_node(token);
         cluster.nodes[index].program = earlier.to_owned();
-        cluster.nodes[index].extra_arguments = vec!["--site".to_owned(), (*site).to_owned()];
+        cluster.nodes[index].extra_arguments = ["--site", site, "--config", &config].map(str::to_owned).to_vec();
         cluster.start_node(index);
         cluster.wait_until_serving(index).await;
     }

@@ -116,7 +116,7 @@ async fn mail_waits_while_its_trigger_shows_an_error() {
     let create = [create.as_slice(), &[&file]].concat();
     operator.until_accepted(&create).await;
     dovecot.deliver(INVOICE);
-    until_error(&operator, "`examples` may not use it").await;
+    until_error(&operator, "`examples` may not use the secret").await;
 
     let mut with_folder = dovecot.account();
     with_folder["folder"] = "Invoices".into();

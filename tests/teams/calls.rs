@@ -43,7 +43,7 @@ const CLOSED: &str = "
     SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
     PeerRenewCertificate PeerRenewCertificateFor PeerGetKeyring PeerReadOutput PeerKeepOutput PeerKeepAudit
     PeerKeepFile PeerFindFiles PeerReadFile CatalogSyncAsk SitesLink SitesRelay SitesDeliver SitesGetKnownSites
-    FleetPreviewObjectWithSecret SecretValuesOpenConnection
+    FleetPutGrant FleetListGrants FleetDeleteGrant FleetPreviewObjectWithSecret SecretValuesOpenConnection
     SecretValuesOpenSecret ReplicasReportReplicas ReplicasOpenReplicaSecrets ReplicasAskAboutReplicas";
 
 /// The service of beta.
@@ -158,7 +158,7 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
         Method::FleetControlQueue => foreign(&v1::ControlQueueRequest { name, action: v1::QueueAction::Pause.into() }),
         Method::FleetGetItemSchema => foreign(&v1::GetItemSchemaRequest { queue: name }),
         Method::FleetListBatches => {
-            Row::Filtered(v1::ListBatchesRequest { queue: name, page: String::new() }.encode_to_vec())
+            Row::Filtered(v1::ListBatchesRequest { queue: name, page: String::new(), within: None }.encode_to_vec())
         }
         Method::FleetListRows => {
             foreign(&v1::ListRowsRequest { queue: name, batch: beta.batch.clone(), ..Default::default() })

@@ -106,6 +106,7 @@ async fn deletion_uncovers_no_parent_of_a_wider_scope() {
     let later = json!({ "do": [{ "wait": listen }, { "run": run("alpha/gateway") }] });
     let job = teams.submit(&teams.alpha, "alpha/later", &later).await;
     refused(&teams.alpha, "workflow delete alpha/gateway:2.0.0", OUTSIDE).await;
+    teams.admin.must(&words("grant add event go --to alpha")).await;
     teams.admin.must(&words("event publish go")).await;
     teams.until(&job, "completed").await;
     assert_eq!(listed(&teams.beta, "--workflow beta/pay").await.len(), 0);

@@ -215,6 +215,7 @@ async fn events_about_a_team_are_hidden_from_others() {
     for team in ["alpha", "beta"] {
         teams.create_webhook(team, &format!("--workflow {}", teams.echo(&format!("{team}/hook")))).await;
     }
+    teams.admin.must(&words("grant add event * --from * --to *")).await;
     let on = format!("--on {}", json!({ "any": filters }));
     teams.alpha.must(&words(&format!("schedule create spy {} {on}", teams.echo("alpha/spy")))).await;
     teams.admin.must(&words(&format!("schedule create report {} {on}", teams.echo("ops/report")))).await;
@@ -233,7 +234,7 @@ async fn events_about_a_team_are_hidden_from_others() {
     for received in of_alpha {
         assert!(!json!(received).to_string().contains(PRIVATE), "{received:?}");
         assert_eq!(types_with(&received, "data-of-alpha"), CAUSED, "{received:?}");
-        assert!(received.iter().any(|event| event["type"] == "order.paid"), "`emit` is for the whole site");
+        assert!(received.iter().any(|event| event["type"] == "order.paid"), "the grant shares only what is sent");
     }
     for received in [list(teams.output(&of_operator).await), scheduled(&teams, "report").await] {
         assert_eq!(types_with(&received, PRIVATE), CAUSED, "a caller without a scope receives all: {received:?}");

@@ -12,6 +12,7 @@ async fn queue_accepts_only_its_namespaces() {
     let teams = Teams::start("teams-queues", 1).await;
     let (of_alpha, of_beta) = (teams.echo("alpha/order"), teams.echo("beta/order"));
     teams.admin.must(&words("queue create bills --concurrency 1")).await;
+    teams.admin.must(&words("grant add queue bills --to alpha")).await;
     let earlier = submitted(&teams.alpha, &format!("submit {of_alpha} --queue bills")).await;
     teams.until(&earlier, "completed").await;
     teams.alpha.must(&words(&format!("schedule create daily {of_alpha} --every 1d --queue bills"))).await;
@@ -47,6 +48,8 @@ async fn queues_hide_the_details_of_other_teams() {
     let teams = Teams::start("teams-queue-list", 1).await;
     teams.admin.must(&words("queue create bills --workflow beta/pay --key .iban")).await;
     teams.admin.must(&words("queue create orders --workflow alpha/order --key .customer")).await;
+    assert!(!teams.alpha.must(&words("queue list")).await.contains("bills"));
+    teams.admin.must(&words("grant add queue bills --to *")).await;
     let shown = teams.alpha.json(&words("queue list")).await.to_string();
     assert!(["bills", "alpha/order", ".customer"].iter().all(|part| shown.contains(part)), "{shown}");
     for shown in [shown, teams.alpha.must(&words("queue get bills")).await] {
@@ -64,7 +67,8 @@ async fn shared_queue_hides_its_oldest_job(teams: &Teams) {
     let key = teams.admin.create_key("pauser", &words("--role operator --namespaces alpha --queues shared")).await;
     let team = teams.admin.with_key(&key);
     let created = team.run_with(&words("queue create shared"), b"").await;
-    assert!(created.stderr.contains("other teams can add jobs"), "{created:?}");
+    assert_eq!(created.code, Some(0), "{created:?}");
+    teams.admin.must(&words("grant add queue shared --to beta")).await;
 
     teams.admin.must(&words("queue pause shared")).await;
     submitted(&teams.beta, &format!("submit {} --queue shared", teams.echo("beta/order"))).await;

@@ -25,7 +25,7 @@ fn counts(added: u64, existing: u64) -> (Value, Value) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_namespace_has_its_own_references() {
     let teams = Teams::start("teams-references", 1).await;
-    teams.admin.must(&words("queue create invoices")).await;
+    teams.admin.must(&words("queue create invoices --namespaces alpha,beta")).await;
     let mut jobs = Vec::new();
     for (team, caller) in [("alpha", &teams.alpha), ("beta", &teams.beta)] {
         let file = teams.echo(&format!("{team}/order"));

@@ -28,7 +28,7 @@ impl Bank {
     }
 
     /// A fleet with `count` nodes and the stored secret.
-    async fn start(name: &str, count: usize) -> Self {
+    pub(super) async fn start(name: &str, count: usize) -> Self {
         let mut bank = Self::new(name).await;
         let config = bank.config("");
         for _ in 0..count {
@@ -177,6 +177,7 @@ async fn deployed_workflow_and_its_author_get_secrets() {
     assert_eq!(bank.ended(&waiting).await["state"], "completed", "a deletion does not affect accepted jobs");
     assert_eq!(bank.received("pay"), ["from-store"; 4]);
 
+    admin.must(&words("grant add secret vpn --to finance")).await;
     let draft = bank.job(&author, &format!("submit {}", bank.sending("finance/draft:1.0.0", "vpn", "draft"))).await;
     let bob = with_key(&admin, "bob", "--role operator").await;
     assert_eq!(
@@ -267,9 +268,15 @@ async fn three_commands_name_the_same_risks() {
     std::fs::copy(cluster.credential_file(), &credential).expect("the directory is writable");
     let admin = admin(&cluster, 0).with_credential(credential);
     admin.until_accepted(&words("key create alpha --role developer --namespaces alpha")).await;
-    let set = admin.run_with(&words("secret set crm"), b"value").await;
-    assert!(set.stderr.contains("All namespaces of site default may use this secret"), "{set:?}");
-    let risks = ["shell without `robot.user`", "tool:files", "`admin.json` is still", "secrets for all namespaces"];
+    assert_eq!(admin.run_with(&words("secret set crm --namespace *"), b"value").await.code, Some(0));
+    admin.must(&words("grant add queue bills --to *")).await;
+    let risks = [
+        "shell without `robot.user`",
+        "tool:files",
+        "`admin.json` is still",
+        "secrets for all namespaces",
+        "grants to all",
+    ];
     let found = reports(&admin).await;
     for report in &found {
         assert!(risks.iter().all(|risk| report.contains(risk)), "{report}");
@@ -278,8 +285,9 @@ async fn three_commands_name_the_same_risks() {
 
     std::fs::remove_file(cluster.credential_file()).expect("it exists");
     assert_eq!(admin.run_with(&words("secret set crm --namespace alpha"), b"value").await.code, Some(0));
+    admin.must(&words("grant delete queue bills --to *")).await;
     for report in reports(&admin).await {
-        assert_eq!(risks.map(|risk| report.contains(risk)), [true, true, false, false], "{report}");
+        assert_eq!(risks.map(|risk| report.contains(risk)), [true, true, false, false, false], "{report}");
     }
 }
 

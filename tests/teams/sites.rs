@@ -11,8 +11,11 @@ use crate::harness::node::{Machine, binary};
 use crate::harness::tool::{Operator, admin, send, text, until_api, words};
 use crate::harness::wait::until;
 
+/// The settings of a first site that obeys `edge`.
+const ADMITS_EDGE: &str = "sites: {admitted: [edge]}";
+
 /// The first site with these `settings` and the secrets, the site `edge`, and an administrator at each.
-async fn two_sites(name: &str, settings: &str) -> (Bank, [Operator; 2]) {
+pub(super) async fn two_sites(name: &str, settings: &str) -> (Bank, [Operator; 2]) {
     let mut bank = Bank::new(name).await;
     let config = bank.config(settings);
     bank.cluster.add_node(&["--config", &config]).await;
@@ -26,7 +29,7 @@ async fn two_sites(name: &str, settings: &str) -> (Bank, [Operator; 2]) {
 }
 
 /// Waits until the site of `admin` has `workflow`, and returns it.
-async fn until_known(admin: &Operator, workflow: &str) -> Value {
+pub(super) async fn until_known(admin: &Operator, workflow: &str) -> Value {
     let get = ["workflow", "get", workflow, "-o", "json"];
     serde_json::from_str(&until(workflow, START_BOUND, || admin.try_run(&get)).await).expect("it is JSON")
 }
@@ -40,7 +43,7 @@ async fn callers(admin: &Operator, action: &str) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn definition_of_another_site_gets_no_secret() {
-    let (bank, [hq, edge]) = two_sites("foreign-jobs", "").await;
+    let (bank, [hq, edge]) = two_sites("foreign-jobs", ADMITS_EDGE).await;
     let developer = with_key(&edge, "dev", "--role developer").await;
     hq.must(&["workflow", "deploy", &bank.sending("finance/pay:1.0.0", "bank", "pay")]).await;
     hq.must(&words("queue create invoices")).await;
@@ -69,7 +72,7 @@ async fn definition_of_another_site_gets_no_secret() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn site_that_demands_keys_gives_no_secret_either() {
-    let (bank, [_, edge]) = two_sites("foreign-keys", "node: {trust-sites: false}").await;
+    let (bank, [_, edge]) = two_sites("foreign-keys", &format!("node: {{trust-sites: false}}\n{ADMITS_EDGE}")).await;
     let submit = format!("submit {} --site default", bank.sending("finance/pay:1.0.0", "bank", "leak"));
     assert_gets_no_secret(&bank.job(&with_key(&edge, "dev", "--role developer").await, &submit).await);
     assert_eq!(bank.received("leak"), [""; 0]);
@@ -102,7 +105,7 @@ async fn another_site_takes_over_no_name() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn trusted_site_passes_on_the_rights_of_its_keys() {
-    let (bank, [hq, edge]) = two_sites("trusted-site", "sites: {trusted: [edge]}").await;
+    let (bank, [hq, edge]) = two_sites("trusted-site", "sites: {trusted: [edge], admitted: [edge]}").await;
     let file = bank.sending("finance/pay:1.0.0", "bank", "pay");
     let submit = format!("submit {file} --site default");
     assert_gets_no_secret(&bank.job(&with_key(&edge, "scanner", "--role robot").await, &submit).await);
@@ -115,8 +118,8 @@ async fn trusted_site_passes_on_the_rights_of_its_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn site_that_is_not_admitted_sends_and_reads_nothing() {
-    let (bank, [hq, edge]) = two_sites("not-admitted", "sites: {admitted: [plant]}").await;
+async fn branch_sends_and_reads_nothing_by_default() {
+    let (bank, [hq, edge]) = two_sites("not-admitted", "").await;
     for line in ["job list", "secret list", "schedule list", "config show", "queue pause default"] {
         assert_refused(&edge, &format!("{line} --site default"), "`sites.admitted`").await;
     }
@@ -134,11 +137,11 @@ async fn site_that_is_not_admitted_sends_and_reads_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_from_another_site_are_named_and_warned_of() {
-    let (bank, [hq, edge]) = two_sites("foreign-changes", "").await;
+    let (bank, [hq, edge]) = two_sites("foreign-changes", ADMITS_EDGE).await;
     with_key(&edge, "ops", "--role operator").await.must(&words("queue pause default --site default")).await;
     assert_eq!(callers(&hq, "queue.control").await, ["API key ops of site edge"]);
     for report in reports(&hq).await {
-        assert!(report.contains("`node.trust-sites` is true: any other site"), "{report}");
+        assert!(report.contains("`node.trust-sites` is true: any site in"), "{report}");
     }
 
     let password = hq.json(&words("user create ann --role viewer")).await["password"].clone();
@@ -206,7 +209,7 @@ async fn upgrade_keeps_rights_and_refuses_a_site_below_the_floor() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_a_trusted_site_changes_services() {
-    let (_bank, [hq, edge]) = two_sites("foreign-services", "").await;
+    let (_bank, [hq, edge]) = two_sites("foreign-services", ADMITS_EDGE).await;
     edge.must(&words("service list --site default")).await;
     assert_refused(&edge, "breaker open --all --site default", "this site does not trust yours").await;
     hq.until_accepted(&words("breaker open --all --site edge")).await;

@@ -95,7 +95,7 @@ async fn wait_shows_no_job_that_the_caller_may_not_read() {
     assert!(status == 403 && problem.to_string().contains("job.get"), "{problem}");
     assert_eq!(listed(&teams.admin, "--limit 5").await.len(), 0, "a refused wait submits nothing");
 
-    teams.admin.must(&words("queue create payroll")).await;
+    teams.admin.must(&words("queue create payroll --namespaces alpha")).await;
     let narrow = teams.admin.create_key("narrow", &words("--role operator --queues default")).await;
     let private = with(private, "idempotencyKey", "k");
     let (_, of_alpha) =

@@ -1,10 +1,11 @@
-//! API keys, roles, users, policies and the audit log of the site.
+//! API keys, roles, users, policies, grants and the audit log of the site.
 //!
 //! Only the leader signs keys, because only voters have the key of the site's authority. The log has the description of each
 //! key, but not the key.
 
 pub mod audit;
 pub mod caller;
+pub mod grants;
 pub mod keys;
 pub mod policies;
 pub mod provider;

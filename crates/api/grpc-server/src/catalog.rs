@@ -13,6 +13,7 @@ use fleet_protocol::pb::peer::CatalogMessage;
 use fleet_protocol::pb::peer::catalog_sync_server::CatalogSync;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::catalog_server::Catalog as CatalogApi;
+use fleet_protocol::scope::Scope;
 use fleet_protocol::status::status_of;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::WorkflowName;
@@ -88,7 +89,7 @@ impl CatalogService {
                 self.fleet.check_file_input(file, schedule).await.map_err(|error| at_file(error, position, count))?;
             }
         }
-        let deployed = self.catalog.deploy(files).await?;
+        let deployed = self.catalog.deploy_as(self.fleet.is_for_team(), files).await?;
         // The leader resolves names, so it needs the new versions before the next request of the caller.
         let has_copy = self.fleet.workflows.freshness().spread().await;
         let copy_unconfirmed = !has_copy && self.site.nodes()?.len() > 1;
@@ -128,7 +129,10 @@ impl CatalogService {
     fn list_here(&self, request: &v1::ListWorkflowsRequest) -> Result<v1::ListWorkflowsResponse, Error> {
         let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("list workflows: {message}"));
         let limit = page_items(request.limit, PAGE_ITEMS_MAX, "workflows").map_err(refused)?;
-        let all = self.catalog.workflows(Some(request.namespace.as_str()).filter(|namespace| !namespace.is_empty()));
+        let scope = Scope::from(request.within.clone());
+        let mut all =
+            self.catalog.workflows(Some(request.namespace.as_str()).filter(|namespace| !namespace.is_empty()));
+        all.retain(|row| scope.has_namespace(&row.name.namespace));
         // A page starts after a name, not at a number, because the catalog may change between two pages.
         let from = match request.page.as_str() {
             "" => 0,

@@ -5,6 +5,7 @@
 //! A watch is a stream, so the called node follows the job itself, by such calls (`watch/there`).
 
 mod calls;
+mod guests;
 pub(crate) mod message;
 mod rules;
 #[cfg(test)]
@@ -19,7 +20,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_node::decisions::site_rules::SiteRules;
 use fleet_node::ports::{SiteTopic, Sites};
+use fleet_protocol::Signer;
 use fleet_protocol::client::SITE_HEADER;
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
@@ -129,14 +132,15 @@ pub(super) fn other_site_of<T>(request: &tonic::Request<T>, own: &SiteName) -> R
 #[derive(Clone)]
 pub(crate) struct ToMeantSite<Inner> {
     own: SiteName,
+    first: SiteName,
     others: OtherSites,
     inner: Inner,
 }
 
 impl<Inner> ToMeantSite<Inner> {
-    /// In front of `inner`, which responds for site `own` and follows jobs of any site.
-    pub(crate) fn new(own: SiteName, sites: Arc<dyn Sites>, inner: Inner) -> Self {
-        Self { own, others: OtherSites::new(sites), inner }
+    /// In front of `inner`, which responds for the site with these `rules` and follows jobs of any site.
+    pub(crate) fn new(rules: &SiteRules, sites: Arc<dyn Sites>, inner: Inner) -> Self {
+        Self { own: rules.own.clone(), first: rules.first.clone(), others: OtherSites::new(sites), inner }
     }
 }
 
@@ -162,8 +166,9 @@ where
         match other_site_meant(request.headers(), &self.own) {
             Ok(Some(site)) if !is_watch => {
                 let others = self.others.clone();
+                let is_first = site == self.first;
                 Box::pin(async move {
-                    let answer = pass_on(&others, &site, request).await;
+                    let answer = pass_on(&others, &site, is_first, request).await;
                     Ok(answer.map_or_else(|error| status_of(&error).into_http(), |message| good(&message)))
                 })
             }
@@ -189,7 +194,8 @@ fn without_wait(method: Method, message: Vec<u8>) -> Vec<u8> {
     changed.unwrap_or(message)
 }
 
-async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -> Result<Bytes, Error> {
+/// Forwards `request` to `site`, which may be the first one.
+async fn pass_on(others: &OtherSites, site: &SiteName, is_first: bool, request: Request<Body>) -> Result<Bytes, Error> {
     let method = method_of(request.uri().path())?;
     others.check_floor(site, method)?;
 
@@ -210,10 +216,17 @@ async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -
     };
     let message = without_wait(method, only_message(request.into_body()).await?.to_vec());
     let patience = timeout.map_or(PATIENCE_MAX, |timeout| timeout.min(PATIENCE_MAX));
-    // Only a site that demands the key for a change receives it.
+    // A site receives the key only if it demands it. Reads go to many sites, and one may be stolen, so only the first site may
+    // demand it for a read.
+    let is_valid_there = matches!(&caller, PeerIdentity::Key(holder) if holder.signer == Signer::Root);
+    let demands_key = |error: &Error| match error.kind {
+        ErrorKind::Unauthenticated => method.rules().is_mutating,
+        ErrorKind::PermissionDenied => is_valid_there && (method.rules().is_mutating || is_first),
+        _ => false,
+    };
     let call = Call { method, key: key.filter(|_| method.rules().is_proven), message: &message };
     match others.ask_bytes(site, &call, patience).await {
-        Err(error) if error.kind == ErrorKind::Unauthenticated && method.rules().is_mutating && call.key != key => {
+        Err(error) if demands_key(&error) && call.key != key => {
             others.ask_bytes(site, &Call { key, ..call }, patience).await
         }
         answer => answer,

@@ -4,6 +4,7 @@
 //! node can refuse them.
 
 mod reading;
+pub(crate) mod refusals;
 mod taking;
 mod telling;
 

@@ -12,6 +12,7 @@ mod playbooks;
 mod previews;
 mod principals;
 mod queue_reasons;
+mod queue_teams;
 mod queues;
 mod requests;
 mod retries;
@@ -24,6 +25,7 @@ mod test_runs;
 mod triggers;
 mod voters;
 mod waiting;
+mod withheld;
 
 use std::ops::Deref;
 use std::sync::Arc;

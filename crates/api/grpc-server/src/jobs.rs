@@ -13,6 +13,7 @@ use fleet_operations::views::document;
 use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
+use fleet_store::record::EXTERNAL_TAG;
 use fleet_store::record::{Content, Ending, Job, JobSpec, JobState, JournalMark, Mirror, Reason};
 use fleet_store::state::jobs as state;
 use fleet_store::state::listing::{Found, Listed, find, listed};
@@ -260,7 +261,8 @@ impl Jobs {
             workflow: request.workflow.clone(),
             ..request.filter.clone().unwrap_or_default()
         };
-        let page = self.search_text(reader, &filter, &request.search, &request.page, limit)?;
+        let page =
+            self.search_text(reader, &filter, &request.search, request.within.clone().into(), &request.page, limit)?;
         let names = self.names()?;
         let (mut jobs, mut room, mut next) = (Vec::with_capacity(page.jobs.len()), Room::beside(0), page.next);
         let mut last = None;
@@ -448,6 +450,7 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         parent: parent.map(|parent| parent.job.as_bytes().to_vec()).unwrap_or_default(),
         workflow: spec.workflow.to_string(),
         principal: spec.principal_name(),
+        for_workers: spec.tags.iter().any(|tag| tag == EXTERNAL_TAG),
         site: site.to_string(),
         state: job.state.as_str().to_owned(),
         reason: job.reason.as_ref().map(ToString::to_string).unwrap_or_default(),

@@ -110,7 +110,7 @@ impl ServiceParts {
         let admission = AdmissionServer::new(admission);
         let outbox = OutboxService::new(site.clone(), node.clone(), parts.interpreter.clone(), Arc::clone(&sites));
         let outbox = OutboxServer::new(outbox).max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        let outbox = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), outbox);
+        let outbox = ToMeantSite::new(&self.site_rules, Arc::clone(&sites), outbox);
         let reserve_bytes = parts.reserve_bytes;
         let service = FleetService::new(parts, trust.clone(), keys.clone());
         service.follow_releases();
@@ -125,13 +125,14 @@ impl ServiceParts {
         let fleet = FleetServer::new(service.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let verifier = keys.clone();
         let verify = Box::new(move |key: Option<&str>| verifier.client(key));
-        let further = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), further.prepare());
-        let fleet = ToMeantSite::new(own_site.clone(), sites, fleet);
+        let further = ToMeantSite::new(&self.site_rules, Arc::clone(&sites), further.prepare());
+        let fleet = ToMeantSite::new(&self.site_rules, sites, fleet);
         let sources = Arc::new(Sources { site: own_site, service, fleet: Transport::new(fleet.clone()) });
         let (fleet, outbox) = (Scoped(Arc::clone(&sources), fleet), Scoped(Arc::clone(&sources), outbox));
         let common = with_fallback(Routes::new(fleet), Scoped(Arc::clone(&sources), further));
-        let remote =
-            ClientCalls::new(common.clone(), verify, Arc::clone(&audit)).trusting(self.trusts_sites, self.site_rules);
+        let state = site.clone();
+        let remote = ClientCalls::new(common.clone(), verify, Arc::clone(&audit), Box::new(move || state.reader()))
+            .trusting(self.trusts_sites, self.site_rules);
         links.serve(SiteTopic::Client, Arc::new(remote));
         let common = common.add_service(outbox).add_service(admission);
         let client = common.clone().add_service(Scoped(sources, catalog)).prepare();

@@ -1,12 +1,15 @@
 //! Keeps callers within their scope. The layer is in front of the services, and passes other callers on unchanged.
 //!
-//! It reads the objects that a request names from the site that has them, and removes foreign objects from lists. So the
-//! services, the leader and other sites need not know the scope.
+//! It reads the objects that a request names from the site that has them, so the services need not know the
+//! scope. A request for a list gets the scope, so that the objects of others fill no page. The response is checked again,
+//! because a leader of an earlier release ignores that field.
 
 mod counts;
 mod folders;
 mod jobs;
 mod objects;
+mod queues;
+pub(crate) mod robots;
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -15,6 +18,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_operations::Transport;
+use fleet_protocol::client::SITE_HEADER;
 use fleet_protocol::methods::{Method, Scoping};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
@@ -25,11 +29,11 @@ use futures_util::future::{BoxFuture, Either};
 use prost::Message;
 use tonic::body::Body;
 use tonic::codegen::http::request::Parts;
-use tonic::codegen::http::{Request, Response, Uri};
+use tonic::codegen::http::{HeaderValue, Request, Response, Uri};
 use tonic::server::NamedService;
 use tower::{Service, ServiceExt};
 
-use crate::elsewhere::message::{body, good, only_message, reply};
+use crate::elsewhere::message::{body, decode, good, only_message, reply};
 use crate::elsewhere::other_site_meant;
 use crate::fleet::FleetService;
 
@@ -69,8 +73,9 @@ where
         let path = request.uri().path();
         let has_role =
             matches!(request.extensions().get::<PeerIdentity>(), Some(PeerIdentity::Key(_) | PeerIdentity::Job(_)));
-        let needs_actions =
-            path == Method::FleetPutOwnership.path() || (has_role && path == Method::FleetPutTrigger.path());
+        let needs_actions = path == Method::FleetPutOwnership.path()
+            || (has_role && path == Method::FleetPutTrigger.path())
+            || robots::reads_job(request.extensions());
         let Some(scope) = scope.or_else(|| needs_actions.then(Scope::default)) else {
             return Either::Left(self.1.call(request));
         };
@@ -237,6 +242,10 @@ impl Call {
         Ok(self.pass(&request.encode_to_vec()).await)
     }
 
+    fn scope_message(&self) -> Option<v1::Scope> {
+        (!self.scope.has_whole_sites()).then(|| self.scope.clone().into())
+    }
+
     fn request<Asked: Message + Default>(&self) -> Result<Asked, Error> {
         decode(self.message.clone())
     }
@@ -259,7 +268,21 @@ impl Call {
 
     /// Reads from the site of this call.
     async fn read<Found: Message + Default>(&self, method: Method, request: impl Message) -> Result<Found, Error> {
+        self.read_at(None, method, request).await
+    }
+
+    /// Reads from `site`, or else from the site of this call.
+    async fn read_at<Found: Message + Default>(
+        &self,
+        site: Option<&str>,
+        method: Method,
+        request: impl Message,
+    ) -> Result<Found, Error> {
         let mut head = self.head.clone();
+        if let Some(site) = site {
+            let invalid = |source| Error::new(ErrorKind::InvalidInput, "name another site").with_source(source);
+            head.headers.insert(SITE_HEADER, HeaderValue::from_str(site).map_err(invalid)?);
+        }
         head.uri = Uri::from_static(method.path());
         head.extensions.insert(method);
         decode(reply(send(self.sources.fleet.clone(), head, &request.encode_to_vec()).await).await?)
@@ -285,10 +308,6 @@ impl Call {
 fn send(to: Transport, mut head: Parts, message: &[u8]) -> BoxFuture<'static, Response<Body>> {
     head.headers.remove("content-length");
     to.oneshot(Request::from_parts(head, Body::new(body(message)))).map(|Ok(response)| response).boxed()
-}
-
-fn decode<Found: Message + Default>(bytes: Bytes) -> Result<Found, Error> {
-    Found::decode(bytes).map_err(|source| Error::new(ErrorKind::InvalidInput, "read a message").with_source(source))
 }
 
 /// `name`, or `default` if it is empty.

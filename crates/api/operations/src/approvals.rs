@@ -44,6 +44,7 @@ async fn list(calls: Calls, page: Page) -> Result<Approvals, Error> {
         decided,
         page: page.page,
         limit: page.limit,
+        within: None,
     };
     Ok(Approvals::from(&calls.fleet(FleetClient::list_approvals, request).await?))
 }

@@ -46,7 +46,7 @@ pub struct Listing {
 }
 
 async fn list(calls: Calls, listing: Listing) -> Result<Batches, Error> {
-    let mut request = v1::ListBatchesRequest { queue: listing.queue, page: listing.page.0 };
+    let mut request = v1::ListBatchesRequest { queue: listing.queue, page: listing.page.0, within: None };
     loop {
         let page = calls.fleet(FleetClient::list_batches, request.clone()).await?;
         // A page may have only the batches of other teams.

@@ -200,6 +200,7 @@ async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
         filter: Some(filter).filter(|filter| *filter != v1::JobFilter::default()),
         contents: page.contents,
         search: page.search.0,
+        within: None,
     };
     let list = |request| calls.fleet(FleetClient::list_jobs, request);
     let jobs = if page.partial { list(request).await? } else { pages::jobs(request, list).await? };

@@ -29,6 +29,7 @@ pub mod diagnostics;
 pub mod events;
 pub mod filter;
 pub mod folders;
+pub mod grants;
 pub mod graphs;
 pub mod incidents;
 pub mod jobs;

@@ -158,8 +158,13 @@ pub struct Page {
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Schedules, Error> {
-    let request =
-        v1::ListSchedulesRequest { name: String::new(), page: page.page, limit: page.limit, definition: false };
+    let request = v1::ListSchedulesRequest {
+        name: String::new(),
+        page: page.page,
+        limit: page.limit,
+        definition: false,
+        within: None,
+    };
     Ok(Schedules::from(&calls.fleet(FleetClient::list_schedules, request).await?))
 }
 

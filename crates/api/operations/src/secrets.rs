@@ -58,7 +58,7 @@ impl NewValue {
 pub struct NewSecret {
     #[serde(flatten)]
     pub new: NewValue,
-    /// Namespaces whose jobs may use it, or `*` for all. Without any, all namespaces may use a new secret, and an existing one keeps its namespaces.
+    /// Namespaces whose jobs may use it, or `*` for all. Without any, no team may use a new secret, and an existing one keeps its namespaces.
     #[serde(default)]
     pub namespaces: Vec<String>,
 }

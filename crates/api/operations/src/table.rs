@@ -42,6 +42,7 @@ fn collect() -> Vec<AnyOperation> {
         crate::keys::all(),
         crate::users::all(),
         crate::policies::all(),
+        crate::grants::all(),
         crate::secrets::all(),
         crate::connections::all(),
         crate::leases::all(),

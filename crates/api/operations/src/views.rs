@@ -18,6 +18,7 @@ pub mod diagnostics;
 pub mod event;
 pub mod file;
 pub mod folder;
+pub mod grant;
 pub mod graph;
 pub mod incident;
 pub mod job;
@@ -63,6 +64,7 @@ pub use backup::{Archive, Archives, Backup, BackupReport, Backups, CreatedBackup
 pub use diagnostics::{BundleFile, Checklist, Config, ConfigDiff, MissingPart, ReloadedConfig, SupportBundle};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
 pub use file::{JobFile, JobFiles};
+pub use grant::{Grant, Grants};
 pub use incident::{Incident, Incidents};
 pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};
 pub use key::{Caller, ChangedUser, CreatedKey, DeletedRole, Key, Keys, RevokedKey, Role, Roles, Session, User, Users};

@@ -176,7 +176,8 @@ pub struct List {
 async fn list(calls: Calls, List { namespace, with_files }: List) -> Result<Workflows, Error> {
     let (mut workflows, mut page) = (Vec::new(), String::new());
     loop {
-        let request = v1::ListWorkflowsRequest { namespace: namespace.clone(), page, limit: 0, with_files };
+        let request =
+            v1::ListWorkflowsRequest { namespace: namespace.clone(), page, limit: 0, with_files, within: None };
         let response = calls.fleet_once(CatalogClient::list_workflows, request).await?;
         workflows.extend(response.workflows);
         page = response.next;

@@ -38,11 +38,12 @@ const WITH_SECRET: &[&str] = &[
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 29] = [
+const FILES: [&str; 30] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
     "fleet/v1/file.proto",
     "fleet/v1/folder.proto",
+    "fleet/v1/grant.proto",
     "fleet/v1/key.proto",
     "fleet/v1/lease.proto",
     "fleet/v1/policy.proto",

@@ -21,6 +21,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("take-over", "takeOver"), ("forget-volumes", "forgetVolumes"),
     // Connections
     ("replace", "replace"),
+    // Grants
+    ("to", "to"), ("to-site", "toSite"),
     // Folders
     ("prune", "prune"), ("prune-all", "pruneAll"),
     // Graphs

@@ -216,6 +216,9 @@ pub(crate) enum Command {
     /// Limit how many jobs of a namespace start, and when
     #[command(subcommand)]
     Policy(policy::Command),
+    /// Share events, queues, secrets and workflows with teams and other sites
+    #[command(subcommand)]
+    Grant(crate::commands::grant::Command),
     /// Show your name, role and scope
     Whoami,
     /// Open the web UI in a browser, signed in with your credential

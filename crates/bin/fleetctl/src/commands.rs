@@ -20,6 +20,7 @@ pub(crate) mod event;
 mod explain;
 pub(crate) mod export;
 mod follow;
+pub(crate) mod grant;
 pub(crate) mod graph;
 pub(crate) mod health;
 pub(crate) mod incident;
@@ -140,6 +141,7 @@ async fn dispatch_online(session: Session, command: Command) -> Result<(), Failu
         Command::Role(command) => role::run(&session, command).await,
         Command::Audit(command) => audit::run(&session, command).await,
         Command::Mcp(flags) => mcp::run(&session, &flags).await,
+        Command::Grant(command) => grant::run(&session, command).await,
         Command::Policy(command) => policy::run(&session, command).await,
         Command::Open(flags) => open::run(&session, &flags).await,
         Command::Whoami => whoami::run(&session).await,

@@ -16,6 +16,7 @@ pub mod definition;
 pub mod document;
 pub mod draft;
 pub mod event;
+pub mod grant;
 pub mod graph;
 pub mod job;
 pub mod job_times;
@@ -56,6 +57,7 @@ pub use event::{
     Subscription,
 };
 pub use fleet_journal::lifecycle::TaskMilestone;
+pub use grant::{Grant, GrantKind, Grantee};
 pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Settled, StopCause, WorkflowName};
 pub use journal::{JournalMark, JournalRecord};
 pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};
@@ -66,7 +68,7 @@ pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use patience::Patience;
 pub use pause::Pause;
 pub use policy::{Policy, PolicyKey, Share};
-pub use principal::{Authorship, JobPrincipal};
+pub use principal::{Author, Authorship, JobPrincipal};
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueNamespaces, QueueRules, Rate, Resolution, ResolutionKind,
     Retries, RetryStart, ScheduledBy, Terms, TermsUse,

@@ -80,3 +80,7 @@ pub const OPEN_STEPS: u32 = 20;
 pub const PAUSED_RECALLS: u32 = 20;
 /// Starts that wait for their schedule, the times that had jobs, and the positions of polls.
 pub const WAITING_STARTS: u32 = 20;
+/// Definitions of teams, and the grants that share something with them or with other sites.
+pub const GRANTS: u32 = 20;
+/// The index of jobs by namespace.
+pub const NAMESPACE_INDEX: u32 = 20;

@@ -11,6 +11,7 @@ pub mod chains;
 pub mod children;
 pub mod documents;
 pub mod events;
+pub mod grants;
 pub mod graphs;
 pub mod index;
 pub mod jobs;

@@ -28,6 +28,8 @@ pub struct Sender {
     pub is_deployed_only: bool,
     /// Whether it is known only by the word of a site that this site does not trust.
     pub is_untrusted: bool,
+    /// Whether its scope names namespaces or queues.
+    pub is_team: bool,
 }
 
 impl Sender {
@@ -65,7 +67,7 @@ impl Sender {
             false => Vec::new(),
         };
         let is_deployed_only = rights.actions.iter().any(|word| word == DEPLOYED_ONLY);
-        Self { name, deploys_to, is_deployed_only, is_untrusted: false }
+        Self { name, deploys_to, is_deployed_only, is_untrusted: false, is_team: !rights.scope.has_whole_sites() }
     }
 
     /// The client that `site` has `named`. Earlier releases name none, and did not limit their clients.

@@ -9,6 +9,7 @@
 //! move) and [`incoming_blobs`] (parts of blobs).
 
 pub(crate) mod actor;
+mod admission;
 mod batch;
 mod incoming_blobs;
 mod lane_schedule;

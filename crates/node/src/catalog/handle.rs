@@ -23,6 +23,7 @@ use super::held_back::{HeldChange, HeldChanges};
 use super::message::{Answer, Request, decode, encode};
 use super::replica::{Admission, Claim, EntryId, EntrySummary, Kind, Merge, Replica};
 use super::row::{self, FILES_BYTES_MAX, Row, SignatureVerifier};
+use super::signatures;
 use super::trust::CatalogTrust;
 use crate::decisions::site_rules::SiteSet;
 use crate::ports::CatalogRows;
@@ -86,6 +87,8 @@ pub struct WorkflowRow {
     pub sites: Vec<SiteName>,
     /// Whether this site trusts it: it is from a trusted site or from an earlier release.
     pub is_trusted: bool,
+    /// Whether a caller with a scope has deployed it.
+    pub is_of_team: bool,
 }
 
 /// The result of a deployment.
@@ -183,6 +186,14 @@ impl Catalog {
     /// `Conflict` if a version exists or existed with a different file, or is given twice with different files;
     /// `ResourceExhausted` if the catalog is full.
     pub async fn deploy(&self, files: Vec<(WorkflowName, Vec<u8>)>) -> Result<Vec<Deployed>, Error> {
+        self.deploy_as(false, files).await
+    }
+
+    /// The same for a caller that may be a team. A version that is deployed already keeps its author.
+    ///
+    /// # Errors
+    /// As [`Self::deploy`].
+    pub async fn deploy_as(&self, is_team: bool, files: Vec<(WorkflowName, Vec<u8>)>) -> Result<Vec<Deployed>, Error> {
         let mut digests: BTreeMap<WorkflowName, Digest> = BTreeMap::new();
         let mut contents = Vec::with_capacity(files.len());
         let mut names = Vec::with_capacity(files.len());
@@ -194,7 +205,7 @@ impl Catalog {
                     return Err(Error::new(ErrorKind::Conflict, message).with_next_step("Remove one of them."));
                 }
                 Some(_) => {}
-                None => contents.push((name.clone(), self.content(&name, &file, digest)?)),
+                None => contents.push((name.clone(), self.content(&name, &file, digest, is_team)?)),
             }
             names.push((name, digest));
         }
@@ -216,9 +227,16 @@ impl Catalog {
     }
 
     /// The content of the entry that deploys `file` as `name`.
-    fn content(&self, name: &WorkflowName, file: &[u8], digest: Digest) -> Result<CatalogContent, Error> {
+    fn content(
+        &self,
+        name: &WorkflowName,
+        file: &[u8],
+        digest: Digest,
+        is_team: bool,
+    ) -> Result<CatalogContent, Error> {
         let (key, content) = (CatalogKey::Workflow(name.clone()), row::workflow(file)?);
         let Some(trust) = &self.trust else { return Ok(content) };
+        let content = if is_team { signatures::note_team(content) } else { content };
         trust.sign(&key, (content, digest), self.load(&key)?.map(|entry| entry.content))
     }
 
@@ -272,6 +290,7 @@ impl Catalog {
             deployed_by: head.stamp.node,
             sites: if head.is_adopted { Vec::new() } else { head.signers.clone() },
             is_trusted: self.trust.as_ref().is_none_or(|trust| head.is_trusted(&trust.rules)),
+            is_of_team: head.is_of_team,
         })
     }
 

@@ -23,7 +23,7 @@ use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp
 pub(super) use self::admission::{Admission, Claim};
 use super::held_back::HeldChange;
 use super::row::{Row, hash_of, measure};
-use super::signatures::{is_adopted, signers};
+use super::signatures::{is_adopted, is_of_team, signers};
 use super::sums::{Sums, bounds, short};
 
 /// Most deletions removed in one step.
@@ -47,6 +47,8 @@ pub(super) struct EntrySummary {
     pub(super) signers: Vec<SiteName>,
     /// Whether the signature comes from an adoption.
     pub(super) is_adopted: bool,
+    /// Whether a caller with a scope has deployed the workflow.
+    pub(super) is_of_team: bool,
 }
 
 /// Content of an entry without the file.
@@ -74,6 +76,7 @@ impl EntrySummary {
             kind,
             signers: signers(&entry.content),
             is_adopted: is_adopted(&entry.content),
+            is_of_team: is_of_team(&entry.content),
         })
     }
 

@@ -3,7 +3,8 @@
 //! They follow the compressed file in its entry. Earlier releases refuse other signed workflows, but ignore bytes after the
 //! file, and store and forward them unchanged. The form: file, signatures (postcard), their length (4 bytes), [`MARK`].
 //!
-//! An *adopted* workflow has [`ADOPTED`] between its file and its signatures: see `adoption`.
+//! An *adopted* workflow has [`ADOPTED`] between its file and its signatures: see `adoption`. One that a caller with
+//! a scope has deployed has [`OF_TEAM`] there.
 
 use fleet_core::{Digest, Error, ErrorKind, SiteName};
 use fleet_store::record::{CatalogContent, CatalogKey, Payload};
@@ -13,6 +14,8 @@ use serde::{Deserialize, Serialize};
 const MARK: &[u8] = b"\xff\xfesigned\x01";
 /// Follows the file of an adopted workflow.
 const ADOPTED: &[u8] = b"\xff\xfeadopted";
+/// Follows the file of a team.
+const OF_TEAM: &[u8] = b"\xff\xfeteam";
 /// Most signatures of an entry. Further ones replace the oldest.
 const SIGNATURES_MAX: usize = 32;
 
@@ -48,9 +51,23 @@ pub(super) fn is_adopted(content: &CatalogContent) -> bool {
 }
 
 /// The unsigned workflow `content` with the note of an adoption.
-pub(super) fn note_adoption(mut content: CatalogContent) -> CatalogContent {
+pub(super) fn note_adoption(content: CatalogContent) -> CatalogContent {
+    with_note(content, ADOPTED)
+}
+
+/// Whether a caller with a scope has deployed `content`.
+pub(super) fn is_of_team(content: &CatalogContent) -> bool {
+    split(content).is_some_and(|(file, _)| file.ends_with(OF_TEAM))
+}
+
+/// The unsigned workflow `content` with the note that a caller with a scope deploys it.
+pub(super) fn note_team(content: CatalogContent) -> CatalogContent {
+    with_note(content, OF_TEAM)
+}
+
+fn with_note(mut content: CatalogContent, note: &[u8]) -> CatalogContent {
     if let CatalogContent::Workflow { deflated, .. } = &mut content {
-        *deflated = Payload::from([deflated.as_slice(), ADOPTED].concat());
+        *deflated = Payload::from([deflated.as_slice(), note].concat());
     }
     content
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::SiteName;
-use fleet_store::record::{Authorship, JobPrincipal};
+use fleet_store::record::{Author, Authorship, JobPrincipal};
 
 /// Some or all sites.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub struct SiteRules {
     pub first: SiteName,
     /// The other sites whose definitions get secrets here.
     pub trusted: SiteSet,
-    /// The other sites that may send jobs and calls of their clients.
+    /// The other sites that may send any job, and calls of their clients. The rest need grants.
     pub admitted: SiteSet,
 }
 
@@ -54,22 +54,29 @@ impl SiteRules {
         *site == self.own || self.trusted.has(site)
     }
 
-    /// Why `site` may send no jobs and calls; `None` if it may.
-    pub fn refusal(&self, site: &SiteName) -> Option<String> {
-        let own = &self.own;
-        (!self.admitted.has(site)).then(|| format!("site {site} is not in `sites.admitted` of site {own}"))
+    /// Whether `site` may send any job, and calls of its clients.
+    pub fn admits(&self, site: &SiteName) -> bool {
+        self.admitted.has(site)
+    }
+
+    /// Whether some other site than the first one is admitted.
+    pub fn admits_branches(&self) -> bool {
+        match &self.admitted {
+            SiteSet::All => true,
+            SiteSet::Only(sites) => sites.iter().any(|site| *site != self.first && *site != self.own),
+        }
     }
 
     /// The principal here of a job that `site` has sent with the principal `named`. The job of a trusted site without a
     /// principal keeps the rights of its release.
     pub fn principal(&self, site: &SiteName, named: Option<JobPrincipal>) -> Authorship {
         let is_trusted = self.trusts(site);
-        let unnamed = || (!is_trusted).then(|| JobPrincipal { name: "a client".to_owned(), may_use_secrets: false });
-        let Some(JobPrincipal { name, may_use_secrets }) = named.or_else(unnamed) else {
+        let unnamed = || (!is_trusted).then(|| JobPrincipal::new("a client".to_owned(), Author::default()));
+        let Some(named) = named.or_else(unnamed) else {
             return Authorship::Unrecorded;
         };
-        let name = site.name_of_client(&name);
-        Authorship::Recorded(JobPrincipal { name, may_use_secrets: may_use_secrets && is_trusted })
+        let name = site.name_of_client(&named.name);
+        Authorship::Recorded(JobPrincipal { name, may_use_secrets: named.may_use_secrets && is_trusted, ..named })
     }
 }
 
@@ -87,7 +94,11 @@ mod tests {
             ("edge", Some(true), Some(false)),
             ("edge", None, Some(false)),
         ] {
-            let named = named.map(|may_use_secrets| JobPrincipal { name: "ann".to_owned(), may_use_secrets });
+            let named = named.map(|may_use_secrets| JobPrincipal {
+                name: "ann".to_owned(),
+                may_use_secrets,
+                is_of_team: false,
+            });
             let principal = rules.principal(&site.parse().unwrap(), named);
             assert_eq!(principal.recorded().map(|principal| principal.may_use_secrets), expected, "{site}");
         }

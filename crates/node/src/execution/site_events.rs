@@ -180,7 +180,8 @@ impl SiteEvents {
             let at = event.at;
             let Envelope { cloud_event: event, origin, .. } =
                 read_json(&**group, event.content, "read a site event").await?;
-            let is_received = reach.receives(&group.reader()?, noted.or(origin).as_ref()).map_err(failed)?;
+            let is_received =
+                reach.receives(&group.reader()?, event.type_name(), noted.or(origin).as_ref()).map_err(failed)?;
             if is_about(&event, held_job.job) || !is_received {
                 has_skipped = true;
             } else {

@@ -30,7 +30,7 @@ pub fn of_table(number: u8) -> Option<Coverage> {
         130..=159, // graphs, the state between jobs, time and patience
         160..=167, // batches, statuses without retries, and cleanups
         168..=175, // chains of jobs, their requests and states
-        180..=185, // waiting starts, times with jobs, and digests of rows
+        180..=187, // waiting starts, times with jobs, digests of rows, and jobs by namespace
     ];
     let encrypted = [
         14..=19,   // trust and other sites
@@ -51,7 +51,7 @@ pub fn of_table(number: u8) -> Option<Coverage> {
 #[must_use]
 pub fn of_kind(kind: &str) -> Option<Coverage> {
     match kind {
-        "ownership" | "variable" => Some(Coverage::All),
+        "grant" | "ownership" | "variable" => Some(Coverage::All),
         "acme-account"
         | "alert"
         | "alert-silence"
@@ -78,7 +78,8 @@ pub fn of_kind(kind: &str) -> Option<Coverage> {
         | "service-certificate"
         | "service-file"
         | "service-ledger"
-        | "service-version" => Some(Coverage::Encrypted),
+        | "service-version"
+        | "subscription-refusal" => Some(Coverage::Encrypted),
         _ => None,
     }
 }

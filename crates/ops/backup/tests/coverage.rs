@@ -41,6 +41,7 @@ fn each_kind_of_document_has_a_decision() {
     for expression in &kinds {
         let kind = match expression.as_str() {
             "documents::RESTORE_KEY.0" => RESTORE_KEY.0,
+            "GRANT_DOCUMENT" => fleet_store::record::grant::GRANT_DOCUMENT,
             "PAUSE_KEY.0" => PAUSE_KEY.0,
             literal => literal.trim_matches('"'),
         };

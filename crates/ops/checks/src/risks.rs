@@ -19,8 +19,8 @@ pub struct NodeRisks {
     pub has_robot_user: bool,
     /// Whether the fleet has other sites.
     pub has_other_sites: bool,
-    /// `node.trust-sites`.
-    pub trusts_sites: bool,
+    /// Whether `node.trust-sites` is true, and `sites.admitted` has another site than the first.
+    pub obeys_branches: bool,
     /// Whether `sites.trusted` is `*`.
     pub trusts_all: bool,
     /// Whether `sites.admitted` is `*`.
@@ -40,6 +40,8 @@ pub struct SiteRisks {
     pub has_scopes: bool,
     /// The stored secrets that all namespaces may use.
     pub open_secrets: Vec<String>,
+    /// The grants to all namespaces.
+    pub open_grants: Vec<String>,
     /// The workflows that no site has signed.
     pub workflows: Vec<String>,
     /// The schedules without a principal, including those of triggers.
@@ -61,8 +63,7 @@ impl NodeRisks {
         let admin_file = "`admin.json` is still in the data directory; whoever reads it controls the fleet";
         let trusts_all = "`sites.trusted` has all sites: the administrator of any site can obtain the secrets here";
         let admits_all = "`sites.admitted` has all sites: any site can run jobs and read data here";
-        let trusts_sites =
-            "`node.trust-sites` is true: any other site can change jobs, queues, schedules, triggers and nodes here";
+        let trusts_sites = "`node.trust-sites` is true: any site in `sites.admitted` can change jobs, queues, schedules, triggers and nodes here";
         let unwanted_vote = "the node has the tag `no-vote`, but votes, and so holds the site's keys";
         let (programs_danger, programs_step) = self.risk_of_programs();
 
@@ -86,17 +87,16 @@ impl NodeRisks {
             ),
             (self.has_admin_file.then(|| admin_file.to_owned()), "Move the file to an administrator's machine."),
             (
-                between_sites(self.trusts_sites, trusts_sites),
+                between_sites(self.obeys_branches, trusts_sites),
                 "Set `node.trust-sites: false`; clients of other sites then need an API key of the first site.",
             ),
             (between_sites(self.trusts_all, trusts_all), "Name the sites in `sites.trusted`."),
-            (between_sites(self.admits_all, admits_all), "Name the sites in `sites.admitted`."),
+            (
+                between_sites(self.admits_all, admits_all),
+                "Remove `sites.admitted`, and allow single workflows with `fleetctl grant add`.",
+            ),
         ];
-        let fine = match self.trusts_sites {
-            true => "none; `node.trust-sites` is true, but the fleet has no other site",
-            false => "none",
-        };
-        checks(risks, fine).into_iter().map(|check| check.at(node)).collect()
+        checks(risks, "none").into_iter().map(|check| check.at(node)).collect()
     }
 
     /// The danger of programs that run as the node's user, and the next step. Windows has no `robot.user`.
@@ -129,6 +129,11 @@ impl SiteRisks {
                 finding("secrets for all namespaces, although keys or users have scopes", &self.open_secrets)
                     .filter(|_| self.has_scopes),
                 "Store them again with `fleetctl secret set NAME --namespace NAMESPACE`.",
+            ),
+            (
+                finding("grants to all namespaces, although keys or users have scopes", &self.open_grants)
+                    .filter(|_| self.has_scopes),
+                "Give each team what it needs with `fleetctl grant add`, then delete these with `fleetctl grant delete`.",
             ),
             (
                 finding("workflows without an author, which get secrets at every site", &self.workflows),

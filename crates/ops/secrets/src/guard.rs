@@ -1,4 +1,6 @@
-//! Gives secrets only to jobs whose definition has a trusted author. The robot asks before it reads any source.
+//! Gives secrets only to jobs whose definition has a trusted author, and only those for their namespace.
+//!
+//! The robot asks before it reads any source. So the rules for a name also hold for a file, a variable or Vault.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,30 +10,33 @@ use fleet_core::{Error, ErrorKind, JobId};
 use fleet_effects::SecretGuard;
 use fleet_protocol::client::until_led;
 use fleet_site_access::Site;
-use fleet_store::record::JobSpec;
+use fleet_store::StateReader;
+use fleet_store::record::{Author, JobSpec};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+
+use crate::user::SecretUser;
 
 /// Time for this node's state to get a job. The robot may receive it from the leader first.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
 
-/// Tells whether a trusted site has deployed the definition of a job.
-type IsDeployed = dyn Fn(JobSpec) -> BoxFuture<'static, Result<bool, Error>> + Send + Sync;
+/// Returns the author of the definition of a job, if it is deployed.
+type FindAuthor = dyn Fn(JobSpec) -> BoxFuture<'static, Result<Option<Author>, Error>> + Send + Sync;
 
 /// Checks the authors of jobs. It needs no leader for a job with secrets that may continue on a disconnected robot,
 /// unless the job's right depends on a deployment that this node has not received.
 pub struct AuthorGuard {
     site: Site,
-    is_deployed: Box<IsDeployed>,
+    find_author: Box<FindAuthor>,
 }
 
 impl AuthorGuard {
-    /// The guard for the jobs of `site`. `is_deployed` tells whether a trusted site has deployed the definition of a job.
+    /// The guard for the jobs of `site`. `find_author` knows the deployed workflows.
     pub fn new(
         site: Site,
-        is_deployed: impl Fn(JobSpec) -> BoxFuture<'static, Result<bool, Error>> + Send + Sync + 'static,
+        find_author: impl Fn(JobSpec) -> BoxFuture<'static, Result<Option<Author>, Error>> + Send + Sync + 'static,
     ) -> Self {
-        Self { site, is_deployed: Box::new(is_deployed) }
+        Self { site, find_author: Box::new(find_author) }
     }
 
     async fn spec(&self, job: JobId) -> Result<JobSpec, Error> {
@@ -39,12 +44,29 @@ impl AuthorGuard {
         self.site.group().job_spec(job).await?.map(Arc::unwrap_or_clone).ok_or_else(behind)
     }
 
-    async fn check_author(&self, job: JobId) -> Result<(), Error> {
+    async fn check_name(&self, job: JobId, name: &str) -> Result<(), Error> {
+        let user = self.user(job).await?;
+        let check = |state: &StateReader| user.check(state, self.site.name(), name);
+        let local = check(&self.site.reader()?);
+        match local {
+            // A node without a copy learns of a new grant later than of the job.
+            Err(error) if error.kind == ErrorKind::PermissionDenied => self.site.whole_state()?.read(check).await,
+            local => local,
+        }
+    }
+
+    /// Who uses secrets in `job`, if its author is trusted.
+    async fn user(&self, job: JobId) -> Result<SecretUser, Error> {
         let spec = until_led(ARRIVES_WITHIN, || self.spec(job)).await?;
         let (workflow, site) = (spec.workflow.clone(), self.site.name());
-        if spec.principal.may_use_secrets() || (self.is_deployed)(spec).await? {
-            return Ok(());
+        let author = match spec.principal.author() {
+            author if author.is_trusted => author,
+            _ => (self.find_author)(spec).await?.unwrap_or_default(),
+        };
+        if author.is_trusted {
+            return Ok(SecretUser { namespace: workflow.namespace, is_team: author.is_team });
         }
+
         let message = format!(
             "site {site} does not trust the author of this definition of {workflow}: it is from a site outside \
              `sites.trusted`, or it is not deployed and its submitter may not deploy to `{}`",
@@ -57,7 +79,11 @@ impl AuthorGuard {
 
 impl SecretGuard for AuthorGuard {
     fn check(&self, job: JobId) -> BoxFuture<'_, Result<(), Error>> {
-        self.check_author(job).boxed()
+        async move { self.user(job).await.map(drop) }.boxed()
+    }
+
+    fn check_secret<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {
+        self.check_name(job, name).boxed()
     }
 }
 

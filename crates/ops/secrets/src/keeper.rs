@@ -11,10 +11,12 @@ use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
+use fleet_store::since;
 use fleet_store::state::{jobs, triggers};
 use serde::{Deserialize, Serialize};
 
 use crate::LocalSecrets;
+use crate::SecretUser;
 use crate::rules::{self, HeldJob, SECRETS_MAX};
 
 /// Secrets that a list has in memory at once.
@@ -81,7 +83,11 @@ impl SecretKeeper {
     ) -> Result<v1::SecretInfo, Error> {
         let v1::SetSecretRequest { name, value, namespaces } = request;
         rules::check_value(&value)?;
-        let namespaces = rules::namespaces(namespaces, known.as_ref().map(|known| known.namespaces.as_slice()))?;
+        let mut namespaces = rules::namespaces(namespaces, known.as_ref().map(|known| known.namespaces.as_slice()))?;
+        // A leader of the previous release would give a secret without namespaces to nobody.
+        if namespaces.is_empty() && fleet_site_access::gate(&state)? < since::GRANTS {
+            namespaces.push(rules::ALL_NAMESPACES.to_owned());
+        }
         let encrypted = Cipher::of_site(&self.trust, &state)?.encrypt(&name, &namespaces, &value)?;
         drop(state);
         let created_ms = known.as_ref().map_or_else(|| SystemClock.now().0, |known| known.created_ms);
@@ -116,7 +122,7 @@ impl SecretKeeper {
             Some(held) => Some(held),
             None => self.watched(&state, robot, job, name)?,
         };
-        rules::check_use(robot, user.as_ref(), &secret.namespaces)?;
+        rules::user_at(robot, user)?.check(&state, self.site.name(), name)?;
         self.decrypt(&state, &secret).map(Some)
     }
 
@@ -126,7 +132,11 @@ impl SecretKeeper {
         let trigger = all.iter().find(|(_, trigger)| trigger.caller() == caller && !trigger.is_disabled);
         let mail = trigger.and_then(|(_, trigger)| trigger.mail()).filter(|mail| mail.secret == name);
         let mail = mail.filter(|mail| nodes.iter().any(|node| node.id == robot && rules::may_watch(node, mail)));
-        Ok(mail.map(|mail| HeldJob { holder: robot, namespace: mail.namespace.clone() }))
+        // Only callers without a scope set triggers.
+        Ok(mail.map(|mail| HeldJob {
+            holder: robot,
+            user: SecretUser { namespace: mail.namespace.clone(), is_team: false },
+        }))
     }
 
     /// The last change of the secret `name`, from this node's copy of the state.
@@ -134,7 +144,7 @@ impl SecretKeeper {
     /// # Errors
     /// If it does not exist, or the services of `namespace` may not use it.
     pub fn changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error> {
-        Ok(for_service(&self.site.reader()?, namespace, name)?.changed_at)
+        Ok(for_service(&self.site.reader()?, self.site.name(), namespace, name)?.changed_at)
     }
 
     /// Its value. The caller has checked that this node leads, and who receives the value.
@@ -143,8 +153,20 @@ impl SecretKeeper {
     /// The same, and if it cannot be decrypted.
     pub fn open_for_service(&self, namespace: &str, name: &str) -> Result<String, Error> {
         let state = self.site.reader()?;
-        let secret = for_service(&state, namespace, name)?;
+        let secret = for_service(&state, self.site.name(), namespace, name)?;
         self.decrypt(&state, &secret)
+    }
+
+    /// Checks that the team of `namespace` may use the secret `name`.
+    ///
+    /// # Errors
+    /// `PermissionDenied` with the command that allows it.
+    pub fn check_team(&self, namespace: &str, name: &str) -> Result<(), Error> {
+        SecretUser { namespace: namespace.to_owned(), is_team: true }.check(
+            &self.site.reader()?,
+            self.site.name(),
+            name,
+        )
     }
 
     /// The names of the secrets that all namespaces may use, from this node's copy of the state.
@@ -206,12 +228,11 @@ fn existing(state: &StateReader, name: &str) -> Result<Stored<Secret>, Error> {
     })
 }
 
-fn for_service(state: &StateReader, namespace: &str, name: &str) -> Result<Stored<Secret>, Error> {
+/// The secret `name` for a service of `namespace`. The deployment has checked what a team may use.
+fn for_service(state: &StateReader, site: &str, namespace: &str, name: &str) -> Result<Stored<Secret>, Error> {
     let missing = || not_found("secret", name).with_next_step(format!("Store it with `fleetctl secret set {name}`."));
     let secret = documents::get::<Secret>(state, name)?.ok_or_else(missing)?;
-    rules::check_namespace(namespace, &secret.namespaces, || {
-        format!("the namespace `{namespace}` may not use the secret `{name}`")
-    })?;
+    SecretUser { namespace: namespace.to_owned(), is_team: false }.check(state, site, name)?;
     Ok(secret)
 }
 
@@ -219,7 +240,13 @@ fn for_service(state: &StateReader, namespace: &str, name: &str) -> Result<Store
 pub(crate) fn held(state: &StateReader, job: JobId) -> Result<Option<HeldJob>, Error> {
     let assignment = jobs::job(state, job).map_err(read_failed)?.and_then(|job| job.assignment);
     let spec = jobs::spec(state, job).map_err(read_failed)?;
-    Ok(assignment
-        .zip(spec)
-        .map(|(held, spec)| HeldJob { holder: held.session.node, namespace: spec.workflow.namespace }))
+    Ok(assignment.zip(spec).map(|(held, spec)| {
+        let user = SecretUser { is_team: spec.principal.author().is_team, namespace: spec.workflow.namespace };
+        HeldJob { holder: held.session.node, user }
+    }))
+}
+
+/// The namespaces that the secret `name` names; none if the site does not store it.
+pub(crate) fn namespaces_of(state: &StateReader, name: &str) -> Result<Vec<String>, Error> {
+    Ok(documents::get::<Secret>(state, name)?.map(|secret| secret.value.namespaces).unwrap_or_default())
 }

@@ -12,6 +12,7 @@ mod robots;
 pub mod rules;
 mod service;
 mod stored;
+mod user;
 pub mod vault;
 
 pub use connections::{ConnectionKeeper, TokenClient};
@@ -19,6 +20,7 @@ pub use guard::AuthorGuard;
 pub use keeper::SecretKeeper;
 pub use robots::LocalSecrets;
 pub use stored::StoredSecrets;
+pub use user::SecretUser;
 
 use fleet_core::Error;
 

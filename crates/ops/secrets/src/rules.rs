@@ -6,6 +6,8 @@ use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
 use fleet_effects::AllowedSecrets;
 use fleet_store::record::{MailWatch, NodeRecord, NodeStanding};
 
+use crate::SecretUser;
+
 /// Stands for all namespaces.
 pub const ALL_NAMESPACES: &str = "*";
 /// The capability of a robot that has the tool server for mail.
@@ -57,7 +59,7 @@ pub fn namespaces(mut requested: Vec<String>, current: Option<&[String]>) -> Res
     requested.sort();
     requested.dedup();
     match requested.as_slice() {
-        [] => Ok(current.map_or_else(|| vec![ALL_NAMESPACES.to_owned()], <[String]>::to_vec)),
+        [] => Ok(current.unwrap_or_default().to_vec()),
         [only] if only == ALL_NAMESPACES => Ok(requested),
         names if names.len() <= NAMESPACES_MAX && names.iter().all(|name| is_name(name)) => Ok(requested),
         _ => Err(invalid(format!("the namespaces of a secret are at most {NAMESPACES_MAX} names, or only `*`"))),
@@ -69,18 +71,17 @@ pub fn namespaces(mut requested: Vec<String>, current: Option<&[String]>) -> Res
 pub struct HeldJob {
     /// The node whose robot holds it.
     pub holder: NodeId,
-    /// The namespace of its workflow.
-    pub namespace: String,
+    /// The namespace and the author of its workflow.
+    pub user: SecretUser,
 }
 
-/// Checks that `robot` may receive a secret with these `namespaces` for `job`, which is `None` if no robot holds it.
+/// The user of secrets in `job`, which is `None` if no robot holds it.
 ///
 /// # Errors
-/// `PermissionDenied` with the reason.
-pub fn check_use(robot: NodeId, job: Option<&HeldJob>, namespaces: &[String]) -> Result<(), Error> {
-    let denied = |message: String| Error::new(ErrorKind::PermissionDenied, message);
-    let job = job.filter(|job| job.holder == robot).ok_or_else(|| denied("this robot does not hold the job".into()))?;
-    check_namespace(&job.namespace, namespaces, || format!("jobs of the namespace `{}` may not use it", job.namespace))
+/// `PermissionDenied` unless `robot` holds it.
+pub fn user_at(robot: NodeId, job: Option<HeldJob>) -> Result<SecretUser, Error> {
+    let job = job.filter(|job| job.holder == robot);
+    job.map(|job| job.user).ok_or_else(|| Error::new(ErrorKind::PermissionDenied, "this robot does not hold the job"))
 }
 
 /// Whether the robot of `node` may watch `mail`, and so receives its secret.
@@ -90,19 +91,6 @@ pub fn may_watch(node: &NodeRecord, mail: &MailWatch) -> bool {
         && mail.tags.iter().all(|tag| tags.contains(tag))
         && capabilities.iter().any(|word| word == MAIL_TOOLS)
         && AllowedSecrets::among(capabilities).has(&mail.secret)
-}
-
-/// Checks that a secret with these `namespaces` is for `namespace`.
-pub(crate) fn check_namespace(
-    namespace: &str,
-    namespaces: &[String],
-    refusal: impl FnOnce() -> String,
-) -> Result<(), Error> {
-    if namespaces.iter().any(|own| own == ALL_NAMESPACES || own == namespace) {
-        return Ok(());
-    }
-    Err(Error::new(ErrorKind::PermissionDenied, refusal())
-        .with_next_step("An administrator can change its namespaces with `fleetctl secret set`."))
 }
 
 /// Whether a sign-in needs a refresh without a job. Each attempt sets `changed_at`, which a wrong clock may put in the future.

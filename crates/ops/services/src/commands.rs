@@ -201,6 +201,10 @@ impl Shared {
             let message = format!("cannot deploy {name}: secrets need the right to deploy workflows to its namespace");
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
+        if sender.is_team {
+            let mut secrets = spec.secrets.iter().map(|secret| secret.name.as_str()).chain(spec.route_secrets());
+            secrets.try_for_each(|secret| self.areas.check_team_secret(name.namespace(), secret))?;
+        }
         self.check_start(name, spec)?;
         service
             .scaling

@@ -53,6 +53,12 @@ pub trait Areas: Send + Sync {
     /// If it does not exist, or `namespace` may not use it.
     fn secret_changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error>;
 
+    /// Checks that the team of `namespace` may give its services the stored secret `name`.
+    ///
+    /// # Errors
+    /// If the secret neither names the namespace nor is granted to it.
+    fn check_team_secret(&self, namespace: &str, name: &str) -> Result<(), Error>;
+
     /// Its value, on the leader.
     ///
     /// # Errors

@@ -270,10 +270,13 @@ impl Effects {
         };
         let job = context.job;
         let open = async {
-            let secret = sealed.names().into_iter().next().map(|name| ("secret", name));
-            let connection = sealed.connection.as_ref().map(|used| ("connection", used.name.as_str()));
-            if let (Some(guard), Some((noun, name))) = (&self.inner.guard, secret.or(connection)) {
-                guard.check(job).await.map_err(|error| unserved(noun, name, &error))?;
+            if let Some(guard) = &self.inner.guard {
+                for name in sealed.names() {
+                    guard.check_secret(job, name).await.map_err(|error| unserved("secret", name, &error))?;
+                }
+                if let Some(used) = &sealed.connection {
+                    guard.check(job).await.map_err(|error| unserved("connection", &used.name, &error))?;
+                }
             }
             self.inner.secrets.open(job, sealed).await
         };

@@ -7,6 +7,9 @@ use futures_util::future::BoxFuture;
 
 /// Knows which jobs may use secrets.
 pub trait SecretGuard: fmt::Debug + Send + Sync {
-    /// Succeeds if `job` may use secrets. Jobs show the error.
+    /// Succeeds if `job` may use secrets at all. Jobs show the error.
     fn check(&self, job: JobId) -> BoxFuture<'_, Result<(), Error>>;
+
+    /// Succeeds if `job` may use the secret `name`, whichever source has it.
+    fn check_secret<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<(), Error>>;
 }

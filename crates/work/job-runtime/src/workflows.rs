@@ -1,9 +1,11 @@
 //! The deployed workflows of jobs and child jobs, from this node's copy of the catalog, once that is up to date.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_node::catalog::{Catalog, Freshness, WorkflowRow};
+use fleet_store::record::Author;
 use fleet_store::record::{Authorship, ChildJob, JobPrincipal, JobSpec};
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::event::ErrorObject;
@@ -14,18 +16,40 @@ use crate::Intake;
 const ARRIVES_WITHIN: Duration = Duration::from_secs(3);
 /// The pause of a robot that cannot confirm its catalog.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
+/// The author of a version that was deleted while its job began. It has the fewest rights.
+const UNKNOWN_AUTHOR: Author = Author { is_trusted: false, is_team: true };
 
 /// Finds workflows. A cheap handle.
 #[derive(Clone)]
 pub struct Workflows {
     freshness: Freshness,
     intake: Intake,
+    records_teams: Arc<dyn Fn() -> bool + Send + Sync>,
 }
 
 impl Workflows {
-    /// The workflows of the catalog that `freshness` keeps up to date, checked by `intake`.
-    pub fn new(freshness: Freshness, intake: Intake) -> Self {
-        Self { freshness, intake }
+    /// The workflows of the catalog that `freshness` keeps up to date, checked by `intake`. `records_teams` tells whether all
+    /// nodes of the site can read the job of a team.
+    pub fn new(freshness: Freshness, intake: Intake, records_teams: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        Self { freshness, intake, records_teams: Arc::new(records_teams) }
+    }
+
+    /// An author as the site's jobs can record it. Until all nodes are upgraded, none is a team.
+    pub fn recordable(&self, author: Author) -> Author {
+        Author { is_team: author.is_team && (self.records_teams)(), ..author }
+    }
+
+    /// The author of the deployed version `row`.
+    pub fn author(&self, row: &WorkflowRow) -> Author {
+        self.recordable(Author { is_trusted: row.is_trusted, is_team: row.is_of_team })
+    }
+
+    /// The author of the definition of `spec`, if it is deployed or arrives soon.
+    ///
+    /// # Errors
+    /// If the store failed.
+    pub async fn awaited_author(self, spec: JobSpec) -> Result<Option<Author>, Error> {
+        Ok(self.awaited_deployment(&spec).await?.map(|row| self.author(&row)))
     }
 
     /// What keeps the catalog up to date.
@@ -74,9 +98,10 @@ impl Workflows {
                 }
             };
             let mut child = self.intake.child(file, job, request.clone()).await?;
-            let may_use_secrets = self.deployment(&child.spec).await?.is_some_and(|row| row.is_trusted);
+            let row = self.deployment(&child.spec).await?;
+            let author = row.map_or_else(|| self.recordable(UNKNOWN_AUTHOR), |row| self.author(&row));
             // The log adds the name of the parent's principal.
-            child.spec.principal = Authorship::Recorded(JobPrincipal { name: String::new(), may_use_secrets });
+            child.spec.principal = Authorship::Recorded(JobPrincipal::new(String::new(), author));
             Ok::<_, Error>(child)
         };
         found.await.map_err(|error| not_begun(&request, &error))

@@ -138,6 +138,7 @@ mod tests {
             deployed_by: NodeId::from_bytes([1; 16]),
             sites: Vec::new(),
             is_trusted: true,
+            is_of_team: false,
         };
         names.iter().map(row).collect()
     }

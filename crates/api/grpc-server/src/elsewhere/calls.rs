@@ -3,9 +3,11 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::decisions::site_rules::SiteRules;
 use fleet_node::ports::SiteServer;
+use fleet_store::StateReader;
 use fleet_store::record::Payload;
 use fleet_trust::access::{self, Protocol};
 use fleet_trust::audit::{self, AuditLog};
@@ -17,25 +19,35 @@ use tonic::body::Body;
 use tonic::codegen::http::{Method, Request, Response};
 use tower::{Service, ServiceExt};
 
+use super::guests::Guest;
 use super::message::{Call, body, read, reply, unnamed};
 
 /// Returns the client with this API key, for calls that a site must not believe another one.
 type VerifyClient = dyn Fn(Option<&str>) -> Result<PeerIdentity, Error> + Send + Sync;
+
+/// Reads the state of this site.
+type ReadState = dyn Fn() -> Result<StateReader, Error> + Send + Sync;
 
 /// Serves calls from clients of other sites.
 pub(crate) struct ClientCalls<Inner> {
     inner: Inner,
     verify: Box<VerifyClient>,
     audit: Arc<dyn AuditLog>,
+    state: Box<ReadState>,
     /// Whether the word of another site is enough for a change.
     trusts_sites: bool,
     rules: SiteRules,
 }
 
 impl<Inner> ClientCalls<Inner> {
-    /// Passes them to `inner`. `verify` verifies clients, and `audit` receives notes about changes.
-    pub(crate) fn new(inner: Inner, verify: Box<VerifyClient>, audit: Arc<dyn AuditLog>) -> Self {
-        Self { inner, verify, audit, trusts_sites: true, rules: SiteRules::default() }
+    /// Passes them to `inner`. `verify` verifies clients, `audit` receives notes about changes, and `state` has the grants.
+    pub(crate) fn new(
+        inner: Inner,
+        verify: Box<VerifyClient>,
+        audit: Arc<dyn AuditLog>,
+        state: Box<ReadState>,
+    ) -> Self {
+        Self { inner, verify, audit, state, trusts_sites: true, rules: SiteRules::default() }
     }
 
     /// The same with the site's `rules`. Unless it `trusts_sites`, every change needs the API key of its client.
@@ -45,13 +57,14 @@ impl<Inner> ClientCalls<Inner> {
 
     /// The request in a call of another site, with its verified client if the method needs one, and the note about a change.
     fn request(&self, from: &SiteName, message: &Payload) -> Result<(Request<Body>, Option<audit::Call>), Error> {
-        if let Some(why) = self.rules.refusal(from) {
-            return Err(Error::new(ErrorKind::PermissionDenied, why)
-                .with_next_step("Call a node of that site with `--endpoint`, or add your site to that setting."));
-        }
         let (named, message) = unnamed(message)?;
         let Call { method, key, message } = read(&message)?;
         tracing::debug!(site = %from, method = method.name(), "call from a client of another site");
+        let guest = (!self.rules.admits(from)).then_some(Guest { name: from, host: &self.rules.own });
+        if let Some(guest) = guest.as_ref().filter(|_| key.is_none()) {
+            guest.check(&(self.state)()?, method, Bytes::copy_from_slice(message))?;
+        }
+
         let mut request = call(method.path(), message)?;
         let log = method.rules().is_mutating.then(|| Arc::clone(&self.audit));
         if log.is_some() && key.is_none() && !self.trusts_sites {
@@ -61,7 +74,10 @@ impl<Inner> ClientCalls<Inner> {
                 ));
         }
         let noted = if method.rules().is_proven || key.is_some() {
-            let client = (self.verify)(key)?;
+            let client = (self.verify)(key).map_err(|error| match &guest {
+                Some(guest) => guest.refusal().with_source(error),
+                None => error,
+            })?;
             access::check(Protocol::Client, method.path(), &client)?;
             let noted = log.map(|log| audit::Call::new(log, method, &client, &Origin::default()));
             request.extensions_mut().insert(client);

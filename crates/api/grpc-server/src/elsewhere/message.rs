@@ -94,6 +94,11 @@ pub(super) fn read(message: &Payload) -> Result<Call<'_>, Error> {
     Ok(Call { method, key: Some(key).filter(|key| !key.is_empty()), message })
 }
 
+/// The gRPC message in `bytes`.
+pub(crate) fn decode<Found: prost::Message + Default>(bytes: Bytes) -> Result<Found, Error> {
+    Found::decode(bytes).map_err(|source| Error::new(ErrorKind::InvalidInput, "read a message").with_source(source))
+}
+
 /// The only message in `body`.
 pub(crate) async fn only_message(body: Body) -> Result<Bytes, Error> {
     let wrong = || Error::new(ErrorKind::InvalidInput, "read the message of a call between sites");

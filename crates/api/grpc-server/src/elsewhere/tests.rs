@@ -84,7 +84,7 @@ fn noted_calls(notes: Arc<Notes>) -> ClientCalls<Inner> {
     let denied = || Error::new(ErrorKind::PermissionDenied, "no key");
     let verify =
         move |key: Option<&str>| key.filter(|key| *key == "ann").map(|_| PeerIdentity::Development).ok_or_else(denied);
-    ClientCalls::new(Inner, Box::new(verify), notes)
+    ClientCalls::new(Inner, Box::new(verify), notes, Box::new(|| unreachable!("all sites are admitted")))
 }
 
 #[tokio::test]
@@ -102,7 +102,8 @@ async fn changes_for_clients_of_other_sites_are_noted() {
 
 async fn ask(site: Option<&str>, method: &str, message: &'static [u8]) -> Result<Bytes, Error> {
     let link = Arc::new(Link(calls(), Mutex::default()));
-    let mut service = ToMeantSite::new("north".parse().unwrap(), link, Inner);
+    let rules = SiteRules { own: "north".parse().unwrap(), ..SiteRules::default() };
+    let mut service = ToMeantSite::new(&rules, link, Inner);
     let mut request = call(&format!("/{}/{method}", Inner::NAME), message).unwrap();
     if let Some(site) = site {
         request.headers_mut().insert(SITE_HEADER, HeaderValue::from_str(site).unwrap());

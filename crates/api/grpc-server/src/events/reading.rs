@@ -11,6 +11,7 @@ use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_replication::command::Action;
 use fleet_site_access::forward::answer;
 use fleet_site_access::read_failed;
+use fleet_store::record::OriginKind;
 use fleet_store::record::{Audience, Envelope, EventOrigin, Milestone, TaskMilestone};
 use fleet_store::state::events;
 use fleet_store::state::tables::{AUDIENCE, TASK_AUDIENCE};
@@ -103,6 +104,7 @@ fn shown(place: u64, at: Timestamp, noted: Option<EventOrigin>, json: &[u8]) -> 
         .map_err(|source| Error::new(ErrorKind::Internal, "read an event of the site").with_source(source))?;
     let origin = noted.or(origin).map(|EventOrigin { kind, name, namespace }| v1::EventOrigin {
         kind: kind.as_str().to_owned(),
+        of_team: kind == OriginKind::Team,
         name,
         namespace,
     });

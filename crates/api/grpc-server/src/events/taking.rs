@@ -16,12 +16,14 @@ use fleet_replication::command::Action;
 use fleet_site_access::forward::answer;
 use fleet_site_access::{next_beat, read_failed};
 use fleet_store::record::{EventOrigin, EventPlace, OriginKind, Progress, Subscription};
+use fleet_store::since;
 use fleet_store::state::events;
 use fleet_workflow::cloud_event::{CloudEvent, EVENT_TYPE_BYTES_MAX};
 use futures_util::future::join_all;
 use tonic::{Request, Response, Status};
 
 use super::Events;
+use super::refusals;
 use crate::elsewhere::OtherSites;
 
 /// The shortest time between two requests to a site. A slow response delays the next request.
@@ -40,8 +42,9 @@ impl Events {
     pub(crate) async fn subscribe(
         &self,
         request: Request<v1::SubscribeRequest>,
+        others: &OtherSites,
     ) -> Result<Response<v1::ListSubscriptionsResponse>, Status> {
-        answer(&self.site, request, |r| self.subscribe_here(r), FleetClient::subscribe).await
+        answer(&self.site, request, |r| self.subscribe_here(r, others), FleetClient::subscribe).await
     }
 
     pub(crate) async fn subscriptions(
@@ -51,7 +54,11 @@ impl Events {
         answer(&self.site, request, |_| self.subscriptions_here(), FleetClient::list_subscriptions).await
     }
 
-    async fn subscribe_here(&self, request: v1::SubscribeRequest) -> Result<v1::ListSubscriptionsResponse, Error> {
+    async fn subscribe_here(
+        &self,
+        request: v1::SubscribeRequest,
+        others: &OtherSites,
+    ) -> Result<v1::ListSubscriptionsResponse, Error> {
         let refused = |what: String| Error::new(ErrorKind::InvalidInput, format!("subscribe to events: {what}"));
         let v1::SubscribeRequest { site, types } = request;
         let site: SiteName = site.parse().map_err(refused)?;
@@ -61,7 +68,11 @@ impl Events {
         if types.iter().any(|name| name.is_empty() || name.len() > EVENT_TYPE_BYTES_MAX) {
             return Err(refused(format!("a type must have 1 to {EVENT_TYPE_BYTES_MAX} bytes")));
         }
-        self.site.propose(Action::Subscribe { site, types }).await?;
+        if !types.is_empty() {
+            refusals::check_shared(others, &site, &types).await?;
+        }
+        self.site.propose(Action::Subscribe { site: site.clone(), types }).await?;
+        refusals::note(&self.site, site.as_str(), None).await?;
         self.subscriptions_here().await
     }
 
@@ -70,9 +81,9 @@ impl Events {
         let rows = events::subscriptions(&reader).map_err(read_failed)?.into_iter();
         let shown = |(site, Subscription { types, progress }): (String, Subscription)| {
             let read = progress.map(|progress| progress.read.0);
-            v1::Subscription { site, types, read }
+            Ok(v1::Subscription { refusal: refusals::of(&reader, &site)?, site, types, read })
         };
-        Ok(v1::ListSubscriptionsResponse { subscriptions: rows.map(shown).collect() })
+        Ok(v1::ListSubscriptionsResponse { subscriptions: rows.map(shown).collect::<Result<_, Error>>()? })
     }
 
     /// Copies events of other sites while this node leads, for as long as it runs.
@@ -96,7 +107,14 @@ impl Events {
     }
 
     async fn try_taking(&self, others: &OtherSites, site: &str, subscription: Subscription) {
-        match self.take_from(others, site, subscription).await {
+        let result = match self.take_from(others, site, subscription).await {
+            Ok(()) => refusals::note(&self.site, site, None).await,
+            Err(error) if error.kind == ErrorKind::PermissionDenied => {
+                refusals::note(&self.site, site, Some(&error)).await
+            }
+            Err(error) => Err(error),
+        };
+        match result {
             Ok(()) => {}
             // Sites are often disconnected.
             Err(error) if error.kind.is_retryable() => tracing::debug!(site, %error, "no events were copied"),
@@ -148,6 +166,9 @@ impl Events {
         upto: Progress,
         events: &[v1::KeptEvent],
     ) -> Result<Subscription, Error> {
+        let records_teams = self.site.group().check_gate(since::GRANTS).is_ok();
+        let origin_of =
+            |origin: v1::EventOrigin| origin_of(v1::EventOrigin { of_team: origin.of_team && records_teams, ..origin });
         let read = |kept: &v1::KeptEvent| {
             let event = serde_json::from_slice(&kept.event).map_err(|error| error.to_string());
             event.and_then(CloudEvent::new).map(|event| (event, kept.origin.clone().map(origin_of))).map_err(|what| {
@@ -172,8 +193,9 @@ fn starting_position(known: Option<Progress>, group: GroupId, last: u64) -> u64 
 }
 
 /// The origin that another site names. A kind of a later release counts as the fleet, whose events the fewest jobs receive.
-fn origin_of(v1::EventOrigin { kind, name, namespace }: v1::EventOrigin) -> EventOrigin {
-    EventOrigin { kind: OriginKind::from_word(&kind).unwrap_or(OriginKind::Fleet), name, namespace }
+fn origin_of(v1::EventOrigin { kind, name, namespace, of_team }: v1::EventOrigin) -> EventOrigin {
+    let kind = if of_team { OriginKind::Team } else { OriginKind::from_word(&kind).unwrap_or(OriginKind::Fleet) };
+    EventOrigin { kind, name, namespace }
 }
 
 /// Whether to store the position `next` although no event was new.

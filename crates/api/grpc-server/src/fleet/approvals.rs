@@ -9,6 +9,7 @@ use fleet_protocol::pages::limits::{Room, page_items, page_name, page_start};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::roles::Role;
+use fleet_protocol::scope::Scope;
 use fleet_replication::command::{Action, ApprovalCommand, Outcome};
 use fleet_site_access::forward::answer;
 use fleet_site_access::{not_found, read_failed};
@@ -23,6 +24,7 @@ use serde_json::Value;
 use tonic::{Request, Response, Status};
 
 use super::FleetService;
+use super::team_counts::is_in_scope;
 
 /// Default number of approvals per page.
 const PAGE_DEFAULT: u32 = 100;
@@ -129,7 +131,7 @@ impl FleetService {
         }
         // One more shows whether there is another page.
         let found = match request.job.as_str() {
-            "" => open_after(&reader, after, limit + 1).map_err(read_failed)?,
+            "" => open_after(&reader, &request.within.into(), after, limit + 1).map_err(read_failed)?,
             job => {
                 let mut of_job = state::of_job(&reader, self.jobs.id(&reader, job)?).map_err(read_failed)?;
                 of_job.retain(|(_, approval)| {
@@ -169,12 +171,22 @@ impl FleetService {
 /// At most `limit` open approvals after the number `after`, oldest first.
 fn open_after(
     reader: &StateReader,
-    after: Option<u64>,
+    scope: &Scope,
+    mut after: Option<u64>,
     limit: usize,
 ) -> Result<Vec<(JobId, Approval)>, fleet_store::Error> {
     let mut found = Vec::new();
-    for (_, id) in state::open(reader, after, limit)? {
-        found.extend(state::approval(reader, id)?.map(|approval| (id, approval)));
+    while found.len() < limit {
+        let open = state::open(reader, after, limit)?;
+        let Some((last, _)) = open.last() else { break };
+        after = Some(*last);
+
+        for (_, id) in open {
+            let Some(approval) = state::approval(reader, id)? else { continue };
+            if scope.has_whole_sites() || is_in_scope(reader, scope, approval.job)? {
+                found.push((id, approval));
+            }
+        }
     }
     Ok(found)
 }

@@ -3,6 +3,7 @@
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pages::limits::{PAGE_ITEMS_MAX, Room, page_items, page_name, page_start};
 use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::Ending;
@@ -23,25 +24,34 @@ impl FleetService {
         request: v1::ListBatchesRequest,
     ) -> Result<v1::ListBatchesResponse, Error> {
         let reader = self.site.current_reader().await?;
-        let before = match request.page.as_str() {
+        let mut before = match request.page.as_str() {
             "" => None,
             last => find(&reader, &request.queue, last).map(|(id, batch)| Some((batch.created_at, id)))?,
         };
-        let ids = batches::of_queue(&reader, &request.queue, before, BATCHES_PER_PAGE + 1).map_err(read_failed)?;
-        if ids.is_empty() {
+        let scope = Scope::from(request.within);
+
+        // One more shows whether there is another page.
+        let mut found = Vec::new();
+        while found.len() <= BATCHES_PER_PAGE {
+            let ids = batches::of_queue(&reader, &request.queue, before, BATCHES_PER_PAGE + 1).map_err(read_failed)?;
+            let read_before = before;
+            for id in ids {
+                let Some(batch) = batches::batch(&reader, id).map_err(read_failed)? else { continue };
+                before = Some((batch.created_at, id));
+                found.extend(Some((id, message(id, batch))).filter(|(_, batch)| scope.has_namespace(&batch.workflow)));
+            }
+            if before == read_before {
+                break;
+            }
+        }
+        if found.is_empty() {
             super::queues::queue(&reader, &request.queue)?;
         }
 
-        let mut response = v1::ListBatchesResponse::default();
-        for id in ids.iter().take(BATCHES_PER_PAGE) {
-            response
-                .batches
-                .extend(batches::batch(&reader, *id).map_err(read_failed)?.map(|batch| message(*id, batch)));
-        }
-        if ids.len() > BATCHES_PER_PAGE {
-            response.next = ids[BATCHES_PER_PAGE - 1].to_string();
-        }
-        Ok(response)
+        let next =
+            if found.len() > BATCHES_PER_PAGE { found[BATCHES_PER_PAGE - 1].0.to_string() } else { String::new() };
+        let batches = found.into_iter().take(BATCHES_PER_PAGE).map(|(_, batch)| batch).collect();
+        Ok(v1::ListBatchesResponse { batches, next })
     }
 
     pub(super) async fn list_rows_here(self, request: v1::ListRowsRequest) -> Result<v1::ListRowsResponse, Error> {

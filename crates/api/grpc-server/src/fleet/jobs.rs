@@ -3,6 +3,7 @@
 //!
 //! Requests cannot loop, because a job moves to another site at most once.
 
+use fleet_core::Timestamp;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, site_clock};
 use fleet_node::ports::Sites;
 use fleet_node::{JobAction, Node};
@@ -36,6 +37,11 @@ impl FleetService {
         let mut job = self.jobs.view(&reader, id, &request).await?;
         if !request.brief && request.tasks_from.is_none() {
             job.progress = Box::pin(self.progress(&reader, id, &job)).await?;
+        }
+        if job.state == JobState::Waiting.as_str()
+            && let Some(note) = self.withheld_from_job(&reader, id, Timestamp(job.created_ms)).await?
+        {
+            job.reason = format!("{}; {note}", job.reason);
         }
         self.explained(&reader, job, id).await
     }

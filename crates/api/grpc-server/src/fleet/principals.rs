@@ -6,7 +6,7 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_node::JobRequest;
-use fleet_store::record::{Authorship, JobPrincipal, JobSpec};
+use fleet_store::record::{Author, Authorship, JobPrincipal, JobSpec};
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
 use fleet_workflow::GRAPH_WORD;
@@ -26,6 +26,16 @@ impl FleetService {
         service
     }
 
+    /// Whether all nodes of the site know teams and grants.
+    pub(crate) fn keeps_teams_apart(&self) -> bool {
+        self.site.group().check_gate(fleet_store::since::GRANTS).is_ok()
+    }
+
+    /// Whether the sender has a scope with namespaces or queues.
+    pub(crate) fn is_for_team(&self) -> bool {
+        self.sender.is_team
+    }
+
     /// Names the sender in a `request` that may be forwarded to the leader.
     pub(super) fn name_sender<T>(&self, request: &mut Request<T>) {
         request.extensions_mut().insert(self.requester.clone());
@@ -40,10 +50,9 @@ impl FleetService {
     /// Checks a job with a definition that the sender has brought or chosen, and makes the sender its principal.
     pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
         // A client that runs a deployed workflow is not its author, even if it sends the file.
-        let is_trusted = self.trust_of(&job.spec).await?;
-        self.admit_playbook(job, is_trusted == Some(false)).await?;
-        let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
-        job.spec.principal = self.principal(may_use_secrets);
+        let deployer = self.deployer_of(&job.spec).await?;
+        self.admit_playbook(job, deployer.is_some_and(|author| !author.is_trusted)).await?;
+        job.spec.principal = self.principal(deployer.unwrap_or_else(|| self.sender_as_author(&job.spec)));
         Ok(())
     }
 
@@ -55,8 +64,15 @@ impl FleetService {
                 .capabilities
                 .iter()
                 .any(|word| word.starts_with(SECRET_WORD) || word == GRAPH_WORD || word == STATE);
-        let namespace = &spec.workflow.namespace;
-        if self.trust_of(spec).await?.unwrap_or_else(|| self.sender.may_deploy(namespace)) || !gets_secrets {
+        let may_choose = match self.deployer_of(spec).await? {
+            Some(deployer) => deployer.is_trusted,
+            // The input must not give a team what only the author may use.
+            None => {
+                self.sender.may_deploy(&spec.workflow.namespace)
+                    && (!self.sender.is_team || spec.principal.author().is_team)
+            }
+        };
+        if may_choose || !gets_secrets {
             return Ok(());
         }
         let (name, workflow) = (&self.sender.name, &spec.workflow);
@@ -67,13 +83,19 @@ impl FleetService {
             .with_next_step("Have its file deployed with `fleetctl workflow deploy`."))
     }
 
-    /// Whether a trusted site has deployed the definition of `spec`; `None` if no site has, and the sender may still run it.
-    async fn trust_of(&self, spec: &JobSpec) -> Result<Option<bool>, Error> {
+    /// The sender as the author of the definition of `spec`, which is not deployed.
+    fn sender_as_author(&self, spec: &JobSpec) -> Author {
+        let is_trusted = self.sender.may_deploy(&spec.workflow.namespace);
+        self.workflows.recordable(Author { is_trusted, is_team: self.sender.is_team })
+    }
+
+    /// Whoever has deployed the definition of `spec`; `None` if nobody has, and the sender may still run it.
+    async fn deployer_of(&self, spec: &JobSpec) -> Result<Option<Author>, Error> {
         let deployment = match self.sender.is_deployed_only {
             true => Some(self.workflows.awaited_deployment(spec).await?.ok_or_else(|| self.not_deployed(spec))?),
             false => self.workflows.deployment(spec).await?,
         };
-        Ok(deployment.map(|row| row.is_trusted))
+        Ok(deployment.map(|row| self.workflows.author(&row)))
     }
 
     /// Makes the sender the principal of a retry with `spec`, a copy from the earlier job.
@@ -85,12 +107,12 @@ impl FleetService {
 
     /// The principal of a job that runs the definition of the job with `earlier` again.
     pub(super) fn principal_of_retry(&self, earlier: &JobSpec) -> Authorship {
-        self.principal(earlier.principal.may_use_secrets())
+        self.principal(earlier.principal.author())
     }
 
     /// The sender as a principal.
-    fn principal(&self, may_use_secrets: bool) -> Authorship {
-        Authorship::Recorded(JobPrincipal { name: self.sender.name.clone(), may_use_secrets })
+    fn principal(&self, author: Author) -> Authorship {
+        Authorship::Recorded(JobPrincipal::new(self.sender.name.clone(), author))
     }
 
     /// Refuses a deployment at an untrusted site that would replace or remove the schedule `name` of a trusted workflow.

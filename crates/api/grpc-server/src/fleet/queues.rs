@@ -22,6 +22,7 @@ use futures_util::{StreamExt, TryStreamExt};
 
 use super::FleetService;
 use super::names::Named;
+use super::queue_teams;
 use super::team_counts::narrow_queues;
 
 /// Most items in one request.
@@ -157,9 +158,11 @@ impl FleetService {
             _ => oldest(reader, name).map_err(read_failed)?,
         };
 
+        let rules = v1::QueueRules { namespaces, hold_key, no_retry_statuses, ..rules::message(&rules) };
         Ok(v1::Queue {
             name: name.to_owned(),
-            rules: Some(v1::QueueRules { namespaces, hold_key, no_retry_statuses, ..rules::message(&rules) }),
+            teams: queue_teams::teams(reader, name, &rules).map_err(read_failed)?,
+            rules: Some(rules),
             paused: is_paused,
             created_ms: created_at.0,
             changed_ms: changed_at.0,

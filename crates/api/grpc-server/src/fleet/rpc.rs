@@ -1,5 +1,6 @@
 //! The RPCs of the service for clients: which node responds, and with which function.
 
+use fleet_accounts::grants;
 use fleet_accounts::{audit, caller, keys, policies, roles, users};
 use fleet_core::Error;
 use fleet_protocol::ApiKey;
@@ -70,6 +71,7 @@ impl Fleet for FleetService {
         change_password(ChangePasswordRequest) -> ChangePasswordResponse = |here, r| here.log_ins.change_password(&here.site, r);
         get_provider(GetProviderRequest) -> Provider = |here, _| here.provider_here();
         list_policies(ListPoliciesRequest) -> ListPoliciesResponse = |here, _| policies::list(&here.site);
+        list_grants(ListGrantsRequest) -> ListGrantsResponse = |here, _| grants::list(&here.site);
         list_audit(ListAuditRequest) -> ListAuditResponse = |here, r| audit::list(&here.site, r);
         list_tokens(ListTokensRequest) -> ListTokensResponse = |here, _| tokens::list(&here.site);
         revoke_token(RevokeTokenRequest) -> RevokeTokenResponse = |here, r| tokens::revoke(&here.site, &r.token_id);
@@ -242,6 +244,17 @@ impl Fleet for FleetService {
         Ok(audit::about(response, policies::described))
     }
 
+    async fn put_grant(&self, request: Request<v1::Grant>) -> Result<Response<v1::Grant>, Status> {
+        let response = answer(&self.site, request, |r| grants::add(&self.site, r), FleetClient::put_grant).await?;
+        Ok(audit::about(response, grants::described))
+    }
+
+    async fn delete_grant(&self, request: Request<v1::Grant>) -> Result<Response<v1::Grant>, Status> {
+        let response =
+            answer(&self.site, request, |r| grants::delete(&self.site, r), FleetClient::delete_grant).await?;
+        Ok(audit::about(response, grants::described))
+    }
+
     async fn verify_audit(
         &self,
         request: Request<v1::VerifyAuditRequest>,
@@ -303,7 +316,7 @@ impl Fleet for FleetService {
         &self,
         request: Request<v1::SubscribeRequest>,
     ) -> Result<Response<v1::ListSubscriptionsResponse>, Status> {
-        self.events.subscribe(request).await
+        self.events.subscribe(request, &self.others).await
     }
 
     async fn list_subscriptions(

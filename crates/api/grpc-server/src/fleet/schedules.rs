@@ -14,6 +14,7 @@ use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pages::limits::{PAGE_ITEMS_MAX, Room, page_items};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::scope::Scope;
 use fleet_protocol::status::error_of;
 use fleet_replication::command::{Action, ScheduleCommand};
 use fleet_schedule::Recurrence;
@@ -362,8 +363,13 @@ impl FleetService {
         let after = Some(request.page.as_str()).filter(|page| !page.is_empty());
         let (mut found, mut room) = (Vec::<v1::Schedule>::new(), Room::beside(0));
         let rows = self.catalogs.catalog().workflows(None);
+        let scope = Scope::from(request.within);
         // One more shows whether there is another page.
-        for (name, schedule) in schedules::list(&reader, after, limit + 1).map_err(read_failed)? {
+        let count = if scope.has_whole_sites() { limit + 1 } else { usize::MAX };
+        for (name, schedule) in schedules::list(&reader, after, count).map_err(read_failed)? {
+            if !scope.has_namespace(&schedule.plan.spec.workflow.namespace) || !scope.has_queue(&schedule.plan.queue) {
+                continue;
+            }
             let message = self.schedule_message(&reader, &rows, name, &schedule)?;
             if found.len() == limit || !room.takes(message.encoded_len()) {
                 let next = found.last().map(|last| last.name.clone()).unwrap_or_default();
@@ -490,7 +496,8 @@ fn put_command(
 /// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its
 /// principal.
 fn is_repeat(request: &v1::PutScheduleRequest, known: &JobSpec, spec: &JobSpec) -> bool {
-    let rights = |spec: &JobSpec| spec.principal.recorded().map(|principal| principal.may_use_secrets);
+    let rights =
+        |spec: &JobSpec| spec.principal.recorded().map(|principal| (principal.may_use_secrets, principal.is_of_team));
     known.definition == spec.definition && (request.create || request.deployed && rights(known) == rights(spec))
 }
 

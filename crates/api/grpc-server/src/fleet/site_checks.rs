@@ -1,4 +1,4 @@
-//! The checks about the site's time, the releases of its nodes, and the limit of dead letters.
+//! The checks about the site's time, the releases of its nodes, the limit of dead letters, and refused subscriptions.
 
 use std::time::Duration;
 
@@ -23,7 +23,8 @@ pub(super) fn all<'a>(site: &Site, own: &'a str) -> impl Iterator<Item = Check> 
         Ok(facts) => judge_time(&facts),
         Err(error) => vec![Check::fail(TIME, error.to_string(), "Check the disk of the data directory.")],
     };
-    time.into_iter().chain(releases(site)).chain(dead_letters(site)).map(move |check| check.at(own))
+    let others = releases(site).into_iter().chain(dead_letters(site)).chain(crate::events::refusals::checks(site));
+    time.into_iter().chain(others).map(move |check| check.at(own))
 }
 
 /// Whether `node` runs a program below the floor.

@@ -1,4 +1,5 @@
 //! Counts the jobs of a scope. The site has no counters by namespace, so this reads the jobs, up to a limit.
+//! If all teams together have too many, it reads only those of the scope, by their index.
 //!
 //! Invariant: a count that may include other teams is named in `shared_counts`. It is not omitted, because programs would
 //! take it for zero.
@@ -11,6 +12,7 @@ use fleet_protocol::scope::Scope;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{DEFAULT_QUEUE, JobState};
+use fleet_store::state::listing::{self, Filter, Listed, Page};
 use fleet_store::state::{jobs, queue, queues};
 
 use super::FleetService;
@@ -39,7 +41,7 @@ fn narrowed_status(
         return Ok(status);
     }
 
-    let mut counter = Counter { reader, scope, budget: Budget(READ_MAX) };
+    let mut counter = Counter { reader, scope, budget: Budget(READ_MAX), own: None };
     for state in JobState::ALL {
         counter.narrow(None, state, &mut status.jobs, &mut status.shared_counts)?;
     }
@@ -48,7 +50,7 @@ fn narrowed_status(
 
 /// Gives the shared queues among `views` the counts of `scope`. Unfinished jobs are counted first.
 pub(super) fn narrow_queues(reader: &StateReader, scope: &Scope, views: &mut [v1::Queue]) -> Result<(), Error> {
-    let mut counter = Counter { reader, scope, budget: Budget(READ_MAX) };
+    let mut counter = Counter { reader, scope, budget: Budget(READ_MAX), own: None };
     for state in JobState::ALL {
         for view in views.iter_mut().filter(|view| is_shared(view, scope)) {
             counter
@@ -88,6 +90,8 @@ struct Counter<'a> {
     reader: &'a StateReader,
     scope: &'a Scope,
     budget: Budget,
+    /// The newest jobs of the scope, once a count has needed them.
+    own: Option<Page>,
 }
 
 impl Counter<'_> {
@@ -104,7 +108,10 @@ impl Counter<'_> {
         let indexed = within.filter(|name| *name != DEFAULT_QUEUE);
         let cost = if indexed.is_some() { *count } else { jobs::site(self.reader)?.counters.jobs_in(state) };
         if !self.budget.takes(cost) {
-            shared.push(state.as_str().to_owned());
+            match self.count_own(within, state)? {
+                Some(own) => *count = own,
+                None => shared.push(state.as_str().to_owned()),
+            }
             return Ok(());
         }
 
@@ -117,19 +124,44 @@ impl Counter<'_> {
         };
         *count = 0;
         for job in candidates {
-            *count += u64::from(self.includes(job, within)?);
+            *count += u64::from(is_in_scope(self.reader, self.scope, job)? && self.is_in_queue(job, within)?);
         }
         Ok(())
     }
 
-    fn includes(&self, job: JobId, within: Option<&str>) -> Result<bool, fleet_store::Error> {
-        if jobs::spec(self.reader, job)?.is_none_or(|spec| !self.scope.has_namespace(&spec.workflow.namespace)) {
-            return Ok(false);
+    /// The same count from the jobs of the scope; `None` if one page does not have them all.
+    fn count_own(&mut self, within: Option<&str>, state: JobState) -> Result<Option<u64>, fleet_store::Error> {
+        if self.own.is_none() {
+            let filter = Filter {
+                within_namespaces: self.scope.namespaces.clone(),
+                within_queues: self.scope.queues.clone(),
+                ..Filter::default()
+            };
+            self.own = Some(listing::list(self.reader, &filter, None, usize::MAX)?);
         }
-        let terms = queues::terms(self.reader, job)?;
-        let name = terms.as_ref().map_or(DEFAULT_QUEUE, |terms| terms.queue.as_str());
-        Ok(self.scope.has_queue(name) && within.is_none_or(|wanted| wanted == name))
+        let Some(own) = self.own.as_ref().filter(|page| page.next.is_none()) else { return Ok(None) };
+
+        let mut count = 0;
+        for (id, listed, _) in &own.jobs {
+            let has_state = matches!(listed, Listed::Here(job) if job.state == state);
+            count += u64::from(has_state && self.is_in_queue(*id, within)?);
+        }
+        Ok(Some(count))
     }
+
+    fn is_in_queue(&self, job: JobId, queue: Option<&str>) -> Result<bool, fleet_store::Error> {
+        queue.map_or(Ok(true), |wanted| Ok(queue_of(self.reader, job)? == wanted))
+    }
+}
+
+/// Whether the namespace and the queue of `job` are in `scope`.
+pub(super) fn is_in_scope(reader: &StateReader, scope: &Scope, job: JobId) -> Result<bool, fleet_store::Error> {
+    let has_namespace = jobs::spec(reader, job)?.is_some_and(|spec| scope.has_namespace(&spec.workflow.namespace));
+    Ok(has_namespace && (scope.queues.is_empty() || scope.has_queue(&queue_of(reader, job)?)))
+}
+
+fn queue_of(reader: &StateReader, job: JobId) -> Result<String, fleet_store::Error> {
+    Ok(queues::terms(reader, job)?.map_or_else(|| DEFAULT_QUEUE.to_owned(), |terms| terms.queue))
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use tonic::{Request, Response, Status};
 
 use super::FleetService;
 use super::test_runs::may_be_test_run;
+use crate::scoped::robots::check_principal;
 
 /// How long a node without a copy waits for a leader from which it can read a result.
 const ELECTED_WITHIN: Duration = Duration::from_secs(3);
@@ -94,8 +95,9 @@ impl FleetService {
         };
         let job = until_led(ELECTED_WITHIN, || async { self.site.whole_state()?.read_async(result).await }).await?;
 
-        // An idempotency key can name an earlier job of another queue.
+        // An idempotency key can name an earlier job of another queue, and a reference that of another caller.
         check_scope(&job, id, caller)?;
+        check_principal(&job, caller, &self.identity.site)?;
         Ok(job)
     }
 

@@ -3,6 +3,7 @@
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_protocol::pages::limits::page_start;
 use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::record::{DEFAULT_QUEUE, JobState};
 use fleet_store::state::listing::{Filter, Page, list, listed};
@@ -22,21 +23,28 @@ impl Jobs {
         page: &str,
         limit: usize,
     ) -> Result<Page, Error> {
-        self.search_text(reader, given, "", page, limit)
+        self.search_text(reader, given, "", Scope::default(), page, limit)
     }
 
-    /// The same for jobs that also have `text`; see [`Filter::text`].
+    /// The same for jobs that are `within` a scope and have `text`; see [`Filter::text`].
     pub(super) fn search_text(
         &self,
         reader: &StateReader,
         given: &v1::JobFilter,
         text: &str,
+        within: Scope,
         page: &str,
         limit: usize,
     ) -> Result<Page, Error> {
         let below = page_start(page).map_err(refused)?;
         let text = Some(text.trim().to_lowercase()).filter(|text| !text.is_empty());
-        list(reader, &Filter { text, ..self.checked_filter(reader, given)? }, below, limit).map_err(read_failed)
+        let filter = Filter {
+            text,
+            within_namespaces: within.namespaces,
+            within_queues: within.queues,
+            ..self.checked_filter(reader, given)?
+        };
+        list(reader, &filter, below, limit).map_err(read_failed)
     }
 
     /// Whether the job `id` exists and matches the conditions.
@@ -105,6 +113,8 @@ fn filter(given: &v1::JobFilter) -> Result<Filter, Error> {
         schedule: non_empty(&given.schedule),
         is_unresolved: given.unresolved,
         with_discarded: given.with_discarded,
+        within_namespaces: Vec::new(),
+        within_queues: Vec::new(),
     })
 }
 

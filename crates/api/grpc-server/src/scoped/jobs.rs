@@ -8,11 +8,12 @@ use fleet_protocol::pages::limits::PAGE_ITEMS_MAX;
 use fleet_protocol::pb::v1;
 use fleet_protocol::text::job_id;
 use fleet_store::record::DEFAULT_QUEUE;
+use fleet_trust::caller::PeerIdentity;
 use fleet_workflow::dsl::run::LATEST;
 use prost::Message;
 use uuid::{Uuid, Version};
 
-use super::{Answer, Call, or};
+use super::{Answer, Call, or, robots};
 use crate::elsewhere::message::good;
 use crate::fleet::bulk;
 
@@ -29,6 +30,10 @@ impl Call {
         let request = v1::GetJobRequest { job: name.to_owned(), brief: true, ..v1::GetJobRequest::default() };
         let job: v1::Job = self.read(Method::FleetGetJob, request).await?;
         self.require(self.has_job(&job), "job", name)?;
+        // A leader of the previous release does not say which jobs are for workers.
+        if robots::reads_job(&self.head.extensions) && self.sources.service.keeps_teams_apart() {
+            robots::check_principal(&job, &PeerIdentity::of_request(&self.head.extensions), &self.sources.site)?;
+        }
         Ok(job_id(&job.job_id).unwrap_or_default())
     }
 
@@ -85,7 +90,7 @@ impl Call {
 
     pub(super) async fn submit(&self) -> Answer {
         let mut request: v1::SubmitRequest = self.request()?;
-        self.queue(or(&request.queue, DEFAULT_QUEUE))?;
+        self.usable_queue(or(&request.queue, DEFAULT_QUEUE)).await?;
         if !request.deployed.is_empty() {
             request.workflow = self.named_file(&request.deployed).await?;
         }
@@ -102,7 +107,7 @@ impl Call {
     pub(super) async fn add_jobs(&self) -> Answer {
         let mut request: v1::AddJobsRequest = self.request()?;
         let name = or(&request.queue, DEFAULT_QUEUE).to_owned();
-        self.queue(&name)?;
+        self.usable_queue(&name).await?;
         let mut named = Some(request.deployed.clone()).filter(|deployed| !deployed.is_empty());
         if named.is_none() && request.workflow.is_empty() {
             named = self.workflow_of_queue(name).await?;
@@ -133,10 +138,11 @@ impl Call {
     }
 
     pub(super) async fn list_batches(&self) -> Answer {
-        self.queue(&self.request::<v1::ListBatchesRequest>()?.queue)?;
+        let request = v1::ListBatchesRequest { within: self.scope_message(), ..self.request()? };
+        self.queue(&request.queue)?;
         let keep_own =
             |page: &mut v1::ListBatchesResponse| page.batches.retain(|batch| self.scope.has_namespace(&batch.workflow));
-        self.edited(&self.message, keep_own).await
+        self.edited(&request.encode_to_vec(), keep_own).await
     }
 
     pub(super) async fn list_rows(&self) -> Answer {
@@ -149,7 +155,11 @@ impl Call {
     }
 
     pub(super) async fn list_jobs(&self) -> Answer {
-        self.edited(&self.message, |page: &mut v1::ListJobsResponse| page.jobs.retain(|job| self.has_job(job))).await
+        let request = v1::ListJobsRequest { within: self.scope_message(), ..self.request()? };
+        self.edited(&request.encode_to_vec(), |page: &mut v1::ListJobsResponse| {
+            page.jobs.retain(|job| self.has_job(job))
+        })
+        .await
     }
 
     /// Replaces a filter by the ids of the matching jobs in the scope, one page at a time.
@@ -181,6 +191,7 @@ impl Call {
             },
             page: std::mem::take(&mut request.page),
             filter: Some(filter),
+            within: self.scope_message(),
             ..v1::ListJobsRequest::default()
         };
         let v1::ListJobsResponse { jobs, next, .. } = self.read(Method::FleetListJobs, search).await?;
@@ -228,11 +239,11 @@ impl Call {
     }
 
     pub(super) async fn list_approvals(&self) -> Answer {
-        let name = self.request::<v1::ListApprovalsRequest>()?.approval;
-        if !name.is_empty() {
-            self.approval(&name).await?;
+        let request = v1::ListApprovalsRequest { within: self.scope_message(), ..self.request()? };
+        if !request.approval.is_empty() {
+            self.approval(&request.approval).await?;
         }
-        self.edited(&self.message, |page: &mut v1::ListApprovalsResponse| {
+        self.edited(&request.encode_to_vec(), |page: &mut v1::ListApprovalsResponse| {
             page.approvals.retain(|one| self.has_approval(one))
         })
         .await

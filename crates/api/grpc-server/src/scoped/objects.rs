@@ -1,4 +1,4 @@
-//! The checks of scopes for workflows, queues and schedules.
+//! The checks of scopes for workflows, reports and schedules.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,6 @@ use prost::Message;
 
 use super::{Answer, Call, or};
 use crate::elsewhere::other_site_meant;
-use crate::fleet::team_counts::is_shared;
 use crate::functions::ALL_TENANTS;
 
 /// Most workflows that are checked for one file.
@@ -106,7 +105,9 @@ impl Call {
         for file in &request.files {
             let Some(targets) = self.file(file).await? else { continue };
             self.own_namespace(&targets.workflow)?;
-            targets.schedule_queue.iter().try_for_each(|queue| self.queue(queue))?;
+            if let Some(queue) = &targets.schedule_queue {
+                self.usable_queue_at(targets.site.as_deref(), queue).await?;
+            }
             // The new version replaces or removes the schedule of the last one.
             self.schedule(&targets.workflow).await?;
             self.deployed(&targets.workflow)
@@ -161,7 +162,9 @@ impl Call {
 
     pub(super) async fn list_workflows(&self) -> Answer {
         let is_own = |workflow: &v1::Workflow| self.scope.has_namespace(&workflow.namespace);
-        self.edited(&self.message, |page: &mut v1::ListWorkflowsResponse| page.workflows.retain(is_own)).await
+        let request = v1::ListWorkflowsRequest { within: self.scope_message(), ..self.request()? };
+        self.edited(&request.encode_to_vec(), |page: &mut v1::ListWorkflowsResponse| page.workflows.retain(is_own))
+            .await
     }
 
     /// A team gets the counts of its own jobs. They are stored by workflow, so a scope with queues gets none.
@@ -183,56 +186,6 @@ impl Call {
         let answer = self.edited(&request.encode_to_vec(), check).await?;
         // A node of an earlier release reports the whole site.
         if is_limited { Ok(answer) } else { Err(refusal()) }
-    }
-
-    pub(super) fn own_queue(&self, name: &str) -> Result<(), Error> {
-        self.require(self.scope.can_change_queues(), "a change of queue", name)?;
-        self.queue(name)
-    }
-
-    pub(super) fn check_queue_change(&self, request: v1::PutQueueRequest) -> Result<(), Error> {
-        self.own_queue(&request.name)?;
-        request.rules.and_then(|rules| rules.workflow).map_or(Ok(()), |workflow| self.namespace(&workflow))
-    }
-
-    pub(super) async fn put_queue(&self) -> Answer {
-        self.check_queue_change(self.request()?)?;
-        Box::pin(self.change_queue()).await
-    }
-
-    pub(super) async fn control_queue(&self) -> Answer {
-        self.own_queue(&self.request::<v1::ControlQueueRequest>()?.name)?;
-        Box::pin(self.change_queue()).await
-    }
-
-    pub(super) async fn list_queues(&self) -> Answer {
-        let name = self.request::<v1::ListQueuesRequest>()?.name;
-        if !name.is_empty() {
-            self.queue(&name)?;
-        }
-        let mut is_hidden = false;
-        let edit = |page: &mut v1::ListQueuesResponse| {
-            self.label_counts(page);
-            page.queues.retain_mut(|queue| self.show_queue(queue));
-            is_hidden = page.queues.is_empty();
-        };
-        let response = self.edited(&self.queues_request(&name).encode_to_vec(), edit).await?;
-        self.require(name.is_empty() || !is_hidden, "queue", &name).map(|()| response)
-    }
-
-    /// Whether the caller may see `queue`. Removes what may describe the jobs or the workflow of another team.
-    fn show_queue(&self, queue: &mut v1::Queue) -> bool {
-        if is_shared(queue, &self.scope) {
-            queue.oldest_ms = 0;
-        }
-        if !self.scope.queues.is_empty() {
-            return self.scope.has_queue(&queue.name);
-        }
-        let Some(rules) = &mut queue.rules else { return true };
-        if rules.workflow.as_ref().is_some_and(|workflow| !self.scope.has_namespace(workflow)) {
-            (rules.workflow, rules.key) = (None, None);
-        }
-        rules.namespaces.is_empty() || rules.namespaces.iter().any(|namespace| self.scope.has_namespace(namespace))
     }
 
     fn has_schedule(&self, schedule: &v1::Schedule) -> bool {
@@ -312,7 +265,7 @@ impl Call {
         }
         match request.plan.and_then(|plan| plan.queue) {
             None if exists && !request.deployed && !request.create => Ok(()),
-            queue => self.queue(or(&queue.or(of_file).unwrap_or_default(), SCHEDULES_QUEUE)),
+            queue => self.usable_queue(or(&queue.or(of_file).unwrap_or_default(), SCHEDULES_QUEUE)).await,
         }
     }
 
@@ -351,8 +304,9 @@ impl Call {
     }
 
     pub(super) async fn list_schedules(&self) -> Answer {
-        self.schedule(&self.request::<v1::ListSchedulesRequest>()?.name).await?;
-        self.edited(&self.message, |page: &mut v1::ListSchedulesResponse| {
+        let request = v1::ListSchedulesRequest { within: self.scope_message(), ..self.request()? };
+        self.schedule(&request.name).await?;
+        self.edited(&request.encode_to_vec(), |page: &mut v1::ListSchedulesResponse| {
             page.schedules.retain(|one| self.has_schedule(one))
         })
         .await

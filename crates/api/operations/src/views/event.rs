@@ -97,11 +97,18 @@ pub struct Subscription {
     pub site: String,
     pub types: Vec<String>,
     pub read: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub refusal: Option<String>,
 }
 
 impl From<&v1::Subscription> for Subscription {
     fn from(subscription: &v1::Subscription) -> Self {
-        Self { site: subscription.site.clone(), types: subscription.types.clone(), read: subscription.read }
+        Self {
+            site: subscription.site.clone(),
+            types: subscription.types.clone(),
+            read: subscription.read,
+            refusal: text(&subscription.refusal),
+        }
     }
 }
 

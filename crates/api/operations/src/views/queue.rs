@@ -225,6 +225,7 @@ mod tests {
             jobs: [("running".to_owned(), 2), ("queued".to_owned(), 7)].into(),
             oldest_ms: 3_000,
             site: "plant-07".to_owned(),
+            teams: None,
         }
     }
 

@@ -41,6 +41,8 @@ pub struct Schedule {
     pub newer_version: Option<String>,
     /// Why it does not run the latest release although it follows it; `null` in lists.
     pub follow_error: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub withheld: Option<String>,
     pub of_trigger: bool,
     pub waiting: u64,
     /// Why they wait; `null` if none does.
@@ -123,6 +125,7 @@ impl Schedule {
                 self.name
             ));
         }
+        notes.extend(self.withheld.as_deref().map(|note| note.trim_end_matches('.').to_owned()));
         notes
     }
 
@@ -239,6 +242,7 @@ impl From<&v1::Schedule> for Schedule {
             last_result: optional_state(&schedule.last_result),
             newer_version: text(&schedule.newer_version),
             follow_error: text(&schedule.follow_error),
+            withheld: text(&schedule.withheld),
             of_trigger: schedule.of_trigger,
             waiting: schedule.waiting,
             waiting_reason: text(&schedule.waiting_reason),
@@ -397,6 +401,7 @@ mod tests {
             last_result: "failed".to_owned(),
             newer_version: String::new(),
             follow_error: String::new(),
+            withheld: String::new(),
             of_trigger: false,
             waiting: 3,
             waiting_reason: "the schedule is paused".to_owned(),

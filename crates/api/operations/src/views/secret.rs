@@ -58,6 +58,11 @@ impl Secret {
             .then(|| format!("no response from {nodes}, so a local secret may hide a stored value there"))
     }
 
+    /// Its namespaces for people.
+    pub fn namespaces_text(&self) -> String {
+        if self.namespaces.is_empty() { "no team".to_owned() } else { self.namespaces.join(", ") }
+    }
+
     /// Its robots for people; empty if they are not known.
     pub fn robots_text(&self) -> String {
         if self.is_unusable() { "none".to_owned() } else { self.robots.as_deref().unwrap_or_default().join(", ") }

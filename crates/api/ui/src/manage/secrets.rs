@@ -22,7 +22,7 @@ const SET: Action = Action {
         json!({
             "name": { "title": "Name", "description": "The name that workflows list in `use.secrets`, such as `db-password`." },
             "value": { "title": "Value", "description": value, "type": "string", "format": "secret-lines" },
-            "namespaces": { "title": "Namespaces", "description": "Only their jobs may use it. Empty means all for a new secret." },
+            "namespaces": { "title": "Namespaces", "description": "Only their jobs may use it. If it is empty, a new secret is for the workflows of callers without a scope." },
         })
     },
     prepare: trim_value,
@@ -46,7 +46,7 @@ pub(super) const ACTIONS: &[Action] = &[SET, ADD, ROTATE, DELETE];
 
 /// Stores a secret for a namespace, unless the name is taken. The designer does not show the secrets of other namespaces.
 pub(crate) async fn add(visit: &Visit, namespace: &str, name: &str, value: Value) -> Result<(), Error> {
-    // Both would open the secret to all namespaces.
+    // Both would open the secret to other namespaces.
     if matches!(namespace, "" | "*") {
         return Err(Error::new(ErrorKind::InvalidInput, "give the workflow a namespace first"));
     }
@@ -92,7 +92,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let rows = visit.read(secrets::LIST, Nothing {}).await?.secrets;
     let used_by = |secret: &Secret| match secret.namespaces.first() {
         Some(first) if first == "*" => "all".to_owned(),
-        _ => secret.namespaces.join(", "),
+        _ => secret.namespaces_text(),
     };
     let columns = vec![
         Column::new("Name", "name", |secret: &Secret| json!(secret.name)),

@@ -1,17 +1,19 @@
-//! The visitor, this node, join tokens, policies and subscriptions; and the frame that keys and users share with them.
+//! The visitor, this node, join tokens, policies, grants and subscriptions; and the frame that keys and users share with them.
 
 mod actions;
 
 use fleet_core::Error;
-use fleet_operations::views::{Caller, Policy, Subscription, Token, time_ms};
-use fleet_operations::{Declaration, Nothing, Operation, events, keys, policies, tokens, users};
+use fleet_operations::views::{Caller, Grant, Policy, Subscription, Token, time_ms};
+use fleet_operations::{Declaration, Nothing, Operation, events, grants, keys, policies, tokens, users};
 use fleet_protocol::scope::Scope;
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
-use self::actions::{CHANGE_PASSWORD, DELETE_POLICY, REVOKE_TOKEN, SET_POLICY, SIGN_OUT, SUBSCRIBE, UNSUBSCRIBE};
+use self::actions::{
+    ADD_GRANT, CHANGE_PASSWORD, DELETE_GRANT, DELETE_POLICY, REVOKE_TOKEN, SET_POLICY, SIGN_OUT, SUBSCRIBE, UNSUBSCRIBE,
+};
 use super::only_here;
 use crate::action::{self, Look};
 use crate::page::Page;
@@ -52,10 +54,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     if let Some(page) = only_here(&visit, "Settings") {
         return Ok(page);
     }
-    let (caller, tokens, policies, subscriptions) = tokio::join!(
+    let (caller, tokens, policies, grants, subscriptions) = tokio::join!(
         Box::pin(visit.call(users::WHOAMI, Nothing {})),
         Box::pin(tokens(&visit)),
         Box::pin(policies(&visit)),
+        Box::pin(grants(&visit)),
         Box::pin(subscriptions(&visit)),
     );
     let caller = caller?;
@@ -67,7 +70,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (top(&visit, "Settings", buttons))
         div.columns {
-            div.stack { (parts::sheet("You", visitor(&visit, &caller))) (tokens) (policies) (subscriptions) }
+            div.stack { (parts::sheet("You", visitor(&visit, &caller))) (tokens) (policies) (grants) (subscriptions) }
             (parts::sheet("This node", node(&visit)))
         }
     };
@@ -173,11 +176,35 @@ async fn policies(visit: &Visit) -> Markup {
     )
 }
 
+async fn grants(visit: &Visit) -> Markup {
+    let Some(found) = read(visit, grants::LIST).await else { return html! {} };
+    let columns = vec![
+        Column::new("Kind", "kind", |grant: &Grant| json!(grant.kind)),
+        Column::new("Name", "name", |grant: &Grant| json!(grant.name)),
+        Column::new("From", "from", |grant: &Grant| json!(grant.from)),
+        Column::new("To", "to", |grant: &Grant| json!(grant.grantee())),
+        Column::buttons(|grant: &Grant| {
+            let mut fixed = vec![("kind", grant.kind.as_str()), ("name", grant.name.as_str())];
+            let optional = [("from", &grant.from), ("to", &grant.to), ("toSite", &grant.to_site)];
+            fixed.extend(optional.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?))));
+            DELETE_GRANT.button(visit, &fixed, Look::Small)
+        }),
+    ];
+    let none = "None. A grant shares events, a queue, a secret or a workflow with a team or another site.";
+    let table = table(visit, "grants", columns, found.map(|found| found.grants), none);
+    section("Grants", ADD_GRANT.button(visit, &[], Look::Small), table)
+}
+
 async fn subscriptions(visit: &Visit) -> Markup {
     let Some(found) = read(visit, events::SUBSCRIPTIONS).await else { return html! {} };
     let columns = vec![
         Column::new("From site", "site", |subscription: &Subscription| json!(subscription.site)),
-        Column::new("Event types", "types", |subscription: &Subscription| json!(subscription.types)),
+        Column::new("Event types", "types", |subscription: &Subscription| json!(subscription.types)).cell(|subscription| {
+            html! {
+                (text::name(&subscription.types.join(", ")))
+                @if let Some(refusal) = &subscription.refusal { div.small { (text::message(&text::capital(refusal))) } }
+            }
+        }),
         Column::buttons(|subscription: &Subscription| {
             UNSUBSCRIBE.button(visit, &[("from", &subscription.site)], Look::Small)
         }),

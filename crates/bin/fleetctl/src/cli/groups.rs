@@ -46,7 +46,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Node and site commands",
         &["node", "site", "token", "outbox", "config", "bootstrap", "checklist", "maintenance", "backup", "store"],
     ),
-    ("Access commands", &["whoami", "user", "key", "role", "policy", "audit"]),
+    ("Access commands", &["whoami", "user", "key", "role", "policy", "grant", "audit"]),
     ("Other commands", &["mcp", "support-bundle", "version", "completion"]),
 ];
 

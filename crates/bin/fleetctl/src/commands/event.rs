@@ -123,6 +123,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 }
 
 fn subscriptions(session: &Session, all: &Subscriptions) -> Result<(), Failure> {
+    render::warn(&Vec::from_iter(all.subscriptions.iter().filter_map(|one| one.refusal.clone())));
     Ok(render::data(session.format, all, || {
         let rows = all.subscriptions.iter().map(|one| {
             let read = one.read.map_or_else(|| "not connected yet".to_owned(), |read| read.to_string());

@@ -109,7 +109,9 @@ impl Which {
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let queue = match command {
-        Command::Create { which, rules } => create(session, which, rules.rules()).await?,
+        Command::Create { which, rules } => {
+            session.run(queues::CREATE, which.site.as_deref(), New { name: which.queue, rules: rules.rules() }).await?
+        }
         Command::List { site } => {
             let all = session.run(queues::LIST, site.as_deref(), Nothing {}).await?;
             label_counts(&all.queues);
@@ -145,18 +147,6 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         render::say(&format!("Note: {note}."));
     }
     Ok(render::data(session.format, &queue, || details(&queue))?)
-}
-
-/// Creates a queue, and tells a team if other teams can use it.
-async fn create(session: &Session, which: Which, rules: Rules) -> Result<Queue, Error> {
-    let is_open = rules.namespaces.as_ref().is_none_or(Vec::is_empty);
-    let needs_note = is_open && !super::whoami::scope(session).await?.namespaces.is_empty();
-    let queue = session.run(queues::CREATE, which.site.as_deref(), New { name: which.queue, rules }).await?;
-
-    if needs_note {
-        render::say("Note: without `--namespaces`, other teams can add jobs to this queue.");
-    }
-    Ok(queue)
 }
 
 /// Tells a team which figures of the `shown` queues are not its own.

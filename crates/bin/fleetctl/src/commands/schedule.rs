@@ -399,6 +399,7 @@ fn details(schedule: &Schedule) -> String {
         ("name", schedule.name.clone()),
         ("workflow", workflow(schedule)),
         ("not following", schedule.follow_error.clone().unwrap_or_default()),
+        ("not received", schedule.withheld.clone().unwrap_or_default()),
         ("principal", schedule.principal.clone().unwrap_or_default()),
         ("starts jobs", timing(&plan)),
         ("state", state(schedule).to_owned()),

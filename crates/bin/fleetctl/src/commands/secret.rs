@@ -30,7 +30,7 @@ pub(crate) enum Command {
         name: String,
         #[command(flatten)]
         value: ValueFlags,
-        /// Namespace whose jobs may use it, or '*'; can be repeated [default: all if the secret is new, else no change]
+        /// Namespace whose jobs may use it, or '*'; can be repeated [default: no change; a new one is for no team]
         #[arg(long = "namespace", alias = "namespaces", value_delimiter = ',', value_name = "NAME")]
         namespaces: Vec<String>,
         #[command(flatten)]
@@ -175,7 +175,8 @@ fn print(session: &Session, secrets: Vec<Secret>) -> Result<(), Error> {
     let found = Secrets { secrets };
     let rows = found.secrets.iter().cloned().map(|secret| {
         let (changed, robots) = (render::minute(secret.changed_at.as_deref()), secret.robots_text());
-        vec![secret.name, secret.site, secret.namespaces.join(", "), changed, robots]
+        let namespaces = secret.namespaces_text();
+        vec![secret.name, secret.site, namespaces, changed, robots]
     });
     render::data(session.format, &found, || render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED", "ROBOTS"], rows))
 }

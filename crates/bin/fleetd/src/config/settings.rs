@@ -261,8 +261,8 @@ pub struct Settings {
     pub trusts_sites: bool,
     /// The other sites whose definitions get secrets; `None`: the first site.
     pub trusted_sites: Option<SiteSet>,
-    /// The other sites that may send jobs and calls.
-    pub admitted_sites: SiteSet,
+    /// The other sites that may send any job and call; `None`: the first site.
+    pub admitted_sites: Option<SiteSet>,
     /// Whether other sites may use this one as a hub.
     pub may_be_hub: bool,
     /// The OpenID provider.
@@ -375,7 +375,7 @@ impl Settings {
             trusts_sites: file.trusts_sites.unwrap_or(true),
             trusted_sites: parse_sites("sites.trusted", file.trusted_sites, &mut problems),
             may_be_hub: file.may_be_hub.unwrap_or(true),
-            admitted_sites: parse_sites("sites.admitted", file.admitted_sites, &mut problems).unwrap_or_default(),
+            admitted_sites: parse_sites("sites.admitted", file.admitted_sites, &mut problems),
             provider: file.provider.clone(),
             health: HealthSettings { listen: flags.robot_http.or(file.health.listen), ..file.health },
             preferences: file.preferences,

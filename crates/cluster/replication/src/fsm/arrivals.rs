@@ -12,6 +12,7 @@ use fleet_store::state::tables::{ARRIVALS, ORIGINS, PEERS};
 use fleet_store::state::{jobs, moves};
 
 use super::expulsion::check_not_removed;
+use super::namespace_index;
 use super::scope::{Halt, Scope};
 use super::submit::{is_repeat, store_contents};
 use super::transition::Transition;
@@ -51,8 +52,8 @@ pub(super) fn accept(scope: &mut Scope<'_, '_>, arriving: &Arriving) -> Result<O
     let site = scope.site.founding.as_ref().map(|founding| founding.site.clone()).ok_or(Refusal::NotFounded)?;
     let spec = JobSpec { site, ..submission.spec.clone() };
     store_contents(scope, submission, &spec)?;
-    scope.site.counters.submitted += 1;
-    let mut job = Job::queued(scope.site.counters.submitted, submission.priority, scope.now.min(*created_at));
+    let job_number = namespace_index::number_job(scope, id, &spec)?;
+    let mut job = Job::queued(job_number, submission.priority, scope.now.min(*created_at));
     job.generation = *generation;
     Transition::create(id, job).save(scope)?;
     note_origin(scope, arriving)?;

@@ -59,8 +59,8 @@ fn begin(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
         jobs::spec(scope.transaction, parent.id)?.map(|parent| parent.principal)
     {
         // Secrets depend on the child's own definition, which the robot has taken from the catalog.
-        let may_use_secrets = spec.principal.recorded().is_some_and(|own| own.may_use_secrets);
-        spec.principal = Authorship::Recorded(JobPrincipal { may_use_secrets, ..principal });
+        let own = spec.principal.recorded().cloned().unwrap_or_default();
+        spec.principal = Authorship::Recorded(JobPrincipal { name: principal.name, ..own });
     }
     let submission = Submission {
         job: child.job,

@@ -46,7 +46,7 @@ fn count(scope: &Scope<'_, '_>, kind: &String) -> Result<u32, Halt> {
     Ok(scope.transaction.get(&DOCUMENT_COUNTS, kind)?.unwrap_or_default().0)
 }
 
-fn write(scope: &mut Scope<'_, '_>, change: &DocumentChange) -> Result<(), Halt> {
+pub(super) fn write(scope: &mut Scope<'_, '_>, change: &DocumentChange) -> Result<(), Halt> {
     let existed = scope.transaction.remove(&DOCUMENTS, &change.key)?;
     if let Some(value) = &change.value {
         scope.transaction.put(&DOCUMENTS, &change.key, &DocumentRow { value: value.clone(), changed_at: scope.now })?;

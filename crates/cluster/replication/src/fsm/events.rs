@@ -15,6 +15,7 @@ use fleet_store::record::{
 use fleet_store::since;
 use fleet_store::state::chains;
 use fleet_store::state::events::{self, EVERY_TYPE};
+use fleet_store::state::jobs;
 use fleet_store::state::tables::{
     DELETED_EVENTS, EVENT_KEYS, EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, LISTENING, WAKING,
 };
@@ -34,10 +35,11 @@ const REQUEST_AWAITED: &str = "waits for a request";
 /// Stores the events of a sender, all or none. The sender is refused if a schedule has no room for the start of a new event.
 pub(super) fn receive(scope: &mut Scope<'_, '_>, publications: &[Publication]) -> Result<Outcome, Halt> {
     if scope.site.gate >= since::WAITING_STARTS {
+        let client = EventOrigin { kind: OriginKind::Client, name: String::new(), namespace: String::new() };
         for Publication { type_name, key, .. } in publications {
             // Robots report their tasks only once.
             if TaskMilestone::of_type(type_name).is_none() && scope.transaction.get(&EVENT_KEYS, key)?.is_none() {
-                schedules::backlog::check_readers(scope, type_name, None)?;
+                schedules::backlog::check_readers(scope, type_name, &client)?;
             }
         }
     }
@@ -94,7 +96,13 @@ pub(super) fn keep_of_job(
 ) -> Result<(), Halt> {
     let place = keep(scope, type_name, None, content)?;
     if scope.site.gate >= since::TEAMS {
-        let origin = EventOrigin { kind, name: job.to_string(), namespace: scope.namespace_of(job)? };
+        let spec = jobs::spec(scope.transaction, job)?;
+        let author = spec.as_ref().map(|spec| spec.principal.author()).unwrap_or_default();
+        let kind = if kind == OriginKind::Job && author.is_team { OriginKind::Team } else { kind };
+        // An author that may not deploy to the namespace could have chosen that of any team.
+        let is_proven = kind == OriginKind::Fleet || author.is_trusted || scope.site.gate < since::GRANTS;
+        let namespace = spec.filter(|_| is_proven).map(|spec| spec.workflow.namespace).unwrap_or_default();
+        let origin = EventOrigin { kind, name: job.to_string(), namespace };
         scope.transaction.put(&EVENT_ORIGINS, &place.0, &origin)?;
     }
     Ok(())

@@ -15,6 +15,7 @@ use fleet_store::state::tables::{
 use fleet_store::state::{jobs, members, moves};
 use fleet_store::{Error, StateRead};
 
+use super::namespace_index;
 use super::scope::{Halt, Scope};
 use super::{approvals, batches, chains, continuation, definitions, drafts, mirrors, runs, terms};
 use crate::command::{Outcome, Refusal};
@@ -79,7 +80,7 @@ fn forget_mirrors(scope: &mut Scope<'_, '_>, before: Timestamp, rows_left: &mut 
         if let Some((moved, mirror)) = moves::mirror(scope.transaction, *id)? {
             mirrors::remove(scope, *id, &moved, &mirror)?;
             scope.transaction.remove(&MOVES, id)?;
-            remove_contents(scope, *id)?;
+            remove_contents(scope, *id, mirror.number)?;
         }
     }
     *rows_left -= ended.len();
@@ -125,7 +126,7 @@ fn remove_rows(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<usize,
         }
     }
     let attempts = terms::forget(scope, id, job)?;
-    remove_contents(scope, id)?;
+    remove_contents(scope, id, job.number)?;
     if job.lost > 0 {
         scope.transaction.remove(&LOSSES, &id)?;
     }
@@ -137,12 +138,13 @@ fn remove_rows(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<usize,
 }
 
 /// Deletes the specification and the result of a job.
-fn remove_contents(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
+fn remove_contents(scope: &mut Scope<'_, '_>, id: JobId, number: u64) -> Result<(), Error> {
     if let Some(input) = scope.transaction.take(&JOB_INPUTS, &id)? {
         scope.release_blob(&input)?;
     }
     scope.remove_ending(id)?;
     if let Some(spec) = scope.transaction.take(&JOB_SPECS, &id)? {
+        namespace_index::remove(scope, &spec, number)?;
         definitions::release(scope, spec.definition)?;
         if spec.retry_of.is_some() {
             continuation::forget(scope, id)?;

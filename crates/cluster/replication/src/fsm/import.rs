@@ -8,6 +8,7 @@ use fleet_store::state::index::state_key;
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{JOB_INPUTS, JOB_SPECS, JOBS, JOBS_BY_STATE, JOURNAL};
 
+use super::namespace_index;
 use super::scope::{Halt, Scope};
 use super::{definitions, submit};
 use crate::command::{ImportedContents, ImportedJob, Outcome, Refusal};
@@ -42,7 +43,7 @@ fn create(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, contents: &ImportedCo
     if let Some(ending) = &contents.ending {
         scope.put_ending(id, ending)?;
     }
-    scope.site.counters.submitted += 1;
+    let number = namespace_index::number_job(scope, id, &contents.spec)?;
     scope.site.counters.jobs[usize::from(job.state.number())] += 1;
     let row = Job {
         state: job.state,
@@ -54,7 +55,7 @@ fn create(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, contents: &ImportedCo
         ended_at: job.ended_at,
         node: job.node,
         reason: job.reason.clone(),
-        ..Job::queued(scope.site.counters.submitted, job.priority, job.created_at)
+        ..Job::queued(number, job.priority, job.created_at)
     };
     scope.transaction.put(&JOBS_BY_STATE, &state_key(&row), &id)?;
     Ok(row)

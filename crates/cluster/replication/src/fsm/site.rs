@@ -54,6 +54,12 @@ pub(super) fn raise_gate(scope: &mut Scope<'_, '_>, version: u32) -> Result<Outc
     if before < since::WAITING_STARTS && version >= since::WAITING_STARTS {
         super::schedules::upgrade(scope)?;
     }
+    if before < since::GRANTS && version >= since::GRANTS && before > GATE_WHEN_FOUNDED {
+        super::grants::write_what_was_open(scope)?;
+    }
+    if before < since::NAMESPACE_INDEX && version >= since::NAMESPACE_INDEX {
+        super::namespace_index::begin(scope)?;
+    }
     scope.emit(Event::GateRaised { version });
     Ok(Outcome::Done)
 }

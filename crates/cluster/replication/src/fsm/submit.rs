@@ -7,6 +7,7 @@ use fleet_store::state::tables::{JOB_INPUTS, JOB_SPECS};
 use fleet_store::state::{jobs, moves};
 
 use super::assign::assign;
+use super::namespace_index;
 use super::scope::{Halt, Scope};
 use super::site::check_site;
 use super::transition::Transition;
@@ -50,8 +51,8 @@ pub(super) fn create(
     check_site(scope, &submission.spec.site)?;
     drafts::check_none(scope, id)?;
     store_contents(scope, submission, &submission.spec)?;
-    scope.site.counters.submitted += 1;
-    let mut job = Job::queued(scope.site.counters.submitted, submission.priority, scope.now);
+    let number = namespace_index::number_job(scope, id, &submission.spec)?;
+    let mut job = Job::queued(number, submission.priority, scope.now);
     if let Some(terms) = terms {
         terms::begin(scope, id, &mut job, terms)?;
     }

@@ -11,6 +11,7 @@ use fleet_store::record::{Content, Ending, Job, JobSpec, JobState, Reason, StopC
 use fleet_store::state::tables::{CHAIN_LINKS, CONSUMED_EVENTS, PARENTS, SCHEDULED_TIMES};
 use fleet_store::state::{batches, children, events, jobs, moves, queues, schedules};
 
+use super::namespace_index;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
@@ -73,13 +74,13 @@ fn create(scope: &mut Scope<'_, '_>, ending: &Transition, id: JobId, input: &Con
     let submission =
         Submission { job: id, spec, priority: ending.job.priority, input: input.clone(), definition: None };
     submit::store_contents(scope, &submission, &submission.spec)?;
-    scope.site.counters.submitted += 1;
+    let number = namespace_index::number_job(scope, id, &submission.spec)?;
 
     // With earlier assignments, it counts as started: it holds its key, stays at this site, and may clean up.
     let mut job = Job {
         attempt: ending.job.attempt,
         handled: ending.job.handled.clone(),
-        ..Job::queued(scope.site.counters.submitted, submission.priority, scope.now)
+        ..Job::queued(number, submission.priority, scope.now)
     };
     if let Some(inherited) = queues::terms(scope.transaction, ending.id)? {
         terms::begin(scope, id, &mut job, &Terms { not_before: None, start_by: None, ..inherited })?;

@@ -232,7 +232,7 @@ fn check_accepted(scope: &Scope<'_, '_>, name: &str, known: &Trigger) -> Result<
     let schedule = own_schedule(scope, name, known)?;
     let namespace = schedule.as_ref().map(|own| own.plan.spec.workflow.namespace.clone()).unwrap_or_default();
     let origin = EventOrigin { kind: OriginKind::Trigger, name: name.to_owned(), namespace };
-    schedules::backlog::check_readers(scope, &known.event_type, Some(&origin))?;
+    schedules::backlog::check_readers(scope, &known.event_type, &origin)?;
     if known.schedule.is_none() {
         return Ok(());
     }

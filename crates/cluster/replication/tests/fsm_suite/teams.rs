@@ -7,13 +7,13 @@ use fleet_replication::command::{
     AccessCommand, Action, Batch, Command, Next, Outcome, QueueCommand, Records, Refusal,
 };
 use fleet_store::record::{
-    CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules, Resolution,
-    ResolutionKind, Share, StopCause, Terms,
+    AccessKind, CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules,
+    Resolution, ResolutionKind, Share, StopCause, Terms,
 };
 use fleet_store::since;
 use fleet_store::state::listing::{self, Filter};
 use fleet_store::state::tables::{EVENT_ORIGINS, NAMESPACE_REFERENCES, POLICY_SHARES, REFERENCES};
-use fleet_store::state::{events, queues};
+use fleet_store::state::{events, grants, queues};
 use fleet_store::{StateRead, codec};
 
 use crate::fsm_suite::queues::{command, delete};
@@ -215,4 +215,49 @@ fn queue_holds_keys_until_it_is_changed_or_deleted() {
     site.must(hold(false));
     site.must(command(QueueCommand::Delete { name: "q".to_owned() }));
     assert!(!holds(&site));
+}
+
+#[test]
+fn upgrade_writes_what_teams_could_reach_as_grants() {
+    for has_team in [false, true] {
+        let mut site = site();
+        site.must(Action::Gate { version: since::GRANTS - 1 });
+        site.must(put_queue("open"));
+        site.must(limit(&["alpha"], false));
+        let scope = if has_team { r#"{"scope":{"namespaces":["alpha"]}}"# } else { "{}" };
+        let key =
+            AccessCommand::Put { kind: AccessKind::Key, name: "1".to_owned(), value: scope.into(), replaces: None };
+        site.must(Action::Access(Box::new(key)));
+
+        site.must(Action::Gate { version: since::GRANTS });
+        site.must(put_queue("later"));
+        let written: Vec<String> = grants::all(&site.reader()).unwrap().iter().map(ToString::to_string).collect();
+        let expected =
+            if has_team { vec!["event * from * to namespace *", "queue open to namespace *"] } else { Vec::new() };
+        assert_eq!(written, expected);
+    }
+}
+
+#[test]
+fn list_of_a_team_has_its_jobs_from_before_and_after_the_index() {
+    let mut site = site();
+    for (number, namespace) in (1..).zip(["alpha", "beta", "alpha", "alpha", "beta", "gamma"]) {
+        if number == 4 {
+            site.must(Action::Gate { version: since::NAMESPACE_INDEX });
+        }
+        let mut submission = submission(number);
+        submission.spec.workflow.namespace = namespace.to_owned();
+        site.must(Action::Submit(Box::new(submission)));
+    }
+    check_consistency(&site.reader());
+
+    let filter = Filter { within_namespaces: vec!["alpha".to_owned(), "gamma".to_owned()], ..Filter::default() };
+    let mut found = Vec::new();
+    let mut below = None;
+    while found.is_empty() || below.is_some() {
+        let page = listing::list(&site.reader(), &filter, below, 1).unwrap();
+        found.extend(page.jobs.iter().map(|(id, ..)| *id));
+        below = page.next;
+    }
+    assert_eq!(found, [6, 4, 3, 1].map(job_id));
 }

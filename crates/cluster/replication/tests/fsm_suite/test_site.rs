@@ -464,4 +464,17 @@ pub(crate) fn check_consistency(reader: &impl StateRead) {
     let page = listing::list(reader, &listing::Filter::default(), None, all).unwrap();
     assert!(page.jobs.is_sorted_by(|(_, first, _), (_, second, _)| first.number() > second.number()));
     assert_eq!(page.jobs.len(), rows.len() + mirrors.len());
+    check_namespace_index(reader, &page);
+}
+
+/// The index by namespace has exactly the jobs in `page` that were created since it began.
+fn check_namespace_index(reader: &impl StateRead, page: &listing::Page) {
+    use fleet_store::state::tables::{JOBS_BY_NAMESPACE, LAST_UNINDEXED_JOB};
+    let has_index = jobs::site(reader).unwrap().gate >= fleet_store::since::NAMESPACE_INDEX;
+    let last_unindexed = reader.get(&LAST_UNINDEXED_JOB, &()).unwrap().unwrap_or_default().0;
+    let indexed = page.jobs.iter().filter(|(_, job, _)| has_index && job.number() > last_unindexed);
+    let mut expected: Vec<_> =
+        indexed.map(|(id, job, spec)| ((spec.workflow.namespace.clone(), job.number()), *id)).collect();
+    expected.sort_unstable();
+    assert_eq!(reader.scan(&JOBS_BY_NAMESPACE, &(), None, usize::MAX).unwrap(), expected);
 }

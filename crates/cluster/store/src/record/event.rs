@@ -5,6 +5,7 @@ use fleet_journal::cloud_event::CloudEvent;
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
+use crate::Error;
 
 /// A stored event. Its key is its place.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +29,8 @@ pub struct EventOrigin {
     pub kind: OriginKind,
     /// The id of the job, or the name of the trigger or client. Empty for alerts and for clients without a credential.
     pub name: String,
-    /// The namespace of the job, or of the trigger's workflow. Empty if there is none.
+    /// The namespace of the job, or of the trigger's workflow. Empty if there is none, or if the author of an `emit` may not
+    /// deploy to it.
     pub namespace: String,
 }
 
@@ -44,6 +46,8 @@ pub enum OriginKind {
     Job,
     /// A client.
     Client,
+    /// The task `emit` in a definition of a team. Clients see it as a job.
+    Team,
 }
 
 impl OriginKind {
@@ -52,7 +56,7 @@ impl OriginKind {
         match self {
             Self::Fleet => "fleet",
             Self::Trigger => "trigger",
-            Self::Job => "job",
+            Self::Job | Self::Team => "job",
             Self::Client => "client",
         }
     }
@@ -76,6 +80,18 @@ pub struct Envelope {
     /// Its creator, if the leader has named one. The state has the origins of other events in a table.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<EventOrigin>,
+}
+
+impl Envelope {
+    /// The origin in the `json` of an envelope.
+    ///
+    /// # Errors
+    /// If it is malformed.
+    pub fn origin_in(json: &[u8]) -> Result<Option<EventOrigin>, Error> {
+        let envelope: Self =
+            serde_json::from_slice(json).map_err(|error| Error::corrupt("event", error.to_string()))?;
+        Ok(envelope.origin)
+    }
 }
 
 /// The stored events: every place from the first to the last.

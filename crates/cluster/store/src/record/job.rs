@@ -157,6 +157,10 @@ const MANDATE_WORD: &str = "principal:";
 /// The same for the time limit of its cleanup.
 const CLEANUP_WORD: &str = "cleanup:";
 
+/// The position of a job in the order of submission at its site.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobNumber(pub u64);
+
 impl JobSpec {
     /// Whether the designer has started it. Such a job counts in no figure, and notifies nobody of its failure.
     pub fn is_test_run(&self) -> bool {

@@ -17,6 +17,25 @@ pub struct JobPrincipal {
     /// Whether the site trusted the author of the definition when it accepted the job. If not, the job gets secrets only
     /// while a trusted site has deployed the same definition.
     pub may_use_secrets: bool,
+    /// Whether the author of the definition had a scope. The specification stores it, because 0.5.0 reads only the other fields.
+    #[serde(skip)]
+    pub is_of_team: bool,
+}
+
+impl JobPrincipal {
+    /// The caller `name`, who runs a definition of `author`.
+    pub fn new(name: String, author: Author) -> Self {
+        Self { name, may_use_secrets: author.is_trusted, is_of_team: author.is_team }
+    }
+}
+
+/// Whoever has deployed a definition, or has submitted one that is not deployed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Author {
+    /// Whether it may deploy to the namespace of the definition, at a site that this one trusts.
+    pub is_trusted: bool,
+    /// Whether it is limited to namespaces or queues. Its jobs then reach only what names their namespace.
+    pub is_team: bool,
 }
 
 /// What a specification says about its principal.
@@ -42,12 +61,19 @@ impl Authorship {
         }
     }
 
+    /// The author of the definition, when the site accepted it.
+    pub fn author(&self) -> Author {
+        match self {
+            Self::Unrecorded => Author { is_trusted: true, is_team: false },
+            Self::Recorded(principal) => {
+                Author { is_trusted: principal.may_use_secrets, is_team: principal.is_of_team }
+            }
+        }
+    }
+
     /// Whether the definition gets secrets also if it is not deployed.
     pub fn may_use_secrets(&self) -> bool {
-        match self {
-            Self::Unrecorded => true,
-            Self::Recorded(principal) => principal.may_use_secrets,
-        }
+        self.author().is_trusted
     }
 }
 
@@ -72,6 +98,7 @@ enum LastFields {
     None,
     RetryOf(JobId),
     WithPrincipal { retry_of: Option<JobId>, principal: JobPrincipal },
+    OfTeam { retry_of: Option<JobId>, principal: JobPrincipal },
 }
 
 impl From<JobSpec> for StoredSpec {
@@ -81,6 +108,9 @@ impl From<JobSpec> for StoredSpec {
         let last = match (spec.retry_of, spec.principal) {
             (None, Authorship::Unrecorded) => LastFields::None,
             (Some(job), Authorship::Unrecorded) => LastFields::RetryOf(job),
+            (retry_of, Authorship::Recorded(principal)) if principal.is_of_team => {
+                LastFields::OfTeam { retry_of, principal }
+            }
             (retry_of, Authorship::Recorded(principal)) => LastFields::WithPrincipal { retry_of, principal },
         };
         Self { workflow, definition, interpreter, site, tags, capabilities, lost_max, finish_within_ms, last }
@@ -104,6 +134,9 @@ impl From<StoredSpec> for JobSpec {
             LastFields::None => (None, Authorship::Unrecorded),
             LastFields::RetryOf(job) => (Some(job), Authorship::Unrecorded),
             LastFields::WithPrincipal { retry_of, principal } => (retry_of, Authorship::Recorded(principal)),
+            LastFields::OfTeam { retry_of, principal } => {
+                (retry_of, Authorship::Recorded(JobPrincipal { is_of_team: true, ..principal }))
+            }
         };
         Self {
             workflow,
@@ -147,9 +180,12 @@ mod tests {
             spec.principal = Authorship::not_admitted();
             assert!(!postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap().principal.may_use_secrets());
 
-            spec.principal = Authorship::Recorded(JobPrincipal { name: "ann".into(), may_use_secrets: true });
-            assert_eq!(encoded(&spec), postcard::to_allocvec(&(&head, 2_u8, retry_of, "ann", true)).unwrap());
-            assert_eq!(postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap(), spec);
+            for (is_team, variant) in [(false, 2_u8), (true, 3)] {
+                spec.principal =
+                    Authorship::Recorded(JobPrincipal::new("ann".into(), Author { is_trusted: true, is_team }));
+                assert_eq!(encoded(&spec), postcard::to_allocvec(&(&head, variant, retry_of, "ann", true)).unwrap());
+                assert_eq!(postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap(), spec);
+            }
         }
     }
 }

@@ -14,6 +14,11 @@ use crate::{Error, since};
 /// The queue of jobs that name none. It exists without a row and has no rules, unless an operator sets some.
 pub const DEFAULT_QUEUE: &str = "default";
 
+/// Whether the queue `name` gets the jobs that name no queue, so that all teams use it.
+pub fn is_for_all_teams(name: &str) -> bool {
+    [DEFAULT_QUEUE, super::schedule::SCHEDULES_QUEUE].contains(&name)
+}
+
 /// A queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Queue {

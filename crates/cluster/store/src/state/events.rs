@@ -102,6 +102,20 @@ pub fn after(
     Ok(events)
 }
 
+/// The latest `limit` events of a type or of [`EVERY_TYPE`], newest first.
+pub fn latest(state: &impl StateRead, type_name: &str, limit: usize) -> Result<Vec<(u64, KeptEvent)>, Error> {
+    if type_name == EVERY_TYPE {
+        return state.range_back(&EVENTS, &0_u64, &u64::MAX, limit);
+    }
+    let mut events = Vec::new();
+    for ((_, place), ()) in
+        state.range_back(&EVENTS_BY_TYPE, &type_name.to_owned(), &(type_name.to_owned(), u64::MAX), limit)?
+    {
+        events.extend(state.get(&EVENTS, &place)?.map(|event| (place, event)));
+    }
+    Ok(events)
+}
+
 /// The origin of the event at `place`, if a job emitted it or the state machine created it, from command version 18 on.
 /// The contents of other events name their origins.
 pub fn origin(state: &impl StateRead, place: u64) -> Result<Option<EventOrigin>, Error> {

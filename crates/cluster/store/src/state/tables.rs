@@ -10,6 +10,7 @@ use crate::record::chain::{Chain, ChainLink, RequestReceipt, SentRequest};
 use crate::record::graph::{
     Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
 };
+use crate::record::job::JobNumber;
 use crate::record::job_times::JobTimes;
 use crate::record::poll::{PollPosition, PollProgress, PolledItem};
 use crate::record::queue::NoRetryStatuses;
@@ -274,6 +275,10 @@ pub const JOBLESS_BATCHES: StateTable<(Timestamp, JobId), ()> = StateTable::new(
 pub const BATCH_ROWS: StateTable<(JobId, u64), BatchRow> = StateTable::new(163, "batch_rows");
 /// The digests of the rows of each batch, by the first line of the request that brought them.
 pub const ROW_DIGESTS: StateTable<(JobId, u64), Numbered<RowDigests>> = StateTable::new(185, "row_digests");
+/// Jobs by (namespace, number), also those at other sites.
+pub const JOBS_BY_NAMESPACE: StateTable<(String, u64), JobId> = StateTable::new(186, "jobs_by_namespace");
+/// The number of the last job before that index began. A site that has always had the index has no row.
+pub const LAST_UNINDEXED_JOB: StateTable<(), JobNumber> = StateTable::new(187, "last_unindexed_job");
 /// The row that a job runs.
 pub const ROWS_OF_JOBS: StateTable<JobId, RowPlace> = StateTable::new(164, "rows_of_jobs");
 /// The statuses that a queue does not retry.
@@ -441,6 +446,10 @@ impl Record for Content {
 
 impl Record for Ending {
     const NAME: &'static str = "ending";
+}
+
+impl Record for JobNumber {
+    const NAME: &'static str = "number of a job";
 }
 
 impl Record for JobId {

@@ -13,6 +13,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{Content, Ending, JobState, PeerSite, Serial, Verdict};
 use fleet_store::state::{jobs, moves};
 
+use super::admission::Admission;
 use super::batch::has_definition;
 use super::incoming_blobs::IncomingBlobs;
 use super::server::read_state;
@@ -29,8 +30,7 @@ pub(super) struct BatchReceiver {
     /// All moves before this one are settled. If one arrives again, the source only needs the job's current state.
     pub(super) passed: Serial,
     pub(super) robots: Vec<RobotView>,
-    /// Why the source may send no jobs; `None` if it may.
-    pub(super) refusal: Option<String>,
+    pub(super) admission: Arc<Admission>,
     pub(super) definitions: BTreeMap<Digest, Content>,
 }
 
@@ -59,7 +59,7 @@ impl BatchReceiver {
         }
         let (mut remaining, mut proposed) = (Vec::new(), Vec::new());
         for check in join_all(check_known.into_iter().map(|request| self.check_move(request))).await {
-            match check {
+            match check? {
                 MoveCheck::Declined(number, why) => {
                     let verdict = Verdict::Declined(why);
                     proposed.push((number, Moving::Decide { source: self.source.clone(), number, verdict }));
@@ -150,15 +150,18 @@ impl BatchReceiver {
         Ok(here)
     }
 
-    async fn check_move(&self, Undecided { moved, is_new }: Undecided) -> MoveCheck {
-        let why = self.refusal.clone().or_else(|| rejection_reason(&moved.submission.spec, &self.robots));
-        if let Some(why) = why.filter(|_| is_new) {
-            return MoveCheck::Declined(moved.number, why);
+    async fn check_move(&self, Undecided { mut moved, is_new }: Undecided) -> Result<MoveCheck, Error> {
+        if is_new {
+            let spec = &mut moved.submission.spec;
+            let refusal = self.admission.check(&*self.group, &self.source.site, spec).await?;
+            if let Some(why) = refusal.or_else(|| rejection_reason(spec, &self.robots)) {
+                return Ok(MoveCheck::Declined(moved.number, why));
+            }
         }
-        match self.missing(&moved.submission.input).await {
+        Ok(match self.missing(&moved.submission.input).await {
             Some(digest) => MoveCheck::Needs(digest),
             None => MoveCheck::Ready(Box::new(moved)),
-        }
+        })
     }
 
     /// The definition of `moved` from the batch; `None` if its blob is missing.

@@ -4,6 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_store::record::JobPrincipal;
+use fleet_store::since;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, try_join4};
 use parking_lot::{Mutex, MutexGuard};
@@ -14,6 +16,7 @@ use fleet_replication::command::{Moving, Outcome};
 use fleet_store::record::{Payload, PeerSite, Serial};
 use fleet_store::state::{jobs, moves};
 
+use super::admission::{Admission, FindAuthor};
 use super::incoming_blobs::{BlobProgress, IncomingBlobs};
 use super::receiver::{BatchReceiver, may_accept};
 use super::wire::{BatchReply, CourierBatch, CourierRequest, CourierResponse, Part, decode, encode};
@@ -33,7 +36,7 @@ pub struct CourierServer {
     group: Arc<dyn Group>,
     sites: Arc<dyn Sites>,
     incoming_blobs: Arc<Mutex<IncomingBlobs>>,
-    rules: Arc<SiteRules>,
+    admission: Arc<Admission>,
 }
 
 impl fmt::Debug for CourierServer {
@@ -59,13 +62,13 @@ impl SiteServer for CourierServer {
 impl CourierServer {
     /// A server for `group`; `sites` provides the known sites.
     pub fn new(group: Arc<dyn Group>, sites: Arc<dyn Sites>) -> Self {
-        Self { group, sites, incoming_blobs: Arc::default(), rules: Arc::default() }
+        Self { group, sites, incoming_blobs: Arc::default(), admission: Arc::default() }
     }
 
-    /// The same with the site's `rules` for other sites.
+    /// The same with the site's `rules` for other sites. `find_author` knows the deployed workflows.
     #[must_use]
-    pub fn with_rules(self, rules: SiteRules) -> Self {
-        Self { rules: Arc::new(rules), ..self }
+    pub fn with_rules(self, rules: SiteRules, find_author: Arc<FindAuthor>) -> Self {
+        Self { admission: Arc::new(Admission { rules, find_author: Some(find_author) }), ..self }
     }
 
     fn incoming_blobs(&self) -> MutexGuard<'_, IncomingBlobs> {
@@ -92,7 +95,11 @@ impl CourierServer {
     /// Processes a batch of site `from` as far as possible.
     async fn process(&self, from: SiteName, mut batch: CourierBatch) -> Result<BatchReply, Error> {
         let (source, robots) = self.check(from, &batch)?;
-        batch.attach_principals(|named| self.rules.principal(&source.site, named))?;
+        let records_teams = read_state(jobs::site(&self.group.reader()?))?.gate >= since::GRANTS;
+        batch.attach_principals(|named| {
+            let named = named.map(|named| JobPrincipal { is_of_team: named.is_of_team && records_teams, ..named });
+            self.admission.rules.principal(&source.site, named)
+        })?;
         let passed = read_state(moves::peer(&self.group.reader()?, source.group))?.map(|peer| peer.passed);
         let receiver = BatchReceiver {
             group: Arc::clone(&self.group),
@@ -100,7 +107,7 @@ impl CourierServer {
             source: source.clone(),
             passed: passed.unwrap_or_default(),
             robots,
-            refusal: self.rules.refusal(&source.site),
+            admission: Arc::clone(&self.admission),
             definitions: batch.definitions.into_iter().collect(),
         };
         // These run concurrently, so that their proposals share few log entries. Only recalls come first: a source that

@@ -53,6 +53,8 @@ impl CourierBatch {
                 std::mem::replace(&mut submission.spec.principal, Authorship::Unrecorded)
             {
                 self.definitions.push((principal_key(submission.job), Content::Inline(encode(&principal)?)));
+                self.definitions
+                    .extend(principal.is_of_team.then(|| (team_key(submission.job), Content::inline("team"))));
             }
         }
         Ok(())
@@ -69,7 +71,9 @@ impl CourierBatch {
                 Content::Inline(bytes) if *digest == key => Some(decode(bytes)),
                 _ => None,
             });
-            submission.spec.principal = judge(named.transpose()?);
+            let key = team_key(submission.job);
+            let is_of_team = self.definitions.iter().any(|(digest, _)| *digest == key);
+            submission.spec.principal = judge(named.transpose()?.map(|named| JobPrincipal { is_of_team, ..named }));
         }
         Ok(())
     }
@@ -77,6 +81,11 @@ impl CourierBatch {
 
 fn principal_key(job: JobId) -> Digest {
     Digest::of(format!("principal of job {job}").as_bytes())
+}
+
+/// The key of the entry which says that the definition of `job` is that of a team.
+fn team_key(job: JobId) -> Digest {
+    Digest::of(format!("team of job {job}").as_bytes())
 }
 
 /// A job that moves.

@@ -79,11 +79,13 @@ impl Replica {
             // Otherwise a site could first take over the workflow of a third one, and then delete it.
             let has_all_signers =
                 known.is_none_or(|known| known.signers.iter().all(|site| head.signers.contains(site)));
+            // No signature covers the note of a team.
+            let has_same_author = known.is_none_or(|known| known.is_of_team == head.is_of_team);
             let is_allowed = match new {
                 Regard::Foreign => claim == Claim::Sound && !is_protected && (has_all_signers || rules.trusts(source)),
                 _ if rules.trusts(source) => true,
                 // A signature covers no stamp, so only a trusted site may bring back a deleted or replaced version.
-                Regard::Trusted => claim == Claim::Sound && (here.is_none() || is_protected),
+                Regard::Trusted => claim == Claim::Sound && (here.is_none() || (is_protected && has_same_author)),
                 Regard::Unsigned => claim == Claim::Sound && here.is_none() && !self.has_version(name),
                 // Sites that trust this one believe its deletions, so a site may delete only its own workflows.
                 Regard::Deleted => {

@@ -6,6 +6,8 @@ use fleet_protocol::check::Check;
 use fleet_protocol::scope::Scope;
 use fleet_site_access::read_failed;
 use fleet_store::record::{Authorship, JobState};
+use fleet_store::record::{Grantee, grant};
+use fleet_store::state::grants;
 use fleet_store::state::listing::{self, Filter, ROWS_PER_PAGE_MAX};
 use fleet_store::state::schedules;
 
@@ -45,6 +47,10 @@ impl Monitor {
             ..SiteRisks::default()
         };
         let (state, mut after) = (self.site.reader()?, None);
+        let to_all = Grantee::Namespace(grant::ALL.to_owned());
+        let grants = grants::all(&state).map_err(read_failed)?;
+        risks.open_grants = grants.iter().filter(|grant| grant.to == to_all).map(ToString::to_string).collect();
+
         loop {
             let page = schedules::list(&state, after.as_deref(), SCHEDULES_PER_READ).map_err(read_failed)?;
             let Some((last, _)) = page.last() else { break };

@@ -31,7 +31,7 @@ impl ConnectionKeeper {
     ) -> Result<OpenConnectionResponse, Error> {
         let state = self.site().current_reader().await?;
         let not_held = || Error::new(ErrorKind::PermissionDenied, "this robot does not hold the job");
-        let namespace = held(&state, job)?.filter(|held| held.holder == robot).ok_or_else(not_held)?.namespace;
+        let namespace = held(&state, job)?.filter(|held| held.holder == robot).ok_or_else(not_held)?.user.namespace;
         let name = format!("{namespace}/{}", request.name);
         check_name(&name, Vec::new())?;
 

@@ -1,28 +1,36 @@
 //! Names, namespaces, and who receives a value.
 
 use fleet_core::{NodeId, Timestamp};
-use fleet_secrets::rules::{HeldJob, VALUE_BYTES_MAX, check_name, check_use, check_value, namespaces, needs_refresh};
+use fleet_secrets::SecretUser;
+use fleet_secrets::rules::{HeldJob, VALUE_BYTES_MAX, check_name, check_value, namespaces, needs_refresh, user_at};
 
 fn names(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
 #[test]
-fn only_the_holder_of_a_job_in_scope_receives_a_value() {
-    let (robot, other) = (NodeId::generate(), NodeId::generate());
-    let job = HeldJob { holder: robot, namespace: "shop".to_owned() };
-    assert!(check_use(robot, Some(&job), &names(&["*"])).is_ok());
-    assert!(check_use(robot, Some(&job), &names(&["billing", "shop"])).is_ok());
-    assert!(check_use(robot, Some(&job), &names(&["shops"])).is_err());
-    assert!(check_use(robot, Some(&job), &[]).is_err());
-    assert!(check_use(other, Some(&job), &names(&["*"])).is_err());
-    assert!(check_use(robot, None, &names(&["*"])).is_err());
+fn only_the_holder_of_a_job_receives_a_value() {
+    let [robot, other] = [(); 2].map(|()| NodeId::generate());
+    let job = HeldJob { holder: robot, user: SecretUser { namespace: "shop".to_owned(), is_team: false } };
+    assert_eq!(user_at(robot, Some(job.clone())).unwrap().namespace, "shop");
+    assert!(user_at(other, Some(job)).is_err());
+    assert!(user_at(robot, None).is_err());
+}
+
+#[test]
+fn secret_without_namespaces_is_for_no_team() {
+    for is_team in [false, true] {
+        let user = SecretUser { namespace: "shop".to_owned(), is_team };
+        assert!(user.is_meant_by(&names(&["*"])) && user.is_meant_by(&names(&["billing", "shop"])));
+        assert!(!user.is_meant_by(&names(&["shops"])));
+        assert_eq!(user.is_meant_by(&[]), !is_team);
+    }
 }
 
 #[test]
 fn new_value_keeps_the_namespaces_unless_it_names_some() {
     let current = names(&["shop"]);
-    assert_eq!(namespaces(Vec::new(), None).unwrap(), ["*"]);
+    assert_eq!(namespaces(Vec::new(), None).unwrap(), [""; 0]);
     assert_eq!(namespaces(Vec::new(), Some(&current)).unwrap(), ["shop"]);
     assert_eq!(namespaces(names(&["*"]), Some(&current)).unwrap(), ["*"]);
     assert_eq!(namespaces(names(&["b", "a", "b"]), Some(&current)).unwrap(), ["a", "b"]);

@@ -183,7 +183,7 @@ impl FleetService {
             return Err(refused(format!("{} runs at site {site}", row.name)));
         }
         job.spec.principal =
-            Authorship::Recorded(JobPrincipal { name: plan.spec.principal_name(), may_use_secrets: row.is_trusted });
+            Authorship::Recorded(JobPrincipal::new(plan.spec.principal_name(), self.workflows.author(row)));
         Ok(Some(job).filter(|job| job.spec.definition != plan.spec.definition))
     }
 }

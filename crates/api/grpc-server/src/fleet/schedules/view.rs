@@ -37,6 +37,12 @@ impl FleetService {
         if message.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest) {
             message.follow_error = self.follow_error(&rows, &schedule.plan).await?;
         }
+        // The schedule of a trigger takes only the events of that trigger, and needs no grant for them.
+        if !message.of_trigger {
+            let types = schedule.awaited_types(fleet_site_access::gate(reader)?);
+            let withheld = Box::pin(self.withheld(reader, &schedule.plan.spec, &types, schedule.created_at));
+            message.withheld = withheld.await?.unwrap_or_default();
+        }
         Ok(message)
     }
 
@@ -119,6 +125,7 @@ impl FleetService {
             of_trigger: trigger.is_some_and(|trigger| trigger.schedule == Some(schedule.id)),
             newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
             follow_error: follow_error.unwrap_or_default(),
+            withheld: String::new(),
             last_job_id,
             last_result,
             plan: Some(v1::SchedulePlan { follow_latest, ..plan::message(&schedule.plan) }),

@@ -55,6 +55,7 @@ pub(super) fn job() -> v1::Job {
         continued_as: Vec::new(),
         current_job: Vec::new(),
         retry: None,
+        for_workers: false,
     }
 }
 
@@ -211,7 +212,8 @@ pub(super) fn deployed() -> v1::DeployedWorkflow {
 }
 
 pub(super) fn event() -> v1::KeptEvent {
-    let origin = Some(v1::EventOrigin { kind: text("trigger"), name: text("pay"), namespace: text("shop") });
+    let origin =
+        Some(v1::EventOrigin { kind: text("trigger"), name: text("pay"), namespace: text("shop"), of_team: false });
     v1::KeptEvent {
         origin,
         place: 8,
@@ -222,7 +224,7 @@ pub(super) fn event() -> v1::KeptEvent {
 }
 
 pub(super) fn subscription() -> v1::Subscription {
-    v1::Subscription { site: text("plant-07"), types: vec![text("paid")], read: Some(9) }
+    v1::Subscription { site: text("plant-07"), types: vec![text("paid")], read: Some(9), refusal: String::new() }
 }
 
 pub(super) fn outbox_job() -> v1::OutboxJob {

@@ -1,6 +1,6 @@
-//! The actions about the session, join tokens, policies and subscriptions.
+//! The actions about the session, join tokens, policies, grants and subscriptions.
 
-use fleet_operations::{events, policies, tokens, users};
+use fleet_operations::{events, grants, policies, tokens, users};
 use maud::html;
 use serde_json::json;
 
@@ -43,6 +43,14 @@ pub(super) const DELETE_POLICY: Action = Action {
     reversal: Reversal::Final("Jobs that wait because of this policy can start at once."),
     ..Action::new("policy_delete", &policies::DELETE, ["Delete", "Delete the policy", "The policy is deleted"])
 };
+pub(super) const ADD_GRANT: Action = Action {
+    fields: &["kind", "name", "from", "to", "toSite"],
+    ..Action::new("grant_add", &grants::ADD, ["Add a grant", "Add the grant", "The grant is added"])
+};
+pub(super) const DELETE_GRANT: Action = Action {
+    reversal: Reversal::Final("Jobs that need this grant fail or miss their events, unless another grant includes it."),
+    ..Action::new("grant_delete", &grants::DELETE, ["Delete", "Delete the grant", "The grant is deleted"])
+};
 pub(super) const SUBSCRIBE: Action = Action {
     fields: &["from", "types"],
     ..Action::new(
@@ -61,5 +69,14 @@ pub(super) const UNSUBSCRIBE: Action = Action {
         ["End", "End the subscription", "The subscription has ended"],
     )
 };
-pub(in crate::manage) const ACTIONS: &[Action] =
-    &[SIGN_OUT, CHANGE_PASSWORD, REVOKE_TOKEN, SET_POLICY, DELETE_POLICY, SUBSCRIBE, UNSUBSCRIBE];
+pub(in crate::manage) const ACTIONS: &[Action] = &[
+    SIGN_OUT,
+    CHANGE_PASSWORD,
+    REVOKE_TOKEN,
+    SET_POLICY,
+    DELETE_POLICY,
+    ADD_GRANT,
+    DELETE_GRANT,
+    SUBSCRIBE,
+    UNSUBSCRIBE,
+];

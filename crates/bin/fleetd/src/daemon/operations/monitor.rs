@@ -37,7 +37,7 @@ pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
     let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
     let risks = NodeRisks {
         has_robot_user: settings.robot_user.is_some(),
-        trusts_sites: settings.trusts_sites,
+        obeys_branches: settings.trusts_sites && parts.site_rules.admits_branches(),
         trusts_all: parts.site_rules.trusted == SiteSet::All,
         admits_all: parts.site_rules.admitted == SiteSet::All,
         ..NodeRisks::default()

@@ -81,8 +81,5 @@ pub(in crate::daemon) fn sources(
 
 /// Decides which jobs get secrets from the robot.
 pub(in crate::daemon) fn guard(site: &Site, workflows: Workflows) -> Arc<dyn SecretGuard> {
-    Arc::new(AuthorGuard::new(site.clone(), move |spec| {
-        let workflows = workflows.clone();
-        async move { Ok(workflows.awaited_deployment(&spec).await?.is_some_and(|row| row.is_trusted)) }.boxed()
-    }))
+    Arc::new(AuthorGuard::new(site.clone(), move |spec| workflows.clone().awaited_author(spec).boxed()))
 }

@@ -77,6 +77,10 @@ impl Areas for OtherAreas {
         self.secrets.changed_at(namespace, name)
     }
 
+    fn check_team_secret(&self, namespace: &str, name: &str) -> Result<(), Error> {
+        self.secrets.check_team(namespace, name)
+    }
+
     fn secret(&self, namespace: &str, name: &str) -> Result<String, Error> {
         self.secrets.open_for_service(namespace, name)
     }

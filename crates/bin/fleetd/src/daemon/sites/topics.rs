@@ -20,7 +20,10 @@ pub(crate) fn start(parts: &Parts, runtime: &Handle) -> [JoinHandle<()>; 4] {
     let links: Arc<dyn Sites> = Arc::new(parts.sites.clone());
     let catalog = parts.catalogs.clone();
     let notes = Notes::new(parts.site.clone(), parts.identity.first_site().clone());
-    parts.sites.serve(SiteTopic::Courier, Arc::new(parts.node.courier_server().with_rules(parts.site_rules.clone())));
+    let workflows = parts.workflows.clone();
+    let courier = (parts.node.courier_server())
+        .with_rules(parts.site_rules.clone(), Arc::new(move |spec| Box::pin(workflows.clone().awaited_author(spec))));
+    parts.sites.serve(SiteTopic::Courier, Arc::new(courier));
     parts.sites.serve(SiteTopic::Catalog, Arc::new(catalog.clone()));
     let authorities = Authorities::new(parts.site.clone(), parts.trust.clone(), parts.identity.first_site().clone());
     let strangers = Strangers::new(parts.site.clone(), parts.identity.first_site().clone());

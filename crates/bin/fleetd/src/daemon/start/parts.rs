@@ -337,7 +337,8 @@ pub(crate) fn site_rules(settings: &Settings, identity: &Identity) -> SiteRules 
     let first = identity.first_site().clone();
     let default = || if identity.dev { SiteSet::All } else { SiteSet::Only([first.clone()].into()) };
     let trusted = settings.trusted_sites.clone().unwrap_or_else(default);
-    SiteRules { own: identity.site.clone(), first, trusted, admitted: settings.admitted_sites.clone() }
+    let admitted = settings.admitted_sites.clone().unwrap_or_else(default);
+    SiteRules { own: identity.site.clone(), first, trusted, admitted }
 }
 
 pub(crate) fn peers(tls: &Tls, runtime: &Handle) -> Peers {

@@ -78,7 +78,8 @@ pub(crate) fn workflows(
     let port = CatalogPort::new(site.clone(), identity.site.clone(), membership.clone());
     let freshness = Freshness::new(catalog.clone(), Arc::new(port));
     let intake = Intake::new(identity.site.clone(), interpreter.clone());
-    Workflows::new(freshness, intake)
+    let group = site.group().clone();
+    Workflows::new(freshness, intake, move || group.check_gate(fleet_store::since::GRANTS).is_ok())
 }
 
 /// Synchronizes the copy with those of the site's other nodes.

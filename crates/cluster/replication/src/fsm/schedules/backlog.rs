@@ -208,12 +208,8 @@ pub(super) fn check_at_most(scope: &Scope<'_, '_>, name: &str, count: u64) -> Re
     }
 }
 
-/// Refuses an event of this type if a schedule that may receive it is full. Without a `trigger`, it is for the whole site.
-pub(in crate::fsm) fn check_readers(
-    scope: &Scope<'_, '_>,
-    type_name: &str,
-    trigger: Option<&EventOrigin>,
-) -> Result<(), Halt> {
+/// Refuses an event of this type if a schedule that may receive it is full.
+pub(in crate::fsm) fn check_readers(scope: &Scope<'_, '_>, type_name: &str, origin: &EventOrigin) -> Result<(), Halt> {
     for (name, Numbered(backlog)) in all(scope)? {
         if !backlog.is_full() {
             continue;
@@ -225,8 +221,8 @@ pub(in crate::fsm) fn check_readers(
             continue;
         }
 
-        let is_own = trigger.is_some_and(|trigger| trigger.name == name);
-        if is_own || Reach::of(&schedule.plan.spec).receives(scope.transaction, trigger)? {
+        let is_own = origin.name == name;
+        if is_own || Reach::of(&schedule.plan.spec).receives(scope.transaction, type_name, Some(origin))? {
             return Err(Refusal::BacklogFull(backlog.count).into());
         }
     }

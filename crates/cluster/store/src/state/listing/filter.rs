@@ -48,6 +48,10 @@ pub struct Filter {
     pub is_unresolved: bool,
     /// With `is_unresolved`: also discarded jobs that still have their references.
     pub with_discarded: bool,
+    /// Only jobs in these namespaces, the scope of the caller. Empty means all.
+    pub within_namespaces: Vec<String>,
+    /// Only jobs in these queues, the scope of the caller. Empty means all.
+    pub within_queues: Vec<String>,
 }
 
 impl Filter {
@@ -58,7 +62,13 @@ impl Filter {
         })
     }
 
-    fn has_any_state(&self) -> bool {
+    /// The queues of which a matching job is in one; `None` if it may be in the default queue, which has no index.
+    pub(super) fn indexed_queues(&self) -> Option<&[String]> {
+        let queues = self.queue.as_ref().map_or(self.within_queues.as_slice(), std::slice::from_ref);
+        (!is_within(queues, DEFAULT_QUEUE)).then_some(queues)
+    }
+
+    pub(super) fn has_any_state(&self) -> bool {
         self.states.is_empty() && !self.awaits_approval
     }
 
@@ -129,18 +139,21 @@ impl Filter {
     }
 
     fn wants_terms(&self, state: &impl StateRead, id: JobId) -> Result<bool, Error> {
-        if self.queue.is_none() && self.schedule.is_none() {
+        if self.queue.is_none() && self.schedule.is_none() && self.within_queues.is_empty() {
             return Ok(true);
         }
         let terms = queues::terms(state, id)?;
         let queue = terms.as_ref().map_or(DEFAULT_QUEUE, |terms| terms.queue.as_str());
         let schedule = terms.as_ref().and_then(|terms| terms.schedule.as_ref()).map(|by| by.schedule.as_str());
         Ok(self.queue.as_deref().is_none_or(|wanted| wanted == queue)
+            && is_within(&self.within_queues, queue)
             && self.schedule.as_deref().is_none_or(|wanted| Some(wanted) == schedule))
     }
 
     fn wants_spec(&self, spec: &JobSpec) -> bool {
-        if !self.tags.iter().all(|tag| spec.tags.contains(tag)) {
+        if !is_within(&self.within_namespaces, &spec.workflow.namespace)
+            || !self.tags.iter().all(|tag| spec.tags.contains(tag))
+        {
             return false;
         }
         let Some(wanted) = &self.workflow else {
@@ -170,6 +183,10 @@ impl Filter {
             || queues::item(state, id)?.is_some_and(|item| item_has(item.as_slice(), wanted))
             || batches::origin_of(state, id)?.is_some_and(|(_, file)| has(&file)))
     }
+}
+
+fn is_within(names: &[String], name: &str) -> bool {
+    names.is_empty() || names.iter().any(|one| one == name)
 }
 
 /// Whether a value in `json` has `wanted`. Most items need not be parsed to deny that.

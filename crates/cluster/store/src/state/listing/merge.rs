@@ -1,14 +1,17 @@
 //! Merges several runs of the indexes by the number of the job, greatest first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::JobId;
 use fleet_core::limits::PRIORITY_MAX;
 
 use super::{Filter, ROWS_PER_PAGE_MAX, listed};
-use crate::record::{DEFAULT_QUEUE, JobState};
+use crate::record::JobState;
+use crate::since;
 use crate::state::index::rank_of_priority;
+use crate::state::jobs;
 use crate::state::tables::{JOB_SPECS, JOBS_BY_STATE, MIRRORS_BY_STATE, NAMESPACE_REFERENCES, REFERENCES};
+use crate::state::tables::{JOBS_BY_NAMESPACE, LAST_UNINDEXED_JOB};
 use crate::state::{queues, schedules};
 use crate::{Error, StateRead, StateTable};
 
@@ -38,6 +41,8 @@ enum Rows {
     Elsewhere(u8),
     /// Jobs of a queue with this state.
     Queue(String, JobState),
+    /// Jobs of a namespace, in any state.
+    Namespace(String),
     /// A few jobs that were all fetched at the start.
     Fetched,
 }
@@ -52,8 +57,21 @@ impl Merge {
             let run = Run { rows: Rows::Fetched, below: 0, waiting: fetched.len() };
             return Ok(Self { fetched, runs: vec![run] });
         }
+
+        let mut runs = Vec::new();
+        let mut unindexed_below = below;
+        if let Some(last_unindexed) = namespace_index(state, filter)? {
+            let namespaces: BTreeSet<&String> = filter.within_namespaces.iter().collect();
+            runs.extend(namespaces.into_iter().map(|name| Run {
+                rows: Rows::Namespace(name.clone()),
+                below,
+                waiting: 0,
+            }));
+            unindexed_below = below.min(last_unindexed + 1);
+        }
         let rows = filter.reach().flat_map(|wanted| rows_of(filter, wanted));
-        let runs = rows.map(|rows| Run { rows, below, waiting: 0 }).collect();
+        runs.extend(rows.map(|rows| Run { rows, below: unindexed_below, waiting: 0 }));
+
         let mut merge = Self { fetched: BTreeMap::new(), runs };
         for run in 0..merge.runs.len() {
             merge.fetch(state, run)?;
@@ -79,6 +97,10 @@ impl Merge {
             Rows::Here(number, rank) => by_state(state, &JOBS_BY_STATE, (*number, *rank), run.below)?,
             Rows::Elsewhere(number) => by_state(state, &MIRRORS_BY_STATE, (*number, 0), run.below)?,
             Rows::Queue(queue, wanted) => queues::jobs_in(state, queue, *wanted, Some(run.below), ROWS_PER_FETCH)?,
+            Rows::Namespace(name) => {
+                let rows = state.range_back(&JOBS_BY_NAMESPACE, name, &(name.clone(), run.below), ROWS_PER_FETCH)?;
+                rows.into_iter().map(|((_, number), job)| (number, job)).collect()
+            }
             Rows::Fetched => Vec::new(),
         };
         run.waiting = rows.len();
@@ -86,6 +108,32 @@ impl Merge {
         self.fetched.extend(rows.into_iter().map(|(number, job)| (number, (job, index))));
         Ok(())
     }
+}
+
+/// The number of the last job that the index by namespace lacks, if `filter` should use that index. Otherwise the jobs of other
+/// teams could fill a page. The other indexes are better if a page can read all their candidates.
+fn namespace_index(state: &impl StateRead, filter: &Filter) -> Result<Option<u64>, Error> {
+    if filter.within_namespaces.is_empty() {
+        return Ok(None);
+    }
+    let site = jobs::site(state)?;
+    let mut candidates = 0;
+    match filter.indexed_queues() {
+        Some(queues) => {
+            for queue in queues {
+                let counters = queues::counters(state, queue)?;
+                candidates += filter.reach().map(|wanted| counters.jobs[usize::from(wanted.number())]).sum::<u64>();
+            }
+        }
+        // The counters omit the jobs at other sites.
+        None if filter.has_any_state() => candidates = u64::MAX,
+        None => candidates = filter.reach().map(|wanted| site.counters.jobs_in(wanted)).sum(),
+    }
+
+    if site.gate < since::NAMESPACE_INDEX || candidates <= ROWS_PER_PAGE_MAX as u64 {
+        return Ok(None);
+    }
+    Ok(Some(state.get(&LAST_UNINDEXED_JOB, &())?.unwrap_or_default().0))
 }
 
 /// The newest jobs below the number `below` in one state and rank.
@@ -102,8 +150,9 @@ fn by_state(
 /// The runs with the jobs in the state `wanted`. Queued jobs have one for each priority.
 fn rows_of(filter: &Filter, wanted: JobState) -> Vec<Rows> {
     // The index by queue has only jobs with terms. Others are in the default queue.
-    if let Some(queue) = filter.queue.as_ref().filter(|queue| *queue != DEFAULT_QUEUE) {
-        return vec![Rows::Queue(queue.clone(), wanted)];
+    if let Some(queues) = filter.indexed_queues() {
+        let queues: BTreeSet<&String> = queues.iter().collect();
+        return queues.into_iter().map(|queue| Rows::Queue(queue.clone(), wanted)).collect();
     }
     let number = wanted.number();
     let mut rows: Vec<Rows> = match wanted {

@@ -143,7 +143,7 @@ async fn receivable(group: &dyn Group, name: &str, schedule: &Schedule, page: St
             } else {
                 has_foreign = true;
             }
-        } else if !is_caused && reach.receives(&group.reader()?, origin.as_ref()).map_err(failed)? {
+        } else if !is_caused && reach.receives(&group.reader()?, &kept.type_name, origin.as_ref()).map_err(failed)? {
             events.push((place, event));
         }
     }
