@@ -24,7 +24,7 @@ jobs:
     timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
     # The scripts need Debian and root.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # Chaos and podman create namespaces and mounts. `--init` reaps the children of killed nodes.
       options: --privileged --init
       # Chaos creates loop devices, which appear only in the host's `/dev`.
@@ -40,10 +40,9 @@ jobs:
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install pip
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-pip
-      # Debian 12 has Node.js 18, which is too old for Playwright and ESLint.
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -84,7 +83,7 @@ jobs:
           python-version: '3.12'
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: Swatinem/rust-cache@v2
       - run: cargo build --locked --bin fleetd --bin fleetctl --bin fleet-tools --features fleet-tools/full
       - run: cargo test --locked -p fleet-os --test system

@@ -131,7 +131,7 @@ async fn closed_loop(
 ) -> Vec<Duration> {
     let mut times = Vec::new();
     while deadline.is_none_or(|deadline| Instant::now() < deadline)
-        && left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+        && left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
     {
         let call = Instant::now();
         client.submit(as_new_job(&request)).await.expect("accepted");

@@ -82,7 +82,7 @@ fn pack(build: &Path, modules: &Path) -> PathBuf {
 }
 
 #[test]
-#[ignore = "slow: compiles the package; needs Node.js 22 and TypeScript"]
+#[ignore = "slow: compiles the package; needs Node.js 26 and TypeScript"]
 fn npm_archive_runs_the_example_and_has_types() {
     let modules = folder_with("typescript and @types/node", "FLEET_PACKAGING_NODE_DIR").join("node_modules");
     let (build, project) = (tempfile::tempdir().unwrap(), project(Language::TypeScript));

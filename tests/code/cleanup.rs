@@ -220,6 +220,6 @@ async fn cancelled_jobs_clean_up(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 26"]
     cancelled_jobs_clean_up
 }

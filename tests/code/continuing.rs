@@ -142,6 +142,6 @@ async fn each_intended_payment_is_made_once(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 26"]
     each_intended_payment_is_made_once
 }

@@ -94,7 +94,7 @@ async fn failures_are_explained_and_continued(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 26"]
     failures_are_explained_and_continued
 }
 
@@ -107,6 +107,6 @@ async fn code_waits_for_a_robot_that_allows_it(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "needs Python 3.11 and Node.js 26"]
     code_waits_for_a_robot_that_allows_it
 }

@@ -23,6 +23,6 @@ async fn readme_works(reader: &Reader) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "needs Python 3.11 and Node.js 26"]
     guide_works_as_printed
 }

@@ -72,6 +72,6 @@ async fn secrets_schedules_triggers_and_tasks_work(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "needs Python 3.11 and Node.js 26"]
     secrets_schedules_triggers_and_tasks_work
 }

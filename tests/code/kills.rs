@@ -168,7 +168,7 @@ async fn kill_repeats_only_running_steps(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: kills nodes; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: kills nodes; needs Python 3.11 and Node.js 26"]
     kill_repeats_only_running_steps
 }
 
@@ -192,6 +192,6 @@ async fn job_survives_a_kill_at_every_step(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: kills nine nodes; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: kills nine nodes; needs Python 3.11 and Node.js 26"]
     job_survives_a_kill_at_every_step
 }

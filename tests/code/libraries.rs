@@ -95,7 +95,7 @@ async fn libraries_are_installed_once_per_robot(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11, pip and Node.js 22"]
+    #[ignore = "needs Python 3.11, pip and Node.js 26"]
     libraries_are_installed_once_per_robot
 }
 
@@ -105,7 +105,7 @@ const IMAGE: &str = "localhost/interpreter:1";
 fn import_image(engine: &Engine, language: Language) {
     let (interpreter, standard_library) = match language {
         Language::Python => ("/usr/bin/python3".into(), Some("/usr/lib/python3.11")),
-        Language::TypeScript => (folder_with("Node.js 22", "FLEET_NODE_DIR").join("node"), None),
+        Language::TypeScript => (folder_with("Node.js 26", "FLEET_NODE_DIR").join("node"), None),
     };
     let folder = engine.folder.path();
     write(&folder.join("origin"), "the image");

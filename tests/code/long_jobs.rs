@@ -71,6 +71,6 @@ async fn cart_outlives_its_jobs(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "needs Python 3.11 and Node.js 26"]
     cart_outlives_its_jobs
 }

@@ -49,7 +49,7 @@ fn python_package_passes_its_own_tests() {
 }
 
 #[test]
-#[ignore = "needs Node.js 22 and the packages of .ci/install"]
+#[ignore = "needs Node.js 26 and the packages of .ci/install"]
 fn typescript_package_passes_its_own_tests() {
     let arguments = ["--test", "--test-reporter=tap", "tests/**/*.test.ts"];
     let report = run_own_tests(Language::TypeScript, "node", &arguments).stdout;

@@ -64,6 +64,6 @@ async fn processes_are_reused_and_replaced(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 26"]
     processes_are_reused_and_replaced
 }

@@ -10,7 +10,7 @@ use crate::operator::needs::folder_with;
 
 /// The `PATH` with both interpreters. It names the real Python, because a version manager's wrapper slows every job.
 pub(crate) static PATH: LazyLock<String> = LazyLock::new(|| {
-    let node = folder_with("Node.js 22", "FLEET_NODE_DIR");
+    let node = folder_with("Node.js 26", "FLEET_NODE_DIR");
     let python =
         succeed(Command::new("python3").args(["-c", "import os, sys; print(os.path.dirname(sys.executable))"]));
     format!("{}:{}:{}", node.display(), python.stdout.trim(), std::env::var("PATH").expect("it is set"))

@@ -32,6 +32,6 @@ async fn no_event_is_overtaken_or_lost(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "needs Python 3.11 and Node.js 22"]
+    #[ignore = "needs Python 3.11 and Node.js 26"]
     no_event_is_overtaken_or_lost
 }

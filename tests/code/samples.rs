@@ -186,6 +186,6 @@ async fn samples_survive_a_kill_at_every_step(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: kills the node at each step of ten samples; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: kills the node at each step of ten samples; needs Python 3.11 and Node.js 26"]
     samples_survive_a_kill_at_every_step
 }

@@ -53,6 +53,6 @@ async fn parked_job_finishes_on_its_own_code(language: Language) {
 }
 
 in_each_language! {
-    #[ignore = "slow: deploys several versions; needs Python 3.11 and Node.js 22"]
+    #[ignore = "slow: deploys several versions; needs Python 3.11 and Node.js 26"]
     parked_job_finishes_on_its_own_code
 }

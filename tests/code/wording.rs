@@ -29,7 +29,7 @@ async fn deployed(name: &str) -> CodeFleet {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Python 3.11 and Node.js 22"]
+#[ignore = "needs Python 3.11 and Node.js 26"]
 async fn conflict_with_a_sibling_suggests_a_selection() {
     let fleet = deployed("sibling").await;
     fleet.edit("pair", "1.0.0", "1.0.1");
@@ -41,7 +41,7 @@ async fn conflict_with_a_sibling_suggests_a_selection() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Python 3.11 and Node.js 22"]
+#[ignore = "needs Python 3.11 and Node.js 26"]
 async fn page_of_logs_names_no_turn() {
     let fleet = deployed("turn").await;
     fleet.error(&fleet.submit("test/first", &json!({}), &[]).await).await;

@@ -89,8 +89,8 @@ async fn node_waits_beside_an_older_one_and_can_go_back() {
 async fn node_stops_when_an_older_one_starts_later() {
     let old = below_floor();
     let mut cluster = Run::start(&old, 3).await.cluster;
-    for index in 0..3 {
-        cluster.nodes[index].kill();
+    for node in &mut cluster.nodes[..3] {
+        node.kill();
     }
 
     start(&mut cluster, 2, &binary("fleetd"));

@@ -105,8 +105,8 @@ fn walk_with(mut world: World, mut random: Random, choose: fn(&World, &mut Rando
 
 /// All faults have ended: within 15 seconds the job must be held by one active robot in the session of its claim.
 fn heal(mut world: World) -> Finding {
-    for index in 0..3 {
-        world.voters[index].is_cut = false;
+    for voter in &mut world.voters {
+        voter.is_cut = false;
     }
     for index in 0..2 {
         world.step(Step::ContinueRobot(index));
@@ -275,16 +275,15 @@ fn successors(world: &World) -> Vec<Step> {
     for index in 0..world.network.len().min(4) {
         steps.extend([Step::Deliver(index), Step::Repeat(index)]);
     }
-    for voter in 0..3 {
+    for (voter, state) in world.voters.iter().enumerate() {
         steps.push(Step::Elect(voter));
-        if world.voters[voter].leader.is_some() {
+        if state.leader.is_some() {
             steps.extend([Step::Commit(voter), Step::Confirm(voter), Step::AskTakeover(voter), Step::Drain(voter)]);
             steps.extend([Step::RestartVoter(voter), Step::Dispatch(voter, 0), Step::Dispatch(voter, 1)]);
         }
     }
-    for robot in 0..2 {
-        let is_up = world.robots[robot].is_up;
-        steps.push(if is_up { Step::KillRobot(robot) } else { Step::StartRobot(robot) });
+    for (robot, state) in world.robots.iter().enumerate() {
+        steps.push(if state.is_up { Step::KillRobot(robot) } else { Step::StartRobot(robot) });
     }
     steps
 }

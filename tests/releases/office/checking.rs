@@ -187,7 +187,7 @@ fn office_of_every_release_opens_and_works() {
 }
 
 #[test]
-#[ignore = "needs Python 3.11 and Node.js 22"]
+#[ignore = "needs Python 3.11 and Node.js 26"]
 fn code_jobs_of_every_release_and_backup_continue() {
     let mut releases = releases_with_an_office();
     releases.retain(|release| release != workshop::RELEASE_WITHOUT);

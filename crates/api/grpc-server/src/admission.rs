@@ -283,7 +283,7 @@ pub(crate) fn certificate_row(issued: &Issued) -> NodeCertificate {
 
 fn encode_chain(issued: &Issued) -> Result<Payload, Error> {
     let chain: Vec<&[u8]> = issued.chain.iter().map(AsRef::as_ref).collect();
-    let bytes = postcard::to_stdvec(&chain)
+    let bytes = postcard::to_vec(&chain)
         .map_err(|source| Error::new(ErrorKind::Internal, "keep a certificate chain").with_source(source))?;
     Ok(bytes.into())
 }

@@ -14,7 +14,7 @@ use axum::routing::get;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::Declaration;
 use futures_util::future::BoxFuture;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value};
 
 use crate::address::Address;
@@ -65,7 +65,7 @@ pub(crate) struct Action {
 }
 
 /// Describes what an action would do with an input.
-pub(crate) type Preview = for<'a> fn(&'a Visit, Result<Map<String, Value>, Error>) -> BoxFuture<'a, Markup>;
+pub(crate) type Preview = for<'a> fn(&'a Visit, Result<Map<String, Value>, Error>) -> BoxFuture<'a, Html>;
 
 /// Operations without a parameter for the site that have the same effect whichever site is selected.
 const FOR_ANY_SITE: [&str; 7] =
@@ -142,21 +142,21 @@ impl Action {
     }
 
     /// A button for the object that `fixed` names; nothing if the visitor may not use it.
-    pub(crate) fn button(&self, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Markup {
+    pub(crate) fn button(&self, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Html {
         self.labelled(visit, self.label, fixed, look)
     }
 
     /// The same with another text.
-    pub(crate) fn labelled(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look) -> Markup {
+    pub(crate) fn labelled(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look) -> Html {
         self.render(visit, label, fixed, look, !self.fields.is_empty() || matches!(self.reversal, Reversal::Final(_)))
     }
 
     /// A button that always asks first.
-    pub(crate) fn asking_button(&self, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Markup {
+    pub(crate) fn asking_button(&self, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Html {
         self.render(visit, self.label, fixed, look, true)
     }
 
-    fn render(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look, asks: bool) -> Markup {
+    fn render(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look, asks: bool) -> Html {
         let address = visit.to("/ui/do").below(self.id).with(BACK, visit.here());
         let address = fixed.iter().fold(address, |address, (name, value)| address.and(name, value));
         let class = look.class();
@@ -181,7 +181,7 @@ fn find(id: &str) -> Option<&'static Action> {
 }
 
 /// A button for an action of another page.
-pub(crate) fn button_of(id: &str, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Markup {
+pub(crate) fn button_of(id: &str, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Html {
     find(id).map(|action| action.button(visit, fixed, look)).unwrap_or_default()
 }
 
@@ -196,7 +196,7 @@ fn fixed(address: &Address) -> Vec<(&str, &str)> {
 }
 
 /// The toast about the action that has led to this page.
-pub(crate) fn toast(visit: &Visit) -> Markup {
+pub(crate) fn toast(visit: &Visit) -> Html {
     let done = Address::new(visit.done());
     let Some(action) = find(done.path()) else { return html! {} };
     let fixed = fixed(&done);

@@ -32,7 +32,7 @@ mod users;
 mod variables;
 
 use fleet_operations::workflows::without_version;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::Action;
@@ -124,18 +124,18 @@ fn workflow_field(purpose: &str) -> Value {
 }
 
 /// A link to the page of `workflow`, which may have a version; nothing if it is empty.
-fn workflow_link(visit: &Visit, workflow: &str) -> Markup {
+fn workflow_link(visit: &Visit, workflow: &str) -> Html {
     let address = workflow::address(visit, without_version(workflow));
     html! { @if !workflow.is_empty() { a href=(address) { (text::name(workflow)) } } }
 }
 
 /// A duration; nothing if it is missing or 0.
-fn milliseconds_or_nothing(ms: impl Into<Option<u64>>) -> Markup {
+fn milliseconds_or_nothing(ms: impl Into<Option<u64>>) -> Html {
     html! { @if let Some(ms) = ms.into().filter(|ms| *ms > 0) { (time::took(ms)) } }
 }
 
 /// A card with the latest jobs whose `condition` has `value`; nothing if the visitor may not read them.
-async fn latest_jobs(visit: &Visit, condition: &str, value: &str) -> Markup {
+async fn latest_jobs(visit: &Visit, condition: &str, value: &str) -> Html {
     let Ok(conditions) = fleet_operations::parse(json!({ condition: value })) else { return html! {} };
     let Some(found) = jobs::latest(visit, conditions, LATEST_JOBS as u32).await else { return html! {} };
     let table = jobs::table(visit).brief().empty(html! { p.quiet { "It has no recent jobs." } });
@@ -156,7 +156,7 @@ fn only_here(visit: &Visit, title: &str) -> Option<Page> {
 }
 
 /// A secret that no page shows again.
-fn shown_once(secret: &str) -> Markup {
+fn shown_once(secret: &str) -> Html {
     html! { (parts::copyable(secret)) p { strong { "Copy it now." } " It is not shown again." } }
 }
 

@@ -8,7 +8,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use fleet_core::{Error, ErrorKind};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use self::markdown::Rendered;
 use self::search::{Found, Hit};
@@ -39,7 +39,7 @@ pub(crate) fn address_of(page: &str) -> String {
 }
 
 /// The field for a search in the manual.
-pub(crate) fn search_form(words: &str) -> Markup {
+pub(crate) fn search_form(words: &str) -> Html {
     html! {
         form.buttons action=(SEARCH) role="search" {
             input type="search" name="q" value=(words) placeholder="Search the manual" aria-label="Search the manual";
@@ -78,7 +78,7 @@ fn media_type(path: &str, content: &[u8]) -> &'static str {
     }
 }
 
-fn heading(title: &str, words: &str) -> Markup {
+fn heading(title: &str, words: &str) -> Html {
     parts::heading(title, html! {}, html! { a.button href=(CONTENTS) { "Contents" } (search_form(words)) })
 }
 
@@ -92,7 +92,7 @@ fn page(rendered: &Rendered) -> Page {
                     @for section in listed { a href={ "#" (section.id) } { (section.title) } }
                 }
             }
-            (PreEscaped(&rendered.html))
+            (Html::from_already_escaped(rendered.html.clone()))
         }
     };
     Page::new(rendered.title(), content)

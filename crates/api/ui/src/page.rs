@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::Caller;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::parts::{notice, text};
 use crate::visit::Visit;
@@ -25,7 +25,7 @@ pub(crate) type Routes = Router<Caller>;
 /// The content of a page.
 pub(crate) struct Page {
     title: String,
-    content: Markup,
+    content: Html,
     status: StatusCode,
     /// The stream whose events make the page read itself again.
     stream: Option<String>,
@@ -35,7 +35,7 @@ pub(crate) struct Page {
 
 impl Page {
     /// `title` is for the browser's tab. `content` begins with [`heading`](crate::parts::heading).
-    pub(crate) fn new(title: impl Into<String>, content: Markup) -> Self {
+    pub(crate) fn new(title: impl Into<String>, content: Html) -> Self {
         Self {
             title: title.into(),
             content,
@@ -89,7 +89,7 @@ impl Page {
         if error.kind.is_retryable() { page.following(None, 3_000) } else { page }
     }
 
-    fn document(&self, visit: &Visit, navigation: Markup, banner: Markup) -> Markup {
+    fn document(&self, visit: &Visit, navigation: Html, banner: Html) -> Html {
         html! {
             (DOCTYPE)
             html lang="en" {

@@ -15,22 +15,27 @@ pub(crate) mod text;
 pub(crate) mod time;
 pub(crate) mod timeline;
 
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 use crate::address::Address;
 
 /// The top of a page. The title is the answer to the visitor's question, if the page has one.
-pub(crate) fn heading(title: &str, details: Markup, buttons: Markup) -> Markup {
+pub(crate) fn heading(title: &str, details: Html, buttons: Html) -> Html {
     html! { header { h1 { (text::name(title)) } (details) div.buttons.end { (buttons) } } }
 }
 
 /// A card with a title.
-pub(crate) fn sheet(title: &str, content: Markup) -> Markup {
+pub(crate) fn sheet(title: &str, content: Html) -> Html {
     html! { section.sheet { h2 { (title) } (content) } }
 }
 
+/// Whether `part` shows nothing.
+pub(crate) fn is_empty(part: &Html) -> bool {
+    part.clone().into_string().is_empty()
+}
+
 /// Links to the views of a page: label, address, and whether it is the current one.
-pub(crate) fn tabs<Label: Render>(name: &str, tabs: impl IntoIterator<Item = (Label, Address, bool)>) -> Markup {
+pub(crate) fn tabs<Label: ToHtml>(name: &str, tabs: impl IntoIterator<Item = (Label, Address, bool)>) -> Html {
     html! {
         nav.tabs aria-label=(name) {
             @for (label, address, is_current) in tabs {
@@ -55,7 +60,7 @@ impl Count {
         if has_more { Self::AtLeast(length as u64) } else { Self::Exactly(length as u64) }
     }
 
-    pub(crate) fn behind(self, label: &str) -> Markup {
+    pub(crate) fn behind(self, label: &str) -> Html {
         html! {
             (label)
             @match self {
@@ -68,17 +73,17 @@ impl Count {
 }
 
 /// Labels and their values. Empty values are omitted.
-pub(crate) fn facts<'a>(facts: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
+pub(crate) fn facts<'a>(facts: impl IntoIterator<Item = (&'a str, Html)>) -> Html {
     html! {
         dl.facts {
             @for (label, value) in facts {
-                @if !value.0.is_empty() { dt { (label) } dd { (value) } }
+                @if !is_empty(&value) { dt { (label) } dd { (value) } }
             }
         }
     }
 }
 
 /// A command or a secret, with a button that copies it.
-pub(crate) fn copyable(text: &str) -> Markup {
+pub(crate) fn copyable(text: &str) -> Html {
     html! { div.copyable { code { (text) } button.small.scripted type="button" data-copy=(text) { "Copy" } } }
 }

@@ -14,7 +14,7 @@ use fleet_core::limits::FORM_DATA_BYTES_MAX;
 use fleet_http_server::Client;
 use fleet_http_server::forms::{FILES_MAX, FormDoor, FormRefusal, OpenForm, PREFIX, Posted};
 use fleet_protocol::text::size;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use serde::Deserialize;
 
 use crate::assets;
@@ -121,7 +121,7 @@ async fn accept(form: &dyn OpenForm, name: &str, mut posted: Posted) -> Response
     }
 }
 
-fn render(form: &dyn OpenForm, fields: &PublicFields<'_>, visit: &str) -> Markup {
+fn render(form: &dyn OpenForm, fields: &PublicFields<'_>, visit: &str) -> Html {
     let layout = form.layout();
     let limits = match layout.files.len() > 1 || layout.files.values().any(|field| field.is_list) {
         true => format!("At most {FILES_MAX} files and {} in all.", size(form.bytes_max())),
@@ -138,11 +138,11 @@ fn render(form: &dyn OpenForm, fields: &PublicFields<'_>, visit: &str) -> Markup
     }
 }
 
-fn alert(message: &str) -> Markup {
+fn alert(message: &str) -> Html {
     html! { p.notice.faulted role="alert" { (message) } }
 }
 
-fn refused(refusal: FormRefusal, title: &str, below: &Markup) -> Response {
+fn refused(refusal: FormRefusal, title: &str, below: &Html) -> Response {
     let (status, message) = match refusal {
         FormRefusal::Closed => (StatusCode::NOT_FOUND, "This form does not exist, or is closed.".to_owned()),
         FormRefusal::Busy(pause) => {
@@ -170,7 +170,7 @@ fn refused(refusal: FormRefusal, title: &str, below: &Markup) -> Response {
     response
 }
 
-fn page(status: StatusCode, title: &str, content: &Markup) -> Response {
+fn page(status: StatusCode, title: &str, content: &Html) -> Response {
     let headers = [
         (header::CONTENT_TYPE, "text/html; charset=utf-8"),
         (header::CONTENT_SECURITY_POLICY, POLICY),

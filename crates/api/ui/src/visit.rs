@@ -17,7 +17,7 @@ use fleet_operations::users::WHOAMI;
 use fleet_operations::views::states::SiteState;
 use fleet_operations::views::{self, Queues, Site, Status};
 use fleet_operations::{Calls, Declaration, Nothing, Operation, queues};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use tokio::sync::OnceCell;
@@ -154,7 +154,7 @@ impl Visit {
     }
 
     /// The name of a person in a stored record. The only user of a development fleet has several there, and one in pages.
-    pub(crate) fn person(&self, name: &str) -> Markup {
+    pub(crate) fn person(&self, name: &str) -> Html {
         let is_developer = matches!(name, "operator" | "a developer on this machine")
             && self.status().is_some_and(|status| status.dev);
         crate::parts::text::name(if is_developer { "developer" } else { name })
@@ -277,7 +277,7 @@ impl Visit {
     }
 
     /// The first field of every form that is posted.
-    pub(crate) fn token_field(&self) -> Markup {
+    pub(crate) fn token_field(&self) -> Html {
         html! { input type="hidden" name=(CSRF) value=(self.token()); }
     }
 

@@ -3,8 +3,10 @@
 //! postcard has no field names and numbers the variants of an enum. So a new variant goes at the end, and any other
 //! change of a released type needs a new version. Records and commands grow by numbered fields instead: see `store/numbered`.
 
+use std::convert::Infallible;
 use std::fmt;
 
+use postcard::{DeserializerError, SerializerError, UnexpectedEnd};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -36,7 +38,7 @@ impl Format {
     pub fn encode<T: Serialize + ?Sized>(self, value: &T) -> Result<Vec<u8>, CodecError> {
         let mut bytes = Vec::with_capacity(TYPICAL_BYTES);
         bytes.push(self.version);
-        postcard::to_extend(value, bytes).map_err(|error| self.error(Problem::Unencodable(error)))
+        postcard::serialize_with_flavor(value, bytes).map_err(|error| self.error(Problem::Unencodable(error)))
     }
 
     /// Whether `bytes` begin with this version.
@@ -78,11 +80,11 @@ pub enum Problem {
     /// The bytes have this other version.
     UnknownVersion(u8),
     /// The bytes after the version are not a value of the type.
-    Damaged(postcard::Error),
+    Damaged(DeserializerError<UnexpectedEnd, Infallible>),
     /// This number of bytes follows the value.
     Trailing(usize),
     /// postcard cannot encode the value.
-    Unencodable(postcard::Error),
+    Unencodable(SerializerError<Infallible, Infallible>),
 }
 
 impl fmt::Display for Problem {
@@ -91,7 +93,8 @@ impl fmt::Display for Problem {
             Self::Empty => f.write_str("no version byte"),
             Self::UnknownVersion(version) => write!(f, "version {version} is not known"),
             Self::Trailing(count) => write!(f, "{count} bytes too many"),
-            Self::Damaged(error) | Self::Unencodable(error) => write!(f, "{error}"),
+            Self::Damaged(error) => write!(f, "{error}"),
+            Self::Unencodable(error) => write!(f, "{error}"),
         }
     }
 }

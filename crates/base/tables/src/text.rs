@@ -70,7 +70,7 @@ impl Encoding {
     /// If the bytes seem to have two encodings.
     pub fn assume(bytes: &[u8]) -> Result<Self, Error> {
         // In UTF-16, every other byte of digits, separators and Latin letters is zero.
-        let pairs = || bytes.chunks_exact(2).take(1024);
+        let pairs = || bytes.as_chunks::<2>().0.iter().take(1024);
         let zeros = |at: usize| pairs().filter(|pair| pair[at] == 0 && pair[1 - at] != 0).count();
         Ok(Self(Kind::Web(match encoding_rs::Encoding::for_bom(bytes) {
             Some((encoding, _)) => encoding,

@@ -12,7 +12,7 @@ use fleet_workflow::source::{self, Position, SyntaxError};
 use fleet_workflow::text;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use serde_json::{Map, Value};
 
 use crate::code::CodeFile;
@@ -164,17 +164,17 @@ pub(crate) fn parse_moment(text: &str) -> Result<u64, String> {
 /// As [`parse_moment`], but a time without an offset is in `zone`.
 pub(crate) fn parse_moment_in(text: &str, zone: TimeZone) -> Result<u64, String> {
     let now = i64::try_from(SystemClock.now().0).ok().and_then(|now| Timestamp::from_millisecond(now).ok());
-    moment(text.trim(), &now.unwrap_or(Timestamp::MAX).to_zoned(zone))
+    moment(text.trim(), &now.unwrap_or(Timestamp::MAX).to_zoned_datetime(zone))
 }
 
-fn moment(text: &str, now: &Zoned) -> Result<u64, String> {
+fn moment(text: &str, now: &ZonedDateTime) -> Result<u64, String> {
     // `18:00:00` is a time of day here, although it is also a way to write 18 hours.
     let delay = parse_duration(text).ok().filter(|_| !text.contains(':'));
     let at = match delay {
         Some(delay) => now.timestamp().checked_add(delay).ok(),
         // A local time would ignore a zone in brackets.
         None if text.contains('[') => {
-            text.parse::<Timestamp>().or_else(|_| text.parse().map(|time: Zoned| time.timestamp())).ok()
+            text.parse::<Timestamp>().or_else(|_| text.parse().map(|time: ZonedDateTime| time.timestamp())).ok()
         }
         None => {
             text.parse::<Timestamp>().ok().or_else(|| fleet_schedule::instant(local_time(text, now)?, now.time_zone()))
@@ -186,7 +186,7 @@ fn moment(text: &str, now: &Zoned) -> Result<u64, String> {
 }
 
 /// A date with or without a time, or a time of day, which means the next such time.
-fn local_time(text: &str, now: &Zoned) -> Option<DateTime> {
+fn local_time(text: &str, now: &ZonedDateTime) -> Option<DateTime> {
     if let Ok(time) = text.parse::<DateTime>() {
         return Some(time);
     }
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn moments_are_times_or_delays() {
         let zone = TimeZone::fixed(jiff::tz::offset(1));
-        let now = "2026-12-24T17:30:00Z".parse::<Timestamp>().expect("it is valid").to_zoned(zone);
+        let now = "2026-12-24T17:30:00Z".parse::<Timestamp>().expect("it is valid").to_zoned_datetime(zone);
         for (text, expected) in [
             ("2h", "2026-12-24T19:30:00Z"),
             ("2026-12-25T18:00:00+02:00", "2026-12-25T16:00:00Z"),

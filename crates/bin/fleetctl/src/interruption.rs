@@ -26,7 +26,7 @@ pub(crate) fn advise(next_step: String) -> Result<(), Error> {
         let mut error = Error::new(ErrorKind::FailedPrecondition, message);
         error.next_step.clone_from(&next_step);
         progress::show("");
-        report(&error.into());
+        _ = report(&error.into());
         stop.end_process()
     });
     Ok(())

@@ -76,6 +76,6 @@ mod tests {
     fn identity_encoding_stays_small() {
         let address = "[2001:db8:ffff:ffff:ffff:ffff:ffff:ffff]:65535".parse().unwrap();
         let largest = Identity { node: NodeId::from_bytes([255; 16]), address, incarnation: u64::MAX };
-        assert!(postcard::to_allocvec(&largest).unwrap().len() <= 47);
+        assert!(postcard::to_vec(&largest).unwrap().len() <= 47);
     }
 }

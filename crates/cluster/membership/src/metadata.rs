@@ -174,8 +174,8 @@ impl MetadataItem {
             bytes.extend_from_slice(self.node.as_bytes());
             bytes.extend_from_slice(&self.version.incarnation.to_be_bytes());
             bytes.extend_from_slice(&self.version.counter.to_be_bytes());
-            let bytes = postcard::to_extend(&metadata, bytes)
-                .and_then(|bytes| postcard::to_extend(&metadata.site_links, bytes))
+            let bytes = postcard::serialize_with_flavor(&metadata, bytes)
+                .and_then(|bytes| postcard::serialize_with_flavor(&metadata.site_links, bytes))
                 .map_err(|_| Error::MetadataTooLarge { bytes: usize::MAX, bytes_max: ITEM_BYTES_MAX })?;
             if bytes.len() <= ITEM_BYTES_MAX {
                 return Ok(bytes);

@@ -84,12 +84,12 @@ impl<'a> Payload<'a> {
         match self {
             Self::Swim(body) => Some(with_body(SWIM, body)),
             Self::IdentityRequest => Some(vec![IDENTITY_REQUEST]),
-            Self::Identity(identity) => postcard::to_extend(identity, vec![IDENTITY]).ok(),
+            Self::Identity(identity) => postcard::serialize_with_flavor(identity, vec![IDENTITY]).ok(),
             Self::MetadataRequest => Some(vec![METADATA_REQUEST]),
             Self::Metadata(body) => Some(with_body(METADATA, body)),
-            Self::Suspicion(notice) => postcard::to_extend(notice, vec![SUSPICION]).ok(),
+            Self::Suspicion(notice) => postcard::serialize_with_flavor(notice, vec![SUSPICION]).ok(),
             Self::Relay(packet) => {
-                let mut bytes = postcard::to_extend(&(packet.from, packet.to), vec![RELAY]).ok()?;
+                let mut bytes = postcard::serialize_with_flavor(&(packet.from, packet.to), vec![RELAY]).ok()?;
                 bytes.extend_from_slice(packet.sealed);
                 Some(bytes)
             }

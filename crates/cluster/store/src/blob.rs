@@ -54,7 +54,7 @@ impl Store {
         let rows = database::read_table(&*self.database("read a blob")?, BLOBS)?;
         let (start, end) = (part_key(digest, 0), part_key(digest, u32::MAX));
         let mut content = None;
-        for row in rows.range::<&[u8]>(start.as_slice()..=end.as_slice()).map_err(fail)? {
+        for row in rows.range(start.as_slice()..=end.as_slice()).map_err(fail)? {
             let part = row.map_err(fail)?.1;
             match part.value().split_first() {
                 Some((&PART_VERSION, bytes)) => content.get_or_insert_with(Vec::new).extend_from_slice(bytes),

@@ -1,6 +1,6 @@
 //! Returns the free pages of the store's file to the disk. That needs the only handle, so it happens when the file is opened.
 
-use redb::Database;
+use redb::{CompactionMode, Database};
 
 use crate::database::{self, META};
 use crate::{Error, Pending, Store};
@@ -32,7 +32,7 @@ pub(crate) fn run_if_requested(database: &mut Database) -> Result<(), Error> {
     meta.remove(REQUEST_ROW).map_err(|error| Error::database(operation, error))?;
     drop(meta);
     transaction.commit().map_err(|error| Error::database(operation, error))?;
-    database.compact().map_err(|error| Error::database(operation, error))?;
+    database.compact(CompactionMode::Balanced).map_err(|error| Error::database(operation, error))?;
     tracing::info!("compacted the store");
     Ok(())
 }

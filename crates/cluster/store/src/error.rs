@@ -112,8 +112,8 @@ impl Error {
     }
 
     /// Wraps an error of the operating system during `operation`.
-    pub(crate) fn io(operation: &'static str, source: std::io::Error) -> Self {
-        Self::Io { operation, source: Arc::new(source) }
+    pub(crate) fn io(operation: &'static str, source: impl Into<std::io::Error>) -> Self {
+        Self::Io { operation, source: Arc::new(source.into()) }
     }
 
     /// An error for a record that cannot be decoded.

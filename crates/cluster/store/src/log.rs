@@ -173,7 +173,7 @@ impl Store {
             let (start, end) = (log_key(group, from), log_key(group, u64::MAX));
             tables
                 .log()?
-                .retain_in::<&[u8], _>(start.as_slice()..=end.as_slice(), |_, _| false)
+                .retain_in(start.as_slice()..=end.as_slice(), |_, _| false)
                 .map_err(|error| Error::database("truncate the log", error))
         })
     }
@@ -267,7 +267,7 @@ impl Store {
 
         let mut first = None;
         let mut bytes = 0;
-        for row in log.range::<&[u8]>(start.as_slice()..end.as_slice()).map_err(fail)? {
+        for row in log.range(start.as_slice()..end.as_slice()).map_err(fail)? {
             let (key, value) = row.map_err(fail)?;
             let index = index_of(key.value())?;
             let entry = value.value();
@@ -288,7 +288,7 @@ impl Store {
         let log = database::read_table(&*self.database("measure the log")?, LOG)?;
         let start = log_key(group, 0);
         let end = log_key(group, u64::MAX);
-        let rows = || log.range::<&[u8]>(start.as_slice()..=end.as_slice()).map_err(fail);
+        let rows = || log.range(start.as_slice()..=end.as_slice()).map_err(fail);
 
         let mut extent = LogExtent::default();
         for row in rows()? {
@@ -337,12 +337,12 @@ fn remove_purged(tables: &mut Tables<'_>, group: GroupId, through: u64) -> Resul
     let fail = |error| Error::database("purge the log", error);
     let log = tables.log()?;
     let (start, end) = (log_key(group, 0), log_key(group, through));
-    let first = match log.range::<&[u8]>(start.as_slice()..=end.as_slice()).map_err(fail)?.next() {
+    let first = match log.range(start.as_slice()..=end.as_slice()).map_err(fail)?.next() {
         Some(row) => index_of(row.map_err(fail)?.0.value())?,
         None => return Ok(false),
     };
     let stop = first.saturating_add(PURGE_ENTRIES_MAX as u64 - 1).min(through);
-    log.retain_in::<&[u8], _>(start.as_slice()..=log_key(group, stop).as_slice(), |_, _| false).map_err(fail)?;
+    log.retain_in(start.as_slice()..=log_key(group, stop).as_slice(), |_, _| false).map_err(fail)?;
     Ok(stop < through)
 }
 
@@ -373,7 +373,7 @@ fn remove_entries(tables: &mut Tables<'_>, group: GroupId, from: u64, through: u
     let (start, end) = (log_key(group, from), log_key(group, through));
     tables
         .log()?
-        .retain_in::<&[u8], _>(start.as_slice()..=end.as_slice(), |_, _| false)
+        .retain_in(start.as_slice()..=end.as_slice(), |_, _| false)
         .map_err(|error| Error::database("remove log entries", error))
 }
 

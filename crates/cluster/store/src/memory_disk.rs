@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 use crate::{Error, Store};
 
@@ -108,18 +108,18 @@ fn place(offset: u64, length: usize, end: usize) -> io::Result<std::ops::Range<u
 }
 
 impl StorageBackend for Plugged {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.0.files()[self.1].bytes.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let content = &self.0.files()[self.1];
         let range = place(offset, out.len(), content.bytes.len())?;
         out.copy_from_slice(&content.bytes[range]);
         Ok(())
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
         let content = &mut self.0.files()[self.1];
         self.0.check()?;
@@ -130,14 +130,14 @@ impl StorageBackend for Plugged {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let content = &mut self.0.files()[self.1];
         self.0.check()?;
         content.undo.clear();
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let content = &mut self.0.files()[self.1];
         self.0.check()?;
         let range = place(offset, data.len(), content.bytes.len())?;

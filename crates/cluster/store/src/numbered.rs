@@ -73,7 +73,7 @@ impl Additions {
 
 /// The size of `value` in its released encoding; `None` if it sets a numbered field.
 pub fn released_size<T: Serialize>(value: &T) -> Option<usize> {
-    postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).ok()
+    postcard::serialized_size(value).ok()
 }
 
 /// A type that has an [`Added`], in itself or in a part.
@@ -196,20 +196,20 @@ mod tests {
         count: u32,
     }
 
-    fn read_as<Fields: Message + Default>(written: impl Message) -> postcard::Result<Fields> {
-        let bytes = postcard::to_allocvec(&Numbered(written)).unwrap();
-        postcard::from_bytes(&bytes).map(|Numbered(fields)| fields)
+    fn read_as<Fields: Message + Default>(written: impl Message) -> Option<Fields> {
+        let bytes = postcard::to_vec(&Numbered(written)).unwrap();
+        postcard::from_bytes(&bytes).ok().map(|Numbered(fields)| fields)
     }
 
     #[test]
     fn new_type_gains_a_field_that_is_never_dropped() {
         let first = First { name: "a".to_owned() };
         let unset = Later { name: "a".to_owned(), count: 0 };
-        assert_eq!(read_as::<Later>(first.clone()), Ok(unset.clone()));
-        assert_eq!(read_as::<First>(unset.clone()), Ok(first));
+        assert_eq!(read_as::<Later>(first.clone()), Some(unset.clone()));
+        assert_eq!(read_as::<First>(unset.clone()), Some(first));
 
         let set = Later { count: 7, ..unset };
-        assert_eq!(read_as::<Later>(set.clone()), Ok(set.clone()));
-        assert!(read_as::<First>(set).is_err());
+        assert_eq!(read_as::<Later>(set.clone()), Some(set.clone()));
+        assert!(read_as::<First>(set).is_none());
     }
 }

@@ -86,7 +86,7 @@ impl Store {
         let rows = database::read_table(&*self.database("read a robot's own journal")?, OWN_JOURNAL)?;
         let head = head_key(job, fence);
         let (start, end) = (record_key(&head, from), end_of_prefix(&head).unwrap_or_default());
-        let range = rows.range::<&[u8]>(start.as_slice()..end.as_slice()).map_err(failed)?;
+        let range = rows.range(start.as_slice()..end.as_slice()).map_err(failed)?;
         let mut found = Vec::new();
         for row in range.take(limit) {
             let (key, value) = row.map_err(failed)?;
@@ -148,7 +148,7 @@ fn refuse(rows: &mut ByteRows<'_>, head: &[u8], at: Timestamp, bytes_max: u64) -
 fn size(rows: &impl ReadableTable<&'static [u8], &'static [u8]>, head: &[u8]) -> Result<(usize, u64), Error> {
     let (start, end) = (record_key(head, 0), end_of_prefix(head).unwrap_or_default());
     let (mut records, mut bytes) = (0, 0);
-    for row in rows.range::<&[u8]>(start.as_slice()..end.as_slice()).map_err(failed)? {
+    for row in rows.range(start.as_slice()..end.as_slice()).map_err(failed)? {
         let (key, value) = row.map_err(failed)?;
         records += 1;
         bytes += (key.value().len() + value.value().len()) as u64;
@@ -182,7 +182,7 @@ fn insert(rows: &mut ByteRows<'_>, key: &[u8], value: &[u8]) -> Result<(), Error
 fn remove(rows: &mut ByteRows<'_>, job: JobId, fence: Fence) -> Result<(), Error> {
     let start = head_key(job, fence);
     let end = end_of_prefix(&start).unwrap_or_default();
-    rows.retain_in::<&[u8], _>(start.as_slice()..end.as_slice(), |_, _| false).map_err(failed)
+    rows.retain_in(start.as_slice()..end.as_slice(), |_, _| false).map_err(failed)
 }
 
 fn read_head(
@@ -197,7 +197,7 @@ fn heads(rows: &impl ReadableTable<&'static [u8], &'static [u8]>) -> Result<Vec<
     let mut found = Vec::new();
     let mut from = Vec::new();
     loop {
-        let Some(row) = rows.range::<&[u8]>(from.as_slice()..).map_err(failed)?.next() else { return Ok(found) };
+        let Some(row) = rows.range(from.as_slice()..).map_err(failed)?.next() else { return Ok(found) };
         let (key, value) = row.map_err(failed)?;
         let Some(head) = key.value().get(..HEAD_BYTES).filter(|head| head.len() == key.value().len()) else {
             return Err(Error::corrupt("robot's own journal", "records without a head"));

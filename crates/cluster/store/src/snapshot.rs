@@ -115,7 +115,7 @@ pub(crate) fn clear(tables: &mut Tables<'_>, group: GroupId) -> Result<(), Error
     let end = end_of_prefix(&start).unwrap_or_default();
     tables
         .other(SPOOL)?
-        .retain_in::<&[u8], _>(start.as_slice()..end.as_slice(), |_, _| false)
+        .retain_in(start.as_slice()..end.as_slice(), |_, _| false)
         .map_err(|error| Error::database("discard a spooled snapshot", error))
 }
 
@@ -125,7 +125,7 @@ pub(crate) fn install_spool(tables: &mut Tables<'_>, group: GroupId) -> Result<(
     let end = end_of_prefix(&start).unwrap_or_default();
     let spool = tables.other(SPOOL)?;
     let state = tables.state(group)?;
-    for row in spool.range::<&[u8]>(start.as_slice()..end.as_slice()).map_err(fail)? {
+    for row in spool.range(start.as_slice()..end.as_slice()).map_err(fail)? {
         let (key, value) = row.map_err(fail)?;
         state.put_raw(key.value().get(start.len()..).unwrap_or_default(), value.value())?;
     }

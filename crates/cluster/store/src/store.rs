@@ -74,8 +74,7 @@ impl Store {
             .map_err(|error| Error::database("open the store", error))?;
         let ahead = write_ahead::open_file(&path.with_extension("wal"))
             .map_err(|error| Error::io("open the write-ahead file", error))?;
-        let ahead = FileBackend::new(ahead).map_err(|error| Error::database("open the write-ahead file", error))?;
-        Self::start(database, Box::new(ahead), Some(path.to_owned()), &mut decide)
+        Self::start(database, Box::new(FileBackend::new(ahead)), Some(path.to_owned()), &mut decide)
     }
 
     /// A store in memory.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use fleet_core::{Digest, GroupId};
 use parking_lot::{Mutex, MutexGuard};
+use redb::ReadableTable;
 
 use crate::blob::part_key;
 use crate::database::{self, BLOBS, Tables};
@@ -57,7 +58,7 @@ impl Store {
         let rows = database::read_table(&*self.database("look for unused blobs")?, BLOBS)?;
         let state = self.reader(group)?;
         let mut unused = BTreeSet::new();
-        for row in rows.range::<&[u8]>(..).map_err(fail)? {
+        for row in rows.range(..).map_err(fail)? {
             let (key, _) = row.map_err(fail)?;
             let (digest, part) = key.value().split_at_checked(32).unwrap_or_default();
             if let Ok(digest) = <[u8; 32]>::try_from(digest)
@@ -75,7 +76,7 @@ fn remove(tables: &mut Tables<'_>, digest: Digest) -> Result<(), Error> {
     let (start, end) = (part_key(digest, 0), part_key(digest, u32::MAX));
     tables
         .other(BLOBS)?
-        .retain_in::<&[u8], _>(start.as_slice()..=end.as_slice(), |_, _| false)
+        .retain_in(start.as_slice()..=end.as_slice(), |_, _| false)
         .map_err(|error| Error::database("remove a blob", error))
 }
 

@@ -193,7 +193,7 @@ fn read_range(
     if start_of(from) >= to {
         return Ok(Vec::new());
     }
-    let range = rows.range::<&[u8]>((from, Bound::Excluded(to))).map_err(fail)?;
+    let range = rows.range((from, Bound::Excluded(to))).map_err(fail)?;
     let take = |row: Result<_, redb::StorageError>| -> Result<RawRow, Error> {
         let (key, value): (redb::AccessGuard<'_, &'static [u8]>, redb::AccessGuard<'_, &'static [u8]>) =
             row.map_err(fail)?;
@@ -271,7 +271,7 @@ impl<'txn> StateTransaction<'txn> {
         let start = self.group.as_bytes().to_vec();
         let end = end_of_prefix(&start).unwrap_or_default();
         self.rows
-            .retain_in::<&[u8], _>(start.as_slice()..end.as_slice(), |_, _| false)
+            .retain_in(start.as_slice()..end.as_slice(), |_, _| false)
             .map_err(|error| Error::database("clear the state", error))
     }
 

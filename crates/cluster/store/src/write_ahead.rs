@@ -65,7 +65,7 @@ pub(crate) struct Rows(Vec<u8>);
 
 impl Rows {
     pub(crate) fn push(&mut self, table: LogTable, key: &[u8], value: &[u8]) -> Result<(), Error> {
-        let encoded = postcard::to_extend(&(table, Whole(key), Whole(value)), std::mem::take(&mut self.0));
+        let encoded = postcard::serialize_with_flavor(&(table, Whole(key), Whole(value)), std::mem::take(&mut self.0));
         self.0 = encoded.map_err(|error| Error::io("encode a row of the log", io::Error::other(error)))?;
         Ok(())
     }
@@ -188,7 +188,8 @@ impl WriteAhead {
         for position in [0, SECOND_NAME_AT] {
             self.file.write(position as u64, &round[..OPENING_BYTES])?;
         }
-        self.file.sync_data().map(|()| round)
+        self.file.sync_data()?;
+        Ok(round)
     }
 }
 
@@ -262,7 +263,9 @@ fn records<'a>(content: &'a [u8], round: &[u8]) -> Records<'a> {
         Some("is damaged, or belongs to another node or an earlier start")
     } else if !by_start.is_empty() {
         Some("is damaged")
-    } else if has_filler && content.chunks_exact(BLOCK_BYTES).skip(next / BLOCK_BYTES).any(is_zeroes) {
+    } else if has_filler
+        && content.as_chunks::<BLOCK_BYTES>().0.iter().skip(next / BLOCK_BYTES).any(|block| is_zeroes(block))
+    {
         Some("was overwritten with zeroes")
     } else {
         None

@@ -55,7 +55,7 @@ fn check(path: &Path, acknowledged: u64) {
 fn victim(path: &Path) {
     let store = Store::open(path).unwrap();
     // The first entries are in synced commits, and later ones in the write-ahead file.
-    for index in 0.. {
+    for index in 0..u64::MAX {
         if index == 100 {
             store.raise_schema(fleet_store::SCHEMA_VERSION).wait().unwrap();
         }

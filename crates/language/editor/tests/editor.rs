@@ -308,7 +308,7 @@ fn examples(help: &str) -> Vec<&str> {
     let start =
         ["For example", "for example", "such as", "write"].iter().find_map(|words| help.find(&format!("{words} `")));
     let parts: Vec<&str> = start.map_or("", |start| &help[start..]).split('`').collect();
-    let in_sentence = parts.chunks_exact(2).take_while(|pair| !pair[0].contains(['.', ';']));
+    let in_sentence = parts.as_chunks::<2>().0.iter().take_while(|pair| !pair[0].contains(['.', ';']));
     in_sentence.map(|pair| pair[1]).collect()
 }
 

@@ -119,7 +119,7 @@ impl Calendar {
         let local: DateTime = text.parse().map_err(|_| wrong())?;
         let is_whole_day = is_end && !text.contains(':');
         let local = if is_whole_day { local.tomorrow().map_err(|_| wrong())? } else { local };
-        Ok(local.to_zoned(self.zone.clone()).map_err(|_| wrong())?.timestamp())
+        Ok(local.to_zoned_datetime(self.zone.clone()).map_err(|_| wrong())?.timestamp())
     }
 
     /// Whether its hours pass midnight.
@@ -166,7 +166,7 @@ impl Calendar {
     /// The time at which working hours start on `date`.
     fn opening(&self, date: Date) -> Option<jiff::Timestamp> {
         let (hour, minute) = (i8::try_from(self.opens / 60).ok()?, i8::try_from(self.opens % 60).ok()?);
-        Some(date.at(hour, minute, 0, 0).to_zoned(self.zone.clone()).ok()?.timestamp())
+        Some(date.at(hour, minute, 0, 0).to_zoned_datetime(self.zone.clone()).ok()?.timestamp())
     }
 }
 

@@ -9,7 +9,7 @@ const FORMATS: [&str; 3] = ["%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S 
 /// The time that `text` names, milliseconds since the epoch; 0 for earlier times.
 pub fn parse(text: &str) -> Option<u64> {
     let civil = FORMATS.iter().find_map(|format| strtime::parse(format, text.trim()).ok()?.to_datetime().ok())?;
-    let time = civil.to_zoned(TimeZone::UTC).ok()?.timestamp();
+    let time = civil.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp();
     Some(u64::try_from(time.as_millisecond()).unwrap_or_default())
 }
 

@@ -58,7 +58,7 @@ struct PipeDialer {
 impl Dialer for PipeDialer {
     fn dial(&self, node: NodeId, _address: String) -> BoxFuture<'static, Result<LinkStream, Error>> {
         self.pipes.dials.fetch_add(1, Ordering::SeqCst);
-        let fails = self.pipes.failing.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
+        let fails = self.pipes.failing.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
         let target = self.pipes.nodes.lock().unwrap().get(&node).cloned();
         let own = self.own;
         let proved = self.pipes.says_peer.lock().unwrap().unwrap_or(own);

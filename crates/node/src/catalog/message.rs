@@ -87,7 +87,7 @@ pub(super) fn pack(ids: impl Iterator<Item = (u64, u64)>) -> Payload {
 
 /// Decodes entry ids; ignores an incomplete one at the end.
 pub(super) fn unpack(packed: &Payload) -> impl Iterator<Item = (u64, u64)> {
-    packed.as_slice().chunks_exact(ID_BYTES).filter_map(|chunk| {
+    packed.as_slice().as_chunks::<ID_BYTES>().0.iter().filter_map(|chunk| {
         let (hash, digest) = chunk.split_first_chunk::<8>()?;
         Some((u64::from_be_bytes(*hash), u64::from_be_bytes(digest.try_into().ok()?)))
     })
@@ -100,7 +100,7 @@ pub(super) fn pack_sums(sums: &[u64]) -> Payload {
 
 /// Decodes sums.
 pub(super) fn unpack_sums(packed: &Payload) -> Vec<u64> {
-    packed.as_slice().chunks_exact(8).filter_map(|chunk| chunk.try_into().ok()).map(u64::from_be_bytes).collect()
+    packed.as_slice().as_chunks().0.iter().copied().map(u64::from_be_bytes).collect()
 }
 
 #[cfg(test)]

@@ -82,7 +82,7 @@ pub(super) fn append(content: CatalogContent, signatures: &[Signature]) -> Resul
     let failed = || Error::new(ErrorKind::Internal, "add signatures to a workflow");
     let CatalogContent::Workflow { digest, file_bytes, deflated } = content else { return Err(failed()) };
     let latest = &signatures[signatures.len().saturating_sub(SIGNATURES_MAX)..];
-    let encoded = postcard::to_extend(latest, Vec::new()).map_err(|source| failed().with_source(source))?;
+    let encoded = postcard::to_vec(latest).map_err(|source| failed().with_source(source))?;
     let length = u32::try_from(encoded.len()).map_err(|source| failed().with_source(source))?;
     let deflated = Payload::from([deflated.as_slice(), &encoded, &length.to_be_bytes(), MARK].concat());
     Ok(CatalogContent::Workflow { digest, file_bytes, deflated })

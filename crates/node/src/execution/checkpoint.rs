@@ -35,7 +35,7 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Its event, unless that is too large for a record.
     pub(super) fn event(&self, now: Timestamp) -> Option<Event> {
-        let plain = postcard::to_allocvec(self).ok().filter(|plain| plain.len() <= STATE_BYTES_MAX)?;
+        let plain = postcard::to_vec(self).ok().filter(|plain| plain.len() <= STATE_BYTES_MAX)?;
         let state = STANDARD.encode(miniz_oxide::deflate::compress_to_vec(&plain, COMPRESSION));
         (state.len() <= EFFECT_RESULT_BYTES_MAX).then_some(Event::Checkpoint { at_ms: now.0, state })
     }

@@ -218,7 +218,7 @@ impl PoolState {
         }
         let one_more = |blocked| (blocked < INTERPRETER_THREADS_STUCK_MAX).then_some(blocked + 1);
         *status = WorkStatus::Abandoned;
-        if self.blocked.fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_more).is_err() {
+        if self.blocked.try_update(Ordering::Relaxed, Ordering::Relaxed, one_more).is_err() {
             tracing::error!("an interpreter thread is blocked and not replaced: too many threads are blocked");
             return true;
         }

@@ -23,7 +23,7 @@ struct SlowGroup {
 
 impl Group for SlowGroup {
     fn hold_spec(&self, _: JobId) -> BoxFuture<'_, Result<Option<Arc<JobSpec>>, fleet_core::Error>> {
-        let reply = match self.failures.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)) {
+        let reply = match self.failures.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)) {
             Ok(left) if left % 2 == 0 => Err(fleet_core::Error::new(ErrorKind::Unavailable, "no leader has replied")),
             Ok(_) => Ok(None),
             Err(_) => Ok(Some(Arc::clone(&self.spec))),

@@ -141,7 +141,7 @@ fn paths_count_towards_the_batch_size() {
     }
     let mut sent = 0;
     while let Some(batch) = split(state.next(NOW).unwrap()).1.filter(|batch| !batch.records.is_empty()) {
-        let bytes = postcard::to_allocvec(&batch).unwrap().len();
+        let bytes = postcard::to_vec(&batch).unwrap().len();
         assert!(bytes <= fleet_core::limits::ENTRY_BYTES_MAX / 2 + 1024, "{bytes} bytes in one batch");
         sent += batch.records.len();
         state.committed(1 + u32::try_from(sent).unwrap());

@@ -199,7 +199,7 @@ impl Failure {
 
     pub(super) fn encode(&self) -> Payload {
         // Encoding into a vector cannot fail for this type.
-        Payload::from(postcard::to_allocvec(self).unwrap_or_default())
+        Payload::from(postcard::to_vec(self).unwrap_or_default())
     }
 
     /// Decodes an error; returns an internal error for invalid bytes.

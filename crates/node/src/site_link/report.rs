@@ -49,7 +49,7 @@ fn combined(robots: Vec<RobotOffer>) -> Vec<RobotOffer> {
 }
 
 fn length(report: &SiteReport) -> usize {
-    postcard::to_allocvec(&(Frame::Report(report.clone()), &report.names)).map_or(usize::MAX, |bytes| bytes.len())
+    postcard::to_vec(&(Frame::Report(report.clone()), &report.names)).map_or(usize::MAX, |bytes| bytes.len())
 }
 
 #[cfg(test)]

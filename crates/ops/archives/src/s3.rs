@@ -122,7 +122,8 @@ impl Folder {
         let request = {
             let action =
                 self.bucket.complete_multipart_upload(credentials, key, upload, tags.iter().map(String::as_str));
-            Request::new(Method::POST, action.clone()).with_body(action.body().into_bytes())
+            let body = action.clone().body().map_err(|_| response::not_s3())?;
+            Request::new(Method::POST, action).with_body(body.into_bytes())
         };
         self.exchange(&request, response::completion).await
     }

@@ -98,7 +98,7 @@ pub(crate) fn remember(service: &mut Service, state: &mut State, world: &World) 
                 state.ledger.fill(&key, service.project.as_deref());
             }
         }
-        homes.extend(Some(replica.node).filter(|_| service.has_state(&spec) && !spec.placement.is_global));
+        homes.extend((service.has_state(&spec) && !spec.placement.is_global).then_some(replica.node));
     }
 
     // A version that moves the service may still fail.

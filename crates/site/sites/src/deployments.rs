@@ -49,7 +49,7 @@ impl DeploymentKeys for NodeSignatures {
         let mut chain = chain.iter().filter(|one| **one != self.root).map(|one| Payload::from(one.to_vec()));
         let proof =
             Proof { signature: signature.into(), node: chain.next().ok_or_else(failed)?, authority: chain.next() };
-        postcard::to_extend(&proof, Vec::new()).map(Payload::from).map_err(|source| failed().with_source(source))
+        postcard::to_vec(&proof).map(Payload::from).map_err(|source| failed().with_source(source))
     }
 
     fn is_signed(&self, site: &SiteName, bytes: &[u8], proof: &Payload) -> bool {

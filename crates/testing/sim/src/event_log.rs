@@ -35,7 +35,7 @@ impl EventLog {
 
     /// Adds a line.
     pub fn note(&mut self, line: String) {
-        for byte in line.bytes().chain([b'\n']) {
+        for byte in line.bytes().chain(*b"\n") {
             self.hash = (self.hash ^ u128::from(byte)).wrapping_mul(PRIME);
         }
         self.lines += 1;

@@ -1,7 +1,7 @@
 //! Turns the bytes of a body or a file name into text. Attachments never pass through here.
 
-use mail_parser::decoders::base64::base64_decode;
-use mail_parser::decoders::charsets::map::charset_decoder;
+use mail_parser::Encoding;
+use mail_parser::decoders::charsets::charset_decoder;
 
 /// How far into an HTML document its `meta` element may be.
 const META_BYTES_MAX: usize = 2048;
@@ -65,9 +65,11 @@ fn utf7(mut rest: &[u8]) -> String {
         let length =
             after.iter().take_while(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/')).count();
         let (digits, after) = after.split_at(length);
-        match base64_decode(digits).filter(|bytes| bytes.len().is_multiple_of(2)) {
+        match Encoding::Base64.decode(digits) {
             _ if digits.is_empty() => text.push('+'),
-            Some(bytes) if !bytes.is_empty() => text.push_str(&decode(&bytes, Some("utf-16be")).text),
+            bytes if !bytes.is_empty() && bytes.len().is_multiple_of(2) => {
+                text.push_str(&decode(&bytes, Some("utf-16be")).text)
+            }
             _ => text.push(char::REPLACEMENT_CHARACTER),
         }
         rest = after.strip_prefix(b"-").unwrap_or(after);

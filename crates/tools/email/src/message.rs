@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::HashSet;
 use std::path::Path;
 
-use mail_parser::{Address, HeaderName, Message, MessageParser};
+use mail_parser::{AddressList, HeaderName, Message, MessageParser};
 use serde_json::{Value, json};
 
 use super::content::{Attachment, Content, TEXT_BYTES_MAX};
@@ -27,7 +27,7 @@ pub(super) fn with_line_feeds(bytes: &[u8]) -> Cow<'_, [u8]> {
 pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_>>) {
     let parsed = MessageParser::default().parse_headers(bytes);
     let message = parsed.as_ref();
-    let sender = message.and_then(|message| message.from()).and_then(Address::first);
+    let sender = message.and_then(|message| message.from()).and_then(|senders| senders.first());
     let mut content = Content::of(bytes);
     let (text, html) = (content.text(), with_html.then(|| content.html()).flatten());
     let is_long = text.len().max(html.as_ref().map_or(0, String::len)) > TEXT_BYTES_MAX;
@@ -38,8 +38,8 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
             content.warnings.push(format!("the attachment `{}` may be damaged: {damage}", attachment.name));
         }
     }
-    let subject = message.map(|message| subject(message, bytes, &mut content.warnings)).unwrap_or_default();
-    let sender_name = sender.and_then(|sender| sender.name()).map(|name| sender_name(name, message, bytes));
+    let subject = message.map(|message| subject(message, &mut content.warnings)).unwrap_or_default();
+    let sender_name = sender.and_then(|sender| sender.name()).map(|name| sender_name(name, message));
     content.warnings.extend(message.into_iter().flat_map(header_doubts));
     let mut result = json!({
         "messageId": message.and_then(Message::message_id).map(header),
@@ -49,7 +49,7 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
         "cc": addresses(message.and_then(Message::cc)),
         "replyTo": addresses(message.and_then(Message::reply_to)),
         "subject": header(&subject),
-        "date": message.and_then(Message::date).filter(|date| date.is_valid()).map(mail_parser::DateTime::to_rfc3339),
+        "date": message.and_then(Message::date).filter(|date| date.is_valid()).map(|date| date.to_rfc3339()),
         "text": start(text.trim_end(), TEXT_BYTES_MAX),
         "truncated": is_long || content.is_truncated(),
         "warnings": content.warnings,
@@ -73,11 +73,10 @@ pub(super) fn describe(attachment: &Attachment<'_>, path: Option<&Path>) -> Valu
 }
 
 /// `mail-parser` loses characters that are split between encoded words, or that are sent unencoded and not in UTF-8.
-fn subject(message: &Message<'_>, bytes: &[u8], warnings: &mut Vec<String>) -> String {
+fn subject(message: &Message<'_>, warnings: &mut Vec<String>) -> String {
     let is_damaged = |text: &str| text.contains([char::REPLACEMENT_CHARACTER, '\x1b']);
     let parsed = message.subject().unwrap_or_default();
-    let field = message.headers().iter().rfind(|field| field.name == HeaderName::Subject);
-    let raw = field.and_then(|field| bytes.get(field.offset_start as usize..field.offset_end as usize));
+    let raw = message.headers().all(HeaderName::Subject).last().map(|field| field.raw_value());
     let Some(raw) = raw.filter(|_| is_damaged(parsed)) else { return parsed.to_owned() };
     let decoded = charset::decode(&raw[..raw.len().min(mime::FIELD_BYTES_MAX)], None);
     let subject = mime::decode_words(&decoded.text.lines().map(str::trim).collect::<Vec<_>>().join(" "));
@@ -87,10 +86,10 @@ fn subject(message: &Message<'_>, bytes: &[u8], warnings: &mut Vec<String>) -> S
 }
 
 /// The `parsed` name of the sender, or else that from the words of its header, if these split a character.
-fn sender_name(parsed: &str, message: Option<&Message<'_>>, bytes: &[u8]) -> String {
+fn sender_name(parsed: &str, message: Option<&Message<'_>>) -> String {
     let joined = || {
-        let field = message?.headers().iter().rfind(|field| field.name == HeaderName::From)?;
-        let raw = String::from_utf8_lossy(bytes.get(field.offset_start as usize..field.offset_end as usize)?);
+        let field = message?.headers().all(HeaderName::From).last()?;
+        let raw = String::from_utf8_lossy(field.raw_value());
         let name = mime::decode_words(&Vec::from_iter(raw.split_once('<')?.0.split_whitespace()).join(" "));
         (!name.contains(char::REPLACEMENT_CHARACTER)).then(|| name.trim_matches('"').to_owned())
     };
@@ -101,7 +100,7 @@ fn sender_name(parsed: &str, message: Option<&Message<'_>>, bytes: &[u8]) -> Str
 fn header_doubts(message: &Message<'_>) -> Vec<String> {
     let mut doubts = Vec::new();
     for name in [HeaderName::From, HeaderName::To, HeaderName::Cc, HeaderName::Subject, HeaderName::Date] {
-        let mut values = message.headers().iter().filter(|field| field.name == name).map(|field| &field.value);
+        let mut values = message.headers().all(&name).map(|field| field.value());
         if values.next().is_some_and(|first| values.any(|other| other != first)) {
             doubts.push(format!("it has several different headers `{}`; the last one is used", name.as_str()));
         }
@@ -139,8 +138,9 @@ fn safe_name(name: &str) -> String {
     }
 }
 
-fn addresses<'a>(list: Option<&'a Address<'_>>) -> Vec<&'a str> {
-    list.into_iter().flat_map(Address::iter).filter_map(|one| one.address()).map(header).take(ADDRESSES_MAX).collect()
+fn addresses(list: Option<AddressList<'_>>) -> Vec<&str> {
+    let mailboxes = list.into_iter().flat_map(|list| list.mailboxes());
+    mailboxes.filter_map(|one| one.address()).map(header).take(ADDRESSES_MAX).collect()
 }
 
 fn header(text: &str) -> &str {

@@ -141,7 +141,7 @@ fn timestamp(raw: &[u8], zone: &str) -> Option<Value> {
 
 /// The words are: count, weight of the first digit, sign, scale, and digits in base 10000.
 fn numeric(raw: &[u8]) -> Option<Value> {
-    let words: Vec<_> = raw.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]])).collect();
+    let words: Vec<_> = raw.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
     let [_, weight, sign, _, digits @ ..] = words.as_slice() else { return None };
     let sign = match sign {
         0 => "",

@@ -76,7 +76,7 @@ pub(super) fn parse(text: &str) -> Result<Document<'_>, String> {
         return Err(format!("it has more than {DOCUMENT_BYTES_MAX} bytes"));
     }
     dtd::check_expansion(text)?;
-    let options = ParsingOptions { allow_dtd: true, nodes_limit: NODES_MAX, entity_resolver: None };
+    let options = ParsingOptions { allow_dtd: true, nodes_limit: NODES_MAX, ..ParsingOptions::default() };
     let document = Document::parse_with_options(text, options).map_err(|error| explain(text, &error))?;
     dtd::check_defaults(&document)?;
     Ok(document)

@@ -86,9 +86,8 @@ function strip(source, sourceUrl) {
 
 function boot() {
   const received = readFirstLine();
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major < 22 || (major === 22 && minor < 18) || major === 23) {
-    const detail = `TypeScript workflows need Node.js 22.18, 24 or later, but \`node\` is ${process.version}`;
+  if (Number.parseInt(process.versions.node, 10) < 26) {
+    const detail = `TypeScript workflows need Node.js 26 or later, but \`node\` is ${process.version}`;
     const error = { title: 'Unsupported Node.js', detail, final: true };
     fs.writeSync(1, `\x1e${JSON.stringify({ type: 'failed', error })}\n`);
     return;

@@ -345,7 +345,7 @@ async fn workflow_forwards_messages_in_order() {
     let readings = Channel::new(Protocol::Mqtt, broker.uri("mqtt"), "readings");
     let publishing = tokio::spawn(async move {
         let robot = self::robot(&["127.0.0.1"]);
-        for number in 0.. {
+        for number in 0..u32::MAX {
             readings.send(&robot, json!({"n": number})).await;
         }
     });

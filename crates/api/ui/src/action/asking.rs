@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_operations::AnyOperation;
 use fleet_protocol::ui::{HOME, is_own_address};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::running::Outcome;
@@ -128,7 +128,7 @@ impl<'a> Asked<'a> {
     }
 
     /// The site and all fixed input.
-    fn objects(&self) -> Markup {
+    fn objects(&self) -> Html {
         let site = self.operation.input["properties"].get(SITE).map_or("", |_| self.visit.query(SITE));
         let mut facts = vec![(text::capital(SITE), text::name(site))];
         for (name, value) in &self.fixed {

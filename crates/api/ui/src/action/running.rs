@@ -3,7 +3,7 @@
 use fleet_core::Error;
 use fleet_operations::{AnyOperation, Declaration, Operation};
 use futures_util::future::BoxFuture;
-use maud::Markup;
+use maud::Html;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
@@ -18,7 +18,7 @@ pub(crate) enum Outcome {
     /// Another page.
     Opened(Address),
     /// The output itself.
-    Shown(Markup),
+    Shown(Html),
 }
 
 /// The operation of an action. A plain [`Operation`] returns to the page with the button.
@@ -37,7 +37,7 @@ pub(crate) struct Open<Input, Output>(pub(crate) Operation<Input, Output>, pub(c
 /// Runs an operation, and shows its output, such as a secret that is shown once.
 pub(crate) struct Show<Input, Output>(
     pub(crate) Operation<Input, Output>,
-    pub(crate) fn(&Visit, &Output, &Filled) -> Markup,
+    pub(crate) fn(&Visit, &Output, &Filled) -> Html,
 );
 
 /// Runs an operation whose output decides what follows, such as a warning that no other page has.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use fleet_editor::OutlinedTask;
 use fleet_editor::catalog::{self, Look};
 use fleet_operations::views::Workflow;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use crate::parts::text;
@@ -14,7 +14,7 @@ use crate::parts::text;
 const WORKFLOWS_MAX: usize = 200;
 
 /// The options for the place. Each value is a [`fleet_editor::Target`].
-pub(super) fn places(selected: Option<&OutlinedTask>, file: &Value) -> Markup {
+pub(super) fn places(selected: Option<&OutlinedTask>, file: &Value) -> Html {
     html! {
         @if let Some(task) = selected {
             @let name = text::short(&task.name, 40);
@@ -41,7 +41,7 @@ fn part(list: &str) -> &'static str {
 }
 
 /// The options for moving `task` out of its block, or into one of the others among `all`.
-pub(super) fn destinations(task: &OutlinedTask, all: &[OutlinedTask]) -> Markup {
+pub(super) fn destinations(task: &OutlinedTask, all: &[OutlinedTask]) -> Html {
     let is_inside =
         |inner: &OutlinedTask, outer: &OutlinedTask| inner.pointer.starts_with(&format!("{}/", outer.pointer));
     let own_list = task.pointer.rsplitn(3, '/').last().unwrap_or_default();
@@ -58,11 +58,11 @@ pub(super) fn destinations(task: &OutlinedTask, all: &[OutlinedTask]) -> Markup 
 }
 
 /// The icon of a task or a group, on its color.
-pub(super) fn icon(look: Look) -> Markup {
+pub(super) fn icon(look: Look) -> Html {
     html! { svg class={ "task-icon hue-" (look.hue) } viewBox="0 0 24 24" aria-hidden="true" { path d=(look.icon) {} } }
 }
 
-pub(super) fn palette(deployed: &[Workflow]) -> Markup {
+pub(super) fn palette(deployed: &[Workflow]) -> Html {
     let names: BTreeSet<_> = deployed.iter().map(|one| format!("{}/{}", one.namespace, one.name)).collect();
     html! {
         @for group in catalog::groups() {

@@ -10,7 +10,7 @@ use fleet_operations::views::states::JobState;
 use fleet_operations::views::{Job, Task, time_ms};
 use fleet_protocol::pb::v1;
 use fleet_workflow::machine::TaskReport;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use super::draft::Draft;
@@ -99,7 +99,7 @@ impl Data {
     }
 
     /// The origin and the state of the run, in one line.
-    pub(super) fn summary(&self, visit: &Visit) -> Markup {
+    pub(super) fn summary(&self, visit: &Visit) -> Html {
         let (id, waited_ms) = (self.run.job_id.as_deref().unwrap_or_default(), self.waited_ms);
         html! {
             @if !self.run.state.as_str().is_empty() {
@@ -113,7 +113,7 @@ impl Data {
     }
 
     /// The end of the run.
-    pub(super) fn result(&self, visit: &Visit) -> Markup {
+    pub(super) fn result(&self, visit: &Visit) -> Html {
         html! {
             (self.summary(visit))
             @if let Some(reason) = &self.run.reason { p { (text::message(reason)) } }
@@ -123,7 +123,7 @@ impl Data {
     }
 
     /// The choices of [`Request::data`](super::request::Request::data).
-    pub(super) fn choices(&self, visit: &Visit, chosen: &str, jobs: &[Job]) -> Markup {
+    pub(super) fn choices(&self, visit: &Visit, chosen: &str, jobs: &[Job]) -> Html {
         let is_listed = jobs.iter().any(|job| job.job_id == self.run.job_id);
         let own = Some(&self.run).filter(|job| !is_listed && job.job_id.is_some());
         html! {
@@ -163,7 +163,7 @@ pub(super) fn dry_run(draft: &Draft, input: &Value, answers: Answers<'_>, now_ms
     run.map_err(|error| error.to_string())
 }
 
-pub(super) fn value(title: &str, value: &Value) -> Markup {
+pub(super) fn value(title: &str, value: &Value) -> Html {
     let json = text::short(&format!("{value:#}"), CHARACTERS_MAX);
     html! {
         h3 { (title) }
@@ -176,7 +176,7 @@ pub(super) fn value(title: &str, value: &Value) -> Markup {
 }
 
 /// The error of a task or a job; nothing for `null`.
-pub(super) fn error(error: &Value, leads_to_task: bool) -> Markup {
+pub(super) fn error(error: &Value, leads_to_task: bool) -> Html {
     let title = html! { (text::name(error.text("title"))) " (" (error.number("status")) ")" };
     let task = error.text("instance");
     let button = html! { @if leads_to_task && task.len() > 1 { button.small type="button" data-select=(task) { "Show the task" } } };

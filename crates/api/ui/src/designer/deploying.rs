@@ -7,7 +7,7 @@ use fleet_operations::workflows::start::{NEEDS_REPLACEMENT, noun};
 use fleet_operations::workflows::{self, Deployment, List, Source, Which, next_version};
 use fleet_operations::{schedules, triggers};
 use fleet_workflow::source::portable;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::draft::{Draft, Name};
 use super::plan::Plan;
@@ -83,7 +83,7 @@ fn report(
     name: &Name,
     result: &DeployedWorkflow,
     updates: &[(&str, Result<(), Error>)],
-) -> Markup {
+) -> Html {
     let warning =
         |title: &str, reason: &str| notice::warning(html! { (title) }, text::message(&text::capital(reason)), html! {});
     html! {
@@ -117,7 +117,7 @@ fn report(
     }
 }
 
-fn start_change(visit: &Visit, draft: &Draft, change: &StartChange) -> Markup {
+fn start_change(visit: &Visit, draft: &Draft, change: &StartChange) -> Html {
     let object = if change.kind == "queue" { "queue" } else { "trigger" };
     let address = change.address.as_ref().map(|address| whole_address(visit, draft, address));
     html! {

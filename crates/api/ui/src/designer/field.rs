@@ -6,7 +6,7 @@ use fleet_editor::form::rows::{COMPARISONS, Rows, WITHOUT_VALUE, is_path, read_c
 use fleet_editor::form::start::{INPUT_TYPES, SCHEMA};
 use fleet_editor::form::{Control, Field};
 use fleet_workflow::Severity;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::draft::Draft;
@@ -29,7 +29,7 @@ pub(super) struct Context<'a> {
     pub(super) now_ms: u64,
 }
 
-fn choice<'a>(options: impl IntoIterator<Item = (&'a str, &'a str)>, chosen: &str) -> Markup {
+fn choice<'a>(options: impl IntoIterator<Item = (&'a str, &'a str)>, chosen: &str) -> Html {
     html! { @for (value, label) in options { option value=(value) selected[value == chosen] { (text::short(label, 60)) } } }
 }
 
@@ -70,7 +70,7 @@ fn choice_word(value: &str) -> &str {
 }
 
 impl Context<'_> {
-    pub(super) fn render(&self, field: &Field) -> Markup {
+    pub(super) fn render(&self, field: &Field) -> Html {
         let id = id_of(field);
         let pointer = format!("{}{}", self.draft.request.selected, field.pointer);
         let is_inside =
@@ -118,7 +118,7 @@ impl Context<'_> {
         }
     }
 
-    fn rows(&self, field: &Field, id: &str) -> Markup {
+    fn rows(&self, field: &Field, id: &str) -> Html {
         let cell = |row: usize, name: &str, value: &str, kind: &str| {
             html! {
                 input.code id={ (id) "-" (row) "-" (name) } value=(value) placeholder=(name) aria-label={ (name) " " (row + 1) }
@@ -190,7 +190,7 @@ impl Context<'_> {
     }
 
     /// The values of the expressions in `field`.
-    fn values(&self, field: &Field) -> Markup {
+    fn values(&self, field: &Field) -> Html {
         let is_previewed =
             !field.value.is_empty() && !NOT_PREVIEWED.iter().any(|start| field.pointer.starts_with(start));
         let is_code = field.pointer.ends_with("/command") || field.pointer.ends_with("/code");
@@ -204,7 +204,7 @@ impl Context<'_> {
         html! { @for expression in expressions.iter().take(VALUES_MAX) { (self.value(expression)) } }
     }
 
-    fn value(&self, expression: &str) -> Markup {
+    fn value(&self, expression: &str) -> Html {
         // The cells of a table tell more than its tags.
         let readable = expression.replace("| as_html_table", "| as_table");
         html! {
@@ -231,7 +231,7 @@ fn texts(value: &Value, found: &mut Vec<String>) {
 }
 
 /// The list of connections or secrets.
-fn offered(field: &Field, id: &str, offer: &Offer) -> Markup {
+fn offered(field: &Field, id: &str, offer: &Offer) -> Html {
     html! {
         div.offer {
             select #(id) data-field=(field.pointer) aria-describedby={ (id) "-notes" } {
@@ -244,14 +244,14 @@ fn offered(field: &Field, id: &str, offer: &Offer) -> Markup {
 }
 
 /// The text of a field that has another control too.
-fn as_text(field: &Field, id: &str, is_error: bool) -> Markup {
+fn as_text(field: &Field, id: &str, is_error: bool) -> Html {
     let control = control(field, id, is_error, Some(format!("{} as text", field.label)));
     html! { details.as-text { summary { "As text" } (control) } }
 }
 
-fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Markup {
+fn control(field: &Field, id: &str, is_error: bool, label: Option<String>) -> Html {
     let (notes, invalid) = (format!("{}-notes", id_of(field)), is_error.then_some("true"));
-    let select = |options: Markup| {
+    let select = |options: Html| {
         html! {
             select #(id) data-field=(field.pointer) data-zone[field.control == Control::Zone] aria-describedby=(notes) aria-invalid=[invalid] {
                 @if !field.is_required || field.value.is_empty() { option value="" selected[field.value.is_empty()] { "Not set" } }

@@ -3,7 +3,7 @@
 use fleet_operations::jobs::SUBMIT;
 use fleet_operations::views::Workflow;
 use fleet_operations::workflows;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::view::View;
 use super::{adding, start};
@@ -12,7 +12,7 @@ use crate::visit::Visit;
 
 const TABS: [(&str, &str); 4] = [("task", "Task"), ("add", "Add"), ("test", "Test"), ("changes", "Changes")];
 
-pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workflow]) -> Markup {
+pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workflow]) -> Html {
     html! {
         header {
             div #title { (view.part("title")) }
@@ -72,8 +72,8 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workf
     }
 }
 
-fn side(view: &View, deployed: &[Workflow]) -> Markup {
-    let panel = |id: &str, content: Markup| {
+fn side(view: &View, deployed: &[Workflow]) -> Html {
+    let panel = |id: &str, content: Html| {
         html! { div id={ "panel-" (id) } role="tabpanel" aria-labelledby={ "tab-" (id) } hidden[id != "task"] { (content) } }
     };
     html! {
@@ -96,7 +96,7 @@ fn side(view: &View, deployed: &[Workflow]) -> Markup {
     }
 }
 
-fn test(view: &View) -> Markup {
+fn test(view: &View) -> Html {
     html! {
         div #result aria-live="polite" { (view.part("result")) }
         div.fields {

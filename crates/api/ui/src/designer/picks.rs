@@ -3,7 +3,7 @@
 //! The tables come from the function `as_rows`, so they have the columns that a task would send.
 
 use fleet_editor::member_path;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value};
 
 use crate::fields::plain;
@@ -17,12 +17,12 @@ const ROWS_MAX: usize = 5;
 const COLUMNS_MAX: usize = 40;
 
 /// The data at `path`, with buttons. The path of the input is empty.
-pub(super) fn pickable(path: &str, value: &Value) -> Markup {
+pub(super) fn pickable(path: &str, value: &Value) -> Html {
     Tree { has_buttons: true, room: VALUES_MAX }.render(path, if path.is_empty() { "all" } else { path }, value)
 }
 
 /// The same without buttons, if `value` or one of its members is a list of objects.
-pub(super) fn with_tables(value: &Value) -> Option<Markup> {
+pub(super) fn with_tables(value: &Value) -> Option<Html> {
     let has_table = is_table(value) || value.as_object().is_some_and(|members| members.values().any(is_table));
     has_table.then(|| Tree { has_buttons: false, room: VALUES_MAX }.render("", "", value))
 }
@@ -38,7 +38,7 @@ struct Tree {
 }
 
 impl Tree {
-    fn render(&mut self, path: &str, name: &str, value: &Value) -> Markup {
+    fn render(&mut self, path: &str, name: &str, value: &Value) -> Html {
         self.room = self.room.saturating_sub(1);
         let whole = if path.is_empty() { "." } else { path };
         let label = format!("Insert {}", text::short(if path.is_empty() { name } else { path }, 200));
@@ -64,7 +64,7 @@ impl Tree {
         }
     }
 
-    fn members(&mut self, path: &str, members: &Map<String, Value>) -> Markup {
+    fn members(&mut self, path: &str, members: &Map<String, Value>) -> Html {
         let mut shown = Vec::new();
         for (key, member) in members {
             if self.room == 0 {
@@ -76,7 +76,7 @@ impl Tree {
         html! { @for member in shown { (member) } }
     }
 
-    fn items(&mut self, path: &str, list: &Value, items: &[Value]) -> Markup {
+    fn items(&mut self, path: &str, list: &Value, items: &[Value]) -> Html {
         let table = self.table(list);
         let is_flat = items.iter().all(|item| !item.is_object() && !item.is_array());
         match table {
@@ -100,7 +100,7 @@ impl Tree {
         }
     }
 
-    fn table(&mut self, list: &Value) -> Option<Markup> {
+    fn table(&mut self, list: &Value) -> Option<Html> {
         let count = list.as_array().filter(|_| is_table(list))?.len();
         let rows = fleet_editor::evaluate(&format!("as_rows | .[:{ROWS_MAX}]"), list, &Map::new(), 0).ok()?;
         let columns = rows[0].as_object()?;

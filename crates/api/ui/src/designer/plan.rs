@@ -6,7 +6,7 @@ use fleet_operations::workflows::earlier::{Earlier, Release};
 use fleet_operations::workflows::start::{Start, Step, is_version_of, noun};
 use fleet_operations::{consent, queues, triggers, workflows};
 use fleet_workflow::dsl::start::declaration;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::draft::{Draft, Name};
 use super::start;
@@ -18,7 +18,7 @@ use crate::visit::Visit;
 #[derive(Default)]
 pub(super) struct Plan {
     /// The changes that follow from the file.
-    changes: Vec<Markup>,
+    changes: Vec<Html>,
     /// The start whose present trigger must be deleted first.
     pub(super) replaced: Option<Start>,
     /// The schedules and triggers that were created by hand, and keep another version.
@@ -132,13 +132,13 @@ impl Plan {
     }
 
     pub(super) fn fingerprint(&self) -> String {
-        let changes: Vec<&str> = self.changes.iter().map(|change| change.0.as_str()).collect();
+        let changes: Vec<String> = self.changes.iter().map(|change| change.clone().into_string()).collect();
         let others: Vec<_> = self.others.iter().map(|other| (&other.name, &other.workflow, other.of_trigger)).collect();
         consent::fingerprint(&serde_json::json!([changes, others]))
     }
 
     /// `has_changed`: the author has confirmed another plan.
-    pub(super) fn render(&self, name: &Name, has_changed: bool) -> Markup {
+    pub(super) fn render(&self, name: &Name, has_changed: bool) -> Html {
         html! {
             div #plan.notice.running role="group" aria-labelledby="plan-title" data-fingerprint=(self.fingerprint()) {
                 strong #plan-title { "Deploying " (text::name(&name.version)) " as the latest release changes how jobs start" }

@@ -15,7 +15,7 @@ use fleet_workflow::expr::{Val, paths};
 use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::retrying;
 use fleet_workflow::machine::trace::{RunData, Trace};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -106,7 +106,7 @@ impl Results {
     }
 
     /// The item of a loop at which the selected job has failed. Call it on a big stack.
-    pub(super) fn failed_item(&self) -> Markup {
+    pub(super) fn failed_item(&self) -> Html {
         let described = || {
             let task = self.selected.as_ref().filter(|past| past.is_whole)?.job.error["instance"].as_str()?;
             let trace = self.replay().1?;
@@ -228,7 +228,7 @@ impl Preview {
     }
 
     /// The value of `expression`, and a warning about each of its paths that is null. Nothing if the data is not known.
-    pub(super) fn value_of(&self, expression: &str, now_ms: u64) -> Option<(Result<Value, String>, Markup)> {
+    pub(super) fn value_of(&self, expression: &str, now_ms: u64) -> Option<(Result<Value, String>, Html)> {
         let needs_job = ["$secrets", "$task", "$runtime", "$workflow.id", "$workflow.started"]
             .iter()
             .any(|name| expression.contains(name));
@@ -285,7 +285,7 @@ impl Preview {
         locals.chain(self.pickable_input().map(|input| (String::new(), input))).chain(wider).collect()
     }
 
-    pub(super) fn render(&self, visit: &Visit, draft: &Draft, results: &Results) -> Markup {
+    pub(super) fn render(&self, visit: &Visit, draft: &Draft, results: &Results) -> Html {
         let is_task = draft.selected().is_some();
         let has_task =
             |job: &&Job| job.tasks.iter().any(|one| draft.selected().is_some_and(|task| task.name == one.name));
@@ -395,7 +395,8 @@ do:
         let (value, warnings) =
             preview(FILE.to_owned(), "/do/1/each/do/1/pay", 3).value_of("${ .account } of ${ .amount }", 0).unwrap();
         assert_eq!(value, Ok(json!("second of null")));
-        assert!(warnings.0.contains(".amount") && !warnings.0.contains(".account"), "{}", warnings.0);
+        let warnings = warnings.into_string();
+        assert!(warnings.contains(".amount") && !warnings.contains(".account"), "{}", warnings);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs::SUBMIT;
 use fleet_workflow::dsl::start::source_workflow;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::draft::{Draft, Origin};
@@ -20,7 +20,7 @@ use crate::visit::Visit;
 /// The result of a command.
 #[derive(Default)]
 pub(super) struct Outcome {
-    pub(super) notice: Markup,
+    pub(super) notice: Html,
     /// The id of the new job.
     pub(super) job: Option<String>,
     /// The address of the designer for the workflow that was deployed.

@@ -8,7 +8,7 @@ use fleet_core::Error;
 use fleet_editor::catalog::{self, Look};
 use fleet_editor::recipes::{self, Completed, Recipe};
 use fleet_operations::workflows;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::adding::icon;
 use crate::page::Page;
@@ -42,7 +42,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The link to the recipes, for a visitor who may deploy one.
-pub(crate) fn button(visit: &Visit) -> Markup {
+pub(crate) fn button(visit: &Visit) -> Html {
     html! { @if visit.may(&workflows::DEPLOY) { a.button href=(visit.to(PATH)) { "Begin with a recipe" } } }
 }
 

@@ -9,7 +9,7 @@ use fleet_editor::catalog;
 use fleet_editor::form::start::{CRON, SCHEMA, kind};
 use fleet_editor::form::{Control, Field};
 use fleet_workflow::dsl::start::{KEY, LIST, SOURCE, START};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use self::arrivals::Arrivals;
@@ -65,7 +65,7 @@ impl Kind {
         KINDS.iter().find(|one| one.word == kind::of(&draft.file)).unwrap_or(&KINDS[0])
     }
 
-    fn icon(&self) -> Markup {
+    fn icon(&self) -> Html {
         html! { svg.start-icon viewBox="0 0 24 24" aria-hidden="true" { path d=(catalog::icon(self.icon)) {} } }
     }
 }
@@ -121,7 +121,7 @@ pub(super) fn whole_address(visit: &Visit, draft: &Draft, address: &str) -> Stri
 }
 
 /// The starts as a section of the palette.
-pub(super) fn palette() -> Markup {
+pub(super) fn palette() -> Html {
     html! {
         details.task-group {
             summary { (KINDS[0].icon()) "Triggers" }
@@ -134,7 +134,7 @@ pub(super) fn palette() -> Markup {
     }
 }
 
-pub(super) fn form(visit: &Visit, context: &Context<'_>, fields: &[Field], arrivals: &Arrivals) -> Markup {
+pub(super) fn form(visit: &Visit, context: &Context<'_>, fields: &[Field], arrivals: &Arrivals) -> Html {
     let draft = context.draft;
     let chosen = Kind::of(draft);
     let Some((name, others)) = fields.split_first() else { return html! {} };
@@ -167,7 +167,7 @@ pub(super) fn form(visit: &Visit, context: &Context<'_>, fields: &[Field], arriv
     }
 }
 
-fn setting(context: &Context<'_>, field: &Field, arrivals: &Arrivals) -> Markup {
+fn setting(context: &Context<'_>, field: &Field, arrivals: &Arrivals) -> Html {
     match field.pointer.strip_prefix(START) {
         Some("/webhook/auth") => select(field, &CALLERS),
         Some("/mail/account") => mail_account(context, field),
@@ -179,7 +179,7 @@ fn setting(context: &Context<'_>, field: &Field, arrivals: &Arrivals) -> Markup 
 }
 
 /// A choice among values with labels. The first one applies if the field is empty.
-fn select<Text: AsRef<str>>(field: &Field, options: &[(Text, Text)]) -> Markup {
+fn select<Text: AsRef<str>>(field: &Field, options: &[(Text, Text)]) -> Html {
     let id = format!("start-{}", field.pointer.rsplit('/').next().unwrap_or_default());
     let is_listed = field.value.is_empty() || options.iter().any(|(value, _)| value.as_ref() == field.value);
     html! {
@@ -197,7 +197,7 @@ fn select<Text: AsRef<str>>(field: &Field, options: &[(Text, Text)]) -> Markup {
     }
 }
 
-fn mail_account(context: &Context<'_>, field: &Field) -> Markup {
+fn mail_account(context: &Context<'_>, field: &Field) -> Html {
     let Context { visit, draft, stored, .. } = context;
     let names = stored.secrets.iter().flatten().map(|secret| (secret.name.as_str(), secret.name.as_str()));
     let options: Vec<_> = [("", "Choose a secret…")].into_iter().chain(names).collect();
@@ -224,7 +224,7 @@ fn mail_account(context: &Context<'_>, field: &Field) -> Markup {
 }
 
 /// The address of the start, and the state of its trigger or queue.
-fn status(visit: &Visit, draft: &Draft, arrivals: &Arrivals) -> Markup {
+fn status(visit: &Visit, draft: &Draft, arrivals: &Arrivals) -> Html {
     let Some(name) = draft.start_name() else { return html! {} };
     let trigger = arrivals.trigger.as_ref();
     let address = trigger.and_then(fleet_operations::workflows::start::address).or_else(|| path(draft));

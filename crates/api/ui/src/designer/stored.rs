@@ -9,7 +9,7 @@ use fleet_operations::{Nothing, connections, secrets};
 use fleet_workflow::connector::HTTP;
 use fleet_workflow::dsl::call::connection::CONNECTED_SERVERS;
 use fleet_workflow::validate::credential::is_credential;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::draft::Draft;
 use crate::action::{self, Look};
@@ -29,7 +29,7 @@ pub(super) struct Offer {
     /// Each value with its label.
     pub(super) options: Vec<(String, String)>,
     /// The button that creates a further one.
-    pub(super) button: Markup,
+    pub(super) button: Html,
 }
 
 impl Stored {
@@ -77,7 +77,7 @@ impl Stored {
     }
 
     /// Why a job could not use the connection or the secrets of `field`.
-    pub(super) fn warnings(&self, visit: &Visit, field: &Field) -> Markup {
+    pub(super) fn warnings(&self, visit: &Visit, field: &Field) -> Html {
         if let Control::Connection(kinds) = &field.control {
             return self.about_connection(visit, kinds, &field.value);
         }
@@ -109,7 +109,7 @@ impl Stored {
         field.value.is_empty() && chosen.is_some_and(|connection| !connection.settings.contains_key("user"))
     }
 
-    fn about_connection(&self, visit: &Visit, kinds: &[String], name: &str) -> Markup {
+    fn about_connection(&self, visit: &Visit, kinds: &[String], name: &str) -> Html {
         let Some(fitting) = self.fitting(kinds) else {
             return html! { p.hint { "The list of connections is not available to you now. Type the name." } };
         };

@@ -2,7 +2,7 @@
 
 use fleet_editor::form::Field;
 use fleet_editor::{OutlinedTask, blocks, catalog};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::adding;
 use super::draft::Draft;
@@ -13,7 +13,7 @@ use crate::parts::text;
 const RETRIES: [u64; 5] = [0, 1, 3, 5, 10];
 
 /// The form for `fields`. `may_run` tells whether the visitor may submit jobs.
-pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Markup {
+pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Html {
     let draft = context.draft;
     let Some(task) = draft.selected() else { return html! {} };
     let is_loop = fields.iter().any(|field| field.pointer == "/for/in");
@@ -34,7 +34,7 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
             @if may_run && !is_switch { button.small type="button" data-do="runTask" title="Its calls are real" { "Run this task only" } }
             button.small type="button" data-do="up" aria-label="Move up" title="Move up" { "↑" }
             button.small type="button" data-do="down" aria-label="Move down" title="Move down" { "↓" }
-            @if !destinations.0.is_empty() {
+            @if !crate::parts::is_empty(&destinations) {
                 select #move.small data-command="move" aria-label="Move to" { option value="" selected { "Move…" } (destinations) }
             }
             button.small type="button" data-do="delete" { "Delete" }
@@ -66,7 +66,7 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ma
 }
 
 /// The kind of the task, and the link to its part of the manual.
-fn heading(draft: &Draft, task: &OutlinedTask) -> Markup {
+fn heading(draft: &Draft, task: &OutlinedTask) -> Html {
     let written = draft.file.pointer(&task.pointer).unwrap_or(&serde_json::Value::Null);
     let look = catalog::look(written);
     html! {
@@ -75,7 +75,7 @@ fn heading(draft: &Draft, task: &OutlinedTask) -> Markup {
 }
 
 /// The choice that sets `export.as` to the expression `keeping`, unless the author has written another one.
-fn keep_result(fields: &[Field], keeping: &str) -> Markup {
+fn keep_result(fields: &[Field], keeping: &str) -> Html {
     let is_free = |field: &&Field| field.pointer == "/export/as" && ["", keeping].contains(&field.value.as_str());
     let Some(export) = fields.iter().find(is_free) else { return html! {} };
     html! {
@@ -89,7 +89,7 @@ fn keep_result(fields: &[Field], keeping: &str) -> Markup {
     }
 }
 
-fn retries(draft: &Draft, task: &OutlinedTask) -> Markup {
+fn retries(draft: &Draft, task: &OutlinedTask) -> Html {
     let Some(current) = blocks::retries(&draft.request.source, &task.pointer) else { return html! {} };
     html! {
         div.field #retries-box {
@@ -104,7 +104,7 @@ fn retries(draft: &Draft, task: &OutlinedTask) -> Markup {
     }
 }
 
-fn going_on(draft: &Draft, task: &OutlinedTask) -> Markup {
+fn going_on(draft: &Draft, task: &OutlinedTask) -> Html {
     let Some(goes_on) = blocks::loops::goes_on(&draft.request.source, &task.pointer) else { return html! {} };
     html! {
         div.field #go-on-box {

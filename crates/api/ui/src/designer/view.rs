@@ -10,7 +10,7 @@ use fleet_http_server::Base;
 use fleet_operations::jobs::SUBMIT;
 use fleet_operations::views::{Job, Workflow};
 use fleet_workflow::{Problem, Severity};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::json;
 
@@ -113,7 +113,7 @@ impl View {
         view.is_following = data.is_unfinished_job() || facts.results.is_running() || facts.arrivals.is_probing();
         let samples = (view.data == DRY_RUN).then_some(view.samples.as_str());
         let preview = Preview::new(draft, &facts.results, samples, visit.now_ms());
-        let mut set = |id, markup: Markup| drop(view.parts.insert(id, markup.0));
+        let mut set = |id, markup: Html| drop(view.parts.insert(id, markup.into_string()));
         set("title", title(draft));
         set("problems", problems(&draft.problems));
         set("shown", html! { (data.summary(visit)) (trouble) });
@@ -149,7 +149,7 @@ impl View {
         if request.tab == Tab::Changes {
             set("changes", changes(&request.source, &facts.deployed));
         }
-        view.parts.insert("data", data.choices(visit, &view.data, &facts.jobs).0);
+        view.parts.insert("data", data.choices(visit, &view.data, &facts.jobs).into_string());
         view
     }
 
@@ -185,18 +185,18 @@ impl View {
         Ok(data)
     }
 
-    pub(super) fn part(&self, id: &str) -> PreEscaped<&str> {
-        PreEscaped(self.parts.get(id).map_or("", String::as_str))
+    pub(super) fn part(&self, id: &str) -> Html {
+        Html::from_already_escaped(self.parts.get(id).cloned().unwrap_or_default())
     }
 }
 
 /// Why the selected run has skipped the selected task.
-fn skip(draft: &Draft, data: &Data) -> Markup {
+fn skip(draft: &Draft, data: &Data) -> Html {
     let reason = draft.selected().and_then(|task| data.task(&task.pointer, &task.name)?.skipped.as_ref());
     html! { @if let Some(reason) = reason { p { "Skipped: " (text::message(reason)) } } }
 }
 
-fn evaluation(expression: &str, preview: &Preview, now_ms: u64) -> Markup {
+fn evaluation(expression: &str, preview: &Preview, now_ms: u64) -> Html {
     html! {
         @match Some(expression).filter(|text| !text.is_empty()).map(|text| preview.value_of(text, now_ms)) {
             None => {},
@@ -208,7 +208,7 @@ fn evaluation(expression: &str, preview: &Preview, now_ms: u64) -> Markup {
 }
 
 /// The words that the source offers, as JSON: keys of the selected task, values of `call`, and paths.
-fn completions(fields: &[Field], preview: &Preview) -> Markup {
+fn completions(fields: &[Field], preview: &Preview) -> Html {
     let entries = [palette::entries(), palette::tools()].concat();
     let own =
         fields.iter().flat_map(|field| field.pointer.split('/')).filter(|key| key.starts_with(char::is_alphabetic));
@@ -217,7 +217,7 @@ fn completions(fields: &[Field], preview: &Preview) -> Markup {
     html! { (json!({ "keys": keys, "calls": calls, "paths": preview.paths() })) }
 }
 
-fn title(draft: &Draft) -> Markup {
+fn title(draft: &Draft) -> Html {
     let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error).count();
     html! {
         h1 { @if let Some(name) = &draft.name { (text::name(&format!("{name}:{}", name.version))) } @else { "Designer" } }
@@ -231,7 +231,7 @@ fn title(draft: &Draft) -> Markup {
     }
 }
 
-fn problems(problems: &[Problem]) -> Markup {
+fn problems(problems: &[Problem]) -> Html {
     html! {
         @for problem in problems.iter().take(PROBLEMS_MAX) {
             @let (tone, word) = match problem.severity {
@@ -247,7 +247,7 @@ fn problems(problems: &[Problem]) -> Markup {
     }
 }
 
-fn changes(source: &str, deployed: &Result<Option<Workflow>, Error>) -> Markup {
+fn changes(source: &str, deployed: &Result<Option<Workflow>, Error>) -> Html {
     match deployed {
         Ok(None) => notice::empty("No version is deployed", "Deploy the workflow to run it by its name.", html! {}),
         Ok(Some(deployed)) => html! {

@@ -5,7 +5,7 @@ use fleet_operations::views::alert::{Alert, AlertRule, Announcement, Receiver, S
 use fleet_operations::views::states::{AlertSeverity, AlertState};
 use fleet_operations::views::time_ms;
 use fleet_operations::{Nothing, alerts};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, json};
 
 use super::{milliseconds_or_nothing, notifications, receivers};
@@ -76,7 +76,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Alerts", content).live(&["alert"]))
 }
 
-fn alerts(visit: &Visit, alerts: &[Alert]) -> Markup {
+fn alerts(visit: &Visit, alerts: &[Alert]) -> Html {
     let silence = |alert: &Alert| {
         let node = alert.node.as_ref().map(|node| format!("node={node}"));
         let fixed: Vec<_> =
@@ -98,7 +98,7 @@ fn alerts(visit: &Visit, alerts: &[Alert]) -> Markup {
     Table::new(visit, "alerts", columns).empty(none).render(alerts)
 }
 
-fn silences(visit: &Visit, silences: &[Silence]) -> Markup {
+fn silences(visit: &Visit, silences: &[Silence]) -> Html {
     let columns = vec![
         Column::new("Matchers", "covers", |row: &Silence| json!(row.matchers.join(", "))),
         Column::new("Comment", "comment", |row: &Silence| json!(row.comment)).wide(),
@@ -110,7 +110,7 @@ fn silences(visit: &Visit, silences: &[Silence]) -> Markup {
 }
 
 /// A warning for each receiver with an error. It cannot wait for an alert, which that receiver might not get.
-fn failing_receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
+fn failing_receivers(visit: &Visit, receivers: &[Receiver]) -> Html {
     html! {
         @for receiver in receivers {
             @if let Some(error) = &receiver.error {
@@ -121,7 +121,7 @@ fn failing_receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
     }
 }
 
-fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Markup {
+fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Html {
     let columns = vec![
         Column::new("Rule", "name", |row: &AlertRule| json!(row.name)).narrow(),
         Column::new("Condition", "expr", |row: &AlertRule| json!(row.expr))
@@ -136,7 +136,7 @@ fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Markup {
 }
 
 /// For the overview: the names of all alerts that fire, and notices about the most severe ones and about failing receivers.
-pub(crate) async fn firing(visit: &Visit) -> (Vec<String>, Markup) {
+pub(crate) async fn firing(visit: &Visit) -> (Vec<String>, Html) {
     let found = visit.glance(alerts::LIST, alerts::Listing { local: true }).await;
     let firing: Vec<&Alert> =
         found.iter().flat_map(|found| &found.alerts).filter(|alert| alert.state == AlertState::Firing).collect();
@@ -154,7 +154,7 @@ pub(crate) async fn firing(visit: &Visit) -> (Vec<String>, Markup) {
 }
 
 /// The announcement of the site of this node, for every page.
-pub(crate) async fn banner(visit: &Visit) -> Markup {
+pub(crate) async fn banner(visit: &Visit) -> Html {
     let own = visit.status().and_then(|status| status.site.as_ref()).map(|site| &site.name);
     let reading = visit.submit(alerts::ANNOUNCEMENT_GET, Map::from_iter([(SITE.to_owned(), json!(own))]));
     let found = if visit.may(&alerts::ANNOUNCEMENT_GET) { visit.in_time(reading).await.ok() } else { None };

@@ -3,7 +3,7 @@
 use fleet_core::Error;
 use fleet_operations::audit;
 use fleet_operations::views::{AuditCopies, AuditEntry};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::only_here;
@@ -68,7 +68,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Audit log", content).live(&[]))
 }
 
-fn verdict(_: &Visit, AuditCopies { copies }: &AuditCopies, _: &Filled) -> Markup {
+fn verdict(_: &Visit, AuditCopies { copies }: &AuditCopies, _: &Filled) -> Html {
     let problems = copies.iter().filter(|copy| copy.problem.is_some()).count();
     html! {
         @if problems == 0 { p { strong { "No entry was changed or deleted." } } }

@@ -5,7 +5,7 @@ use fleet_operations::views::backup::BackupPlan;
 use fleet_operations::views::states::BackupState;
 use fleet_operations::views::{Backup, BackupReport, Backups, Restore, size, time_ms};
 use fleet_operations::{Nothing, backups};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::{answer, restore_defaults};
@@ -144,7 +144,7 @@ fn columns(visit: &Visit, can_act: bool) -> Vec<Column<'_, Backup>> {
     ]
 }
 
-fn archive(backup: &Backup) -> Markup {
+fn archive(backup: &Backup) -> Html {
     let place = backup.place.as_deref().unwrap_or_default();
     html! {
         span title=(place) { (text::name(place.rsplit('/').next().unwrap_or_default())) }
@@ -153,7 +153,7 @@ fn archive(backup: &Backup) -> Markup {
     }
 }
 
-fn plan(visit: &Visit, found: &Backups) -> Markup {
+fn plan(visit: &Visit, found: &Backups) -> Html {
     let next = ("Next backup", time::relative(time_ms(&found.next_at), visit.now_ms()));
     match (&found.plan, &found.place) {
         (Some(plan), _) => html! {
@@ -170,7 +170,7 @@ fn plan(visit: &Visit, found: &Backups) -> Markup {
     }
 }
 
-fn restored(visit: &Visit, restore: &Restore) -> Markup {
+fn restored(visit: &Visit, restore: &Restore) -> Html {
     let title = html! { "The site was restored from the backup of " (time::exact(time_ms(&restore.backup_at))) };
     let reason = html! {
         "It starts no jobs. " (text::count(restore.schedules, "schedule")) " and "
@@ -182,7 +182,7 @@ fn restored(visit: &Visit, restore: &Restore) -> Markup {
     notice::warning(title, reason, html! { @if !visit.is_elsewhere() { (RELEASE.button(visit, &[], Look::Main)) } })
 }
 
-fn report(_: &Visit, report: &BackupReport, _: &Filled) -> Markup {
+fn report(_: &Visit, report: &BackupReport, _: &Filled) -> Html {
     parts::facts([
         ("Archive", text::name(&report.place)),
         ("Jobs", html! { (text::number(report.jobs)) }),

@@ -4,7 +4,7 @@ use fleet_core::Error;
 use fleet_operations::diagnostics::{self, Compared, Shown};
 use fleet_operations::input::Text;
 use fleet_operations::views::diagnostics::{Config, ConfigChanges, ConfigDiff, ConfigEntry};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -63,7 +63,7 @@ fn shown(value: &Value) -> String {
     Some(plain(value)).filter(|text| !text.is_empty()).unwrap_or_else(|| "–".to_owned())
 }
 
-fn settings(visit: &Visit, config: &Config) -> Markup {
+fn settings(visit: &Visit, config: &Config) -> Html {
     let row = |entry: &ConfigEntry| ConfigEntry { value: shown(&entry.value).into(), ..entry.clone() };
     let rows: Vec<_> = config.settings.iter().map(row).collect();
     let change = |row: &ConfigEntry| json!(if row.reloadable { "reload" } else { "restart" });
@@ -85,7 +85,7 @@ struct Variant<'a> {
     note: &'a str,
 }
 
-fn differences(visit: &Visit, diff: &ConfigDiff) -> Markup {
+fn differences(visit: &Visit, diff: &ConfigDiff) -> Html {
     let rows = diff.differences.iter().flat_map(|difference| {
         let (key, note) = (&difference.key, if difference.must_be_equal { "must be equal" } else { "" });
         difference.variants.iter().map(move |one| Variant { value: shown(&one.value), nodes: &one.nodes, key, note })
@@ -100,7 +100,7 @@ fn differences(visit: &Visit, diff: &ConfigDiff) -> Markup {
 }
 
 /// The changes in the files of `nodes`. `reloadable` is the state of those that need no restart.
-fn changes(nodes: &[ConfigChanges], reloadable: &str) -> Markup {
+fn changes(nodes: &[ConfigChanges], reloadable: &str) -> Html {
     let row = |node: &ConfigChanges, detail: &str, (tone, state): (&str, &str)| {
         html! {
             li {

@@ -5,7 +5,7 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::connection::{Connection, ConnectionTest, Connector, SignInPage};
 use fleet_operations::{Nothing, connections};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::answer;
@@ -109,11 +109,11 @@ fn return_address(visit: &Visit) -> String {
     format!("{}{RETURN}", visit.base())
 }
 
-fn finding(_: &Visit, test: &ConnectionTest, _: &Filled) -> Markup {
+fn finding(_: &Visit, test: &ConnectionTest, _: &Filled) -> Html {
     html! { p { (text::message(test.finding())) } }
 }
 
-fn provider_link(visit: &Visit, page: &SignInPage, _: &Filled) -> Markup {
+fn provider_link(visit: &Visit, page: &SignInPage, _: &Filled) -> Html {
     html! {
         p { "Your application at the provider must allow this redirect address:" }
         (parts::copyable(&return_address(visit)))
@@ -159,7 +159,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Connections", content).live(&[]))
 }
 
-fn connector_table(visit: &Visit, connectors: &[Connector]) -> Markup {
+fn connector_table(visit: &Visit, connectors: &[Connector]) -> Html {
     let columns = vec![
         Column::new("Name", "name", |one: &Connector| json!(format!("{}/{}", one.namespace, one.name))),
         Column::new("Version", "version", |one: &Connector| json!(one.version)),

@@ -6,7 +6,7 @@ use fleet_operations::Nothing;
 use fleet_operations::contracts::{self, Which};
 use fleet_operations::input::Text;
 use fleet_operations::views::contract::Contract;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use crate::page::Page;
@@ -56,7 +56,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The schema that the form renderer knows as `name`.
-fn shown(visit: &Visit, name: &str, schema: &Value, breaking_changes: &[String]) -> Markup {
+fn shown(visit: &Visit, name: &str, schema: &Value, breaking_changes: &[String]) -> Html {
     let content = html! {
         div.stack {
             @if !breaking_changes.is_empty() {

@@ -5,7 +5,7 @@ use fleet_operations::Declaration;
 use fleet_operations::folders::{self, Selection};
 use fleet_operations::views::folder::FolderReport;
 use futures_util::future::BoxFuture;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Look, Outcome, Runs};
@@ -67,7 +67,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Export and apply", content))
 }
 
-async fn export(visit: &Visit) -> Result<Markup, Error> {
+async fn export(visit: &Visit) -> Result<Html, Error> {
     let exported = visit.call(folders::EXPORT, Selection::default()).await?;
     let document = format!("{:#}\n", json!(exported.folder));
     let download = visit.offer("folder.json", "application/json", || document.clone());
@@ -78,7 +78,7 @@ async fn export(visit: &Visit) -> Result<Markup, Error> {
     })
 }
 
-async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
+async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Html {
     let input = match input {
         Ok(input) => input,
         Err(error) => return html! { p.hint { "There is no plan yet. " (text::message(&error.message)) } },
@@ -93,7 +93,7 @@ async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Mar
     }
 }
 
-fn changes(report: &FolderReport) -> Markup {
+fn changes(report: &FolderReport) -> Html {
     html! {
         @if let Err(error) = report.check_reached() { (notice::error(&error, html! {})) }
         @for warning in &report.warnings { p.warning { "Warning: " (warning) "." } }

@@ -9,7 +9,7 @@ use fleet_operations::graphs::{self, Log, OneCommit, Sampling, Version, Which};
 use fleet_operations::input::Text;
 use fleet_operations::views::graph::{Graph, GraphCommit, GraphSample, GraphTag};
 use fleet_operations::views::{size, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use crate::address::Address;
@@ -100,7 +100,7 @@ async fn one(visit: &Visit, graph: String) -> Result<Page, Error> {
     Ok(Page::new(graph, content).following(None, REFRESH_MS))
 }
 
-async fn picture(visit: &Visit, sample: &GraphSample, selected: &Address) -> Result<Markup, Error> {
+async fn picture(visit: &Visit, sample: &GraphSample, selected: &Address) -> Result<Html, Error> {
     let center = visit.query("node");
     let node = sample.nodes.iter().find(|node| node.node_id == center);
     let drawn = {
@@ -125,7 +125,7 @@ async fn picture(visit: &Visit, sample: &GraphSample, selected: &Address) -> Res
     })
 }
 
-fn commits(visit: &Visit, commits: &[GraphCommit], tags: &[GraphTag]) -> Markup {
+fn commits(visit: &Visit, commits: &[GraphCommit], tags: &[GraphTag]) -> Html {
     let tags_of = |row: &GraphCommit| {
         tags.iter()
             .filter(|tag| tag.commit_id == row.commit_id)
@@ -146,7 +146,7 @@ fn commits(visit: &Visit, commits: &[GraphCommit], tags: &[GraphTag]) -> Markup 
         .render(commits)
 }
 
-fn tag_table(visit: &Visit, tags: &[GraphTag]) -> Markup {
+fn tag_table(visit: &Visit, tags: &[GraphTag]) -> Html {
     let columns = vec![
         Column::new("Tag", "tag", |row: &GraphTag| json!(row.tag)),
         Column::new("Commit", "commitId", |row: &GraphTag| json!(short(&row.commit_id))),
@@ -156,7 +156,7 @@ fn tag_table(visit: &Visit, tags: &[GraphTag]) -> Markup {
     Table::new(visit, "tags", columns).link(|row| here(visit, &row.commit_id)).empty(empty).render(tags)
 }
 
-fn details(visit: &Visit, commit: &GraphCommit) -> Markup {
+fn details(visit: &Visit, commit: &GraphCommit) -> Html {
     let parent = html! { @if let Some(id) = &commit.parent_commit_id { a href=(here(visit, id)) { (short(id)) } } @else { "None" } };
     let facts = parts::facts([
         ("Id", parts::copyable(&commit.commit_id)),

@@ -6,7 +6,7 @@ use fleet_operations::input::Text;
 use fleet_operations::views::incident::{Incident, IncidentEntry};
 use fleet_operations::views::states::IncidentState;
 use fleet_operations::views::time_ms;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use crate::action::{Action, Look, Open, Runs};
@@ -115,7 +115,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(format!("Incident {id}"), content).live(&["alert"]))
 }
 
-fn timeline(visit: &Visit, entries: &[IncidentEntry]) -> Markup {
+fn timeline(visit: &Visit, entries: &[IncidentEntry]) -> Html {
     let columns = vec![
         Column::new("Entry", "kind", |row: &IncidentEntry| json!(row.kind)).narrow(),
         Column::new("Text", "text", |row: &IncidentEntry| json!(row.text))
@@ -126,7 +126,7 @@ fn timeline(visit: &Visit, entries: &[IncidentEntry]) -> Markup {
     Table::new(visit, "timeline", columns).render(entries)
 }
 
-fn response(visit: &Visit, incident: &Incident) -> Markup {
+fn response(visit: &Visit, incident: &Incident) -> Html {
     let (firing, escalations) = (incident.alerts_firing, incident.escalations);
     parts::facts([
         ("Severity", html! { (incident.severity) ", " (incident.severity_name) }),

@@ -4,7 +4,7 @@ use fleet_core::Error;
 use fleet_operations::views::states::KeyState;
 use fleet_operations::views::{CreatedKey, Key, time_ms};
 use fleet_operations::{Nothing, keys};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::{answer, only_here, settings, shown_once};
@@ -40,7 +40,7 @@ fn expires_ms(key: &Key) -> Option<u64> {
     time_ms(&key.expires_at)
 }
 
-fn created(visit: &Visit, CreatedKey { key: secret, info: key }: &CreatedKey, _: &Filled) -> Markup {
+fn created(visit: &Visit, CreatedKey { key: secret, info: key }: &CreatedKey, _: &Filled) -> Html {
     html! {
         (shown_once(secret))
         p.quiet {

@@ -9,7 +9,7 @@ use fleet_operations::views::job::Job;
 use fleet_operations::views::states::SiteState;
 use fleet_operations::views::time_ms;
 use futures_util::{StreamExt, stream};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::page::Page;
 use crate::pages::job::logs::{block, gap_notice, tail};
@@ -43,9 +43,9 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let linked: Vec<_> = sites::all(&visit).into_iter().filter(|site| site.state == SiteState::Alive).collect();
     latest.retain(|job| linked.is_empty() || linked.iter().any(|site| site.name == job.site));
     let read = latest.len();
-    let cards: Vec<Markup> =
+    let cards: Vec<Html> =
         stream::iter(latest).map(|job| card(visit.clone(), job)).buffered(READS_AT_ONCE).collect().await;
-    let shown = cards.iter().filter(|card| !card.0.is_empty()).count();
+    let shown = cards.iter().filter(|card| !parts::is_empty(card)).count();
     let title =
         if shown == 0 { "No recent output".to_owned() } else { format!("Output of {}", text::count(shown, "job")) };
     let details =
@@ -69,7 +69,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// Nothing if the job has no such output.
-async fn card(visit: Visit, job: Job) -> Markup {
+async fn card(visit: Visit, job: Job) -> Html {
     let output = visit.read(LOGS, Which { job: job.id().to_owned() }).await;
     let gap = output.as_ref().ok().and_then(gap_notice);
     let chunks = output.as_ref().map_or(&[][..], |output| &output.chunks);

@@ -5,7 +5,7 @@ use fleet_operations::views::maintenance::{NodeVersion, Pause, Store};
 use fleet_operations::views::size;
 use fleet_operations::views::states::PauseState;
 use fleet_operations::{Nothing, maintenance};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use crate::action::{Action, Look, Open, Reversal};
@@ -51,14 +51,14 @@ const COMPACT: Action = Action {
 pub(super) const ACTIONS: &[Action] = &[ENABLE, DISABLE, RESTART, ISOLATE, VERIFY, COMPACT];
 
 /// The buttons of `actions` for `node`. Visitors who may not restart it see none, although they may verify it.
-pub(super) fn node_buttons(visit: &Visit, node: &str, actions: &[Action], look: Look) -> Markup {
+pub(super) fn node_buttons(visit: &Visit, node: &str, actions: &[Action], look: Look) -> Html {
     html! {
         @if visit.may(&maintenance::RESTART) { @for action in actions { (action.button(visit, &[("node", node)], look)) } }
     }
 }
 
 /// The notice above other pages while the site of this node is paused.
-pub(crate) fn banner(visit: &Visit) -> Markup {
+pub(crate) fn banner(visit: &Visit) -> Html {
     let check = visit.status().and_then(|status| status.checks.iter().find(|check| check.name == "maintenance"));
     let Some(check) = check.filter(|_| !visit.is_elsewhere() && visit.here().path() != PATH) else { return html! {} };
     notice::warning(
@@ -106,7 +106,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Maintenance", content).live(&[]))
 }
 
-fn pause_table(visit: &Visit, sites: &[Pause]) -> Markup {
+fn pause_table(visit: &Visit, sites: &[Pause]) -> Html {
     let columns = vec![
         Column::new("Site", "site", |pause: &Pause| json!(pause.site)),
         Column::state("State", "state", |pause: &Pause| json!(pause.state)),
@@ -117,7 +117,7 @@ fn pause_table(visit: &Visit, sites: &[Pause]) -> Markup {
     Table::new(visit, "pauses", columns).without_search().render(sites)
 }
 
-fn node_table(visit: &Visit, stores: &[Store]) -> Markup {
+fn node_table(visit: &Visit, stores: &[Store]) -> Html {
     let state = |store: &Store| if store.error.is_none() { "alive" } else { "down" };
     let bytes = |label, key, of: fn(&Store) -> Option<u64>| {
         Column::number(label, key, move |store: &Store| json!(of(store)))
@@ -138,7 +138,7 @@ fn node_table(visit: &Visit, stores: &[Store]) -> Markup {
         .render(stores)
 }
 
-fn version_table(visit: &Visit, nodes: &[NodeVersion]) -> Markup {
+fn version_table(visit: &Visit, nodes: &[NodeVersion]) -> Html {
     let columns = vec![
         Column::new("Node", "node", |node: &NodeVersion| json!(node.node)),
         Column::new("Site", "site", |node: &NodeVersion| json!(node.site)),

@@ -11,7 +11,7 @@ use fleet_operations::views::report::percent;
 use fleet_operations::views::states::{CheckResult, HealthStatus, SiteState};
 use fleet_operations::views::{Check, size};
 use fleet_operations::{Declaration, Nothing, Operation};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::{answer, only_here};
@@ -35,7 +35,7 @@ const TABS: [(&str, &str, Declaration); 6] = [
 struct Tab {
     title: String,
     details: String,
-    content: Markup,
+    content: Html,
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
@@ -116,9 +116,9 @@ async fn security(visit: &Visit) -> Result<Tab, Error> {
 }
 
 /// A card with checks; nothing if there are none.
-fn findings<'a>(title: &str, checks: impl IntoIterator<Item = &'a Check>) -> Markup {
+fn findings<'a>(title: &str, checks: impl IntoIterator<Item = &'a Check>) -> Html {
     let items = html! { @for check in checks { (super::sites::health::item(check)) } };
-    html! { @if !items.0.is_empty() { (parts::sheet(title, html! { ul.list { (items) } })) } }
+    html! { @if !parts::is_empty(&items) { (parts::sheet(title, html! { ul.list { (items) } })) } }
 }
 
 fn share<'a, Row: 'a>(label: &'a str, key: &'a str, value: fn(&Row) -> Option<f64>) -> Column<'a, Row> {

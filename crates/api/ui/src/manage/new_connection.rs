@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use maud::Markup;
+use maud::Html;
 use serde_json::{Map, Value, json};
 
 use super::connections::CREATE;
@@ -33,7 +33,7 @@ pub(super) const ACTIONS: &[Action] = &[
 ];
 
 /// The button that opens the dialog. That asks for the `name` if it is empty.
-pub(crate) fn button(visit: &Visit, namespace: &str, kind: &str, name: &str, label: &str) -> Markup {
+pub(crate) fn button(visit: &Visit, namespace: &str, kind: &str, name: &str, label: &str) -> Html {
     let typed = ACTIONS.iter().find(|action| action.id.strip_prefix(ID_PREFIX) == Some(kind));
     let mut fixed = vec![("namespace", namespace), ("name", name)];
     fixed.extend(typed.map(|_| ("type", kind)));

@@ -4,7 +4,7 @@ use fleet_core::Error;
 use fleet_operations::input::Text;
 use fleet_operations::node_logs::{self, Conditions, LOGS};
 use fleet_operations::views::{LogArchives, NodeLogLine, NodeLogSource};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::logs;
@@ -82,7 +82,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The links to both views; nothing if the visitor may not read the logs of nodes.
-pub(super) fn tabs(visit: &Visit, is_output: bool) -> Markup {
+pub(super) fn tabs(visit: &Visit, is_output: bool) -> Html {
     let tabs = [
         ("Nodes", visit.to("/logs"), !is_output),
         ("Output of jobs", visit.to("/logs").with("tab", "output"), is_output),
@@ -112,7 +112,7 @@ fn columns(visit: &Visit) -> Vec<Column<'_, NodeLogLine>> {
 }
 
 /// The reasons why lines of a node or a site may be missing.
-fn trouble(source: &NodeLogSource) -> Markup {
+fn trouble(source: &NodeLogSource) -> Html {
     let name = html! {
         @if let Some(node) = &source.node { "Node " (text::name(node)) " of site " } @else { "Site " }
         (text::name(&source.site))
@@ -128,7 +128,7 @@ fn trouble(source: &NodeLogSource) -> Markup {
     }
 }
 
-fn archives(_: &Visit, result: &LogArchives, _: &Filled) -> Markup {
+fn archives(_: &Visit, result: &LogArchives, _: &Filled) -> Html {
     html! {
         ul.list {
             @for archive in &result.archives {

@@ -6,7 +6,7 @@ use fleet_operations::shortlist::{Shortlist, problems_first};
 use fleet_operations::views::Node;
 use fleet_operations::views::states::NodeState;
 use fleet_operations::{jobs, monitor, nodes};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::answer;
@@ -70,7 +70,7 @@ fn load(node: &Node) -> String {
     }
 }
 
-fn switch(visit: &Visit, node: &Node, look: Look) -> Markup {
+fn switch(visit: &Visit, node: &Node, look: Look) -> Html {
     let fixed = [("node", node.name.as_str())];
     match node.state {
         NodeState::Draining | NodeState::Isolated => RESUME.button(visit, &fixed, look),
@@ -80,7 +80,7 @@ fn switch(visit: &Visit, node: &Node, look: Look) -> Markup {
 }
 
 /// A site creates its own join tokens.
-fn add_machine(visit: &Visit) -> Markup {
+fn add_machine(visit: &Visit) -> Html {
     action::button_of("add_machine", visit, &[], Look::Main)
 }
 
@@ -164,7 +164,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
 }
 
 /// A card with the jobs that run on `node`; nothing if the visitor may not read them.
-async fn running_jobs(visit: &Visit, node: &str) -> Markup {
+async fn running_jobs(visit: &Visit, node: &str) -> Html {
     let conditions = Conditions { state: vec!["assigned".to_owned(), "running".to_owned()], ..Conditions::default() };
     let page = jobs::Page::latest(conditions, RUNNING_READ);
     let Some(mut running) = visit.glance(jobs::LIST, page).await else { return html! {} };
@@ -178,7 +178,7 @@ async fn running_jobs(visit: &Visit, node: &str) -> Markup {
 }
 
 /// The progress of draining, or what to do about a node that does not respond.
-fn situation(visit: &Visit, node: &Node) -> Markup {
+fn situation(visit: &Visit, node: &Node) -> Html {
     let (busy, slots) = (node.slots_busy, node.slots);
     match node.state {
         NodeState::Draining if busy == 0 && !node.load_is_old => notice::warning(

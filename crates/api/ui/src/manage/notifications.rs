@@ -6,7 +6,7 @@ use fleet_operations::receivers::CREATE;
 use fleet_operations::views::alert::{FailureRule, FailureRules, Receiver};
 use fleet_operations::{Declaration, alerts};
 use futures_util::future::BoxFuture;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::receivers;
@@ -82,7 +82,7 @@ async fn create_and_notify(visit: &Visit, mut input: Map<String, Value>) -> Resu
 }
 
 /// The card for the `workflow`, `queue` or `schedule` called `name`; nothing if the visitor may not read notifications.
-pub(crate) async fn sheet(visit: &Visit, kind: &str, name: &str) -> Markup {
+pub(crate) async fn sheet(visit: &Visit, kind: &str, name: &str) -> Html {
     if !visit.may(&notifications::LIST) {
         return html! {};
     }
@@ -126,7 +126,7 @@ pub(crate) async fn sheet(visit: &Visit, kind: &str, name: &str) -> Markup {
 }
 
 /// The way to a further rule for `subject`. `known` are the receivers of the site, if the visitor may read them.
-fn adding(visit: &Visit, subject: [(&str, &str); 2], rules: &[FailureRule], known: Option<&[Receiver]>) -> Markup {
+fn adding(visit: &Visit, subject: [(&str, &str); 2], rules: &[FailureRule], known: Option<&[Receiver]>) -> Html {
     let is_free = |receiver: &&Receiver| rules.iter().all(|rule| rule.receiver != receiver.name);
     let free: Vec<&Receiver> = known.unwrap_or_default().iter().filter(is_free).collect();
     let mut fixed = subject.to_vec();
@@ -137,7 +137,7 @@ fn adding(visit: &Visit, subject: [(&str, &str); 2], rules: &[FailureRule], know
     let create = receivers::create_buttons(visit, &[(NOTIFICATION, &subject.map(|(_, value)| value).join(" "))]);
     html! {
         @if !visit.may(&notifications::ADD) {
-        } @else if has_none && create.0.is_empty() {
+        } @else if has_none && parts::is_empty(&create) {
             p.quiet { "The site has no receiver for messages. An administrator can add one on the page Alerts." }
         } @else if has_none {
             details {
@@ -152,7 +152,7 @@ fn adding(visit: &Visit, subject: [(&str, &str); 2], rules: &[FailureRule], know
 }
 
 /// The card with all rules, for the page of alerts.
-pub(super) async fn all(visit: &Visit) -> Markup {
+pub(super) async fn all(visit: &Visit) -> Html {
     if !visit.may(&notifications::LIST) {
         return html! {};
     }
@@ -172,11 +172,11 @@ pub(super) async fn all(visit: &Visit) -> Markup {
     parts::sheet(TITLE, html! { (table) (without_links(&found)) })
 }
 
-fn remove_button(visit: &Visit, FailureRule { kind, name, receiver, .. }: &FailureRule) -> Markup {
+fn remove_button(visit: &Visit, FailureRule { kind, name, receiver, .. }: &FailureRule) -> Html {
     REMOVE.button(visit, &[("kind", kind), ("name", name), ("receiver", receiver)], Look::Small)
 }
 
-fn without_links(found: &FailureRules) -> Markup {
+fn without_links(found: &FailureRules) -> Html {
     let advice = "For links in the messages, set `alerts.link` in fleetd.yaml and reload the configuration.";
     html! { @if !found.links && !found.notifications.is_empty() { p.quiet.small { (text::message(advice)) } } }
 }

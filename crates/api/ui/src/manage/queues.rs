@@ -13,7 +13,7 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues::{self, Rules, Which};
 use fleet_operations::views::{Job, Jobs, Queue, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
@@ -61,7 +61,7 @@ fn limits(rules: &Rules) -> String {
     if limits.is_empty() { "none".to_owned() } else { limits.join(", ") }
 }
 
-fn switch(visit: &Visit, queue: &Queue, look: Look) -> Markup {
+fn switch(visit: &Visit, queue: &Queue, look: Look) -> Html {
     let action = if queue.paused { RESUME } else { PAUSE };
     action.button(visit, &[("queue", queue.name.as_str())], look)
 }
@@ -72,7 +72,7 @@ async fn can_change(visit: &Visit) -> bool {
 }
 
 /// Tells a team which figures are not its own.
-async fn team_note(visit: &Visit, shown: &[Queue]) -> Markup {
+async fn team_note(visit: &Visit, shown: &[Queue]) -> Html {
     let is_team = visit.caller().await.is_some_and(|caller| !caller.scope.namespaces.is_empty());
     html! {
         @if is_team {
@@ -149,7 +149,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(format!("Queue {name}"), content).live(&["job"]))
 }
 
-fn numbers(visit: &Visit, queue: &Queue, dead_letters: &str) -> Markup {
+fn numbers(visit: &Visit, queue: &Queue, dead_letters: &str) -> Html {
     let counted = queue.jobs.iter().filter(|(_, count)| **count != 0);
     let others = counted.map(|(state, _)| state.as_str()).filter(|state| !MAIN_STATES.contains(state));
     html! {
@@ -179,7 +179,7 @@ fn reasons(jobs: &[Job]) -> Vec<(&str, usize)> {
 }
 
 /// One entry for all `jobs` that wait for a retry, with the first time and the different errors.
-fn awaited_retries(visit: &Visit, jobs: &[Job]) -> Markup {
+fn awaited_retries(visit: &Visit, jobs: &[Job]) -> Html {
     let Some(first_ms) = jobs.iter().filter_map(|job| time_ms(&job.retry.as_ref()?.at)).min() else { return html! {} };
     let with_error = |job: &Job| Some(Job { reason: Some(job.retry.as_ref()?.error.clone()), ..job.clone() });
     let waiting: Vec<Job> = jobs.iter().filter_map(with_error).collect();
@@ -195,7 +195,7 @@ fn awaited_retries(visit: &Visit, jobs: &[Job]) -> Markup {
 }
 
 /// Why jobs are queued, and the oldest of them.
-async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
+async fn waiting(visit: &Visit, queue: &Queue) -> Html {
     if count(queue, "queued") == 0 {
         return html! {};
     }
@@ -235,7 +235,7 @@ async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
     parts::sheet("Why jobs wait", content)
 }
 
-fn rules(visit: &Visit, rules: &Rules) -> Markup {
+fn rules(visit: &Visit, rules: &Rules) -> Html {
     let (member, retries) = (|value: Value| text::name(&plain(&value)), rules.retries.unwrap_or_default());
     let percent = |percent: Option<u32>| html! { @if let Some(percent) = percent { (percent) " %" } };
     let mut facts = vec![

@@ -2,7 +2,7 @@
 
 use fleet_operations::views::alert::{Receiver, TestedReceivers};
 use fleet_operations::{alerts, receivers};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::notifications::{CreateAndNotify, NOTIFICATION};
@@ -178,11 +178,11 @@ fn clear_emptied(input: &mut Map<String, Value>) {
 }
 
 /// A button for each type; nothing if the visitor may not add receivers.
-pub(super) fn create_buttons(visit: &Visit, fixed: &[(&str, &str)]) -> Markup {
+pub(super) fn create_buttons(visit: &Visit, fixed: &[(&str, &str)]) -> Html {
     html! { @for (_, create, _) in &TYPES { (create.button(visit, fixed, Look::Small)) } }
 }
 
-pub(super) fn sheet(visit: &Visit, rows: &[Receiver]) -> Markup {
+pub(super) fn sheet(visit: &Visit, rows: &[Receiver]) -> Html {
     let buttons = |row: &Receiver| {
         let fixed = [("name", row.name.as_str())];
         html! {
@@ -209,7 +209,7 @@ pub(super) fn sheet(visit: &Visit, rows: &[Receiver]) -> Markup {
     parts::sheet("Receivers", html! { (table) div.buttons.below { (create_buttons(visit, &[])) } })
 }
 
-fn tested(_: &Visit, tested: &TestedReceivers, _: &Filled) -> Markup {
+fn tested(_: &Visit, tested: &TestedReceivers, _: &Filled) -> Html {
     let result = |one: &Receiver| html! { (one.error.as_deref().unwrap_or("accepted the test")) };
     parts::facts(tested.receivers.iter().map(|one| (one.name.as_str(), result(one))))
 }

@@ -7,7 +7,7 @@ use fleet_core::Error;
 use fleet_operations::schedules::{self, Preview, Which};
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{Schedule, Ticks, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
@@ -35,17 +35,17 @@ pub(crate) async fn all(visit: &Visit) -> Option<Vec<Schedule>> {
     Some(all)
 }
 
-fn switch(visit: &Visit, schedule: &Schedule, look: Look) -> Markup {
+fn switch(visit: &Visit, schedule: &Schedule, look: Look) -> Html {
     let action = if schedule.paused { RESUME } else { PAUSE };
     action.button(visit, &[("schedule", &schedule.name)], look)
 }
 
-fn next_time(visit: &Visit, schedule: &Schedule) -> Markup {
+fn next_time(visit: &Visit, schedule: &Schedule) -> Html {
     time::relative(time_ms(&schedule.next_at), visit.now_ms())
 }
 
 /// The version of the workflow that `schedule` runs, and whether that is the latest.
-pub(crate) fn version(schedule: &Schedule) -> Markup {
+pub(crate) fn version(schedule: &Schedule) -> Html {
     let own = schedule.workflow.as_deref().and_then(|workflow| workflow.split_once(':')).unwrap_or_default().1;
     html! {
         (text::name(own))
@@ -57,7 +57,7 @@ pub(crate) fn version(schedule: &Schedule) -> Markup {
     }
 }
 
-fn last_result(schedule: &Schedule) -> Markup {
+fn last_result(schedule: &Schedule) -> Html {
     html! { @if let Some(result) = &schedule.last_result { (state::badge(result)) } }
 }
 
@@ -144,14 +144,14 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The notice about `count` events that wait for the schedule `name`.
-pub(super) fn waiting(visit: &Visit, name: &str, count: u64, reason: Option<&str>) -> Markup {
+pub(super) fn waiting(visit: &Visit, name: &str, count: u64, reason: Option<&str>) -> Html {
     let Some(reason) = reason else { return html! {} };
     let discard = actions::DISCARD.button(visit, &[("schedule", name), ("discard", &count.to_string())], Look::Small);
     notice::warning(html! { "Waiting starts: " (text::number(count)) }, text::message(&text::capital(reason)), discard)
 }
 
 /// The button that deletes the `object`. It names the `waiting` starts, and drops no more than these.
-pub(super) fn delete_button(visit: &Visit, delete: Action, object: (&str, &str), waiting: u64) -> Markup {
+pub(super) fn delete_button(visit: &Visit, delete: Action, object: (&str, &str), waiting: u64) -> Html {
     if waiting == 0 {
         return delete.button(visit, &[object], Look::Plain);
     }
@@ -159,7 +159,7 @@ pub(super) fn delete_button(visit: &Visit, delete: Action, object: (&str, &str),
     delete.labelled(visit, &label, &[object, ("discard", &waiting.to_string())], Look::Plain)
 }
 
-fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
+fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Html {
     let (title, reason) = match state {
         "paused" => (
             html! { "The schedule starts no jobs until it is resumed" },
@@ -178,7 +178,7 @@ fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
     notice::warning(title, text::message(reason), html! {})
 }
 
-fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
+fn recent(visit: &Visit, schedule: &Schedule) -> Html {
     let [started, skipped, missed] = [schedule.started, schedule.skipped, schedule.missed].map(text::number);
     html! {
         p.quiet { "So far: " (started) " started, " (skipped) " skipped, " (missed) " missed." }
@@ -212,7 +212,7 @@ fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
     }
 }
 
-fn next_times(visit: &Visit, preview: &Ticks, is_paused: bool) -> Markup {
+fn next_times(visit: &Visit, preview: &Ticks, is_paused: bool) -> Html {
     let ticks = &preview.ticks;
     let list = html! {
         ul.list {
@@ -228,7 +228,7 @@ fn next_times(visit: &Visit, preview: &Ticks, is_paused: bool) -> Markup {
     html! { @if !ticks.is_empty() { (parts::sheet(if is_paused { "Next times, if resumed" } else { "Next times" }, list)) } }
 }
 
-fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
+fn settings(visit: &Visit, schedule: &Schedule) -> Html {
     let (plan, member) = (&schedule.plan, |value: &Value| text::name(&plain(value)));
     let code = |value: &Value| html! { @if !value.is_null() && *value != json!({}) { code { (member(value)) } } };
     let [workflow, queue, overlap, catch_up] = [&schedule.workflow, &plan.queue, &plan.overlap, &plan.catch_up]

@@ -4,7 +4,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::Secret;
 use fleet_operations::{Declaration, Nothing, secrets};
 use futures_util::future::BoxFuture;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::answer;
@@ -124,7 +124,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The warning about what new values of `secrets` do to services.
-fn change_notice(secrets: &[Secret]) -> Markup {
+fn change_notice(secrets: &[Secret]) -> Html {
     let warnings: Vec<&String> = secrets.iter().flat_map(|secret| &secret.change_warnings).collect();
     if warnings.is_empty() {
         return html! {};
@@ -135,7 +135,7 @@ fn change_notice(secrets: &[Secret]) -> Markup {
 }
 
 /// The warning about the secrets that no robot may use.
-fn without_robots(visit: &Visit, secrets: &[Secret]) -> Markup {
+fn without_robots(visit: &Visit, secrets: &[Secret]) -> Html {
     let names: Vec<&str> = secrets.iter().filter(|one| one.is_unusable()).map(|one| one.name.as_str()).collect();
     let title = match names[..] {
         [] => return html! {},

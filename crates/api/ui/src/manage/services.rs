@@ -8,7 +8,7 @@ use fleet_core::Error;
 use fleet_operations::views::states::{BreakerState, DeploymentStatus, RolloutStage, ServiceStatus};
 use fleet_operations::views::{Breaker, Service};
 use fleet_operations::{Nothing, breakers, services};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
@@ -55,12 +55,12 @@ fn address(visit: &Visit, service: &str) -> Address {
     service.split('/').fold(visit.to("/services"), Address::below)
 }
 
-fn percent(value: Option<f64>) -> Markup {
+fn percent(value: Option<f64>) -> Html {
     html! { @if let Some(value) = value { (format!("{value:.0} %")) } }
 }
 
 /// A line for the overview about each of the first services that somebody should look at.
-pub(crate) async fn troubles(visit: &Visit) -> Markup {
+pub(crate) async fn troubles(visit: &Visit) -> Html {
     let all = visit.glance(services::LIST, services::Listing::default()).await.map(|found| found.services);
     let settled =
         all.iter().flatten().filter(|one| one.wanted > 0 && matches!(one.rollout, None | Some(RolloutStage::Paused)));
@@ -104,7 +104,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Services", content).following(None, refresh_ms(all.iter().any(is_changing))))
 }
 
-fn breaker_table(visit: &Visit, breakers: &[Breaker]) -> Markup {
+fn breaker_table(visit: &Visit, breakers: &[Breaker]) -> Html {
     let rule = |breaker: &Breaker| match breaker.failures {
         Some(failures) => format!("after {failures} failures, for {}", time::took(breaker.open_ms)),
         None => "by hand".to_owned(),

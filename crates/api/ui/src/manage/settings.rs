@@ -6,7 +6,7 @@ use fleet_core::Error;
 use fleet_operations::views::{Caller, Grant, Policy, Subscription, Token, time_ms};
 use fleet_operations::{Declaration, Nothing, Operation, events, grants, keys, policies, tokens, users};
 use fleet_protocol::scope::Scope;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::json;
 
@@ -29,7 +29,7 @@ const TABS: [(&str, &str, &Declaration); 3] = [
 ];
 
 /// The heading and the tabs.
-pub(super) fn top(visit: &Visit, title: &str, buttons: Markup) -> Markup {
+pub(super) fn top(visit: &Visit, title: &str, buttons: Html) -> Html {
     let (here, allowed) = (visit.here(), TABS.into_iter().filter(|(.., operation)| visit.may(operation)));
     html! {
         (parts::heading(title, html! {}, buttons))
@@ -46,7 +46,7 @@ pub(super) fn scope(scope: &Scope) -> String {
 }
 
 /// A card with a button beside its title.
-pub(super) fn section(title: &str, button: Markup, content: Markup) -> Markup {
+pub(super) fn section(title: &str, button: Html, content: Html) -> Html {
     html! { section.sheet { div.title { h2 { (title) } div.buttons.end { (button) } } (content) } }
 }
 
@@ -77,7 +77,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Settings", content).live(&[]))
 }
 
-fn visitor(visit: &Visit, caller: &Caller) -> Markup {
+fn visitor(visit: &Visit, caller: &Caller) -> Html {
     let access = match caller.kind.as_str() {
         "user" => "a user's session",
         "key" => "an API key",
@@ -94,7 +94,7 @@ fn visitor(visit: &Visit, caller: &Caller) -> Markup {
     ])
 }
 
-fn node(visit: &Visit) -> Markup {
+fn node(visit: &Visit) -> Html {
     let status = visit.status().cloned().unwrap_or_default();
     let (site, fleet) = (status.site.unwrap_or_default().name, status.fleet_id.unwrap_or_default());
     let facts = [("Name", status.node), ("Site", site), ("Version", status.version), ("Fleet", fleet)];
@@ -116,14 +116,14 @@ fn table<Row: Serialize>(
     columns: Vec<Column<'_, Row>>,
     rows: Result<Vec<Row>, Error>,
     none: &str,
-) -> Markup {
+) -> Html {
     match rows {
         Ok(rows) => Table::new(visit, name, columns).without_search().empty(html! { p.quiet { (none) } }).render(&rows),
         Err(error) => notice::error(&error, html! {}),
     }
 }
 
-async fn tokens(visit: &Visit) -> Markup {
+async fn tokens(visit: &Visit) -> Html {
     let Some(found) = read(visit, tokens::LIST).await else { return html! {} };
     let columns = vec![
         Column::new("Token", "tokenId", |token: &Token| json!(token.token_id)),
@@ -152,7 +152,7 @@ fn limits(policy: &Policy) -> String {
     quota.into_iter().chain(slots).chain(priority).chain(calendar).collect::<Vec<_>>().join(", ")
 }
 
-async fn policies(visit: &Visit) -> Markup {
+async fn policies(visit: &Visit) -> Html {
     let Some(found) = read(visit, policies::LIST).await else { return html! {} };
     let columns = vec![
         Column::new("Namespace", "namespace", |policy: &Policy| json!(policy.namespace)),
@@ -176,7 +176,7 @@ async fn policies(visit: &Visit) -> Markup {
     )
 }
 
-async fn grants(visit: &Visit) -> Markup {
+async fn grants(visit: &Visit) -> Html {
     let Some(found) = read(visit, grants::LIST).await else { return html! {} };
     let columns = vec![
         Column::new("Kind", "kind", |grant: &Grant| json!(grant.kind)),
@@ -195,7 +195,7 @@ async fn grants(visit: &Visit) -> Markup {
     section("Grants", ADD_GRANT.button(visit, &[], Look::Small), table)
 }
 
-async fn subscriptions(visit: &Visit) -> Markup {
+async fn subscriptions(visit: &Visit) -> Html {
     let Some(found) = read(visit, events::SUBSCRIPTIONS).await else { return html! {} };
     let columns = vec![
         Column::new("From site", "site", |subscription: &Subscription| json!(subscription.site)),

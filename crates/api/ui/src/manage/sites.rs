@@ -12,7 +12,7 @@ use fleet_operations::status::{DOCTOR, STATUS};
 use fleet_operations::views::states::SiteState;
 use fleet_operations::views::{Node, Site};
 use fleet_operations::{nodes, tokens};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Look, Open, Reversal};
@@ -116,7 +116,7 @@ async fn nodes_of(visit: &Visit, site: &Site) -> Vec<Node> {
     found.ok().and_then(Result::ok).map(|found| found.nodes).unwrap_or_default()
 }
 
-fn situation(visit: &Visit, site: &Site) -> Markup {
+fn situation(visit: &Visit, site: &Site) -> Html {
     let heard_ms = site.heard_ms;
     let (title, reason) = match site.state {
         SiteState::Silent => (
@@ -148,7 +148,7 @@ fn situation(visit: &Visit, site: &Site) -> Markup {
     notice::warning(title, text::message(reason), html! {})
 }
 
-fn details(visit: &Visit, site: &Site) -> Markup {
+fn details(visit: &Visit, site: &Site) -> Html {
     let member = |value: Value| text::name(&plain(&value));
     let contacts = html! { @for contact in &site.contacts { div { (text::name(contact)) } } };
     parts::facts([

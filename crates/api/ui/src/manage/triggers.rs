@@ -8,7 +8,7 @@ use fleet_operations::triggers::{self, Settings, Which};
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::trigger::{Delivery, Files, Form, Mailbox, Polling, Webhook};
 use fleet_operations::views::{Trigger, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
@@ -34,19 +34,19 @@ fn state_of(trigger: &Trigger) -> &'static str {
 }
 
 /// The workflow of `trigger`, and whether it is out of date.
-fn workflow(visit: &Visit, trigger: &Trigger) -> Markup {
+fn workflow(visit: &Visit, trigger: &Trigger) -> Html {
     html! {
         (workflow_link(visit, trigger.workflow.as_deref().unwrap_or_default()))
         @if let Some(newer) = &trigger.newer_version { div { span.state.waiting { "latest is " (text::name(newer)) } } }
     }
 }
 
-fn last_job(visit: &Visit, trigger: &Trigger) -> Markup {
+fn last_job(visit: &Visit, trigger: &Trigger) -> Html {
     let ended = trigger.last_job_id.as_ref().zip(trigger.last_result.as_ref());
     html! { @if let Some((job, result)) = ended { a href=(visit.to("/jobs").below(job)) { (state::badge(result)) } } }
 }
 
-fn switch(visit: &Visit, trigger: &Trigger, look: Look) -> Markup {
+fn switch(visit: &Visit, trigger: &Trigger, look: Look) -> Html {
     let action = if trigger.enabled { DISABLE } else { ENABLE };
     action.button(visit, &[("trigger", &trigger.name)], look)
 }
@@ -154,7 +154,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(format!("Trigger {name}"), content).live(&["job"]))
 }
 
-fn events(visit: &Visit, trigger: &Trigger) -> Markup {
+fn events(visit: &Visit, trigger: &Trigger) -> Html {
     let (name, has_workflow) = (&trigger.name, trigger.workflow.is_some());
     parts::facts([
         ("So far", html! { (text::number(trigger.fired)) }),
@@ -174,7 +174,7 @@ fn own_address(visit: &Visit, path: &str) -> Option<String> {
     (!visit.base().may_be_relayed() && !visit.is_elsewhere()).then(|| format!("{}{path}", visit.base()))
 }
 
-fn form(visit: &Visit, form: &Form) -> Markup {
+fn form(visit: &Visit, form: &Form) -> Html {
     let url = form.url.clone().or_else(|| own_address(visit, &form.path));
     html! {
         (parts::copyable(url.as_ref().unwrap_or(&form.path)))
@@ -191,7 +191,7 @@ fn form(visit: &Visit, form: &Form) -> Markup {
 }
 
 /// The address of `webhook` and a command that calls it.
-fn how_to_call(visit: &Visit, webhook: &Webhook) -> Markup {
+fn how_to_call(visit: &Visit, webhook: &Webhook) -> Html {
     let url = webhook.url.clone().or_else(|| own_address(visit, &webhook.path));
     html! {
         (parts::copyable(url.as_ref().unwrap_or(&webhook.path)))
@@ -212,7 +212,7 @@ fn how_to_call(visit: &Visit, webhook: &Webhook) -> Markup {
     }
 }
 
-fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
+fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Html {
     let member = |value: &Option<String>| text::name(value.as_deref().unwrap_or_default());
     let auth = webhook.sender.as_deref().or(webhook.auth.as_deref()).unwrap_or_default();
     let input = if webhook.input == Settings::BODY { "the body of the request" } else { "a list with the event" };
@@ -243,7 +243,7 @@ fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
     }
 }
 
-fn deliveries(visit: &Visit, rows: &[Delivery]) -> Markup {
+fn deliveries(visit: &Visit, rows: &[Delivery]) -> Html {
     let outcome = |row: &Delivery| json!(row.reason.as_ref().or(row.job_id.as_ref()));
     let columns = vec![
         Column::time("When", "at", visit, |row: &Delivery| json!(row.at)),
@@ -260,7 +260,7 @@ fn deliveries(visit: &Visit, rows: &[Delivery]) -> Markup {
     Table::new(visit, "deliveries", columns).brief().empty(none).render(rows)
 }
 
-fn files(files: &Files) -> Markup {
+fn files(files: &Files) -> Html {
     let listed = |items: &[String], all: &str| html! { @if items.is_empty() { (all) } @else { (text::name(&items.join(", "))) } };
     parts::facts([
         (
@@ -277,7 +277,7 @@ fn files(files: &Files) -> Markup {
     ])
 }
 
-fn mailbox(mailbox: &Mailbox) -> Markup {
+fn mailbox(mailbox: &Mailbox) -> Html {
     parts::facts([
         ("Secret", text::name(&mailbox.mail)),
         ("Folder", text::name(&mailbox.folder)),
@@ -290,7 +290,7 @@ fn mailbox(mailbox: &Mailbox) -> Markup {
     ])
 }
 
-fn polling(visit: &Visit, polling: &Polling) -> Markup {
+fn polling(visit: &Visit, polling: &Polling) -> Html {
     let job_link = |job: &String| html! { a href=(visit.to("/jobs").below(job)) { (text::short_id(job)) } };
     parts::facts([
         ("Source", workflow_link(visit, &polling.poll)),

@@ -3,7 +3,7 @@
 use fleet_core::Error;
 use fleet_operations::views::{ChangedUser, Role, User};
 use fleet_operations::{Nothing, users};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use super::{answer, only_here, settings, shown_once};
@@ -82,7 +82,7 @@ const DELETE_ROLE: Action = Action {
 };
 pub(super) const ACTIONS: &[Action] = &[CREATE, CHANGE, DISABLE, ENABLE, RESET, USE_PROVIDER, SET_ROLE, DELETE_ROLE];
 
-fn password(_: &Visit, ChangedUser { user, password }: &ChangedUser, _: &Filled) -> Markup {
+fn password(_: &Visit, ChangedUser { user, password }: &ChangedUser, _: &Filled) -> Html {
     let password = password.as_deref().unwrap_or_default();
     html! { p { "The password of " strong { (text::name(&user.name)) } ":" } (shown_once(password)) }
 }
@@ -105,7 +105,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Users and roles", content).live(&[]))
 }
 
-fn table(visit: &Visit, rows: &[User]) -> Markup {
+fn table(visit: &Visit, rows: &[User]) -> Html {
     let columns = vec![
         Column::new("User", "name", |user: &User| json!(user.name)),
         Column::new("Role", "role", |user: &User| json!(user.role)),
@@ -124,7 +124,7 @@ fn table(visit: &Visit, rows: &[User]) -> Markup {
     Table::new(visit, "users", columns).empty(empty).render(rows)
 }
 
-fn roles(visit: &Visit, roles: &[Role]) -> Markup {
+fn roles(visit: &Visit, roles: &[Role]) -> Html {
     html! {
         ul.list {
             @for role in roles {

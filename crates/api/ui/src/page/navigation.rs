@@ -5,7 +5,7 @@ use fleet_operations::{
     Declaration, alerts, approvals, audit, backups, contracts, diagnostics, graphs, incidents, jobs, maintenance,
     monitor, nodes, queues, schedules, secrets, services, sites, state, status, triggers, users, workflows,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::action::{self, Look};
 use crate::address::Address;
@@ -115,12 +115,12 @@ pub(crate) fn sections(visit: &Visit) -> impl Iterator<Item = &'static Section> 
     AREAS.iter().flat_map(|area| area.sections).filter(|(_, _, operation, _)| visit.may(operation))
 }
 
-fn icon(outline: &str) -> Markup {
+fn icon(outline: &str) -> Html {
     html! { svg.icon viewBox="0 0 16 16" aria-hidden="true" { path d=(outline) {} } }
 }
 
 /// The entry of `area`, and its further pages. `badge` follows its label.
-fn area(visit: &Visit, area: &Area, badge: &Markup) -> (Markup, Markup) {
+fn area(visit: &Visit, area: &Area, badge: &Html) -> (Html, Html) {
     let here = visit.here();
     let first = here.path().split('/').nth(1).unwrap_or_default();
     let current = if matches!(first, "keys" | "users") { "settings" } else { first };
@@ -128,7 +128,7 @@ fn area(visit: &Visit, area: &Area, badge: &Markup) -> (Markup, Markup) {
         area.sections.iter().filter(|(_, _, operation, _)| visit.may(operation)).collect();
     let Some(main) = sections.first().copied() else { return (html! {}, html! {}) };
     let is_open = sections.iter().any(|(path, ..)| path[1..] == *current);
-    let link = |(path, _, _, key): &Section, is_current: bool, label: Markup| {
+    let link = |(path, _, _, key): &Section, is_current: bool, label: Html| {
         html! { a href=(visit.to(path)) data-key=(key) aria-current=[is_current.then_some("page")] { (label) } }
     };
     sections.retain(|(_, label, ..)| *label != area.label);
@@ -141,7 +141,7 @@ fn area(visit: &Visit, area: &Area, badge: &Markup) -> (Markup, Markup) {
     (link(main, is_current, html! { (icon(area.icon)) (area.label) (badge) }), pages)
 }
 
-pub(super) async fn rail(visit: &Visit) -> Markup {
+pub(super) async fn rail(visit: &Visit) -> Html {
     let (open, caller) = tokio::join!(Box::pin(for_visitor(visit)), Box::pin(visit.caller()));
     let (open, has_more) = open.unwrap_or_default();
     let badge = html! { @if !open.is_empty() || has_more { " " i { (open.len()) @if has_more { "+" } span.unseen { " open" } } } };
@@ -159,7 +159,7 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
                 div.phone {
                     a href=(visit.to("/ui/search")) { (icon(SEARCH_ICON)) "Search" }
                     @for (one, (_, pages)) in AREAS.iter().zip(&entries).take(MAIN_AREAS) {
-                        @if !pages.0.is_empty() { p.area { (icon(one.icon)) (one.label) } (pages) }
+                        @if !crate::parts::is_empty(pages) { p.area { (icon(one.icon)) (one.label) } (pages) }
                     }
                 }
                 @for (entry, pages) in entries.iter().skip(MAIN_AREAS) { (entry) (pages) }
@@ -180,7 +180,7 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
 }
 
 /// The selected site, with links to the same section at the others.
-fn site_choice(visit: &Visit) -> Markup {
+fn site_choice(visit: &Visit) -> Html {
     let Some(status) = visit.status() else { return html! {} };
     let here = visit.here();
     let section =
@@ -200,7 +200,7 @@ fn site_choice(visit: &Visit) -> Markup {
 }
 
 /// The dialogs of every page: the search, and the help about keys.
-pub(super) fn dialogs(visit: &Visit) -> Markup {
+pub(super) fn dialogs(visit: &Visit) -> Html {
     let keys = [
         ("Ctrl K", "Search everything"),
         ("/", "Search on this page"),

@@ -7,7 +7,7 @@ use fleet_operations::views::report::ReportPeriod;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{Report, time_ms};
 use fleet_protocol::check::JOB_COUNTS;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::jobs::address;
 use crate::parts::chart::{self, Axes, Bar};
@@ -25,7 +25,7 @@ pub(super) async fn counts(visit: &Visit, kind: &str) -> Option<Report> {
 }
 
 /// Hints if the totals of `report` may lack jobs.
-pub(super) fn gap(report: &Report) -> Markup {
+pub(super) fn gap(report: &Report) -> Html {
     let found = report.findings.iter().filter(|finding| finding.name == JOB_COUNTS);
     html! { @for finding in found { p.hint { (text::capital(&finding.detail)) "." } } }
 }
@@ -41,14 +41,14 @@ fn summary(period: &ReportPeriod) -> String {
 }
 
 /// Five labels from the beginning of `report` to the end of its last period.
-pub(crate) fn times(report: &Report) -> Vec<Markup> {
+pub(crate) fn times(report: &Report) -> Vec<Html> {
     let (from_ms, length_ms) =
         (time_ms(&report.total.from).unwrap_or_default(), report.step_ms * report.periods.len() as u64);
     (0..=4).map(|quarter| time::tick(from_ms + length_ms * quarter / 4, report.step_ms > HOUR_MS)).collect()
 }
 
 /// The jobs of `report` by the time of their end.
-pub(super) fn over_time(visit: &Visit, report: &Report) -> Markup {
+pub(super) fn over_time(visit: &Visit, report: &Report) -> Html {
     let bar = |period: &ReportPeriod| {
         let since = time_ms(&period.from).unwrap_or_default();
         Bar {
@@ -62,7 +62,7 @@ pub(super) fn over_time(visit: &Visit, report: &Report) -> Markup {
 }
 
 /// One bar for each of the latest ended `jobs`, with their success rate; test runs do not count.
-pub(super) fn durations(visit: &Visit, jobs: &[Job]) -> Markup {
+pub(super) fn durations(visit: &Visit, jobs: &[Job]) -> Html {
     let has_result = |job: &&Job| !job.is_test() && (job.state == JobState::Completed || job.state.is_failure());
     let ended: Vec<&Job> = jobs.iter().filter(has_result).take(DURATIONS_MAX).collect();
     if let [only] = &ended[..] {

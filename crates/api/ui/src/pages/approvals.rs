@@ -12,7 +12,7 @@ use fleet_operations::views::states::ApprovalState;
 use fleet_operations::views::{Approval, Caller, time_ms};
 use fleet_operations::workflows::without_version;
 use fleet_workflow::machine::effect::approval::{shown_lines, shown_text};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use super::workflow::test_mark;
@@ -75,7 +75,7 @@ pub(super) fn address(visit: &Visit, approval: &Approval) -> Address {
 }
 
 /// The question, and whether a test run asks it.
-pub(super) fn question(approval: &Approval) -> Markup {
+pub(super) fn question(approval: &Approval) -> Html {
     html! { (text::name(&approval.title)) " " (test_mark(&approval.workflow)) }
 }
 
@@ -86,7 +86,7 @@ fn summary(approval: &Approval) -> String {
 }
 
 /// The buttons in the inbox.
-fn row_buttons(visit: &Visit, approval: &Approval) -> Markup {
+fn row_buttons(visit: &Visit, approval: &Approval) -> Html {
     if !approval.form.is_null() {
         return html! { a.button.small href=(address(visit, approval)) { "Review" } };
     }
@@ -95,7 +95,7 @@ fn row_buttons(visit: &Visit, approval: &Approval) -> Markup {
 }
 
 /// The data that the task has chosen for the approvers.
-fn shown(visit: &Visit, approval: &Approval) -> Markup {
+fn shown(visit: &Visit, approval: &Approval) -> Html {
     // A stranger may have written the value, so it decides neither the target nor the text of the link.
     let files = || visit.to("/jobs").below(approval.job_id.as_deref().unwrap_or_default()).with("tab", "files");
     let cell = |value: &Value| {
@@ -203,7 +203,7 @@ async fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Err
 }
 
 /// The result of an approval that is no longer open.
-pub(super) fn decision(visit: &Visit, approval: &Approval) -> Markup {
+pub(super) fn decision(visit: &Visit, approval: &Approval) -> Html {
     html! {
         (text::name(&approval.title)) " " (state::badge(&approval.state))
         @if let Some(person) = &approval.decided_by { " by " (visit.person(person)) }
@@ -214,7 +214,7 @@ pub(super) fn decision(visit: &Visit, approval: &Approval) -> Markup {
 }
 
 /// An open approval with its form. `refused` has the fields and the error of the visitor's last attempt.
-pub(super) async fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Markup {
+pub(super) async fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Html {
     let (id, form) = (approval.approval_id.as_deref().unwrap_or_default(), Form::new(&approval.form, "data", "Data"));
     let filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
     let return_to = if refused.is_some() { back(visit) } else { visit.here() };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use fleet_operations::filter::Conditions;
 use fleet_operations::views::{Job, Jobs};
-use maud::Markup;
+use maud::Html;
 use serde::Serialize;
 use serde_json::json;
 
@@ -74,7 +74,7 @@ pub(crate) fn groups(jobs: &[Job]) -> Vec<Group<'_>> {
 }
 
 /// A table of `groups`. A row leads to its only job, or else to its jobs in the `list`.
-pub(crate) fn table(visit: &Visit, title: &str, groups: &[Group<'_>], list: &Address) -> Markup {
+pub(crate) fn table(visit: &Visit, title: &str, groups: &[Group<'_>], list: &Address) -> Html {
     let name = |group: &Group<'_>| match group.count {
         1 => jobs::name(group.latest),
         _ => text::name(group.latest.workflow_name()),

@@ -2,7 +2,7 @@
 
 use fleet_operations::views::{CreatedToken, time_ms};
 use fleet_operations::{jobs, tokens};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Look, Open, Show};
@@ -66,7 +66,7 @@ fn example(input: &mut Map<String, Value>) {
     }
 }
 
-fn join_command(visit: &Visit, token: &CreatedToken, _: &Filled) -> Markup {
+fn join_command(visit: &Visit, token: &CreatedToken, _: &Filled) -> Html {
     let seed =
         visit.status().and_then(|status| status.site.as_ref()?.contacts.first()).map_or("HOST:7000", String::as_str);
     html! {
@@ -84,7 +84,7 @@ fn join_command(visit: &Visit, token: &CreatedToken, _: &Filled) -> Markup {
 }
 
 /// The examples as cards.
-pub(super) fn examples(visit: &Visit) -> Markup {
+pub(super) fn examples(visit: &Visit) -> Html {
     html! {
         div.cards {
             @for [name, title, description, _] in EXAMPLES {
@@ -98,7 +98,7 @@ pub(super) fn examples(visit: &Visit) -> Markup {
     }
 }
 
-pub(super) fn welcome(visit: &Visit) -> Markup {
+pub(super) fn welcome(visit: &Visit) -> Html {
     let own = html! {
         (examples(visit))
         div.buttons { (recipes::button(visit)) }

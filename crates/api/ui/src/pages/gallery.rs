@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use fleet_core::{Error, ErrorKind};
 use fleet_diagram::Mark;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use crate::page::Page;
@@ -52,7 +52,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Components", content))
 }
 
-fn table(visit: &Visit) -> Markup {
+fn table(visit: &Visit) -> Html {
     let row = |(position, state): (usize, &&str)| json!({ "name": format!("sample-{position}"), "state": state, "tookMs": 700 << position });
     let columns = vec![
         Column::new("Name", "name", |row: &Value| row["name"].clone()),
@@ -62,7 +62,7 @@ fn table(visit: &Visit) -> Markup {
     Table::new(visit, "samples", columns).render(&STATES.iter().enumerate().map(row).collect::<Vec<_>>())
 }
 
-fn timeline(visit: &Visit) -> Markup {
+fn timeline(visit: &Visit) -> Html {
     let span =
         |&(from_ms, to_ms, tone): &(u64, u64, &'static str)| Span { from_ms, to_ms, tone, is_wait: tone == "waiting" };
     let row = |name: &str, state: &str, spans: &[(u64, u64, &'static str)]| Row {
@@ -80,7 +80,7 @@ fn timeline(visit: &Visit) -> Markup {
     ])
 }
 
-fn bars(visit: &Visit) -> Markup {
+fn bars(visit: &Visit) -> Html {
     let bar = |hour: u64| Bar {
         parts: vec![("faulted", u64::from(hour.is_multiple_of(7))), ("completed", 4 + hour * 5 % 17)],
         title: format!("Hour {hour}"),
@@ -95,7 +95,7 @@ fn bars(visit: &Visit) -> Markup {
     chart::bars(&(0..24).map(bar).collect::<Vec<_>>(), "Jobs per hour", &axes)
 }
 
-fn form() -> Markup {
+fn form() -> Html {
     let schema = json!({
         "required": ["email"],
         "properties": {

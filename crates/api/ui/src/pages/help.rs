@@ -1,7 +1,7 @@
 //! A short help, and the way to the manual. Every node serves it, so it also works at a site without a connection.
 
 use fleet_core::Error;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::manual;
 use crate::page::Page;
@@ -37,7 +37,7 @@ const EXPRESSIONS: [(&str, &str); 10] = [
     ("${ $secrets[\"erp-token\"] }", "A secret that the workflow lists in `use.secrets`."),
 ];
 
-fn terms(terms: &[(&str, &str)], are_code: bool) -> Markup {
+fn terms(terms: &[(&str, &str)], are_code: bool) -> Html {
     html! {
         dl.facts {
             @for (term, meaning) in terms { dt { @if are_code { code { (term) } } @else { (term) } } dd { (text::message(meaning)) } }

@@ -24,7 +24,7 @@ use fleet_operations::views::time_ms;
 use fleet_operations::views::{Approval, Job, JobFile, Task, TaskRun, TaskRuns};
 use fleet_operations::{jobs, workflows};
 use fleet_workflow::explain::Code;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use self::history::{History, Record, Run};
@@ -218,7 +218,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The warning that the page has only `shown` of the `total` records of the job's journal.
-fn early_end(job: &Job, shown: u32, total: usize) -> Markup {
+fn early_end(job: &Job, shown: u32, total: usize) -> Html {
     notice::warning(
         html! { "The timeline and the events end early" },
         html! { "They show " (shown) " of " (total) " records. " code { "fleetctl job journal " (job.id()) " --from " (shown) } " shows the next ones." },
@@ -226,7 +226,7 @@ fn early_end(job: &Job, shown: u32, total: usize) -> Markup {
     )
 }
 
-fn heading(shown: &Shown<'_>) -> Markup {
+fn heading(shown: &Shown<'_>) -> Html {
     let (job, now_ms) = (shown.job, shown.visit.now_ms());
     let details = html! {
         span #job-state role="status" { (state::badge(&job.state)) }
@@ -246,7 +246,7 @@ fn heading(shown: &Shown<'_>) -> Markup {
 }
 
 /// Input and result of the whole job, side by side.
-fn data(shown: &Shown<'_>) -> Markup {
+fn data(shown: &Shown<'_>) -> Html {
     let (visit, job) = (shown.visit, shown.job);
     html! {
         div.pair {
@@ -257,7 +257,7 @@ fn data(shown: &Shown<'_>) -> Markup {
     }
 }
 
-fn workflow_state(shown: &Shown<'_>) -> Markup {
+fn workflow_state(shown: &Shown<'_>) -> Html {
     html! {
         @if let Some(state) = &shown.job.workflow_state {
             section.sheet { (json::viewer(shown.visit, "Workflow state", "workflow-state", state)) }
@@ -265,7 +265,7 @@ fn workflow_state(shown: &Shown<'_>) -> Markup {
     }
 }
 
-async fn drawing(shown: &Shown<'_>, definition: &Value) -> Result<Markup, Error> {
+async fn drawing(shown: &Shown<'_>, definition: &Value) -> Result<Html, Error> {
     if let Some(code) = &shown.code {
         return Ok(code::sheet(&super::jobs::address(shown.visit, shown.job), code));
     }
@@ -291,7 +291,7 @@ fn updating(page: Page, shown: &Shown<'_>) -> Page {
 }
 
 /// The tokens that the job's own calls of language models have used.
-fn tokens(shown: &Shown<'_>, has_all_records: bool) -> Markup {
+fn tokens(shown: &Shown<'_>, has_all_records: bool) -> Html {
     // A function or a child job may return a reply that it has received.
     let is_call = |run: &&Run<'_>| {
         let step = shown.history.task(run.task).and_then(|task| shown.steps.get(task));
@@ -308,7 +308,7 @@ fn tokens(shown: &Shown<'_>, has_all_records: bool) -> Markup {
     conversation::total_tokens(results, &Vec::from_iter(uncounted.into_iter().flatten()))
 }
 
-fn details(shown: &Shown<'_>, approvals: &[Approval], has_all_records: bool) -> Markup {
+fn details(shown: &Shown<'_>, approvals: &[Approval], has_all_records: bool) -> Html {
     let (visit, job) = (shown.visit, shown.job);
     let link = |section: &str, name: Option<&String>| {
         html! { @if let Some(name) = name { a href=(visit.to(section).below(name)) { (text::name(name)) } } }

@@ -7,7 +7,7 @@ use fleet_operations::changes::CHANGE;
 use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::{self, LIST};
 use fleet_operations::views::{Job, Jobs, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 pub(crate) use self::bulk::{ACTIONS, DISCARD, RESOLVE, RETRY, controls, matching};
@@ -45,7 +45,7 @@ pub(crate) fn address(visit: &Visit, job: &Job) -> Address {
 }
 
 /// The workflow, and the reference or the beginning of the id. An item has its values and its line below.
-pub(crate) fn name(job: &Job) -> Markup {
+pub(crate) fn name(job: &Job) -> Html {
     let own = job.reference.as_deref().unwrap_or_else(|| text::short_id(job.id()));
     html! {
         // A narrow column cuts off the end.
@@ -57,12 +57,12 @@ pub(crate) fn name(job: &Job) -> Markup {
 }
 
 /// The whole reason of a failed job.
-pub(crate) fn cause(job: &Job) -> Markup {
+pub(crate) fn cause(job: &Job) -> Html {
     html! { span.whole { bdi { (text::message(&text::short(job.reason.as_deref().unwrap_or_default(), 240))) } } }
 }
 
 /// The reason for the state, after the decision of an operator about it.
-fn reason(job: &Job, now_ms: u64) -> Markup {
+fn reason(job: &Job, now_ms: u64) -> Html {
     if let Some(retry) = &job.retry {
         return html! { "Retry " (time::relative(time_ms(&retry.at), now_ms)) ": " (text::name(&retry.error)) };
     }
@@ -209,7 +209,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// A link for each state. The site counts all its jobs by state, so the numbers are shown only if `are_all`.
-async fn states(visit: &Visit, are_all: bool) -> Markup {
+async fn states(visit: &Visit, are_all: bool) -> Html {
     let status = if are_all && !visit.is_elsewhere() { Box::pin(visit.counted_status()).await } else { None };
     let status = status.as_deref();
     let counts = status.map(|status| &status.jobs).filter(|jobs| !jobs.is_empty());
@@ -242,7 +242,7 @@ async fn states(visit: &Visit, are_all: bool) -> Markup {
     }
 }
 
-fn filters(visit: &Visit) -> Markup {
+fn filters(visit: &Visit) -> Html {
     let mut filters = vec![
         Filter::Text("search", "Search item, reference, workflow, error or id"),
         Filter::Choice("since", "Submitted", &RANGES),

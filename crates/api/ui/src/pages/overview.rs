@@ -11,7 +11,7 @@ use fleet_operations::views::{Approval, Jobs, Schedule, Site, Status, time_ms};
 use fleet_operations::{changes, nodes};
 use fleet_protocol::methods::Method;
 use futures_util::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, json};
 
 use super::{activity, approvals, causes, first_run, jobs, sites};
@@ -50,7 +50,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         @if visit.may(&SUBMIT) { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
     };
     let content = html! {
-        (parts::heading(&heading(&sites::all(&visit), firing.len(), !services.0.is_empty()), unfinished(&visit, status.as_deref()), buttons))
+        (parts::heading(&heading(&sites::all(&visit), firing.len(), !parts::is_empty(&services)), unfinished(&visit, status.as_deref()), buttons))
         (problems(&visit, &firing))
         (alerts)
         (services)
@@ -113,7 +113,7 @@ pub(crate) fn answer(sites: &[&Site]) -> String {
 }
 
 /// The numbers of unfinished jobs, which only the own site reports.
-fn unfinished(visit: &Visit, status: Option<&Status>) -> Markup {
+fn unfinished(visit: &Visit, status: Option<&Status>) -> Html {
     let groups = [("running", &["assigned", "running"][..]), ("waiting", &["waiting"]), ("queued", &["queued"])];
     html! {
         @match status.zip(visit.site()) {
@@ -133,7 +133,7 @@ fn unfinished(visit: &Visit, status: Option<&Status>) -> Markup {
 }
 
 /// The failed checks of this node, unless the banners of the `alerts` have the same news.
-fn problems(visit: &Visit, alerts: &[String]) -> Markup {
+fn problems(visit: &Visit, alerts: &[String]) -> Html {
     let has_alert = |check: &str| {
         ALERTS_OF_CHECKS.iter().any(|(name, alert)| *name == check && alerts.iter().any(|firing| firing == alert))
     };
@@ -153,7 +153,7 @@ fn problems(visit: &Visit, alerts: &[String]) -> Markup {
     }
 }
 
-pub(crate) async fn cards(visit: &Visit) -> Markup {
+pub(crate) async fn cards(visit: &Visit) -> Html {
     let sites = problems_first(sites::all(visit));
     let nodes = sites.iter().enumerate().map(|(position, site)| async move {
         if (position >= SITES_READ_MAX && !site.own) || sites::is_disconnected(site) || !visit.may(&nodes::LIST) {
@@ -168,7 +168,7 @@ pub(crate) async fn cards(visit: &Visit) -> Markup {
 }
 
 /// The chart begins at `since_ms`, a full hour. The failures cover the same time.
-fn failures_today(visit: &Visit, failed: &Jobs, since_ms: Option<u64>) -> Markup {
+fn failures_today(visit: &Visit, failed: &Jobs, since_ms: Option<u64>) -> Html {
     let mut recent = failed.jobs.clone();
     recent.retain(|job| time_ms(&job.ended_at) >= since_ms.or(Some(visit.now_ms().saturating_sub(DAY_MS))));
     let (groups, all) = (causes::groups(&recent), visit.to("/jobs").with("state", jobs::FAILED.join(",")));
@@ -185,7 +185,7 @@ fn failures_today(visit: &Visit, failed: &Jobs, since_ms: Option<u64>) -> Markup
 }
 
 /// The `open` approvals and the dead letters among the `failed` jobs, if the visitor may decide about them.
-fn needs(visit: &Visit, (open, has_more): &(Vec<Approval>, bool), failed: Option<&Jobs>) -> Markup {
+fn needs(visit: &Visit, (open, has_more): &(Vec<Approval>, bool), failed: Option<&Jobs>) -> Html {
     let dead = failed
         .filter(|_| visit.may(&changes::CHANGE))
         .map(|failed| (failed.jobs.iter().filter(|job| job.state == JobState::DeadLettered).count(), failed));
@@ -208,7 +208,7 @@ fn needs(visit: &Visit, (open, has_more): &(Vec<Approval>, bool), failed: Option
     }
 }
 
-fn next(visit: &Visit, schedules: &[Schedule]) -> Markup {
+fn next(visit: &Visit, schedules: &[Schedule]) -> Html {
     let mut due: Vec<_> =
         schedules.iter().filter_map(|schedule| Some((time_ms(&schedule.next_at)?, schedule.name.as_str()))).collect();
     due.sort_unstable();

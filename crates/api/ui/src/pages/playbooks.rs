@@ -2,7 +2,7 @@
 
 use fleet_operations::views::workflow::DeployedWorkflows;
 use fleet_operations::{nodes, workflows};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::workflow;
@@ -73,7 +73,7 @@ fn return_or_warn(_: &Visit, deployed: &DeployedWorkflows) -> Outcome {
 }
 
 /// The cards, for visitors who operate the fleet.
-pub(super) fn sheet(visit: &Visit, is_deployed: impl Fn(&str) -> bool) -> Markup {
+pub(super) fn sheet(visit: &Visit, is_deployed: impl Fn(&str) -> bool) -> Html {
     if !visit.may(&nodes::DRAIN) {
         return html! {};
     }

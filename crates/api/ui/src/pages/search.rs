@@ -4,7 +4,7 @@ use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::workflows;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{jobs, workflow};
 use crate::address::Address;
@@ -41,7 +41,7 @@ async fn named(visit: &Visit, wanted: &str) -> Vec<(&'static str, String, Addres
     found
 }
 
-async fn results(visit: &Visit, wanted: &str) -> Markup {
+async fn results(visit: &Visit, wanted: &str) -> Html {
     let latest = fleet_operations::jobs::Page::latest(Conditions::default(), FOUND_MAX as u32);
     let search = fleet_operations::jobs::Page { search: Text(wanted.to_owned()), ..latest };
     let (named, found) =

@@ -2,7 +2,7 @@
 
 use fleet_operations::views::states::{NodeState, SiteState};
 use fleet_operations::views::{Node, Site};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::Address;
 use crate::parts::{state, text, time};
@@ -27,7 +27,7 @@ pub(crate) fn selector(site: &Site) -> &str {
 }
 
 /// The card of `site`. `nodes` is empty if they are unknown.
-pub(crate) fn card(visit: &Visit, site: &Site, nodes: &[Node]) -> Markup {
+pub(crate) fn card(visit: &Visit, site: &Site, nodes: &[Node]) -> Html {
     let mut nodes: Vec<&Node> = nodes.iter().filter(|node| node.state != NodeState::Left).collect();
     nodes.sort_by_key(|node| (node.state == NodeState::Alive, !node.leader, &node.name));
     let troubled: Vec<_> = nodes.iter().filter(|node| node.state != NodeState::Alive).collect();
@@ -62,7 +62,7 @@ pub(crate) fn card(visit: &Visit, site: &Site, nodes: &[Node]) -> Markup {
     }
 }
 
-fn tile(node: &Node, address: Address) -> Markup {
+fn tile(node: &Node, address: Address) -> Html {
     let (busy, slots, state) = (node.slots_busy, node.slots, &node.state);
     let role = if node.leader { ", leader" } else { "" };
     let title = format!("{}: {state}{role}, {} of {slots} slots busy", node.name, node.busy_text());

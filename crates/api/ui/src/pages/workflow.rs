@@ -13,7 +13,7 @@ use fleet_operations::views::{Workflow, time_ms};
 use fleet_operations::workflows::without_version;
 use fleet_operations::workflows::{self, List, Which};
 use fleet_workflow::explain::Code;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use super::{activity, jobs};
@@ -46,7 +46,7 @@ const JOBS_READ: u32 = 60;
 const JOBS_LISTED: usize = 10;
 
 /// Marks a job or an approval of `workflow` if it is from a test run of the designer.
-pub(crate) fn test_mark(workflow: &str) -> Markup {
+pub(crate) fn test_mark(workflow: &str) -> Html {
     html! { @if workflow.contains(':') && workflow.ends_with(TEST_SUFFIX) { span.tag { "test run" } } }
 }
 
@@ -81,7 +81,7 @@ pub(crate) async fn parsed(file: String) -> Result<Value, Error> {
     heavy::if_large(file.len(), move || parse(file).unwrap_or_default()).await
 }
 
-async fn drawing(visit: &Visit, workflow: &Workflow) -> Result<Markup, Error> {
+async fn drawing(visit: &Visit, workflow: &Workflow) -> Result<Html, Error> {
     let (visit, file) = (visit.clone(), file_of(workflow).to_owned());
     heavy::if_large(file.len(), move || graph::graph(&visit, file.as_bytes(), BTreeMap::new(), None, false)).await
 }
@@ -134,7 +134,7 @@ async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page
     Ok(Page::new(name, content))
 }
 
-fn run_form(visit: &Visit, document: &Value, refused: Option<(&Filled, &Error)>) -> Markup {
+fn run_form(visit: &Visit, document: &Value, refused: Option<(&Filled, &Error)>) -> Html {
     let form = Form::new(input_schema(document), "input", "Input");
     let mut filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
     let refused = refused.filter(|(_, error)| !form.blame(error, &mut filled));
@@ -179,7 +179,7 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
     }
 }
 
-async fn runs(visit: &Visit, name: &str) -> Markup {
+async fn runs(visit: &Visit, name: &str) -> Html {
     if !visit.may(&LIST) {
         return html! {};
     }
@@ -198,7 +198,7 @@ async fn runs(visit: &Visit, name: &str) -> Markup {
     }
 }
 
-async fn schedules(visit: &Visit, name: &str) -> Markup {
+async fn schedules(visit: &Visit, name: &str) -> Html {
     let Some(mut own) = schedules::all(visit).await else { return html! {} };
     own.retain(|schedule| schedule.workflow.as_deref().map(without_version) == Some(name));
     let list = html! {
@@ -236,7 +236,7 @@ async fn all_versions(visit: &Visit, shown: &Workflow) -> Result<Vec<Workflow>, 
 }
 
 /// `all` versions, and the differences between the shown one and another: by default the one that was deployed before it.
-async fn versions(visit: &Visit, all: &[Workflow], shown: &Workflow, definition: &Value) -> Result<Markup, Error> {
+async fn versions(visit: &Visit, all: &[Workflow], shown: &Workflow, definition: &Value) -> Result<Html, Error> {
     let earlier =
         all.iter().skip_while(|other| other.version != shown.version).nth(1).map(|other| other.version.as_str());
     let other = match Some(visit.query("compare")).filter(|version| !version.is_empty()).or(earlier) {

@@ -1,6 +1,6 @@
 //! Bar charts. Positions are percentages, so a chart fits any width without scaling its text. Pure.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::Address;
 
@@ -19,7 +19,7 @@ pub(crate) struct Bar {
 /// The scales of a chart.
 pub(crate) struct Axes<'a> {
     /// The labels below the bars, evenly spread from the left end to the right one.
-    pub(crate) times: Vec<Markup>,
+    pub(crate) times: Vec<Html>,
     /// Writes a value with its unit.
     pub(crate) value: &'a dyn Fn(u64) -> String,
     /// The tones of the parts with their meanings; empty if there is only one.
@@ -34,7 +34,7 @@ fn top_of_scale(highest: u64) -> u64 {
 }
 
 /// Colors with their meanings.
-pub(crate) fn legend(entries: &[(&str, &str)]) -> Markup {
+pub(crate) fn legend(entries: &[(&str, &str)]) -> Html {
     html! {
         @if !entries.is_empty() {
             div.legend.small.quiet aria-hidden="true" { @for (tone, word) in entries { span { i class=(tone) {} (word) } } }
@@ -43,7 +43,7 @@ pub(crate) fn legend(entries: &[(&str, &str)]) -> Markup {
 }
 
 /// `bars` from left to right. `summary` is the chart in words.
-pub(crate) fn bars(bars: &[Bar], summary: &str, axes: &Axes<'_>) -> Markup {
+pub(crate) fn bars(bars: &[Bar], summary: &str, axes: &Axes<'_>) -> Html {
     let highest = bars.iter().map(|bar| bar.parts.iter().map(|(_, value)| value).sum::<u64>()).max().unwrap_or(0);
     let highest = top_of_scale(highest);
     let step = 100.0 / bars.len().max(1) as f64;

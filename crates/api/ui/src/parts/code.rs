@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_workflow::explain::{Code, split_trace};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::{diff, notice, text};
@@ -21,7 +21,7 @@ pub(crate) fn address(page: &Address, path: &str) -> Address {
 }
 
 /// `at`, such as `invoice.py:12`, as a link to that line on `page`. A place in a library is only text.
-pub(crate) fn place(page: &Address, code: &Code<'_>, at: &str) -> Markup {
+pub(crate) fn place(page: &Address, code: &Code<'_>, at: &str) -> Html {
     match at.rsplit_once(':').filter(|(path, _)| code.files.contains_key(path)) {
         Some((path, line)) => html! { a href={ (address(page, path)) "#line-" (line) } { (text::name(at)) } },
         None => text::name(at),
@@ -29,7 +29,7 @@ pub(crate) fn place(page: &Address, code: &Code<'_>, at: &str) -> Markup {
 }
 
 /// Stands in place of the graph: the language, and links to the files on `page`.
-pub(crate) fn sheet(page: &Address, code: &Code<'_>) -> Markup {
+pub(crate) fn sheet(page: &Address, code: &Code<'_>) -> Html {
     let files = html! {
         ul.list { @for path in code.paths() { li { a href=(address(page, path)) { (text::name(path)) } } } }
     };
@@ -37,7 +37,7 @@ pub(crate) fn sheet(page: &Address, code: &Code<'_>) -> Markup {
 }
 
 /// The file that the address selects, or else the main file, with the numbers of its lines.
-pub(crate) fn source(visit: &Visit, code: &Code<'_>) -> Markup {
+pub(crate) fn source(visit: &Visit, code: &Code<'_>) -> Html {
     let path = Some(visit.query(FILE)).filter(|path| !path.is_empty()).unwrap_or(code.main);
     let Some(file) = code.files.get(path) else {
         return notice::empty("This version has no such file", "Select another one in the list.", html! {});
@@ -50,7 +50,7 @@ pub(crate) fn source(visit: &Visit, code: &Code<'_>) -> Markup {
     }
 }
 
-fn numbered(file: &str) -> Markup {
+fn numbered(file: &str) -> Html {
     html! {
         pre.source.numbered tabindex="0" {
             @for (index, line) in file.lines().enumerate() { span id={ "line-" (index + 1) } { (line) "\n" } }
@@ -59,7 +59,7 @@ fn numbered(file: &str) -> Markup {
 }
 
 /// The stack trace in the `detail` of an error, if it has one.
-pub(crate) fn trace(detail: &str) -> Markup {
+pub(crate) fn trace(detail: &str) -> Html {
     html! {
         @if let Some(trace) = split_trace(detail).1 {
             pre.source.trace tabindex="0" role="group" aria-label="Stack trace" { (trace) }
@@ -68,7 +68,7 @@ pub(crate) fn trace(detail: &str) -> Markup {
 }
 
 /// The differences between two versions, file by file. Each version is a workflow file and its JSON.
-pub(crate) fn differences(old: (&str, &Value), new: (&str, &Value)) -> Markup {
+pub(crate) fn differences(old: (&str, &Value), new: (&str, &Value)) -> Html {
     let [old, new] = [old, new].map(|(file, definition)| texts(file, definition));
     let paths: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     html! {
@@ -109,7 +109,7 @@ mod tests {
     fn only_changed_files_are_compared_line_by_line() {
         let old = definition(json!({ "a.py": "x = 1\ny = '<a>'\n", "same.py": "z\n", "old.py": "o\n" }));
         let new = definition(json!({ "a.py": "x = 1\ny = '<b>'\n", "same.py": "z\n" }));
-        let page = differences(("", &old), ("", &new)).0;
+        let page = differences(("", &old), ("", &new)).into_string();
         assert!(
             page.contains("<del>- y = '&lt;a&gt;'</del>") && page.contains("<ins>+ y = '&lt;b&gt;'</ins>"),
             "{page}"
@@ -120,9 +120,9 @@ mod tests {
     #[test]
     fn places_link_to_numbered_lines() {
         let definition = definition(json!({ "a.py": "" }));
-        let place = |at| place(&Address::new("/jobs/1"), &Code::of(&definition).unwrap(), at).0;
+        let place = |at| place(&Address::new("/jobs/1"), &Code::of(&definition).unwrap(), at).into_string();
         assert_eq!(place("a.py:2"), r#"<a href="/jobs/1?tab=source&amp;file=a.py#line-2"><bdi>a.py:2</bdi></a>"#);
         assert_eq!(place("other.py:2"), "<bdi>other.py:2</bdi>");
-        assert!(numbered("\r\n<b>\r\n").0.ends_with("<span id=\"line-2\">&lt;b&gt;\n</span></pre>"));
+        assert!(numbered("\r\n<b>\r\n").into_string().ends_with("<span id=\"line-2\">&lt;b&gt;\n</span></pre>"));
     }
 }

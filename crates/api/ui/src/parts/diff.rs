@@ -1,7 +1,7 @@
 //! The differences between two versions of a file. Pure.
 
 use fleet_editor::{Change, Line};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::text;
 
@@ -13,7 +13,7 @@ const LINES_MAX: usize = 2_000;
 const CHARACTERS_MAX: usize = 1_000;
 
 /// The changed lines with their neighbors. A sign marks each change, in addition to the color.
-pub(crate) fn diff(old: &str, new: &str) -> Markup {
+pub(crate) fn diff(old: &str, new: &str) -> Html {
     let lines = fleet_editor::diff(old, new);
     let count = |change| lines.iter().filter(|line| line.change == change).count();
     let is_near_change = |at: &usize| {
@@ -36,7 +36,7 @@ pub(crate) fn diff(old: &str, new: &str) -> Markup {
     }
 }
 
-fn row(line: &Line) -> Markup {
+fn row(line: &Line) -> Html {
     let content = text::short(&line.text, CHARACTERS_MAX);
     html! {
         div {
@@ -57,7 +57,7 @@ mod tests {
     #[test]
     fn only_lines_near_changes_are_shown_and_escaped() {
         let same = "same\n".repeat(50);
-        let page = diff(&format!("{same}<a>\n{same}"), &format!("{same}<b>\n{same}")).0;
+        let page = diff(&format!("{same}<a>\n{same}"), &format!("{same}<b>\n{same}")).into_string();
         assert_eq!(page.matches("same").count(), 2 * CONTEXT_LINES);
         assert!(page.contains("<del>- &lt;a&gt;</del>") && page.contains("<ins>+ &lt;b&gt;</ins>"));
     }

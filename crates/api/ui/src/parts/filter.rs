@@ -1,6 +1,6 @@
 //! The filter bar. Its fields are parameters of the page's address.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::visit::Visit;
 
@@ -26,7 +26,7 @@ impl Filter<'_> {
 }
 
 /// The bar. Other parameters stay as they are, except for the number of the page.
-pub(crate) fn bar(visit: &Visit, filters: &[Filter<'_>]) -> Markup {
+pub(crate) fn bar(visit: &Visit, filters: &[Filter<'_>]) -> Html {
     let others = filters.iter().fold(visit.here(), |address, filter| address.without(filter.name()));
     let pages: Vec<String> =
         others.pairs().iter().map(|(name, _)| name.clone()).filter(|name| name.ends_with("page")).collect();

@@ -12,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use fleet_core::{Error, ErrorKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 pub(crate) use self::check::{problems, validate};
@@ -93,7 +93,7 @@ impl<'a> Form<'a> {
     }
 
     /// The fields with their texts. `id` is unique on the page.
-    pub(crate) fn render(&self, id: &str, filled: &Filled) -> Markup {
+    pub(crate) fn render(&self, id: &str, filled: &Filled) -> Html {
         let mut number = 0;
         match &self.root.kind {
             Kind::Group(fields) => html! { @for field in fields { (render(field, id, &mut number, filled)) } },
@@ -102,7 +102,7 @@ impl<'a> Form<'a> {
     }
 }
 
-fn render(field: &Field<'_>, form: &str, number: &mut usize, filled: &Filled) -> Markup {
+fn render(field: &Field<'_>, form: &str, number: &mut usize, filled: &Filled) -> Html {
     *number += 1;
     let (id, hint) = (format!("{form}-{number}"), field.hint());
     let error = filled.get(&format!("{ERROR}{}", field.name));
@@ -137,7 +137,7 @@ fn render(field: &Field<'_>, form: &str, number: &mut usize, filled: &Filled) ->
     }
 }
 
-fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid: Option<&str>) -> Markup {
+fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid: Option<&str>) -> Html {
     let (name, required) = (&field.name, field.is_required);
     let limit = |key: &str| field.schema.get(key).filter(|value| value.is_number()).map(Value::to_string);
     let (kind, step) = match field.kind {
@@ -188,7 +188,7 @@ fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid:
 }
 
 /// The list for a text with [`OPTIONS`]. It also has the current text.
-fn list(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid: Option<&str>) -> Markup {
+fn list(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str, invalid: Option<&str>) -> Html {
     let options: Vec<&str> = field.schema.items(OPTIONS).iter().filter_map(Value::as_str).collect();
     html! {
         select #(id) name=(field.name) required[field.is_required] aria-describedby=[hint] aria-invalid=[invalid]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use fleet_diagram::{Canvas, Graph, Mark, View};
 use fleet_operations::views::{Job, Task};
 use fleet_workflow::Problem;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use crate::address::Address;
 use crate::visit::Visit;
@@ -31,7 +31,7 @@ pub(crate) fn graph(
     marks: BTreeMap<String, Mark>,
     selected: Option<&str>,
     links: bool,
-) -> Markup {
+) -> Html {
     drawn(visit, Graph::from_file(file).map(Graph::narrow), marks, selected, links)
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn drawn(
     marks: BTreeMap<String, Mark>,
     selected: Option<&str>,
     links: bool,
-) -> Markup {
+) -> Html {
     render(visit, graph, View { marks, selected, ..View::default() }, links)
 }
 
@@ -53,12 +53,12 @@ pub(crate) fn editable(
     marks: BTreeMap<String, Mark>,
     selected: Option<&str>,
     canvas: &Canvas<'_>,
-) -> Markup {
+) -> Html {
     let view = View { marks, selected, canvas: Some(canvas), ..View::default() };
     render(visit, Graph::from_file(file).map(Graph::narrow), view, true)
 }
 
-fn render(visit: &Visit, graph: Result<Graph, Vec<Problem>>, view: View<'_>, links: bool) -> Markup {
+fn render(visit: &Visit, graph: Result<Graph, Vec<Problem>>, view: View<'_>, links: bool) -> Html {
     let graph = match graph {
         Ok(graph) => graph,
         Err(problems) => {
@@ -81,7 +81,7 @@ fn render(visit: &Visit, graph: Result<Graph, Vec<Problem>>, view: View<'_>, lin
                 button.small type="button" data-zoom="1" aria-label="Zoom in" { "+" }
                 button.small type="button" data-zoom="fit" { "Fit" }
             }
-            div.drawing data-keep tabindex="0" role="group" aria-label="Graph" { (PreEscaped(graph.svg(&view))) }
+            div.drawing data-keep tabindex="0" role="group" aria-label="Graph" { (Html::from_already_escaped(graph.svg(&view))) }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! A JSON value as a tree, with search, copy and download.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::text;
@@ -14,7 +14,7 @@ const CHARACTERS_MAX: usize = 2_000;
 const OPEN_LEVELS: usize = 2;
 
 /// `value` with `title`. `name` is unique on the page, and names the file.
-pub(crate) fn viewer(visit: &Visit, title: &str, name: &str, value: &Value) -> Markup {
+pub(crate) fn viewer(visit: &Visit, title: &str, name: &str, value: &Value) -> Html {
     let pretty = || serde_json::to_string_pretty(value).unwrap_or_default();
     let file = visit.offer(&format!("{name}.json"), "application/json", pretty);
     let mut room = VALUES_MAX;
@@ -33,7 +33,7 @@ pub(crate) fn viewer(visit: &Visit, title: &str, name: &str, value: &Value) -> M
     }
 }
 
-fn node(key: Markup, value: &Value, level: usize, room: &mut usize) -> Markup {
+fn node(key: Html, value: &Value, level: usize, room: &mut usize) -> Html {
     *room = room.saturating_sub(1);
     let (size, members): (String, Box<dyn Iterator<Item = (String, &Value)>>) = match value {
         Value::Object(members) if !members.is_empty() => (
@@ -53,9 +53,9 @@ fn node(key: Markup, value: &Value, level: usize, room: &mut usize) -> Markup {
         if *room == 0 {
             break;
         }
-        children += &node(html! { bdi.key { (key) } ": " }, value, level + 1, room).0;
+        children += &node(html! { bdi.key { (key) } ": " }, value, level + 1, room).into_string();
     }
-    let children = maud::PreEscaped(children);
+    let children = Html::from_already_escaped(children);
     match level {
         0 => children,
         _ => html! { details open[level <= OPEN_LEVELS] { summary { (key) span.quiet { (size) } } (children) } },
@@ -71,7 +71,7 @@ mod tests {
     #[test]
     fn tree_is_escaped_and_bounded() {
         let mut room = VALUES_MAX;
-        let tree = node(html! {}, &json!({ "<k>": vec!["<v>"; 50_000] }), 0, &mut room).0;
+        let tree = node(html! {}, &json!({ "<k>": vec!["<v>"; 50_000] }), 0, &mut room).into_string();
         assert!(!tree.contains("<k>") && !tree.contains("<v>"));
         assert_eq!((room, tree.matches("&lt;v&gt;").count()), (0, VALUES_MAX - 2));
     }

@@ -2,7 +2,7 @@
 
 use fleet_core::Error;
 use fleet_operations::schedules::PREVIEW;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, json};
 
 use super::text;
@@ -24,7 +24,7 @@ const TIMES: u32 = 3;
 
 /// The presets above `input`, the control of the expression, and the preview below it. The script reads the time zone from the
 /// `data-zone` of the same form.
-pub(crate) fn picker(input: Markup) -> Markup {
+pub(crate) fn picker(input: Html) -> Html {
     html! {
         div.picker {
             div.presets.scripted {

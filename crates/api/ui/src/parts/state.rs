@@ -1,7 +1,7 @@
 //! States. Each has a shape, a color and a word. Pure.
 
 pub(crate) use fleet_operations::words::state as word;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The class with the color and shape of a state of a job, task, approval, node, site, check or other object.
 pub(crate) fn tone(state: impl AsRef<str>) -> &'static str {
@@ -20,7 +20,7 @@ pub(crate) fn tone(state: impl AsRef<str>) -> &'static str {
     }
 }
 
-pub(crate) fn badge(state: impl AsRef<str>) -> Markup {
+pub(crate) fn badge(state: impl AsRef<str>) -> Html {
     let state = state.as_ref();
     html! { span class={ "state " (tone(state)) } { (word(state)) } }
 }

@@ -3,7 +3,7 @@
 mod rows;
 
 use fleet_operations::views::time_ms;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ pub(crate) const PAGE_ROWS: usize = 50;
 
 type OfRow<'a, Row, Output> = Box<dyn Fn(&Row) -> Output + 'a>;
 /// Shows a row, and the value of a column for it.
-type Cell<'a, Row> = Box<dyn Fn(&Row, &Value) -> Markup + 'a>;
+type Cell<'a, Row> = Box<dyn Fn(&Row, &Value) -> Html + 'a>;
 
 /// A column.
 pub(crate) struct Column<'a, Row> {
@@ -62,20 +62,20 @@ impl<'a, Row> Column<'a, Row> {
             .showing("number", |ms| html! { @if let Some(ms) = ms.as_u64() { (time::took(ms)) } })
     }
 
-    pub(crate) fn buttons(cell: impl Fn(&Row) -> Markup + 'a) -> Self {
+    pub(crate) fn buttons(cell: impl Fn(&Row) -> Html + 'a) -> Self {
         let column = Self::new("Actions", "", |_| Value::Null).cell(move |row| html! { div.buttons { (cell(row)) } });
         Self { class: "controls", ..column }
     }
 
-    pub(crate) fn cell(self, cell: impl Fn(&Row) -> Markup + 'a) -> Self {
+    pub(crate) fn cell(self, cell: impl Fn(&Row) -> Html + 'a) -> Self {
         Self { cell: Box::new(move |row, _| cell(row)), ..self }
     }
 
-    fn showing(self, class: &'static str, show: impl Fn(&Value) -> Markup + 'a) -> Self {
+    fn showing(self, class: &'static str, show: impl Fn(&Value) -> Html + 'a) -> Self {
         Self { class, cell: Box::new(move |_, value| show(value)), ..self }
     }
 
-    fn render(&self, row: &Row) -> Markup {
+    fn render(&self, row: &Row) -> Html {
         (self.cell)(row, &(self.value)(row))
     }
 
@@ -107,7 +107,7 @@ pub(crate) struct Table<'a, Row> {
     link: Option<OfRow<'a, Row, Address>>,
     /// The id of a form, and the value that a selected row adds to it.
     selection: Option<(&'a str, OfRow<'a, Row, String>)>,
-    empty: Markup,
+    empty: Html,
     next: Option<&'a str>,
     has_search: bool,
     is_brief: bool,
@@ -126,7 +126,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
     }
 
     /// What to show without rows; see [`notice::empty`].
-    pub(crate) fn empty(self, empty: Markup) -> Self {
+    pub(crate) fn empty(self, empty: Html) -> Self {
         Self { empty, ..self }
     }
 
@@ -158,7 +158,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
         format!("{}-{kind}", self.name)
     }
 
-    pub(crate) fn render(&self, all: &[Row]) -> Markup {
+    pub(crate) fn render(&self, all: &[Row]) -> Html {
         let search = self.parameter("q");
         let (wanted, order) = (self.visit.query(&search), self.visit.query(&self.parameter("sort")));
         let rows = rows::select(all, &self.columns, wanted, order);
@@ -187,7 +187,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
         }
     }
 
-    fn head(&self, column: &Column<'_, Row>, order: &str) -> Markup {
+    fn head(&self, column: &Column<'_, Row>, order: &str) -> Html {
         let is_ascending = order == column.key;
         let sorted = [(is_ascending, "ascending"), (order.strip_prefix('-') == Some(column.key), "descending")];
         let sorted = sorted.into_iter().find(|(is, _)| *is && !column.key.is_empty()).map(|(_, word)| word);
@@ -202,7 +202,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
         }
     }
 
-    fn row(&self, row: &Row) -> Markup {
+    fn row(&self, row: &Row) -> Html {
         let link = self.link.as_ref().map(|link| link(row));
         html! {
             tr data-row=[&link] {
@@ -225,7 +225,7 @@ impl<'a, Row: Serialize> Table<'a, Row> {
     }
 
     /// Links to other pages, and to the rows of all pages as files.
-    fn foot(&self, rows: &[&Row], page: usize, pages: usize) -> Markup {
+    fn foot(&self, rows: &[&Row], page: usize, pages: usize) -> Html {
         let (visit, number) = (self.visit, self.parameter("page"));
         let columns = &self.columns;
         let csv = visit.offer(&format!("{}.csv", self.name), "text/csv; charset=utf-8", || rows::csv(rows, columns));

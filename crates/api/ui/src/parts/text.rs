@@ -1,6 +1,6 @@
 //! User text in pages. It is shortened, and its direction does not affect the text around it. Pure.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Characters of a name that are shown.
 const NAME_CHARACTERS_MAX: usize = 160;
@@ -14,7 +14,7 @@ pub(crate) fn short(text: &str, max: usize) -> String {
 }
 
 /// A name or a short message; nothing if it is empty.
-pub(crate) fn name(text: &str) -> Markup {
+pub(crate) fn name(text: &str) -> Html {
     html! { @if !text.is_empty() { bdi { (short(text, NAME_CHARACTERS_MAX)) } } }
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn label(name: &str) -> String {
 }
 
 /// A message in which backticks enclose code.
-pub(crate) fn message(text: &str) -> Markup {
+pub(crate) fn message(text: &str) -> Html {
     let text = short(text, 4_000);
     html! {
         @for (position, part) in text.split('`').enumerate() {
@@ -74,7 +74,7 @@ mod tests {
 
     #[test]
     fn text_is_escaped_and_shortened() {
-        assert_eq!(message("a `<b>` \"c\"").0, "a <code>&lt;b&gt;</code> &quot;c&quot;");
+        assert_eq!(message("a `<b>` \"c\"").into_string(), "a <code>&lt;b&gt;</code> &quot;c&quot;");
         assert_eq!(short("äöü", 2), "äö…");
         assert_eq!([count(1, "job"), count(1_204_000, "job")], ["1 job", "1,204,000 jobs"]);
     }

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use fleet_core::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// `8 min ago` or `in 4 min`, with the exact time on hover; nothing for `None`.
-pub(crate) fn relative(at_ms: Option<u64>, now_ms: u64) -> Markup {
+pub(crate) fn relative(at_ms: Option<u64>, now_ms: u64) -> Html {
     let Some(at_ms) = at_ms else { return html! {} };
     let distance = Duration::from_millis(now_ms.abs_diff(at_ms));
     let text = match fleet_core::time::age(distance) {
@@ -18,12 +18,12 @@ pub(crate) fn relative(at_ms: Option<u64>, now_ms: u64) -> Markup {
 }
 
 /// Date and time. The script shows them in the browser's time zone.
-pub(crate) fn exact(at_ms: Option<u64>) -> Markup {
+pub(crate) fn exact(at_ms: Option<u64>) -> Html {
     html! { @if let Some(at_ms) = at_ms { time.exact datetime=(Timestamp(at_ms)) { (utc(at_ms)) } } }
 }
 
 /// The time of day, or with `has_day` the date, for an axis. The script shows it in the browser's time zone.
-pub(crate) fn tick(at_ms: u64, has_day: bool) -> Markup {
+pub(crate) fn tick(at_ms: u64, has_day: bool) -> Html {
     let (text, class) = (utc(at_ms), if has_day { "day" } else { "clock" });
     let short = text.get(if has_day { 5..10 } else { 11..16 }).unwrap_or_default();
     html! { time class=(class) datetime=(Timestamp(at_ms)) title=(text) { (short) } }

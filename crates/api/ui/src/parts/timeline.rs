@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{chart, state, time};
 use crate::address::Address;
@@ -32,7 +32,7 @@ pub(crate) struct Span {
 
 /// A row.
 pub(crate) struct Row {
-    pub(crate) label: Markup,
+    pub(crate) label: Html,
     pub(crate) link: Address,
     pub(crate) state: String,
     pub(crate) level: usize,
@@ -40,7 +40,7 @@ pub(crate) struct Row {
     pub(crate) spans: Vec<Span>,
 }
 
-pub(crate) fn timeline(rows: &[Row]) -> Markup {
+pub(crate) fn timeline(rows: &[Row]) -> Html {
     let whole = extent(rows.iter().flat_map(|row| &row.spans)).unwrap_or_default();
     let is_shown = |tone: &str| {
         rows.iter()
@@ -84,7 +84,7 @@ fn covered_ms(spans: &[Span]) -> u64 {
     times.into_iter().fold((0, 0), |(sum, end), (from, to)| (sum + to.saturating_sub(from.max(end)), to.max(end))).0
 }
 
-fn bars(spans: &[Span], (from, to): (u64, u64)) -> Markup {
+fn bars(spans: &[Span], (from, to): (u64, u64)) -> Html {
     let place = |ms: u64| ms.saturating_sub(from) * PLACES / (to - from).max(1);
     // Later keys are drawn on top: runs above waits, failures above all.
     let mut bars = BTreeMap::new();
@@ -123,7 +123,7 @@ mod tests {
             tone: if at == 7 { "faulted" } else { "completed" },
             is_wait: false,
         };
-        let drawn = bars(&(0..20_000).map(span).collect::<Vec<_>>(), (0, 20_000)).0;
+        let drawn = bars(&(0..20_000).map(span).collect::<Vec<_>>(), (0, 20_000)).into_string();
         assert!(drawn.matches("<rect").count() <= 200);
         assert!(drawn.rsplit("<rect").next().unwrap().contains("faulted"), "it is drawn last");
     }

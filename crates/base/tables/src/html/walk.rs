@@ -62,7 +62,7 @@ impl<'a, V: Visitor> Walk<'a, V> {
                 self.end(&String::from_utf8_lossy(&tag.name))?;
             }
             Token::String(text) => self.write(&String::from_utf8_lossy(&text)),
-            Token::Comment(_) | Token::Doctype(_) | Token::Error(_) => {}
+            Token::Comment(_) | Token::Doctype(_) | Token::ProcessingInstruction(_) | Token::Error(_) => {}
         }
         Ok(true)
     }

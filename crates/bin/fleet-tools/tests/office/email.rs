@@ -7,7 +7,7 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use mail_parser::{MessageParser, MimeHeaders};
+use mail_parser::MessageParser;
 use serde_json::{Value, json};
 
 use super::daemon::{Daemon, find, free_port};
@@ -88,8 +88,8 @@ fn check_content(email: &mut Client, base: &Value, folder: &Path) {
     assert_eq!([message.message_id(), message.subject()], [Some(ids[0].as_str()), Some("Grüße")]);
     assert_eq!(message.to().and_then(|to| to.first()?.name()), Some("Lovelace, Ada"));
     assert_eq!(message.body_text(0).as_deref(), Some("5 €\r\n.\r\nend"));
-    let attachment = message.attachment(0).expect("an attachment");
-    assert_eq!((attachment.attachment_name(), attachment.contents()), (Some("größe.csv"), &b"a\nb\n"[..]));
+    let attachment = message.attachments().next().expect("an attachment");
+    assert_eq!((attachment.attachment_name(), &*attachment.decoded()), (Some("größe.csv"), &b"a\nb\n"[..]));
 }
 
 /// Starts Dovecot with the messages that `fill` writes to `mail/new`, and its settings in `more.conf`. Returns its ports without and with TLS.

@@ -255,7 +255,7 @@ pub(crate) async fn run(session: &Session, Flags { command, scope, site }: Flags
             let mut envelope = Envelope::failure(Some(code), message.clone()).noting(Level::Error, message).took(took);
             envelope.suggestions.extend(error.next_step.clone().map(Suggestion::action));
             as_json(format, &envelope)?;
-            report(&error.into());
+            _ = report(&error.into());
             // Demon has one exit code for all failures.
             Err(Failure::Printed(ErrorKind::FailedPrecondition))
         }

@@ -150,7 +150,7 @@ async fn at_each(
             Err(error) => {
                 kind = Some(error.kind);
                 failed.push(format!("--site {site}"));
-                report(&at_site(site, error).into());
+                _ = report(&at_site(site, error).into());
             }
         }
     }

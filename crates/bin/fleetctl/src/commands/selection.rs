@@ -136,12 +136,12 @@ fn past(text: &str, now: Timestamp) -> Option<u64> {
     let at = if let Ok(at) = text.parse::<jiff::Timestamp>() {
         at
     } else if let Ok(at) = text.parse::<DateTime>() {
-        at.to_zoned(TimeZone::UTC).ok()?.timestamp()
+        at.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp()
     } else {
         let now = jiff::Timestamp::from_millisecond(i64::try_from(now.0).ok()?).ok()?;
         // `10:00:00` would be ten hours ago, but people mean a time of day.
         let span = text.parse::<Span>().ok().filter(|_| !text.contains(':') && !has_unclear_comma(text))?;
-        now.to_zoned(TimeZone::UTC).checked_sub(span.abs()).ok()?.timestamp()
+        now.to_zoned_datetime(TimeZone::UTC).checked_sub(span.abs()).ok()?.timestamp()
     };
     u64::try_from(at.as_millisecond()).ok()
 }

@@ -215,7 +215,7 @@ impl At<'_> {
                 Ok(plan) => services.push(plan),
                 Err(error) => {
                     refused = Some(error.kind);
-                    report(&error.into());
+                    _ = report(&error.into());
                 }
             }
         }

@@ -72,7 +72,7 @@ impl AuditRow {
     /// # Errors
     /// If the entry cannot be encoded.
     pub fn new(before: Digest, node: NodeId, entry: AuditEntry) -> Result<Self, Error> {
-        let encoded = postcard::to_extend(&(node, &entry), before.0.to_vec());
+        let encoded = postcard::serialize_with_flavor(&(node, &entry), before.0.to_vec());
         let bytes = encoded.map_err(|error| Error::corrupt("audit entry", error.to_string()))?;
         Ok(Self { node, entry, hash: Digest::of(&bytes) })
     }

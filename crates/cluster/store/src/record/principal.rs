@@ -170,9 +170,9 @@ mod tests {
             3_u32,
             Some(9_u64),
         );
-        let encoded = |spec: &JobSpec| postcard::to_allocvec(spec).unwrap();
+        let encoded = |spec: &JobSpec| postcard::to_vec(spec).unwrap();
         for retry_of in [None, Some(JobId::from_bytes([7; 16]))] {
-            let released = postcard::to_allocvec(&(&head, retry_of)).unwrap();
+            let released = postcard::to_vec(&(&head, retry_of)).unwrap();
             let mut spec: JobSpec = postcard::from_bytes(&released).unwrap();
             assert_eq!((spec.retry_of, &spec.principal, encoded(&spec)), (retry_of, &Authorship::Unrecorded, released));
             assert!(spec.principal.may_use_secrets());
@@ -183,7 +183,7 @@ mod tests {
             for (is_team, variant) in [(false, 2_u8), (true, 3)] {
                 spec.principal =
                     Authorship::Recorded(JobPrincipal::new("ann".into(), Author { is_trusted: true, is_team }));
-                assert_eq!(encoded(&spec), postcard::to_allocvec(&(&head, variant, retry_of, "ann", true)).unwrap());
+                assert_eq!(encoded(&spec), postcard::to_vec(&(&head, variant, retry_of, "ann", true)).unwrap());
                 assert_eq!(postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap(), spec);
             }
         }

@@ -314,7 +314,7 @@ fn readings(text: &str) -> Vec<[&str; 3]> {
 /// The condition for these cells, three for each row. It is empty if they are.
 pub(super) fn condition(cells: &[String]) -> Result<String, Error> {
     let mut comparisons = Vec::new();
-    for row in cells.chunks_exact(3) {
+    for row in cells.as_chunks::<3>().0 {
         let [left, sign, right] = [0, 1, 2].map(|cell| row[cell].trim());
         let left = bare(left);
         let needs_value = !WITHOUT_VALUE.contains(&sign);

@@ -42,7 +42,7 @@ impl Length {
         let month_later = if self.months == 0 {
             start
         } else {
-            let zoned = start.to_zoned(jiff::tz::TimeZone::UTC);
+            let zoned = start.to_zoned_datetime(jiff::tz::TimeZone::UTC);
             zoned.checked_add(jiff::Span::new().try_months(self.months).ok()?).ok()?.timestamp()
         };
         u64::try_from(month_later.as_millisecond()).ok()?.checked_add(self.milliseconds)

@@ -180,7 +180,7 @@ fn add_move(
 
 /// Encoded size of `part`, bytes.
 fn size(part: &impl serde::Serialize) -> usize {
-    postcard::serialize_with_flavor(part, postcard::ser_flavors::Size::default()).unwrap_or(usize::MAX / 4)
+    postcard::serialized_size(part).unwrap_or(usize::MAX / 4)
 }
 
 /// Numbers of the requests in a batch. Other numbers in the reply are ignored.

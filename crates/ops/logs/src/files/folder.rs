@@ -107,7 +107,7 @@ impl Folder {
     /// The current file of `log` with its size.
     fn open_file(&mut self, log: Log) -> io::Result<(BufWriter<File>, u64)> {
         let mut file = open_private(&self.path.join(log.path()))?;
-        let (bytes, mut last) = (file.metadata()?.len(), [b'\n']);
+        let (bytes, mut last) = (file.metadata()?.len(), *b"\n");
         if bytes == 0 {
             self.grown_bytes += NEW_FILE_BYTES;
         } else {
@@ -115,7 +115,7 @@ impl Folder {
             file.read_exact(&mut last)?;
         }
         // A crash or a full disk has left a part of a line.
-        if last != [b'\n'] {
+        if last != *b"\n" {
             file.write_all(b"\n")?;
         }
         Ok((BufWriter::new(file), bytes))

@@ -17,8 +17,9 @@ const SMALL_PIXELS_MAX: usize = 1_000_000;
 /// A PGM file, and the factor by which it is larger than the picture.
 pub(super) fn page(picture: &Picture) -> (Vec<u8>, usize) {
     let Picture { width, height, ref bytes } = *picture;
-    let shade = |pixel: &[u8]| ((pixel[0] as u32 * 29 + pixel[1] as u32 * 150 + pixel[2] as u32 * 77) >> 8) as u8;
-    let mut shades: Vec<u8> = bytes.chunks_exact(PIXEL_BYTES).map(shade).collect();
+    let shade =
+        |pixel: &[u8; PIXEL_BYTES]| ((pixel[0] as u32 * 29 + pixel[1] as u32 * 150 + pixel[2] as u32 * 77) >> 8) as u8;
+    let mut shades: Vec<u8> = bytes.as_chunks::<PIXEL_BYTES>().0.iter().map(shade).collect();
     let is_background = backgrounds(&shades, width, height);
     for (row, is_background) in shades.chunks_exact_mut(width).zip(is_background.chunks_exact(width)) {
         let mut paper = row[is_background.iter().position(|own| *own).unwrap_or(0)];

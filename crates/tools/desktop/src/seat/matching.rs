@@ -32,7 +32,7 @@ impl Pattern {
         // Each group has similar colors.
         let mut groups: Vec<Vec<Probe>> = std::iter::repeat_with(Vec::new).take(64).collect();
         for (position, pixel) in
-            image.bytes.chunks_exact(PIXEL_BYTES).enumerate().filter(|(_, pixel)| pixel[3] == u8::MAX)
+            image.bytes.as_chunks::<PIXEL_BYTES>().0.iter().enumerate().filter(|(_, pixel)| pixel[3] == u8::MAX)
         {
             let color = [pixel[0], pixel[1], pixel[2]];
             let (low, high) =

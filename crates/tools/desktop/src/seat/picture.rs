@@ -45,7 +45,7 @@ impl Picture {
 
     pub(crate) fn to_png(&self) -> Result<Vec<u8>, EncodingError> {
         let mut samples = Vec::with_capacity(self.width * self.height * 3);
-        for pixel in self.bytes.chunks_exact(PIXEL_BYTES) {
+        for pixel in self.bytes.as_chunks::<PIXEL_BYTES>().0 {
             samples.extend_from_slice(&[pixel[2], pixel[1], pixel[0]]);
         }
         let mut file = Vec::new();

@@ -36,7 +36,7 @@ pub(super) fn read_layout(display: &Display) -> Step<Layout> {
     display.send(KEY_RELEASE_EVENT, first)?;
     let mapping = display.connection.get_keyboard_mapping(first, last - first + 1)?.reply()?;
     let loans = display.numbers(display.root, display.atoms._FLEET_LOANS)?;
-    let loans: Vec<_> = loans.chunks_exact(2).map(|loan| (loan[0] as u8, loan[1])).collect();
+    let loans: Vec<_> = loans.as_chunks::<2>().0.iter().map(|loan| (loan[0] as u8, loan[1])).collect();
     Ok(Layout::new((first..=last).zip(mapping.keysyms.chunks(mapping.keysyms_per_keycode.max(1).into())), &loans))
 }
 

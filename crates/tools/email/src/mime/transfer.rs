@@ -2,8 +2,7 @@
 
 use std::borrow::Cow;
 
-use mail_parser::decoders::base64::base64_decode;
-use mail_parser::decoders::quoted_printable::quoted_printable_decode_char;
+use mail_parser::Encoding;
 
 use super::{lines, without_line_end};
 
@@ -53,7 +52,7 @@ fn base64(body: &[u8]) -> Decoded<'static> {
                 break;
             }
         }
-        bytes.extend(base64_decode(&digits).unwrap_or_default());
+        Encoding::Base64.decode_append(&digits, &mut bytes);
     }
     Decoded { bytes: bytes.into(), damage }
 }
@@ -70,9 +69,9 @@ fn quoted_printable(body: &[u8]) -> Decoded<'static> {
             } else if after.trim_ascii_start().is_empty() {
                 break;
             } else if let [high, low, after @ ..] = after
-                && let Some(byte) = quoted_printable_decode_char(*high, *low)
+                && let Some((high, low)) = char::from(*high).to_digit(16).zip(char::from(*low).to_digit(16))
             {
-                bytes.push(byte);
+                bytes.push((high << 4 | low) as u8);
                 rest = after;
             } else {
                 damage = Some("its quoted-printable encoding has an invalid `=`");

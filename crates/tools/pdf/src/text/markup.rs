@@ -33,8 +33,8 @@ pub(super) fn content(annotation: Node<'_>, [left, bottom, right, top]: Rectangl
 
 fn path(points: Node<'_>) -> String {
     let coordinates: Vec<f64> = points.items().filter_map(Node::number).collect();
-    let step = |(index, point): (usize, &[f64])| {
+    let step = |(index, point): (usize, &[f64; 2])| {
         format!("{:.3} {:.3} {}", point[0], point[1], if index == 0 { 'm' } else { 'l' })
     };
-    coordinates.chunks_exact(2).enumerate().map(step).collect::<Vec<String>>().join(" ")
+    coordinates.as_chunks::<2>().0.iter().enumerate().map(step).collect::<Vec<String>>().join(" ")
 }

@@ -317,7 +317,7 @@ test('a program that cannot be loaded fails with its line', async (t) => {
 
 test('an old Node.js is refused', async (t) => {
   const before = "Object.defineProperty(process.versions, 'node', { value: '22.17.1' });";
-  assert.match((await new Process(t, { before }).load({})).error.detail, /need Node.js 22.18/);
+  assert.match((await new Process(t, { before }).load({})).error.detail, /need Node.js 26/);
 });
 
 test('stripped sources are cached without the client, and a cut entry is replaced', async (t) => {

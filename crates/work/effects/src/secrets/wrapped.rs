@@ -65,7 +65,7 @@ fn shows_in_parts(output: &[u8], secret: &[u8]) -> bool {
 
 /// Whether `output` has at least half of the pieces of one of the `secrets`.
 fn shows_pieces(output: &[u8], secrets: &[Vec<u8>]) -> bool {
-    let wanted: HashSet<&[u8]> = secrets.iter().flat_map(|secret| secret.chunks_exact(PIECE_BYTES)).collect();
+    let wanted: HashSet<&[u8]> = secrets.iter().flat_map(|secret| pieces_of(secret)).collect();
     if wanted.is_empty() {
         return false;
     }
@@ -73,9 +73,13 @@ fn shows_pieces(output: &[u8], secrets: &[Vec<u8>]) -> bool {
     let output = packed(output);
     let found: HashSet<&[u8]> = output.windows(PIECE_BYTES).filter(|piece| wanted.contains(piece)).collect();
     secrets.iter().any(|secret| {
-        let pieces = secret.chunks_exact(PIECE_BYTES).filter(|piece| found.contains(piece)).count();
+        let pieces = pieces_of(secret).filter(|piece| found.contains(piece)).count();
         pieces >= PIECES_MIN && pieces * 2 >= secret.len() / PIECE_BYTES
     })
+}
+
+fn pieces_of(secret: &[u8]) -> impl Iterator<Item = &[u8]> {
+    secret.as_chunks::<PIECE_BYTES>().0.iter().map(|piece| piece.as_slice())
 }
 
 fn packed(text: &[u8]) -> Vec<u8> {

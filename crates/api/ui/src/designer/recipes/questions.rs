@@ -7,7 +7,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_editor::recipes::{self, Kind, NAME, NAMESPACE, Question, Recipe};
 use fleet_operations::views::connection::Connection;
 use fleet_operations::{Nothing, connections, workflows};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use super::{PATH, RECIPE, complete, icon, steps};
@@ -148,7 +148,7 @@ impl<'a> Questions<'a> {
         Page::new(recipe.title.as_str(), content).with_script("recipes.js")
     }
 
-    fn field(&self, question: &Question) -> Markup {
+    fn field(&self, question: &Question) -> Html {
         let schema = self.schema(question);
         let field = Form::new(&schema, "", "").render(&format!("recipe-{}", question.key), &self.filled);
         let Some(kind) = &question.connection else { return field };
@@ -178,7 +178,7 @@ impl<'a> Questions<'a> {
     }
 }
 
-fn about(recipe: &Recipe) -> Markup {
+fn about(recipe: &Recipe) -> Html {
     html! {
         p { (recipe.summary) }
         ol.recipe-steps {
@@ -197,7 +197,8 @@ fn about(recipe: &Recipe) -> Markup {
 mod tests {
     #[test]
     fn recipe_that_can_repeat_a_row_has_a_warning() {
-        let is_warned = |name| super::about(&fleet_editor::recipes::find(name).unwrap()).0.contains("Warning: ");
+        let is_warned =
+            |name| super::about(&fleet_editor::recipes::find(name).unwrap()).into_string().contains("Warning: ");
         assert_eq!(["import-rows", "invoice-form", "approve-payment"].map(is_warned), [true, true, false]);
     }
 }

@@ -7,7 +7,7 @@ use fleet_editor::form::{self, Field};
 use fleet_editor::member_path;
 use fleet_operations::jobs::SUBMIT;
 use fleet_workflow::dsl::start::SOURCE;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::arrivals::Arrivals;
@@ -23,7 +23,7 @@ const COLUMNS_MAX: usize = 100;
 const WHOLE_ITEM: &str = "[.[]] | tojson";
 
 /// The choice of the source, its fields, and the result of its test run.
-pub(super) fn source(visit: &Visit, context: &Context<'_>, arrivals: &Arrivals) -> Markup {
+pub(super) fn source(visit: &Visit, context: &Context<'_>, arrivals: &Arrivals) -> Html {
     let draft = context.draft;
     let call = draft.file.pointer(SOURCE).and_then(|task| task["call"].as_str()).unwrap_or_default();
     let mut fields = form::fields(&draft.request.source, SOURCE).unwrap_or_default();
@@ -52,7 +52,7 @@ pub(super) fn source(visit: &Visit, context: &Context<'_>, arrivals: &Arrivals) 
     }
 }
 
-fn result(arrivals: &Arrivals) -> Markup {
+fn result(arrivals: &Arrivals) -> Html {
     let Some(job) = &arrivals.probe else { return html! {} };
     html! {
         @match &arrivals.items {
@@ -66,7 +66,7 @@ fn result(arrivals: &Arrivals) -> Markup {
 }
 
 /// The choice among the lists in the result of the source. There is none for a source whose result always has the same form.
-pub(super) fn list(field: &Field, arrivals: &Arrivals) -> Markup {
+pub(super) fn list(field: &Field, arrivals: &Arrivals) -> Html {
     let is_usual = field.value != "." && SOURCES.iter().any(|source| source.2 == field.value);
     if is_usual && !matches!(arrivals.items, Some(Err(_))) {
         return html! {};
@@ -89,7 +89,7 @@ pub(super) fn list(field: &Field, arrivals: &Arrivals) -> Markup {
 }
 
 /// The choice among the members of the items. It says which of them cannot tell the present items apart.
-pub(super) fn key(field: &Field, arrivals: &Arrivals) -> Markup {
+pub(super) fn key(field: &Field, arrivals: &Arrivals) -> Html {
     let items: &[Value] = arrivals.items.as_ref().and_then(|items| items.as_deref().ok()).unwrap_or_default();
     let prompt = if arrivals.items.is_none() { "Load the items first…" } else { "Choose a column…" };
     let mut options = vec![(String::new(), prompt.to_owned())];

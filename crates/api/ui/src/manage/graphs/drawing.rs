@@ -8,7 +8,7 @@ use std::f64::consts::TAU;
 
 use fleet_contracts::graph::Edge;
 use fleet_operations::views::graph::GraphSample;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::Address;
 use crate::parts::text;
@@ -118,7 +118,7 @@ fn curve(from: Point, to: Point, twin: usize) -> (String, Point) {
 }
 
 /// The picture of `sample`. `center` is marked, and `link` gives the address of a node.
-pub(super) fn draw(sample: &GraphSample, center: &str, link: impl Fn(&str) -> Address) -> Markup {
+pub(super) fn draw(sample: &GraphSample, center: &str, link: impl Fn(&str) -> Address) -> Html {
     let mut ids: Vec<&str> = sample.nodes.iter().map(|node| node.node_id.as_str()).collect();
     for end in sample.edges.iter().flat_map(|edge| [edge.from.as_str(), &edge.to]) {
         if !ids.contains(&end) && ids.len() < NODES_MAX {

@@ -4,7 +4,7 @@ use fleet_core::{Error, Timestamp};
 use fleet_operations::monitor::{Kind, REPORT};
 use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, WorkflowFailures, growth, percent};
 use fleet_operations::views::time_ms;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::{Tab, address, bytes, findings, read, share};
@@ -78,7 +78,7 @@ fn coverage(report: &Report) -> String {
     time_ms(&report.data_from).map_or_else(|| "No data yet".to_owned(), since)
 }
 
-fn chart(visit: &Visit, report: &Report, figure: Figure, unit: Unit) -> Markup {
+fn chart(visit: &Visit, report: &Report, figure: Figure, unit: Unit) -> Html {
     let bar = |period: &ReportPeriod| {
         let (since, (parts, words)) = (time_ms(&period.from).unwrap_or_default(), figure(period));
         let until = since + report.step_ms;
@@ -124,7 +124,7 @@ fn slots(period: &ReportPeriod) -> (Vec<(&'static str, u64)>, String) {
 }
 
 /// The figures of the charts as a table, the latest first.
-fn periods(visit: &Visit, report: &Report) -> Markup {
+fn periods(visit: &Visit, report: &Report) -> Html {
     let rows: Vec<_> = report.periods.iter().rev().filter(|period| period.has_data()).cloned().collect();
     let columns = vec![
         Column::new("From", "from", |row: &ReportPeriod| json!(row.from))

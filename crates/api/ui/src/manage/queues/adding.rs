@@ -16,7 +16,7 @@ use fleet_core::Error;
 use fleet_operations::input::Text;
 use fleet_operations::queues;
 use fleet_operations::workflows::Source;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::checking::{Checked, check};
 use self::draft::{Draft, Intent};
@@ -29,7 +29,7 @@ use crate::parts::form;
 use crate::visit::Visit;
 
 /// The link to this page; nothing if the visitor may not add jobs.
-pub(super) fn button(visit: &Visit, queue: &str) -> Markup {
+pub(super) fn button(visit: &Visit, queue: &str) -> Html {
     let address = visit.to("/queues").below(queue).below("add");
     html! { @if visit.may(&queues::ADD) { a class=(Look::Main.class()) href=(address) { "Add jobs" } } }
 }

@@ -7,7 +7,7 @@ use fleet_operations::queues;
 use fleet_operations::views::batch::{Batch, BatchRow, BatchRows, first_fields};
 use fleet_operations::views::{Job, time_ms};
 use fleet_workflow::validate::credential::is_credential;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use crate::action::Look;
@@ -32,7 +32,7 @@ fn address(visit: &Visit, batch: &Batch) -> Address {
 }
 
 /// A link to the file and line of `job`; nothing if it has none.
-pub(crate) fn row_link(visit: &Visit, job: &Job) -> Markup {
+pub(crate) fn row_link(visit: &Visit, job: &Job) -> Html {
     let Some((row, queue)) = job.row.as_ref().zip(job.queue.as_ref()) else { return html! {} };
     html! { a href=(list_address(visit, queue).below(&row.batch_id)) { (text::name(&row.to_string())) } }
 }
@@ -46,7 +46,7 @@ fn file_address(visit: &Visit, batch: &Batch, only_failed: bool) -> Address {
 }
 
 /// The label says so if the file is not whole.
-fn download_button(visit: &Visit, batch: &Batch, only_failed: bool, look: Look) -> Markup {
+fn download_button(visit: &Visit, batch: &Batch, only_failed: bool, look: Look) -> Html {
     let label = match (only_failed, batch.gap(only_failed)) {
         (true, None) => "Download the failed rows",
         (true, Some(_)) => "Download the known failed rows",
@@ -56,7 +56,7 @@ fn download_button(visit: &Visit, batch: &Batch, only_failed: bool, look: Look) 
     html! { a class=(look.class()) href=(file_address(visit, batch, only_failed)) { (label) } }
 }
 
-fn entries(visit: &Visit, batches: &[Batch]) -> Markup {
+fn entries(visit: &Visit, batches: &[Batch]) -> Html {
     html! {
         ul.list.batches {
             @for batch in batches {
@@ -73,7 +73,7 @@ fn entries(visit: &Visit, batches: &[Batch]) -> Markup {
 }
 
 /// A card with the latest files of `queue`; nothing if it has none.
-pub(super) async fn latest(visit: &Visit, queue: &str) -> Markup {
+pub(super) async fn latest(visit: &Visit, queue: &str) -> Html {
     let found = visit.glance(LIST, Listing { queue: queue.to_owned(), ..Listing::default() }).await;
     let Some(found) = found.filter(|found| !found.batches.is_empty()) else { return html! {} };
     let shown = &found.batches[..found.batches.len().min(SHOWN_MAX)];
@@ -86,7 +86,7 @@ pub(super) async fn latest(visit: &Visit, queue: &str) -> Markup {
 }
 
 /// A card with the first few files from which `jobs` come; nothing if there is none.
-pub(in crate::manage) async fn of_jobs(visit: &Visit, jobs: &[Job]) -> Markup {
+pub(in crate::manage) async fn of_jobs(visit: &Visit, jobs: &[Job]) -> Html {
     let mut sources = Vec::new();
     for source in jobs.iter().filter_map(|job| Some((job.queue.clone()?, job.row.as_ref()?.batch_id.clone()))) {
         if sources.len() < SHOWN_MAX && !sources.contains(&source) {
@@ -119,7 +119,7 @@ pub(in crate::manage) async fn list(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(title, content).live(&["job"]))
 }
 
-fn page_links(visit: &Visit, next: Option<&str>) -> Markup {
+fn page_links(visit: &Visit, next: Option<&str>) -> Html {
     html! {
         @if !visit.query("page").is_empty() { a href=(visit.here().without("page")) { "First page" } }
         @if let Some(next) = next { a href=(visit.here().with("page", next)) rel="next" { "Next" } }
@@ -175,7 +175,7 @@ pub(in crate::manage) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(batch.file, content).live(&["job"]))
 }
 
-fn table(visit: &Visit, rows: &[BatchRow]) -> Markup {
+fn table(visit: &Visit, rows: &[BatchRow]) -> Html {
     let values = |row: &BatchRow| {
         let fields = Some(first_fields(&row.cells, is_credential).join(", ")).filter(|fields| !fields.is_empty());
         let name = text::name(fields.as_deref().unwrap_or("No plain values"));

@@ -3,7 +3,7 @@
 use fleet_core::Error;
 use fleet_operations::views::{ServicePlan, ServicePlans};
 use fleet_operations::{breakers, services};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Current, Open, Reversal};
@@ -94,7 +94,7 @@ fn update_keywords() -> Value {
 }
 
 /// What a deployment with `input` would change.
-async fn plan(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
+async fn plan(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Html {
     // The form itself says what is wrong with its fields.
     let Some(mut input) = input.ok().filter(|input| input.contains_key("file")) else { return html! {} };
     input.insert("dryRun".to_owned(), true.into());

@@ -2,7 +2,7 @@
 
 use fleet_operations::views::service::ServiceLoad;
 use fleet_operations::views::{Service, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::parts::chart::{self, Bar};
 use crate::parts::time;
@@ -31,7 +31,7 @@ fn sampled<'a>(points: &[(u64, &'a ServiceLoad)]) -> Vec<(u64, &'a ServiceLoad)>
     ends.filter_map(|end| Some((end, points.iter().rfind(|(at, _)| *at <= end)?.1))).collect()
 }
 
-pub(super) fn all(visit: &Visit, service: &Service) -> Markup {
+pub(super) fn all(visit: &Visit, service: &Service) -> Html {
     let points = service.past_load.iter().chain([&service.load]).filter_map(|point| Some((time_ms(&point.at)?, point)));
     let points = sampled(&points.collect::<Vec<_>>());
     let one = |(name, unit, value): Measure| {

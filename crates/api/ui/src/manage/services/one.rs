@@ -5,7 +5,7 @@ use fleet_operations::services::{self, Reading, Watching, Which};
 use fleet_operations::views::service::{Deployment, Replica, ReplicaFailure, ServiceNote};
 use fleet_operations::views::states::{DeploymentStatus, ReplicaState, RolloutStage};
 use fleet_operations::views::{Service, size};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::actions::{OPEN_BREAKER, PROMOTE, REMOVE, RESTART, ROLL_BACK, SCALE, UPDATE};
@@ -55,7 +55,7 @@ pub(in crate::manage) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The rollout, the last failure, and what else is not as it should be.
-fn attention(visit: &Visit, service: &Service) -> Markup {
+fn attention(visit: &Visit, service: &Service) -> Html {
     let fixed = [("service", service.service.as_str())];
     let failed = service.history.first().and_then(|last| Some((last, last.failure.as_ref()?)));
     let is_done = |replica: &&Replica| {
@@ -87,7 +87,7 @@ fn attention(visit: &Visit, service: &Service) -> Markup {
     }
 }
 
-fn evidence(failure: &ReplicaFailure) -> Markup {
+fn evidence(failure: &ReplicaFailure) -> Html {
     html! {
         div { (text::message(&text::capital(&failure.reason))) }
         @if let Some(check) = &failure.check { div { "Check: " (text::name(check)) } }
@@ -95,7 +95,7 @@ fn evidence(failure: &ReplicaFailure) -> Markup {
     }
 }
 
-fn replicas(visit: &Visit, replicas: &[Replica]) -> Markup {
+fn replicas(visit: &Visit, replicas: &[Replica]) -> Html {
     let columns = vec![
         Column::new("Replica", "name", |row: &Replica| json!(row.name)),
         Column::state("State", "state", |row: &Replica| json!(row.state)),
@@ -111,7 +111,7 @@ fn replicas(visit: &Visit, replicas: &[Replica]) -> Markup {
     Table::new(visit, "replicas", columns).empty(html! { p.quiet { "It has no replicas." } }).render(replicas)
 }
 
-fn settings(service: &Service) -> Markup {
+fn settings(service: &Service) -> Html {
     let optional = |value: &Option<String>| text::name(value.as_deref().unwrap_or_default());
     parts::facts([
         ("Version", html! { (service.version) }),
@@ -126,7 +126,7 @@ fn settings(service: &Service) -> Markup {
     ])
 }
 
-async fn output(visit: &Visit, name: &str) -> Markup {
+async fn output(visit: &Visit, name: &str) -> Html {
     let found =
         match visit.read(services::LOGS, Reading { which: Which::from(name), tail: Some(LINES), after: None }).await {
             Ok(found) => found,
@@ -147,7 +147,7 @@ async fn output(visit: &Visit, name: &str) -> Markup {
     }
 }
 
-fn deployments(visit: &Visit, service: &Service) -> Markup {
+fn deployments(visit: &Visit, service: &Service) -> Html {
     let back = |deployment: &Deployment| {
         let fixed = [("service", service.service.as_str()), ("targetVersion", &deployment.version.to_string())];
         html! { @if deployment.status == DeploymentStatus::Completed && deployment.version != service.version { (ROLL_BACK.button(visit, &fixed, Look::Small)) } }
@@ -168,7 +168,7 @@ fn deployments(visit: &Visit, service: &Service) -> Markup {
     Table::new(visit, "deployments", columns).brief().render(&service.history)
 }
 
-fn notes(visit: &Visit, notes: &[ServiceNote]) -> Markup {
+fn notes(visit: &Visit, notes: &[ServiceNote]) -> Html {
     let columns = vec![
         Column::new("Event", "text", |row: &ServiceNote| json!(row.text))
             .cell(|note| html! { span.whole { (text::message(&note.text)) } }),

@@ -4,7 +4,7 @@ use fleet_operations::shortlist::Shortlist;
 use fleet_operations::status::DOCTOR;
 use fleet_operations::views::Check;
 use fleet_operations::views::states::CheckResult;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::manage::answer;
 use crate::parts::{self, notice, state, text};
@@ -14,7 +14,7 @@ use crate::visit::Visit;
 const CHECKS_MAX: usize = 300;
 
 /// Runs the checks on all nodes, which takes seconds.
-pub(crate) async fn checks(visit: &Visit) -> Markup {
+pub(crate) async fn checks(visit: &Visit) -> Html {
     // Not `read`, which gives up early without a leader. The checks matter most then.
     match visit.call(DOCTOR, Shortlist::default()).await {
         Ok(found) => list(visit, &found.checks),
@@ -23,7 +23,7 @@ pub(crate) async fn checks(visit: &Visit) -> Markup {
 }
 
 /// A card with the results of `checks`.
-pub(crate) fn list(visit: &Visit, checks: &[Check]) -> Markup {
+pub(crate) fn list(visit: &Visit, checks: &[Check]) -> Html {
     let mut checks: Vec<&Check> = checks.iter().collect();
     checks.sort_by_key(|check| {
         (check.result != CheckResult::Fail, check.result != CheckResult::Warn, check.result == CheckResult::Ok)
@@ -44,7 +44,7 @@ pub(crate) fn list(visit: &Visit, checks: &[Check]) -> Markup {
     parts::sheet(&title, list)
 }
 
-pub(super) fn recovery(site: &str) -> Markup {
+pub(super) fn recovery(site: &str) -> Html {
     let content = html! {
         p {
             "If most voting nodes are lost for good, the site can continue with the remaining ones. "
@@ -57,7 +57,7 @@ pub(super) fn recovery(site: &str) -> Markup {
 }
 
 /// A check in a list.
-pub(crate) fn item(check: &Check) -> Markup {
+pub(crate) fn item(check: &Check) -> Html {
     html! {
         li {
             div {

@@ -5,7 +5,7 @@ use fleet_operations::sites::{OUTBOX_LIST, Page};
 use fleet_operations::views::states::SiteState;
 use fleet_operations::views::{OutboxJob, Site};
 use fleet_operations::workflows::without_version;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use crate::action::{self, Action, Look, Reversal};
@@ -26,12 +26,12 @@ fn id(job: &OutboxJob) -> &str {
     job.job_id.as_deref().unwrap_or_default()
 }
 
-fn name(job: &OutboxJob) -> Markup {
+fn name(job: &OutboxJob) -> Html {
     let workflow = without_version(&job.workflow);
     html! { (text::name(workflow)) " " span.quiet.small.wide { (text::name(text::short_id(id(job)))) } }
 }
 
-pub(super) async fn jobs(visit: &Visit, site: &Site) -> Markup {
+pub(super) async fn jobs(visit: &Visit, site: &Site) -> Html {
     let page = Some(visit.query("page").to_owned()).filter(|page| !page.is_empty());
     let found = match visit.read(OUTBOX_LIST, Page { to: site.name.clone(), limit: PAGE_ROWS as u32, page }).await {
         Ok(found) => found,

@@ -3,7 +3,7 @@
 use fleet_operations::triggers::{self, Settings};
 use fleet_operations::views::Trigger;
 use fleet_workflow::cloud_event::TRIGGER_TYPES;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Current, Open, Reversal, Show};
@@ -271,7 +271,7 @@ fn complete_secret(input: &mut Map<String, Value>) {
     input.insert("sender".to_owned(), if is_sender { kind.into() } else { "none".into() });
 }
 
-fn how_to_call(visit: &Visit, trigger: &Trigger, filled: &Filled) -> Markup {
+fn how_to_call(visit: &Visit, trigger: &Trigger, filled: &Filled) -> Html {
     html! {
         @if let Some(secret) = filled.get("secret").filter(|secret| !secret.is_empty()) { h2 { "Secret" } (shown_once(secret)) }
         @if let Some(webhook) = &trigger.webhook { h2 { "Address" } (super::how_to_call(visit, webhook)) }

@@ -3,7 +3,7 @@
 use fleet_operations::retries::{PREVIEW, Preview};
 use fleet_operations::views::Job;
 use fleet_operations::views::retry::RetryChoice;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::Shown;
 use super::retry::{self, FAILED_TASK};
@@ -24,7 +24,7 @@ pub(super) async fn open(visit: &Visit, job: &Job) -> Vec<RetryChoice> {
 }
 
 /// The reason for each choice, and what its answers do.
-pub(super) fn described(choices: &[RetryChoice]) -> Markup {
+pub(super) fn described(choices: &[RetryChoice]) -> Html {
     html! {
         @for choice in choices { p { strong { (text::message(&text::capital(&choice.reason))) "." } } }
         @if let [RetryChoice { keep: Some(keep), again, .. }] = choices {
@@ -34,7 +34,7 @@ pub(super) fn described(choices: &[RetryChoice]) -> Markup {
 }
 
 /// Neither answer is the main button, because only the visitor knows which is right. Several choices need the form.
-pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
+pub(super) fn buttons(shown: &Shown<'_>) -> Html {
     let Shown { visit, job, choices, .. } = *shown;
     html! {
         @if let [RetryChoice { id, keep: Some(_), .. }] = choices {

@@ -1,6 +1,6 @@
 //! The conversation of a task with a language model, and the tokens of a job. A model's text is never read as markup. Pure.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use crate::fields::{Fields, plain};
@@ -14,10 +14,10 @@ const CHARACTERS_MAX: usize = 4_000;
 const REPLY_KEYS: [&str; 3] = ["text", "data", "label"];
 
 /// The author and the content of a message.
-type Row = (&'static str, Markup);
+type Row = (&'static str, Html);
 
 /// The conversation in the `request` and the `result` of a run. Nothing unless it has called a model or is an agent.
-pub(super) fn conversation(request: &Value, result: &Value) -> Markup {
+pub(super) fn conversation(request: &Value, result: &Value) -> Html {
     let is_agent = result["messages"].is_array() && result["steps"].is_u64() && result.get("usage").is_some();
     let mut rows = if request.text("server") == "llm" {
         exchange(&request["arguments"], result)
@@ -32,9 +32,9 @@ pub(super) fn conversation(request: &Value, result: &Value) -> Markup {
 }
 
 /// The tokens of the replies among the `results` of a job's effects, and what is `uncounted`.
-pub(super) fn total_tokens<'a>(results: impl Iterator<Item = &'a Value>, uncounted: &[&str]) -> Markup {
+pub(super) fn total_tokens<'a>(results: impl Iterator<Item = &'a Value>, uncounted: &[&str]) -> Html {
     let total = tokens(results.filter(|result| is_reply(result)));
-    html! { (total) @if !uncounted.is_empty() && !total.0.is_empty() { p.quiet { "Not counted: " (uncounted.join(", ")) "." } } }
+    html! { (total) @if !uncounted.is_empty() && !parts::is_empty(&total) { p.quiet { "Not counted: " (uncounted.join(", ")) "." } } }
 }
 
 /// The journal does not name the operation of a result, so its members decide.
@@ -43,7 +43,7 @@ fn is_reply(result: &Value) -> bool {
     has_usage && result["model"].is_string() && REPLY_KEYS.iter().any(|key| result.get(key).is_some())
 }
 
-fn tokens<'a>(results: impl IntoIterator<Item = &'a Value>) -> Markup {
+fn tokens<'a>(results: impl IntoIterator<Item = &'a Value>) -> Html {
     let usages = results.into_iter().filter_map(|result| result.get("usage"));
     let (reported, missing): (Vec<&Value>, Vec<&Value>) = usages.partition(|usage| usage.is_object());
     let sum = |key: &str| text::number(reported.iter().map(|usage| usage.number(key)).fold(0, u64::saturating_add));
@@ -95,11 +95,11 @@ fn message(message: &Value) -> Row {
     (author, content)
 }
 
-fn tool_call(call: &Value) -> Markup {
+fn tool_call(call: &Value) -> Html {
     html! { p { "Calls " code { (text::name(call.text("name"))) } } (passage(&call["arguments"])) }
 }
 
-fn passage(value: &Value) -> Markup {
+fn passage(value: &Value) -> Html {
     let content = text::short(&plain(value), CHARACTERS_MAX);
     html! { @if !content.is_empty() { p.passage dir="auto" { (content) } } }
 }
@@ -111,8 +111,15 @@ mod tests {
     use super::*;
 
     /// The text of `markup`, with a bar in place of tags.
-    fn visible(markup: &Markup) -> String {
-        markup.0.split(['<', '>']).step_by(2).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("|")
+    fn visible(markup: &Html) -> String {
+        markup
+            .clone()
+            .into_string()
+            .split(['<', '>'])
+            .step_by(2)
+            .filter(|text| !text.is_empty())
+            .collect::<Vec<_>>()
+            .join("|")
     }
 
     #[test]
@@ -124,7 +131,7 @@ mod tests {
             "Conversation|System|Sort|User|Pay|Assistant|bill|Model|small|Tokens|1,200 input, 3 output"
         );
         assert_eq!(visible(&conversation(&request, &Value::Null)), "Conversation|System|Sort|User|Pay");
-        assert_eq!(conversation(&json!({ "server": "pdf" }), &json!({ "text": "Pay" })).0, "");
+        assert_eq!(conversation(&json!({ "server": "pdf" }), &json!({ "text": "Pay" })).into_string(), "");
     }
 
     #[test]
@@ -135,7 +142,7 @@ mod tests {
             { "role": "assistant", "content": "<x>", "tool_calls": [{ "function": call }] },
         ]);
         let request = json!({ "server": "llm", "arguments": { "messages": messages, "images": ["<x>"] } });
-        let page = conversation(&request, &json!({ "text": "<x>", "toolCalls": [call], "model": "<x>" })).0;
+        let page = conversation(&request, &json!({ "text": "<x>", "toolCalls": [call], "model": "<x>" })).into_string();
         assert_eq!((page.matches("<x>").count(), page.matches("&lt;x&gt;").count()), (0, 10));
     }
 
@@ -156,7 +163,7 @@ mod tests {
             json!({ "data": {}, "model": "small", "usage": { "input": 20, "output": 2 } }),
             json!({ "label": "bill", "model": "small", "usage": null }),
         ];
-        assert_eq!(total_tokens(results[..1].iter(), &["child jobs"]).0, "");
+        assert_eq!(total_tokens(results[..1].iter(), &["child jobs"]).into_string(), "");
         assert_eq!(visible(&total_tokens(results[..3].iter(), &[])), "30 input, 3 output");
         assert_eq!(
             visible(&total_tokens(results.iter(), &["failed calls", "child jobs"])),

@@ -3,7 +3,7 @@
 //! Only the fields that the visitor changes are taken from the form. So members that the schema lacks stay as they are.
 
 use fleet_core::{Error, ErrorKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use crate::address::Address;
@@ -57,7 +57,7 @@ impl Correction<'_> {
     }
 
     /// `as_json` is the address of the same form with JSON.
-    pub(super) fn render(&self, filled: &Filled, as_json: &Address) -> Markup {
+    pub(super) fn render(&self, filled: &Filled, as_json: &Address) -> Html {
         if filled.contains_key(INPUT) || !self.fits_fields() {
             let text = filled.get(INPUT).cloned().unwrap_or_else(|| format!("{:#}", self.input));
             return html! {

@@ -3,7 +3,7 @@
 use fleet_operations::views;
 use fleet_operations::views::time_ms;
 use fleet_workflow::machine::event::Event;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::json;
 
@@ -42,7 +42,7 @@ fn is_failure(record: &Record) -> bool {
         || matches!(record.event, Some(Event::EffectLost { .. } | Event::Retried { .. } | Event::Overrun { .. }))
 }
 
-pub(super) fn events(shown: &Shown<'_>) -> Markup {
+pub(super) fn events(shown: &Shown<'_>) -> Html {
     let (visit, records) = (shown.visit, shown.history.records);
     let rows = records.iter().filter(|record| visit.query("only").is_empty() || is_failure(record)).map(|record| Row {
         position: record.position,
@@ -75,7 +75,7 @@ pub(super) fn events(shown: &Shown<'_>) -> Markup {
     }
 }
 
-pub(super) fn children(shown: &Shown<'_>) -> Markup {
+pub(super) fn children(shown: &Shown<'_>) -> Html {
     let rows = shown.history.runs.iter().filter_map(|run| {
         let state = match run.span.tone {
             "faulted" => "failed",

@@ -5,7 +5,7 @@ use fleet_operations::views::time_ms;
 use fleet_operations::views::{Job, JobFile, Task, size};
 use fleet_rest::{IMAGE_TYPES, PREFIX};
 use fleet_workflow::machine::event::Event;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::Shown;
@@ -26,7 +26,7 @@ pub(super) fn has_files(job: &Job, records: &[Record]) -> bool {
             .any(|record| matches!(&record.event, Some(Event::EffectEnded { files, .. }) if !files.is_empty()))
 }
 
-pub(super) fn files(shown: &Shown<'_>) -> Markup {
+pub(super) fn files(shown: &Shown<'_>) -> Html {
     let name = |file: &JobFile| {
         let name = text::name(&file.name);
         html! { @if is_available(file) { a href=(address(shown, file)) download { (name) } } @else { (name) } }
@@ -51,7 +51,7 @@ pub(super) fn files(shown: &Shown<'_>) -> Markup {
 }
 
 /// The screenshot from the last run of `task`, if that run failed.
-pub(super) fn of_failure(shown: &Shown<'_>, task: &Task) -> Markup {
+pub(super) fn of_failure(shown: &Shown<'_>, task: &Task) -> Html {
     let last = shown.history.runs_of(&task.task).rfind(|run| !run.span.is_wait);
     let prefix = last.map(|run| format!("{}.", run.record.position));
     let is_of_run = |file: &&JobFile| prefix.as_ref().is_some_and(|prefix| file.id.starts_with(prefix));
@@ -59,7 +59,7 @@ pub(super) fn of_failure(shown: &Shown<'_>, task: &Task) -> Markup {
     html! { @if let Some(image) = image { div.previews { (preview(shown, image)) } } }
 }
 
-fn preview(shown: &Shown<'_>, image: &JobFile) -> Markup {
+fn preview(shown: &Shown<'_>, image: &JobFile) -> Html {
     let address = address(shown, image);
     html! {
         a href=(address) {
@@ -70,7 +70,7 @@ fn preview(shown: &Shown<'_>, image: &JobFile) -> Markup {
 }
 
 /// Where the content of `file` is.
-fn place(file: &JobFile) -> Markup {
+fn place(file: &JobFile) -> Html {
     let node = text::name(file.node.as_deref().unwrap_or_default());
     html! {
         @match (&file.state, file.replicated) {

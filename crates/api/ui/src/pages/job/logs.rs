@@ -4,7 +4,7 @@ use fleet_core::Error;
 use fleet_operations::views::job::{JobLogs, LogChunk};
 use fleet_operations::views::time_ms;
 use fleet_workflow::machine::event::Event;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::Shown;
 use super::history::Record;
@@ -57,17 +57,17 @@ fn without_colors(line: &str) -> String {
     })
 }
 
-pub(crate) fn block(lines: &[&str]) -> Markup {
+pub(crate) fn block(lines: &[&str]) -> Html {
     html! { pre { @for line in lines { (text::short(&without_colors(line), CHARACTERS_MAX)) "\n" } } }
 }
 
 /// The warning that some of the `output` may be missing.
-pub(crate) fn gap_notice(output: &JobLogs) -> Option<Markup> {
+pub(crate) fn gap_notice(output: &JobLogs) -> Option<Html> {
     let reason = text::capital(&output.warning()?);
     Some(notice::warning(html! { "The output may be incomplete" }, text::message(&reason), html! {}))
 }
 
-pub(super) fn logs(shown: &Shown<'_>, output: &Result<JobLogs, Error>) -> Markup {
+pub(super) fn logs(shown: &Shown<'_>, output: &Result<JobLogs, Error>) -> Html {
     let visit = shown.visit;
     let chunks = match output {
         Ok(output) if !output.chunks.is_empty() => &output.chunks,
@@ -104,7 +104,7 @@ pub(super) fn logs(shown: &Shown<'_>, output: &Result<JobLogs, Error>) -> Markup
 }
 
 /// The last lines that the process of a journal record has written.
-pub(super) fn of_record(record: &Record) -> Markup {
+pub(super) fn of_record(record: &Record) -> Html {
     let Some(Event::EffectEnded { stderr_tail, stdout_tail, .. }) = &record.event else { return html! {} };
     html! {
         @for (stream, output) in [("stderr", stderr_tail), ("stdout", stdout_tail)] {

@@ -7,7 +7,7 @@ use fleet_operations::views::time_ms;
 use fleet_operations::{jobs, retries, unread_requests, workflows};
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::ErrorObject;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -118,7 +118,7 @@ fn needs_correction(shown: &Shown<'_>, task: Option<&Task>) -> bool {
 }
 
 /// The buttons that run a failed job again. The main one is the next step that can succeed.
-fn retries(shown: &Shown<'_>, task: Option<&Task>) -> Markup {
+fn retries(shown: &Shown<'_>, task: Option<&Task>) -> Html {
     let (visit, job) = (shown.visit, shown.job);
     let needs_correction = needs_correction(shown, task);
     let correct = match shown.latest_version {
@@ -140,7 +140,7 @@ fn retries(shown: &Shown<'_>, task: Option<&Task>) -> Markup {
     }
 }
 
-pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
+pub(super) fn buttons(shown: &Shown<'_>) -> Html {
     let button = |action: Action| action.button(shown.visit, &[("job", shown.job.id())], Look::Plain);
     html! {
         button.scripted type="button" data-copy-link { "Copy link" }
@@ -158,14 +158,14 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
 }
 
 /// What a waiting job waits for.
-pub(super) fn awaited(shown: &Shown<'_>) -> Markup {
+pub(super) fn awaited(shown: &Shown<'_>) -> Html {
     match shown.job.continues_ms {
         Some(due) => html! { "continues " (time::relative(Some(due), shown.visit.now_ms())) },
         None => text::name(shown.job.reason.as_deref().unwrap_or_default()),
     }
 }
 
-pub(super) fn notice(shown: &Shown<'_>) -> Markup {
+pub(super) fn notice(shown: &Shown<'_>) -> Html {
     let job = shown.job;
     let is_stuck = !shown.has_ended() && !matches!(job.state, JobState::Waiting | JobState::AwaitingApproval);
     let unread = unread_requests::count_in(job.reason.as_deref());
@@ -181,7 +181,7 @@ pub(super) fn notice(shown: &Shown<'_>) -> Markup {
     }
 }
 
-fn awaited_retry(shown: &Shown<'_>, due_ms: Option<u64>) -> Markup {
+fn awaited_retry(shown: &Shown<'_>, due_ms: Option<u64>) -> Html {
     let Shown { visit, job, .. } = *shown;
     let error = current_error(job);
     let title = html! {
@@ -197,7 +197,7 @@ fn awaited_retry(shown: &Shown<'_>, due_ms: Option<u64>) -> Markup {
     notice::warning(title, reason, buttons)
 }
 
-fn failure(shown: &Shown<'_>) -> Markup {
+fn failure(shown: &Shown<'_>) -> Html {
     let (visit, job) = (shown.visit, shown.job);
     let (error, task) = (&error_in(&job.error), central_task(job));
     let name = task.map_or("The job", |task| &task.name);
@@ -239,7 +239,7 @@ fn failure(shown: &Shown<'_>) -> Markup {
 }
 
 /// The attempts of the job's queue that failed. They stay visible after a later success.
-fn earlier_attempts(shown: &Shown<'_>) -> Markup {
+fn earlier_attempts(shown: &Shown<'_>) -> Html {
     let attempts = &shown.job.failed_attempts;
     html! {
         @if !attempts.is_empty() {

@@ -9,7 +9,7 @@ use fleet_operations::views::Job;
 use fleet_operations::views::retry::{RetryChoice, RetryPlan, RetrySteps};
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::workflows;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::correction::{Correction, INPUT};
@@ -36,13 +36,13 @@ fn address(visit: &Visit, job: &Job) -> Address {
 }
 
 /// A link to the form, with the start `from` and a `version` that may be empty.
-pub(super) fn link(visit: &Visit, job: &Job, label: &str, [from, version]: [&str; 2], look: Look) -> Markup {
+pub(super) fn link(visit: &Visit, job: &Job, label: &str, [from, version]: [&str; 2], look: Look) -> Html {
     let address = address(visit, job).with("from", from).with("version", version);
     html! { @if visit.may(RETRY.operation()) { a class=(look.class()) href=(address) data-dialog { (label) } } }
 }
 
 /// A button that runs the job again from `from`. It opens the form if the job was run again before, or needs a choice.
-pub(super) fn button(visit: &Visit, job: &Job, label: &str, from: &str, look: Look) -> Markup {
+pub(super) fn button(visit: &Visit, job: &Job, label: &str, from: &str, look: Look) -> Html {
     html! {
         @if job.resolution.is_some() {
             (link(visit, job, label, [from, ""], look))
@@ -57,7 +57,7 @@ pub(super) fn button(visit: &Visit, job: &Job, label: &str, from: &str, look: Lo
 }
 
 /// A button that continues the job with this `answer` to the choice `id`.
-pub(super) fn answer_button(visit: &Visit, job: &Job, label: &str, [id, answer]: [&str; 2]) -> Markup {
+pub(super) fn answer_button(visit: &Visit, job: &Job, label: &str, [id, answer]: [&str; 2]) -> Html {
     html! {
         form method="post" action=(address(visit, job)) {
             (visit.token_field())
@@ -202,7 +202,7 @@ async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>
     Ok(error.iter().fold(Page::new(RETRY.title, content), Page::failing))
 }
 
-fn starts(job: &Job, from: &str) -> Markup {
+fn starts(job: &Job, from: &str) -> Html {
     html! {
         div.field {
             label for="retry-from" { "Start" }
@@ -221,7 +221,7 @@ fn starts(job: &Job, from: &str) -> Markup {
     }
 }
 
-async fn versions(visit: &Visit, job: &Job, selected: &str) -> Markup {
+async fn versions(visit: &Visit, job: &Job, selected: &str) -> Html {
     let (namespace, name) = job.workflow_name().split_once('/').unwrap_or_default();
     let deployed =
         visit.glance(workflows::LIST, workflows::List { namespace: namespace.to_owned(), with_files: false }).await;
@@ -239,7 +239,7 @@ async fn versions(visit: &Visit, job: &Job, selected: &str) -> Markup {
 }
 
 /// What `plan` keeps, runs and repeats.
-pub(in crate::pages) fn described(plan: &RetryPlan) -> Markup {
+pub(in crate::pages) fn described(plan: &RetryPlan) -> Html {
     let steps =
         |steps: &[RetrySteps]| html! { @if !steps.is_empty() { bdi { (RetrySteps::listed(steps, text::number)) } } };
     let kept = if plan.from_beginning {
@@ -265,8 +265,8 @@ pub(in crate::pages) fn described(plan: &RetryPlan) -> Markup {
 }
 
 /// The open choices of `plan`, and those that the visitor has made.
-fn choices(plan: &RetryPlan, filled: &Filled) -> Markup {
-    let group = |id: &str, legend: Markup, answers: [(&str, Option<String>); 2]| {
+fn choices(plan: &RetryPlan, filled: &Filled) -> Html {
+    let group = |id: &str, legend: Html, answers: [(&str, Option<String>); 2]| {
         let name = format!("{CHOICE}{id}");
         html! {
             fieldset {

@@ -2,7 +2,7 @@
 
 use fleet_operations::views::states::TaskState;
 use fleet_operations::views::{Task, TaskRun, TaskRunData, time_ms};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use super::conversation::conversation;
@@ -23,7 +23,7 @@ pub(super) fn iteration(task: &Task) -> Option<String> {
     Some(format!("{} of {}", text::number(begun), text::number(items)))
 }
 
-pub(super) fn why_skipped(task: &Task) -> Markup {
+pub(super) fn why_skipped(task: &Task) -> Html {
     text::message(task.skipped.as_deref().unwrap_or_default())
 }
 
@@ -38,7 +38,7 @@ fn effect_of<'a>(run: &TaskRun, effects: &[&'a Run<'a>]) -> Option<&'a Run<'a>> 
     same.next().filter(|_| same.next().is_none() && run.state != TaskState::Skipped).copied()
 }
 
-pub(super) fn details(shown: &Shown<'_>) -> Markup {
+pub(super) fn details(shown: &Shown<'_>) -> Html {
     let Some(task) = shown.selected else { return html! {} };
     let (visit, pointer) = (shown.visit, task.task.as_str());
     let effects: Vec<&Run<'_>> = shown.history.runs_of(pointer).filter(|run| !run.span.is_wait).collect();
@@ -106,7 +106,7 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
 }
 
 /// The data of the shown run. Without a trace of it, the task has that of its latest run.
-fn values(shown: &Shown<'_>, task: &Task, state: &TaskState, effects: &[&Run<'_>]) -> Markup {
+fn values(shown: &Shown<'_>, task: &Task, state: &TaskState, effects: &[&Run<'_>]) -> Html {
     let viewer = |title: &str, name: &str, value: &Value| json::viewer(shown.visit, title, name, value);
     let latest = || TaskRunData {
         input: task.input.clone(),
@@ -151,7 +151,7 @@ fn without_settings(request: &Value) -> Value {
     [("tool", tool)].into_iter().chain(others.into_iter().flatten()).collect()
 }
 
-fn all_runs(shown: &Shown<'_>, runs: &[&TaskRun]) -> Markup {
+fn all_runs(shown: &Shown<'_>, runs: &[&TaskRun]) -> Html {
     let mut rows: Vec<TaskRun> = runs.iter().map(|run| (*run).clone()).collect();
     // Failures first: they must not hide among thousands of iterations.
     rows.sort_by_key(|run| run.state != TaskState::Faulted);

@@ -3,7 +3,7 @@
 use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::views::{Task, TaskRun, time_ms};
 use fleet_workflow::dsl::call::agent::AGENT;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::Shown;
@@ -91,7 +91,7 @@ fn row(shown: &Shown<'_>, task: &Task) -> Row {
     }
 }
 
-pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
+pub(super) fn timeline(shown: &Shown<'_>) -> Html {
     let (visit, tasks) = (shown.visit, &shown.job.tasks);
     if tasks.is_empty() {
         return elsewhere(shown);
@@ -132,7 +132,7 @@ pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
     }
 }
 
-pub(super) fn table(shown: &Shown<'_>) -> Markup {
+pub(super) fn table(shown: &Shown<'_>) -> Html {
     let mut columns = vec![
         Column::new("Task", "name", |task: &Task| json!(task.name)),
         Column::state("State", "state", |task: &Task| json!(task.current_state())),
@@ -151,7 +151,7 @@ pub(super) fn table(shown: &Shown<'_>) -> Markup {
 }
 
 /// Stands in place of tasks that this site does not know.
-fn elsewhere(shown: &Shown<'_>) -> Markup {
+fn elsewhere(shown: &Shown<'_>) -> Html {
     let (visit, site) = (shown.visit, &shown.job.site);
     if visit.site().is_some_and(|selected| selected.name == *site) || shown.job.state == JobState::Transferring {
         return notice::empty("No tasks to show", "The job has not started here.", html! {});

@@ -6,7 +6,7 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::parse;
 use fleet_operations::retries::PREVIEW;
 use fleet_operations::views::{ChangedJobs, RetryPlans};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value};
 
 use crate::action::{Action, BACK, COUNTED, Look, Reversal, Show};
@@ -69,7 +69,7 @@ pub(super) fn fitting(conditions: &Map<String, Value>) -> Vec<Action> {
 }
 
 /// How many jobs the action `id` would change; nothing if it has no `conditions`.
-pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>) -> Markup {
+pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>) -> Html {
     let Some(filter) = conditions.and_then(|conditions| narrowed(id, conditions)) else { return html! {} };
     let count = Change::new(changes::Action::Count, Some(filter));
     let Some(counted) = Box::pin(visit.glance(CHANGE, count)).await else { return html! {} };
@@ -78,7 +78,7 @@ pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>
 }
 
 /// What the retries with this `input` of `job change` would keep and run. Jobs that would be left come first.
-async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
+async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Html {
     let read = async {
         let mut input = input?;
         input.retain(|name, _| !matches!(name.as_str(), "action" | "page"));
@@ -107,7 +107,7 @@ async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Mar
 }
 
 /// The buttons for the rows that are selected in a table with `selectable("jobs", …)`, and for all jobs with the `conditions`.
-pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<String, Value>) -> Markup {
+pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<String, Value>) -> Html {
     let filter = Value::Object(conditions.clone()).to_string();
     html! {
         @if visit.may(&CHANGE) && !actions.is_empty() {
@@ -130,7 +130,7 @@ pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<Strin
 }
 
 /// The result of one step. If more jobs match, the script continues with the next one.
-fn progress(visit: &Visit, step: &ChangedJobs, entered: &Filled) -> Markup {
+fn progress(visit: &Visit, step: &ChangedJobs, entered: &Filled) -> Html {
     let changed = visit.query(COUNTED).parse().unwrap_or(0_u64).saturating_add(step.changed);
     let errors = html! { ul { @for error in &step.errors { li { (text::message(error)) } } }
         p { @for job in &step.left { a href=(visit.to("/jobs").below(job)) { (text::short_id(job)) } " " } }

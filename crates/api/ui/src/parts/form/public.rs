@@ -2,7 +2,7 @@
 
 use fleet_core::upload::Upload;
 use fleet_http_server::forms::{FileField, FormLayout};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Map, Value};
 
 use super::field::{Field, Kind};
@@ -81,7 +81,7 @@ impl<'a> PublicFields<'a> {
     }
 
     /// `limits` is the hint of the file fields.
-    pub(crate) fn render(&self, limits: &str) -> Markup {
+    pub(crate) fn render(&self, limits: &str) -> Html {
         let mut number = 0;
         html! {
             @for (index, field) in self.members().iter().enumerate() {
@@ -93,7 +93,7 @@ impl<'a> PublicFields<'a> {
         }
     }
 
-    fn render_file(&self, field: &Field<'_>, file: &FileField, id: &str, limits: &str) -> Markup {
+    fn render_file(&self, field: &Field<'_>, file: &FileField, id: &str, limits: &str) -> Html {
         let error = self.filled.get(&format!("{ERROR}{}", field.name));
         let was_sent = self.sent_files.iter().any(|key| key == field.key);
         html! {

@@ -34,7 +34,7 @@ fn value_is_read_as_it_was_written() {
         "tags": ["a", "b"], "a/b": { "city": "Ulm", "home": true }, "any": [{ "x": null }],
     });
     assert_eq!(form.read(&form.filled(&value)).unwrap(), value);
-    let page = form.render("f", &form.filled(&value)).0;
+    let page = form.render("f", &form.filled(&value)).into_string();
     assert!(!page.contains("<b>") && page.contains("Wait time") && page.contains("name=\"in/a~1b/city\""), "{page}");
 }
 
@@ -91,7 +91,7 @@ fn values_that_fields_would_change_are_typed_as_documents() {
     let schema = json!({ "properties": { "lines": { "type": "string", "default": defaults["lines"] }, "list": list } });
     let form = Form::new(&schema, "", "Input");
     assert_eq!(form.read(&form.filled(&Value::Null)).unwrap(), defaults);
-    assert_eq!(form.render("f", &Filled::new()).0.matches("<textarea").count(), 2);
+    assert_eq!(form.render("f", &Filled::new()).into_string().matches("<textarea").count(), 2);
     let composed = json!({ "properties": { "a": { "type": "string" } }, "allOf": [{ "required": ["b"] }] });
     assert_eq!(Form::new(&composed, "in", "Input").read(&posted(b"in=b:+1")).unwrap(), json!({ "b": 1 }));
 }

@@ -82,7 +82,7 @@ fn lines(jobs: &[Job], is_compressed: bool) -> Result<Vec<u8>, Error> {
     for job in jobs {
         let line = serde_json::to_string(job)
             .map_err(|source| Error::new(ErrorKind::Internal, "write JSON").with_source(source))?;
-        text.extend(render::escaped(&line).bytes().chain([b'\n']));
+        text.extend(render::escaped(&line).bytes().chain(*b"\n"));
     }
     if !is_compressed {
         return Ok(text);

@@ -121,7 +121,7 @@ async fn download_all(
             Ok(()) => done.push(Downloaded { file: file.clone(), path: path.display().to_string() }),
             Err(error) => {
                 failed = Some(Failure::Printed(error.kind));
-                report(&error.into());
+                _ = report(&error.into());
             }
         }
     }

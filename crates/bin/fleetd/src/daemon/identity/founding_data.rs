@@ -55,7 +55,7 @@ impl Foundation {
         let failed = |source| Error::new(ErrorKind::Internal, "store the registry's response").with_source(source);
         let site = match self.authority.chain() {
             [own, _root] => {
-                let told = postcard::to_stdvec(&(&self.token, &self.sites)).map_err(failed)?;
+                let told = postcard::to_vec(&(&self.token, &self.sites)).map_err(failed)?;
                 Some(LaterSite { authority: own.to_vec(), told })
             }
             _ => None,

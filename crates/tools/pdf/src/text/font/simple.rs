@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use encoding_rs::{Encoding, MACINTOSH, WINDOWS_1252};
 use lopdf::Object;
+use read_fonts::ps::PredefinedEncoding;
 use read_fonts::ps::cff::CffFontRef;
-use read_fonts::ps::encoding::PredefinedEncoding;
 use read_fonts::ps::type1::Type1Font;
 
 use super::standard::Standard;
@@ -152,7 +152,7 @@ fn built_in_encoding(descriptor: Node<'_>) -> Option<Table> {
     let font = CffFontRef::new(&program, 0, None).ok()?;
     let encoding = font.encoding()?;
     Some(table(|code| {
-        let name = font.string(encoding.charset().string_id(encoding.map(code)?).ok()?)?;
+        let name = font.string(encoding.charset().string_id(encoding.map(code)?)?)?;
         named(str::from_utf8(name).ok()?)
     }))
 }

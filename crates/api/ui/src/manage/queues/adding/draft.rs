@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_batch::{Format, Options, Preview, Spelling};
 use fleet_core::{Digest, Error, ErrorKind, JobId};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use crate::parts::form::Filled;
@@ -117,7 +117,7 @@ impl Draft {
     }
 
     /// A button that adds the `answer` to the choice `id`.
-    pub(super) fn answer_button(&self, answer: &str, id: &str, label: &str) -> Markup {
+    pub(super) fn answer_button(&self, answer: &str, id: &str, label: &str) -> Html {
         html! { button name=(answer) value={ (self.field(answer)) "\n" (id) } { (label) } }
     }
 
@@ -168,16 +168,16 @@ impl Draft {
     }
 
     /// The fields of the form that have no control.
-    pub(super) fn hidden_fields(&self) -> Markup {
+    pub(super) fn hidden_fields(&self) -> Html {
         self.hidden([FILE, FILE_NAME, PREVIEWED, KEY].into_iter())
     }
 
     /// All fields, for the next step.
-    pub(super) fn repeated(&self) -> Markup {
+    pub(super) fn repeated(&self) -> Html {
         self.hidden(self.entered().map(|(name, _)| name).chain([PREVIEWED, KEY, INTENT, REPLACE_FAILED, KEEP, AGAIN]))
     }
 
-    fn hidden<'a>(&self, names: impl Iterator<Item = &'a str>) -> Markup {
+    fn hidden<'a>(&self, names: impl Iterator<Item = &'a str>) -> Html {
         html! { @for name in names { input type="hidden" name=(name) value=(self.field(name)); } }
     }
 }

@@ -3,7 +3,7 @@
 use fleet_batch::Preview;
 use fleet_core::Error;
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::checking::{Checked, USE_COMMAND};
@@ -60,7 +60,7 @@ fn columns(checked: &Checked) -> Vec<&str> {
         .collect()
 }
 
-fn fields(draft: &Draft, columns: &[&str], has_preview: bool, has_error: bool) -> Markup {
+fn fields(draft: &Draft, columns: &[&str], has_preview: bool, has_error: bool) -> Html {
     let chosen = Some(draft.field(draft::REFERENCE)).filter(|chosen| !chosen.is_empty() && !columns.contains(chosen));
     let references: Vec<_> =
         [("", "None")].into_iter().chain(columns.iter().copied().chain(chosen).map(|name| (name, name))).collect();
@@ -96,7 +96,7 @@ fn fields(draft: &Draft, columns: &[&str], has_preview: bool, has_error: bool) -
     }
 }
 
-fn more_fields(draft: &Draft) -> Markup {
+fn more_fields(draft: &Draft) -> Html {
     let detected = ("", "Detected");
     let separators = [detected, (",", "Comma"), (";", "Semicolon"), ("tab", "Tab"), ("|", "Vertical bar")];
     html! {
@@ -113,12 +113,12 @@ fn more_fields(draft: &Draft) -> Markup {
     }
 }
 
-fn input(draft: &Draft, name: &str, label: &str, placeholder: &str) -> Markup {
+fn input(draft: &Draft, name: &str, label: &str, placeholder: &str) -> Html {
     html! { label.field { (label) input name=(name) value=(draft.field(name)) placeholder=(placeholder); } }
 }
 
 /// `options` are values and their labels.
-fn choice(draft: &Draft, name: &str, label: &str, options: &[(&str, &str)]) -> Markup {
+fn choice(draft: &Draft, name: &str, label: &str, options: &[(&str, &str)]) -> Html {
     html! {
         div.field {
             label for={ "adding-" (name) } { (label) }
@@ -131,7 +131,7 @@ fn choice(draft: &Draft, name: &str, label: &str, options: &[(&str, &str)]) -> M
     }
 }
 
-fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Markup {
+fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Html {
     let Checked { layout, preview, warnings, existing, .. } = checked;
     let (unit, valid, total) = (text::capital(layout.unit), preview.valid, preview.valid + preview.refused);
     let origin = if draft.has_file() {
@@ -177,7 +177,7 @@ fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Markup {
     }
 }
 
-fn references(Existing { count, unchecked }: Existing) -> Markup {
+fn references(Existing { count, unchecked }: Existing) -> Html {
     html! {
         @if count > 0 { p { "No job is added for " (text::count(count, "item")) " whose reference a job of the queue has." } }
         @if unchecked > 0 { p.hint { "The queue was not searched for the references of " (text::count(unchecked, "item")) "." } }
@@ -193,7 +193,7 @@ fn adding_label(valid: u64, existing: Existing) -> String {
     }
 }
 
-fn problems(preview: &Preview, unit: &str) -> Markup {
+fn problems(preview: &Preview, unit: &str) -> Html {
     html! {
         div.rows tabindex="0" role="group" aria-label="Problems" {
             table {
@@ -216,7 +216,7 @@ fn problems(preview: &Preview, unit: &str) -> Markup {
 }
 
 /// Values are shown as JSON, so that the text `"5"` differs from the number `5`.
-fn items(preview: &Preview, unit: &str, columns: &[&str]) -> Markup {
+fn items(preview: &Preview, unit: &str, columns: &[&str]) -> Html {
     let value = |value: &Value| html! { span.code.literal[!value.is_string()] { (text::name(&value.to_string())) } };
     let are_objects = !columns.is_empty() && preview.items.iter().all(|item| item.input.is_object());
     let shown = &columns[..columns.len().min(COLUMNS_MAX)];

@@ -7,7 +7,7 @@ use fleet_operations::views::queue::AddedJob;
 use fleet_operations::views::states::JobState;
 use fleet_operations::views::{AddedJobs, Queue};
 use fleet_protocol::row_digests::FILE_AGAIN;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::draft::{AGAIN, Draft, KEEP, REPLACE_FAILED};
 use super::queue_page;
@@ -73,7 +73,7 @@ impl Tally {
         self.added + self.existing + self.refused
     }
 
-    fn summary(&self) -> Markup {
+    fn summary(&self) -> Html {
         let others = [(self.existing, "already in the queue"), (self.refused, "refused"), (self.skipped, "left out")];
         html! {
             h2 {
@@ -122,7 +122,7 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
 }
 
 /// The buttons that send the data once more, so that the `refused` items continue their failed jobs.
-fn remedies(visit: &Visit, draft: &Draft, refused: &[AddedJob]) -> Markup {
+fn remedies(visit: &Visit, draft: &Draft, refused: &[AddedJob]) -> Html {
     let is_replaceable = refused.iter().any(|job| job.differs && job.failed);
     let choices: BTreeMap<&str, bool> =
         refused.iter().flat_map(|job| &job.choices).map(|choice| (choice.id.as_str(), choice.keep.is_some())).collect();
@@ -142,7 +142,7 @@ fn remedies(visit: &Visit, draft: &Draft, refused: &[AddedJob]) -> Markup {
 }
 
 /// For the page of `queue`: the result in its address, and the progress of the jobs. Nothing without such a result.
-pub(in crate::manage::queues) fn outcome(visit: &Visit, queue: &Queue) -> Markup {
+pub(in crate::manage::queues) fn outcome(visit: &Visit, queue: &Queue) -> Html {
     let tally = Tally::read(|name| visit.query(name));
     let has_ended = |state: JobState| state.is_failure() || matches!(state, JobState::Completed | JobState::Cancelled);
     let count = |is_counted: &dyn Fn(JobState) -> bool| -> u64 {

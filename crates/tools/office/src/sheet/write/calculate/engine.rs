@@ -131,7 +131,7 @@ impl<'b> Engine<'b> {
             strings: Strings::load(book)?,
             filtered,
             last_rows,
-            now: serial(jiff::Zoned::now().datetime(), false),
+            now: serial(jiff::ZonedDateTime::now().datetime(), false),
             outputs: Vec::new(),
             subtotal_ranges: Vec::new(),
             inner_subtotals: BTreeSet::new(),

@@ -87,7 +87,7 @@ impl Corrections {
     /// `pairs` are the ranges and their criteria, and `values` is the range that the function adds up.
     fn with_criteria(&self, name: &str, arguments: &[String], values: Option<&String>, pairs: &[String]) -> String {
         let mut call = format!("{name}({})", arguments.join(","));
-        for pair in pairs.chunks_exact(2) {
+        for pair in pairs.as_chunks::<2>().0 {
             let (range, criterion) = (&pair[0], &pair[1]);
             let is_plain = criterion
                 .strip_prefix('"')
