@@ -14,15 +14,14 @@ use super::wait::until;
 pub(crate) const WITHOUT_THRESHOLDS: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/harness/without-thresholds.yaml");
 
-/// The binary `name` of the same build, next to this test's executable.
+/// The binary `name` of the same build, in a folder above this test's executable.
 pub(crate) fn binary(name: &str) -> PathBuf {
     if let Some(path) = std::env::var_os(format!("FLEET_TEST_{}", name.to_uppercase().replace('-', "_"))) {
         return PathBuf::from(path);
     }
     let own = std::env::current_exe().expect("a test has an executable");
-    let path = own.ancestors().nth(2).expect("it lies in target/PROFILE/deps").join(name);
-    assert!(path.exists(), "{} is missing: build the package {name} in the same profile first", path.display());
-    path
+    let found = own.ancestors().map(|folder| folder.join(name)).find(|path| path.is_file());
+    found.unwrap_or_else(|| panic!("{name} is missing: build that package in the same profile first"))
 }
 
 /// Whether nodes of this run use actor links: they do, unless `FLEET_TEST_ACTOR_LINKS=false`.

@@ -47,7 +47,9 @@ struct Session {
 
 impl Session {
     fn start(server: &str, display: &str) -> Self {
-        let program = std::env::current_exe().expect("the test program").with_file_name("../fleet-tools");
+        let own = std::env::current_exe().expect("the test program");
+        let program = own.ancestors().map(|folder| folder.join("fleet-tools")).find(|path| path.is_file());
+        let program = program.expect("build fleet-tools first");
         let mut command = Command::new(&program);
         command.args(["stdio", server]).env("DISPLAY", display).env_remove("WAYLAND_DISPLAY");
         let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
