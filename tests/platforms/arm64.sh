@@ -5,8 +5,8 @@ source .ci/steps
 source tests/platforms/machine
 target=aarch64-unknown-linux-gnu
 folder=$platforms/arm64
-# conda-forge does not have the standard library for arm64 of every version.
-rust_version=1.94.0
+# conda-forge gets a version some months after its release. Until then, run `rustup target add` first.
+rust_version=$(rustc --version | cut -d " " -f 2)
 
 step 'install a cross-compiler and the emulator'
 if ! type aarch64-linux-gnu-gcc jq >/dev/null 2>&1; then
@@ -22,9 +22,9 @@ if [ ! -x "$folder/qemu/usr/bin/qemu-aarch64" ]; then
   mv "$base/tmp/qemu" "$folder/qemu"
 fi
 if [ ! -d "$(rustc --print sysroot)/lib/rustlib/$target" ]; then
-  [ -x "$folder/rust/bin/cargo" ] || micromamba create -q -y -p "$folder/rust" -c conda-forge --no-deps "rust=$rust_version" \
+  [ -x "$folder/rust-$rust_version/bin/cargo" ] || micromamba create -q -y -p "$folder/rust-$rust_version" -c conda-forge --no-deps "rust=$rust_version" \
     "rust-std-$(uname -m)-unknown-linux-gnu=$rust_version" "rust-std-$target=$rust_version"
-  PATH=$folder/rust/bin:$PATH
+  PATH=$folder/rust-$rust_version/bin:$PATH
 fi
 
 step 'build the programs'
