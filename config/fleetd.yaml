@@ -140,6 +140,9 @@ robot:
   tags: []
   # Jobs that may run at the same time, 1 to 4096. Default: twice the number of cores. (--slots, FLEET_SLOTS)
   slots: null
+  # Commands, scripts and containers that may run at the same time. One job gets half of them, and further ones wait. Default: one
+  # for each 16 MiB of memory, but at most an eighth of the processes that the control group allows, and at least 4.
+  programs: null
   # Permissions of jobs on this machine. Jobs that need more run on other nodes. Each missing key has its default.
   allow:
     # Hosts for HTTP calls, message brokers, and files that workflows refer to (scripts, API documents): exact names,

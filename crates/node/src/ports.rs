@@ -34,6 +34,11 @@ pub trait Effects: Send + Sync + 'static {
     /// or with the lease.
     fn run(&self, effect: Effect, context: EffectContext) -> BoxFuture<'static, EffectReport>;
 
+    /// How many programs of one job run at once.
+    fn programs_per_job(&self) -> u32 {
+        u32::MAX
+    }
+
     /// A new job with the id `job` for the workflow in `request`, with its current definition in the fleet's catalog.
     ///
     /// # Errors

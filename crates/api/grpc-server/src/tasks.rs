@@ -16,15 +16,22 @@ use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{Job, JobSpec, JobState};
 use fleet_store::state::jobs as state;
+use fleet_workflow::expr::InterruptOnDrop;
 use fleet_workflow::machine::stack::STACK_BYTES;
 use fleet_workflow::machine::{INTERPRETER_VERSION, Machine, TaskReport, TaskState};
 use tokio::runtime::{Builder, Runtime};
+use tokio::sync::Mutex;
 
 use super::contents::{Contents, Names};
 
 /// Only its pool of blocking threads is used. A new thread for each replay would cost more than most replays.
 static BIG_STACKS: LazyLock<io::Result<Runtime>> =
     LazyLock::new(|| Builder::new_current_thread().thread_name("replay").thread_stack_size(STACK_BYTES).build());
+
+/// A journal with more unread bytes is large.
+const LARGE_BYTES: u64 = 1024 * 1024;
+/// Large journals are replayed one at a time, because each replay needs as much memory as the job did.
+static LARGE_REPLAY: Mutex<()> = Mutex::const_new(());
 
 /// A job's interpreter, with the journal applied up to a position.
 pub(super) struct Replay {
@@ -35,6 +42,8 @@ pub(super) struct Replay {
     machine: Option<Machine>,
     /// Number of journal records that were read.
     read: u32,
+    /// The size of the journal at that time.
+    read_bytes: u64,
     /// The node that wrote each applied record that a task names, by the number of records applied before it.
     nodes: BTreeMap<u64, NodeId>,
 }
@@ -51,12 +60,12 @@ impl Replay {
         let definition = state::definition(reader, spec.definition).map_err(read_failed)?;
         let input = state::input(reader, job).map_err(read_failed)?;
         let (Some(definition), Some(input)) = (definition, input) else {
-            return Ok(Self { job, new_machine: None, machine: None, read: 0, nodes: BTreeMap::new() });
+            return Ok(Self { job, new_machine: None, machine: None, read: 0, read_bytes: 0, nodes: BTreeMap::new() });
         };
         let (definition, input) = (contents.read(definition).await?, contents.read(input).await?);
         let (interpreter, version) = (interpreter.clone(), spec.interpreter);
         let machine = with_big_stack(job, move || interpreter.machine(job, &definition, version, &input).ok()).await?;
-        Ok(Self { job, new_machine: machine.clone(), machine, read: 0, nodes: BTreeMap::new() })
+        Ok(Self { job, new_machine: machine.clone(), machine, read: 0, read_bytes: 0, nodes: BTreeMap::new() })
     }
 
     /// Applies new journal records, and returns the tasks of the job with the row `row`.
@@ -67,6 +76,10 @@ impl Replay {
         row: &Job,
         names: &Names,
     ) -> Result<Vec<v1::Task>, Error> {
+        let is_large = row.journal_bytes.abs_diff(self.read_bytes) > LARGE_BYTES;
+        let _turn = if is_large { Some(LARGE_REPLAY.lock().await) } else { None };
+        self.read_bytes = row.journal_bytes;
+
         // Until the next attempt starts, the job shows the tasks of the failed one with their errors.
         let is_between = state::is_retried(reader, self.job, row).map_err(read_failed)?;
         let (job, length) = (self.job, row.journal_length - u32::from(is_between));
@@ -127,7 +140,7 @@ impl Replay {
     }
 }
 
-/// Runs the interpreter of `job` on a stack that is large enough.
+/// Runs the interpreter of `job` on a stack that is large enough. Dropping the future interrupts its expressions.
 pub(super) async fn with_big_stack<T: Send + 'static>(
     job: JobId,
     work: impl FnOnce() -> T + Send + 'static,
@@ -136,7 +149,9 @@ pub(super) async fn with_big_stack<T: Send + 'static>(
         Error::new(ErrorKind::Internal, format!("replay job {job}")).with_source(source)
     };
     let threads = BIG_STACKS.as_ref().map_err(|source| failed(source.to_string().into()))?;
-    threads.spawn_blocking(work).await.map_err(|source| failed(source.into()))
+    let waiter = InterruptOnDrop::default();
+    let signal = waiter.signal();
+    threads.spawn_blocking(|| signal.watch(work)).await.map_err(|source| failed(source.into()))
 }
 
 /// The phase of a task by the job's `row`. A task that runs or waits by the interpreter pauses and ends with its job.

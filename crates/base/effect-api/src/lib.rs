@@ -3,11 +3,13 @@
 //!
 //! Absent on purpose: any way to run an effect. So a robot can use these types without the clients in `fleet-effects`.
 
+mod budget;
 mod context;
 mod lease;
 mod report;
 mod stopping;
 
+pub use budget::{Budget, Share};
 pub use context::EffectContext;
 pub use lease::{Lease, LeaseKeeper};
 pub use report::{EffectReport, Interruption};

@@ -3,6 +3,8 @@
 use fleet_journal::event::{JobFile, Outcome, ProcessWarning, ToolSession};
 use fleet_journal::notice::Notice;
 
+use crate::Share;
+
 /// How one run of an effect ended.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EffectReport {
@@ -24,6 +26,8 @@ pub struct EffectReport {
     pub files: Vec<(JobFile, Vec<u8>)>,
     /// What a turn of code tells the callers of its job, even if it has failed.
     pub notices: Vec<Notice>,
+    /// The memory of the result. Keep it until the result is stored.
+    pub memory: Share,
 }
 
 /// Why the robot stopped an effect.
@@ -58,6 +62,7 @@ impl EffectReport {
             session: None,
             files: Vec::new(),
             notices: Vec::new(),
+            memory: Share::default(),
         }
     }
 }

@@ -2,8 +2,10 @@
 //! async worker.
 //!
 //! The threads share one queue, so a slow job only blocks its own thread. Work reports the start of each step. If a
-//! step takes too long, the work is abandoned: its caller gets an error, and a new thread replaces the blocked one,
-//! which exits when it returns. Threads cannot be killed, so at most [`INTERPRETER_THREADS_STUCK_MAX`] are replaced.
+//! step takes too long, the work is abandoned: its caller gets an error, its expressions are interrupted, and a new thread
+//! replaces the blocked one, which exits when it returns.
+//!
+//! Threads cannot be killed, so at most [`INTERPRETER_THREADS_STUCK_MAX`] are replaced.
 //! Beyond that, a blocked thread continues with the queue when it returns.
 
 use std::collections::VecDeque;
@@ -13,6 +15,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use fleet_core::limits::INTERPRETER_THREADS_STUCK_MAX;
+use fleet_workflow::expr::InterruptOnDrop;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
@@ -88,7 +91,7 @@ impl InterpreterPool {
         Ok(interpreter_pool)
     }
 
-    /// Runs `work` on a thread and returns its result.
+    /// Runs `work` on a thread and returns its result. Dropping the future interrupts its expressions.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&StepProgress) -> T + Send + 'static,
@@ -99,9 +102,11 @@ impl InterpreterPool {
         };
         let (sender, mut receiver) = oneshot::channel();
         let reporter = Arc::clone(&progress);
+        let waiter = InterruptOnDrop::default();
+        let signal = waiter.signal();
         let run = Box::new(move || {
             // Fails if the caller is gone: the execution was aborted, or the work abandoned.
-            let _ = sender.send(work(&reporter));
+            let _ = sender.send(signal.watch(|| work(&reporter)));
         });
         let Ok(permit) = Arc::clone(&pool.room).acquire_owned().await else { return PoolResult::Panicked };
         pool.push(Work { run, progress: Arc::clone(&progress), permit });
@@ -278,6 +283,25 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         assert_eq!(interpreter_pool.run(|_| 8).await, PoolResult::Done(8));
+    }
+
+    #[tokio::test]
+    async fn expressions_of_abandoned_work_are_interrupted() {
+        use fleet_workflow::expr::{Program, Val, begin_event};
+
+        let interpreter_pool = InterpreterPool::start(1, Duration::from_millis(40)).unwrap();
+        let (sender, error) = oneshot::channel();
+        let endless = move |_: &StepProgress| {
+            let program = Program::compile("[range(1000)] | add", &[]).unwrap();
+            let evaluate = || {
+                begin_event();
+                program.evaluate(&Val::Null, &|_| Val::Null, 0)
+            };
+            let _ = sender.send(std::iter::repeat_with(evaluate).find_map(Result::err));
+        };
+        assert_eq!(interpreter_pool.run(endless).await, PoolResult::Overran);
+        let error = tokio::time::timeout(LONG, error).await.unwrap().unwrap();
+        assert_eq!(error.as_deref(), Some("the expression was interrupted"));
     }
 
     #[tokio::test]

@@ -3,26 +3,28 @@
 //! It returns only after all activity of the job on this robot has ended. The caller runs it in a `job` span; each
 //! effect runs in a nested `task` span.
 
+mod controls;
 mod effects;
 mod waiting;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_semantics::Semantics;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
-use fleet_effect_api::Stopper;
+use fleet_effect_api::{Share, Stopper};
 use fleet_replication::Attention;
 use fleet_replication::command::{Next, Records, Succession};
 use fleet_store::record::{Content, Payload, StopCause};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::{ErrorObject, Event};
 
+use self::controls::Controls;
 use self::effects::Effect;
 use super::checkpoint::Checkpoint;
 use super::input::{self, AppliedEvent, InertMachine};
@@ -38,6 +40,8 @@ use crate::ports::{Effects, Interpreter, JobMachine, Lease, OwnJournal};
 
 /// How often a job looks whether the probation of the site's time has ended.
 const PROBATION_CHECK_EVERY: Duration = Duration::from_secs(1);
+/// How long the interpreter may go on after its job was ended. Usually that is enough to journal the latest result.
+const INTERPRETER_GRACE: Duration = Duration::from_secs(1);
 /// Most inputs processed before control messages are checked again.
 const INPUTS_AT_ONCE_MAX: usize = 8;
 
@@ -126,12 +130,15 @@ struct Execution<'a> {
     interpreter: u32,
     finish_within: Duration,
     lease: Lease,
+    controls: Controls,
     send: &'a (dyn Fn(Box<Records>) + Send + Sync),
     /// The machine; `None` while it is on an interpreter thread.
     machine: Option<Box<dyn JobMachine>>,
     state: ExecutionState,
     effects: FuturesUnordered<BoxFuture<'static, Effect>>,
     stoppers: BTreeMap<EffectPath, Stopper>,
+    /// The memory of results, each with the length of the journal that contains it.
+    unstored: VecDeque<(u32, Share)>,
     /// The write to the own journal in progress; at most one at a time.
     saving: Option<BoxFuture<'static, Result<(), fleet_core::Error>>>,
     /// Changes when there may be new events for listeners.
@@ -152,7 +159,7 @@ pub(crate) async fn run(
     job: AssignedJob,
     deps: &ExecutionDeps,
     lease: Lease,
-    mut control: mpsc::Receiver<Control>,
+    control: mpsc::Receiver<Control>,
     send: &(dyn Fn(Box<Records>) + Send + Sync),
 ) -> EndKind {
     let committed = job.journal_len();
@@ -162,11 +169,13 @@ pub(crate) async fn run(
         interpreter: job.interpreter,
         finish_within: job.finish_within.unwrap_or_default(),
         lease,
+        controls: Controls::new(control),
         send,
         machine: None,
         state: ExecutionState::new(deps.node, job.held_job.job, job.held_job.fence, committed),
         effects: FuturesUnordered::new(),
         stoppers: BTreeMap::new(),
+        unstored: VecDeque::new(),
         saving: None,
         revision: deps.site_events.revision(),
         attention: None,
@@ -174,8 +183,8 @@ pub(crate) async fn run(
         unpublished: UnpublishedEvents::default(),
         is_resumed: committed > 0,
     };
-    let exit = match execution.begin(job, &control).await {
-        Ok(()) => execution.run_loop(&mut control).await,
+    let exit = match execution.begin(job).await {
+        Ok(()) => execution.run_loop().await,
         Err(exit) => exit,
     };
     execution.cancel_and_wait().await;
@@ -187,14 +196,14 @@ pub(crate) async fn run(
         ExitReason::Ended(how) => Box::pin(execution.save_results()).await.unwrap_or(how),
         ExitReason::Failed(reason) => {
             tracing::error!(job = %execution.held_job.job, reason, "an execution failed");
-            execution.fail(reason, &mut control).await
+            execution.fail(reason).await
         }
     }
 }
 
 impl Execution<'_> {
     /// Builds the machine by replaying the journal.
-    async fn begin(&mut self, job: AssignedJob, control: &mpsc::Receiver<Control>) -> Result<(), ExitReason> {
+    async fn begin(&mut self, job: AssignedJob) -> Result<(), ExitReason> {
         let interpreter = Arc::clone(&self.deps.interpreter);
         let node = self.deps.node;
         let now = self.deps.clock.now();
@@ -203,17 +212,17 @@ impl Execution<'_> {
 
         // A long journal does not come with the assignment, but from the state.
         let begun = if job.stored_len.is_some() {
-            let is_aborted = || control.is_closed();
+            let is_aborted = || self.controls.receiver.is_closed();
             let stored = StoredReplay { deps: self.deps, job: Arc::new(job), has_audience, is_aborted: &is_aborted };
             let replayed = Box::pin(stored.run()).await.map_err(ExitReason::Ended)?;
             let Some(replay) = self.handle_result(replayed)? else { return Ok(()) };
-            self.deps.interpreter_pool.run(move |progress| replay.finish(progress)).await
+            self.interpret(move |progress| replay.finish(progress)).await?
         } else {
             let replay =
                 move |progress: &StepProgress| input::replay(&*interpreter, &job, node, now, has_audience, progress);
-            self.deps.interpreter_pool.run(replay).await
+            self.interpret(replay).await?
         };
-        let Some((mut machine, state)) = self.handle_result(begun)? else { return Ok(()) };
+        let Some((mut machine, state)) = begun else { return Ok(()) };
 
         tracing::Span::current().record("workflow", machine.workflow());
         self.unpublished.add(source.as_deref(), &mut *machine, state.written_len());
@@ -221,7 +230,38 @@ impl Execution<'_> {
 
         self.machine = Some(machine);
         self.state = state;
+        self.state.programs_max = self.deps.effects.programs_per_job() as usize;
         Ok(())
+    }
+
+    /// Runs `work` on an interpreter thread. `None` if it was given up; then the job ends and gets no further input.
+    async fn interpret<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&StepProgress) -> Result<T, Error> + Send + 'static,
+    ) -> Result<Option<T>, ExitReason> {
+        let deps = self.deps;
+        let (begin, begun) = oneshot::channel::<()>();
+        let work = move |progress: &StepProgress| {
+            drop(begin);
+            work(progress)
+        };
+        let ended = async {
+            let cause = self.controls.until_ended().await;
+            // Waiting for a thread does not count, or a busy node would drop results that take no time.
+            let _ = begun.await;
+            tokio::time::sleep(INTERPRETER_GRACE).await;
+            cause
+        };
+        tokio::select! {
+            biased;
+            result = deps.interpreter_pool.run(work) => self.handle_result(result),
+            cause = ended => {
+                self.machine = Some(Box::new(InertMachine));
+                self.state.stop_without_machine(cause, |path| self.stoppers.contains_key(path));
+                self.cancel_all();
+                Ok(None)
+            }
+        }
     }
 
     /// Handles a result of the interpreter pool. `None` if the interpreter timed out; then the job fails and gets no
@@ -239,10 +279,10 @@ impl Execution<'_> {
         }
     }
 
-    async fn run_loop(&mut self, control: &mut mpsc::Receiver<Control>) -> ExitReason {
+    async fn run_loop(&mut self) -> ExitReason {
         let needs_spec = !self.finish_within.is_zero() && self.machine.as_deref().is_some_and(JobMachine::has_secrets);
         let _held_spec = if needs_spec {
-            match Box::pin(hold_spec(&self.deps.site_events, self.held_job.job, control)).await {
+            match Box::pin(hold_spec(&self.deps.site_events, self.held_job.job, &mut self.controls.receiver)).await {
                 Ok(spec) => spec,
                 Err(how) => return ExitReason::Ended(how),
             }
@@ -260,12 +300,14 @@ impl Execution<'_> {
                 return ExitReason::Ended(EndKind::HandedBack);
             }
 
+            self.unstored.retain(|(journal_len, _)| !self.state.has_stored(*journal_len));
+
             let wait = self.wait().into_iter().chain(probation_from.map(|_| PROBATION_CHECK_EVERY)).min();
             tokio::select! {
                 // Control messages have priority.
                 biased;
-                handle_control = control.recv() => {
-                    if let Err(exit) = self.handle_control(handle_control.unwrap_or(Control::Abort)) {
+                control = self.controls.next() => {
+                    if let Err(exit) = self.handle_control(control) {
                         return exit;
                     }
                     self.delete_delivered().await;
@@ -427,13 +469,12 @@ impl Execution<'_> {
         let source = self.deps.task_events.source();
         machine.watch_tasks(source.is_some());
         let own_events = std::mem::take(&mut self.state.own_events);
-        let result = self.deps.interpreter_pool.run(move |progress| {
+        let result = self.interpret(move |progress| {
             own_events.into_iter().for_each(|event| machine.note(&event));
             let done = work(&mut *machine, progress)?;
             Ok::<_, Error>((machine, done))
         });
-        let result = result.await;
-        let Some((mut machine, (applied, more))) = self.handle_result(result)? else { return Ok(None) };
+        let Some((mut machine, (applied, more))) = result.await? else { return Ok(None) };
         applied.into_iter().try_for_each(|applied| self.state.apply(applied)).map_err(failed)?;
         self.unpublished.add(source.as_deref(), &mut *machine, self.state.written_len());
         self.machine = Some(machine);
@@ -441,7 +482,7 @@ impl Execution<'_> {
     }
 
     /// Fails the job, because it would fail on every robot.
-    async fn fail(&mut self, reason: String, control: &mut mpsc::Receiver<Control>) -> EndKind {
+    async fn fail(&mut self, reason: String) -> EndKind {
         let error = ErrorObject::standard("runtime", 500, "the job cannot be run", reason);
         let Ok(error) = serde_json::to_vec(&error) else { return EndKind::HandedBack };
         let next = Next::Fail { error: Content::inline(error) };
@@ -449,10 +490,10 @@ impl Execution<'_> {
         let from = self.state.committed_len();
         (self.send)(Box::new(Records { job, fence, from, records: Vec::new(), next }));
         loop {
-            match control.recv().await {
-                None | Some(Control::Abort) => return EndKind::Stopped,
-                Some(Control::Committed { is_over: true, .. }) => return EndKind::Finished,
-                Some(_) => {}
+            match self.controls.next().await {
+                Control::Abort => return EndKind::Stopped,
+                Control::Committed { is_over: true, .. } => return EndKind::Finished,
+                _ => {}
             }
         }
     }

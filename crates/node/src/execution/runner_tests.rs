@@ -79,7 +79,16 @@ async fn run_job(definition: &'static str, deps: &ExecutionDeps) -> (Vec<Event>,
 
 /// Runs a job with this journal and commits its records immediately. Returns its journal and its last state.
 async fn continue_job(definition: &'static str, journal: Vec<Event>, deps: &ExecutionDeps) -> (Vec<Event>, Next) {
-    let (sender, control) = mpsc::channel(16);
+    control_job(definition, journal, deps, mpsc::channel(16)).await
+}
+
+/// Like [`continue_job`], with a channel that may have further senders.
+async fn control_job(
+    definition: &'static str,
+    journal: Vec<Event>,
+    deps: &ExecutionDeps,
+    (sender, control): (mpsc::Sender<Control>, mpsc::Receiver<Control>),
+) -> (Vec<Event>, Next) {
     let (lease, end) = watch::channel(BootInstant(Duration::MAX));
     let records = journal.iter().map(|event| Payload::from(serde_json::to_vec(event).unwrap())).collect();
     let sent: Mutex<(Vec<Event>, Next)> = Mutex::new((journal, Next::Continue));
@@ -145,11 +154,73 @@ async fn blocked_interpreter_fails_only_its_job() {
     drop(release);
 }
 
+/// Its effect completes, and an operator cancels the job at the same moment.
+struct CancelledEffects(mpsc::Sender<Control>);
+
+impl Effects for CancelledEffects {
+    fn run(&self, effect: WorkflowEffect, context: EffectContext) -> BoxFuture<'static, EffectReport> {
+        let sender = self.0.clone();
+        Box::pin(async move {
+            sender.try_send(Control::Stop(StopCause::Cancel)).unwrap();
+            ImmediateEffects.run(effect, context).await
+        })
+    }
+
+    fn end_job(&self, job: JobId) -> BoxFuture<'static, ()> {
+        ImmediateEffects.end_job(job)
+    }
+}
+
+#[tokio::test]
+async fn cancelled_job_does_not_wait_for_its_interpreter() {
+    let (release, blocks) = sync_channel(1);
+    let channel = mpsc::channel(16);
+    let deps = ExecutionDeps {
+        effects: Arc::new(CancelledEffects(channel.0.clone())),
+        interpreter_pool: InterpreterPool::start(1, Duration::from_secs(3_600)).unwrap(),
+        ..execution_deps(Some(blocks))
+    };
+
+    let (journal, next) = control_job("stuck", Vec::new(), &deps, channel).await;
+    assert!(matches!(journal.as_slice(), [Event::Started { .. }]), "{journal:?}");
+    assert_eq!(next, Next::HandBack);
+    drop(release);
+}
+
 /// Two calls, one after the other.
 const TWO_CALLS: &str = r#"{"document": {"dsl": "1.0.3", "namespace": "t", "name": "t", "version": "1.0.0"}, "do": [
     {"a": {"call": "http", "with": {"method": "get", "endpoint": "http://h/a"}}},
     {"b": {"call": "http", "with": {"method": "get", "endpoint": "http://h/b"}}}
 ]}"#;
+
+/// Effects whose results each need all the memory of their job.
+struct LargeResults(Arc<fleet_effect_api::Budget>);
+
+impl Effects for LargeResults {
+    fn run(&self, effect: WorkflowEffect, context: EffectContext) -> BoxFuture<'static, EffectReport> {
+        let budget = Arc::clone(&self.0);
+        Box::pin(async move {
+            let memory = budget.take(context.job, 1).await;
+            EffectReport { memory, ..ImmediateEffects.run(effect, context).await }
+        })
+    }
+
+    fn end_job(&self, job: JobId) -> BoxFuture<'static, ()> {
+        ImmediateEffects.end_job(job)
+    }
+}
+
+#[tokio::test]
+async fn committed_result_returns_its_memory() {
+    let deps = ExecutionDeps {
+        effects: Arc::new(LargeResults(Arc::new(fleet_effect_api::Budget::new(1)))),
+        interpreter: Arc::new(Workflows),
+        interpreter_pool: InterpreterPool::start(1, Duration::from_secs(3_600)).unwrap(),
+        ..execution_deps(None)
+    };
+    let (_, next) = run_job(TWO_CALLS, &deps).await;
+    assert!(matches!(next, Next::Complete { .. }), "{next:?}");
+}
 
 /// The interpreter of the workflow language.
 struct Workflows;

@@ -140,6 +140,10 @@ pub struct ExecutionState {
     required: BTreeSet<EffectPath>,
     /// The required effects that only wait for messages.
     receiving: BTreeSet<EffectPath>,
+    /// The required programs that run or are about to.
+    programs: BTreeSet<EffectPath>,
+    /// The most such programs. The start of a further one is not journaled, so neither a crash nor a drain concerns it.
+    pub(super) programs_max: usize,
     timers: BTreeMap<EffectPath, Timestamp>,
     /// While the site's time is on probation: the time after which nothing is due.
     probation_from: Option<Timestamp>,
@@ -197,6 +201,8 @@ impl ExecutionState {
             waiting: VecDeque::new(),
             required: BTreeSet::new(),
             receiving: BTreeSet::new(),
+            programs: BTreeSet::new(),
+            programs_max: usize::MAX,
             timers: BTreeMap::new(),
             probation_from: None,
             withheld_after: None,
@@ -352,6 +358,11 @@ impl ExecutionState {
     /// Number of records known to be committed.
     pub fn committed_len(&self) -> u32 {
         self.committed
+    }
+
+    /// Whether the first `journal_len` records are on a disk, from where they are delivered.
+    pub(super) fn has_stored(&self, journal_len: u32) -> bool {
+        journal_len <= self.committed.max(self.saved)
     }
 
     /// Number of all records.

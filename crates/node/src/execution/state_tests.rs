@@ -166,6 +166,40 @@ fn on_lost_fail_journals_the_start_first() {
 }
 
 #[test]
+fn program_beyond_the_share_of_its_job_is_not_journaled_as_started() {
+    use fleet_workflow::machine::effect::{ProcessRequest, ProcessReturn, Program};
+
+    let effect = Effect::Process(ProcessRequest {
+        program: Program::Shell { command: "pay".to_owned() },
+        arguments: Vec::new().into(),
+        stdin: None.into(),
+        environment: Vec::new().into(),
+        returns: ProcessReturn::None,
+        awaits: true,
+    });
+    let (task, on_lost) = ("/do/0".to_owned(), OnLost::Fail);
+    let command = |name| Command::Start {
+        path: path(name),
+        task: task.clone(),
+        effect: effect.clone(),
+        on_lost,
+        deadline_ms: None,
+    };
+    let mut state = state(1);
+    state.programs_max = 1;
+    state.add_commands(vec![command("a"), command("b")]).unwrap();
+
+    state.next(NOW).unwrap();
+    state.committed(2);
+    assert_eq!(split(state.next(NOW).unwrap()).0, ["a"]);
+    assert_eq!(state.lost_effects(), [path("a")]);
+
+    state.replayed(&ended("a"));
+    state.next(NOW).unwrap();
+    assert_eq!(state.lost_effects(), [path("b")]);
+}
+
+#[test]
 fn replay_leaves_only_unfinished_effects() {
     let mut state = state(2);
     state.add_commands(vec![start("a", OnLost::Retry), start("b", OnLost::Retry)]).unwrap();

@@ -30,6 +30,7 @@ use crate::functions::Functions;
 use crate::grpc::GrpcClient;
 use crate::http::HttpClient;
 use crate::http::certificates::TlsFiles;
+use crate::http::memory::ResponseMemory;
 use crate::http::proxy::Proxies;
 use crate::http::tls::TlsClient;
 use crate::messages::Messages;
@@ -66,6 +67,8 @@ pub struct Options {
     pub user: Option<Account>,
     /// The most that each process or container may use.
     pub limits: crate::Limits,
+    /// The most that all effects may use together.
+    pub capacity: crate::Capacity,
     /// The services of the site, and the breakers for hosts.
     pub targets: Option<Arc<dyn crate::Targets>>,
     /// Sources of secrets, in order of precedence. `allowed` contains the secrets that effects may use (`secret:NAME`,
@@ -155,6 +158,7 @@ impl Default for Options {
             browser: crate::BrowserDefaults::default(),
             user: None,
             limits: crate::Limits::default(),
+            capacity: crate::Capacity::default(),
             targets: None,
             secrets: Vec::new(),
             secret_services: Vec::new(),
@@ -184,6 +188,7 @@ pub struct Effects {
 #[derive(Debug)]
 struct Inner {
     http: HttpClient,
+    responses: Arc<ResponseMemory>,
     grpc: GrpcClient,
     messages: Messages,
     resources: Resources,
@@ -213,6 +218,7 @@ impl Effects {
         let messages = Messages::new(http.clone(), &tls);
         let processes = Arc::new(Processes::new(&options, http.clone()));
         let tools = Tools::new(&options, http.clone());
+        let responses = ResponseMemory::new(options.capacity.response_bytes);
         let servers = options.tools.words();
         let has_files = options.tools.has_standard_files();
         let guard = options.secret_guard.clone();
@@ -223,6 +229,7 @@ impl Effects {
         let resources = Resources { http: http.clone(), local, allowed: words, nearby_files };
         let inner = Inner {
             http,
+            responses,
             grpc,
             messages,
             resources,
@@ -238,6 +245,11 @@ impl Effects {
             http_timeout,
         };
         Ok(Self { inner: Arc::new(inner) })
+    }
+
+    /// How many programs of one job run at once.
+    pub fn programs_per_job(&self) -> u32 {
+        self.inner.processes.places.units_per_job()
     }
 
     /// Replaces the secrets that effects may use. An effect that already runs keeps its values.
@@ -320,7 +332,8 @@ impl Effects {
                 let bound = site_clock().now().saturating_add(self.inner.http_timeout);
                 let deadline = context.deadline.unwrap_or(bound);
                 let key = context.idempotency_key();
-                let call = pin!(self.inner.http.call(&key, request, result_size::bytes_max(interpreter), mask));
+                let memory = self.inner.responses.for_call(context.job);
+                let call = pin!(self.inner.http.call(&key, request, result_size::bytes_max(interpreter), memory, mask));
                 while_allowed(context, Some(deadline), call).await.unwrap_or_else(Stop::report)
             }
             Effect::Resource(request) => {

@@ -13,6 +13,7 @@ mod digest_call;
 mod hosts;
 mod json_body;
 pub(crate) mod json_client;
+pub(crate) mod memory;
 mod nearby;
 pub(crate) mod proxy;
 pub(crate) mod public_client;
@@ -45,6 +46,7 @@ use clients::Clients;
 pub(crate) use connector::Received;
 pub(crate) use credentials::Credentials;
 use hosts::Refusal;
+use memory::CallMemory;
 use nearby::Nearby;
 pub(crate) use request::IDEMPOTENCY_KEY;
 use request::{Form, Prepared};
@@ -131,8 +133,18 @@ impl HttpClient {
 
     /// Runs `request` for the effect with this `key` and returns its result. `mask` finds the secrets of the request in
     /// the response.
-    pub(crate) async fn call(&self, key: &str, request: &HttpRequest, bytes_max: usize, mask: &Mask) -> EffectReport {
-        self.try_call(key, request, bytes_max, mask).await.unwrap_or_else(|error| EffectReport::of(Outcome::Err(error)))
+    pub(crate) async fn call(
+        &self,
+        key: &str,
+        request: &HttpRequest,
+        bytes_max: usize,
+        memory: Arc<CallMemory>,
+        mask: &Mask,
+    ) -> EffectReport {
+        match self.try_call(key, request, bytes_max, &memory, mask).await {
+            Ok(report) => EffectReport { memory: memory.share().await, ..report },
+            Err(error) => EffectReport::of(Outcome::Err(error)),
+        }
     }
 
     async fn try_call(
@@ -140,9 +152,10 @@ impl HttpClient {
         key: &str,
         request: &HttpRequest,
         bytes_max: usize,
+        memory: &Arc<CallMemory>,
         mask: &Mask,
     ) -> Result<EffectReport, ErrorObject> {
-        let public = request::prepare(key, request, Form::Public)?.receiving(bytes_max);
+        let public = request::prepare(key, request, Form::Public)?.receiving(bytes_max).within(memory);
         let has_secrets = request.uri.has_secrets()
             || request.headers.has_secrets()
             || request.query.has_secrets()
@@ -151,7 +164,7 @@ impl HttpClient {
             false => None,
             true => Some(request::prepare(key, request, Form::Exposed).map_err(|_| public.unfit())?.named_as(&public)),
         };
-        let exposed = exposed.map(|exposed| exposed.receiving(bytes_max));
+        let exposed = exposed.map(|exposed| exposed.receiving(bytes_max).within(memory));
         let prepared = exposed.as_ref().unwrap_or(&public);
         let purpose = Purpose::of_call(request);
         let response = self.exchange(key, prepared, request.authentication.as_ref(), purpose, mask).await?;
@@ -288,7 +301,7 @@ impl HttpClient {
             None => None,
         };
         let attempt = self.targets.as_deref().map(|targets| Attempt::begin(targets, &prepared.url)).transpose()?;
-        let mut response = builder.send().await.map_err(|error| {
+        let response = builder.send().await.map_err(|error| {
             if let Some(refusal) = Refusal::behind(&error) {
                 return refusal.to_error_object();
             }
@@ -303,23 +316,35 @@ impl HttpClient {
             let (download, body) = Box::pin(download.receive(prepared, response)).await?;
             return Ok((HttpResponse { url, status, headers, body, received, saved: None }, Some(Box::new(download))));
         }
+        let body = prepared.read_body(response, purpose.bytes_max(prepared)).await?;
+        Ok((HttpResponse { url, status, headers, body, received, saved: None }, None))
+    }
+}
+
+impl Prepared {
+    /// Reads the body of `response` into memory.
+    async fn read_body(&self, mut response: reqwest::Response, bytes_max: usize) -> Result<Bytes, ErrorObject> {
+        let announced = response.content_length().and_then(|length| usize::try_from(length).ok()).unwrap_or(0);
         let mut body = BytesMut::new();
-        let mut awaited = prepared.awaits.map(AwaitedResponse::new);
-        while let Some(chunk) = response.chunk().await.map_err(|error| prepared.failed("response broke off", error))? {
-            if body.len() + chunk.len() > purpose.bytes_max(prepared) {
-                let detail = format!("the response to {prepared} has more than {} bytes", purpose.bytes_max(prepared));
+        let mut awaited = self.awaits.map(AwaitedResponse::new);
+        while let Some(chunk) = response.chunk().await.map_err(|error| self.failed("response broke off", error))? {
+            let length = body.len() + chunk.len();
+            if length > bytes_max {
+                let detail = format!("the response to {self} has more than {bytes_max} bytes");
                 return Err(ErrorObject::standard("communication", 500, "response too large", detail));
             }
+            if let Some(memory) = &self.memory {
+                memory.make_room(announced.clamp(length, bytes_max)).await;
+            }
+
             body.extend_from_slice(&chunk);
             if awaited.as_mut().is_some_and(|awaited| awaited.is_in(&body)) {
                 break;
             }
         }
-        Ok((HttpResponse { url, status, headers, body: body.freeze(), received, saved: None }, None))
+        Ok(body.freeze())
     }
-}
 
-impl Prepared {
     /// The error of a request without a complete response.
     fn failed(&self, title: &str, error: reqwest::Error) -> ErrorObject {
         let detail = format!("{self}: {}", chain(&error.without_url()));

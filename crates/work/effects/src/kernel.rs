@@ -26,6 +26,8 @@ pub struct Usage {
     pub memory: Option<Space>,
     /// The most memory that this process can get.
     pub memory_limit: Option<u64>,
+    /// The most processes and threads that its control groups allow.
+    pub process_limit: Option<u64>,
     /// The processors that this process may use.
     pub cpu_time: Option<CpuTime>,
     /// The memory of this process.
@@ -87,6 +89,12 @@ impl<Read: Fn(&Path) -> Option<String>> Kernel<Read> {
     /// The most memory that this process can get.
     pub fn memory_limit(&self) -> Option<u64> {
         self.memories()?.into_iter().map(Space::total).min()
+    }
+
+    /// The most processes and threads that the control groups of this process allow.
+    pub fn process_limit(&self) -> Option<u64> {
+        let groups = ["", "pids"].into_iter().flat_map(|controller| self.directories(controller));
+        groups.filter_map(|group| self.number(group.join("pids.max"))).min()
     }
 
     fn memories(&self) -> Option<Vec<Space>> {

@@ -9,6 +9,7 @@
 //! Absent on purpose: actors, the store, the fleet's network, and reading this process's environment unasked.
 
 mod a2a;
+mod capacity;
 mod code;
 pub mod connections;
 mod effects;
@@ -36,6 +37,7 @@ mod uploads;
 /// Whether this program is built with Kafka. Its robots then have the capability `kafka`.
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
+pub use capacity::Capacity;
 pub use code::CodeDefinitions;
 pub use fleet_code::language_of;
 pub use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption, Lease, LeaseKeeper, Stopper};

@@ -29,7 +29,7 @@ use std::time::Duration;
 
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
 use fleet_core::{JobId, Timestamp};
-use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
+use fleet_effect_api::{Budget, EffectContext, EffectReport, Grace, Interruption};
 use fleet_tool_api::reserved::Extent;
 use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
 use fleet_workflow::machine::event::{ErrorObject, Outcome, ProcessWarning};
@@ -68,6 +68,8 @@ pub(crate) struct Processes {
     http: HttpClient,
     local: LocalFiles,
     engine: Engine,
+    /// The places for the programs that tasks wait for.
+    pub(crate) places: Budget,
     detached: Arc<Mutex<Detached>>,
 }
 
@@ -82,7 +84,8 @@ impl Processes {
     /// No processes yet.
     pub(crate) fn new(options: &Options, http: HttpClient) -> Self {
         let (local, engine) = (LocalFiles::new(options), Engine::default());
-        Self { options: options.clone(), http, local, engine, detached: Arc::default() }
+        let places = Budget::new(options.capacity.programs);
+        Self { options: options.clone(), http, local, engine, places, detached: Arc::default() }
     }
 
     /// The name of the robot's site.
@@ -117,9 +120,13 @@ impl Processes {
     /// Runs `request`: to its end, or only to its start if the task does not await it. `mask` removes secrets from the
     /// output.
     pub(crate) async fn run(&self, context: EffectContext, request: &ProcessRequest, mask: &Mask) -> EffectReport {
-        let plan = self.plan(&context, request, mask);
-        let launch = match while_allowed(context.clone(), context.deadline, plan).await {
-            Ok(Ok(launch)) => launch,
+        // The plan comes second, because it has the end of the lease.
+        let plan = async {
+            let place = self.places.take(context.job, u32::from(request.awaits)).await;
+            self.plan(&context, request, mask).await.map(|launch| (launch, place))
+        };
+        let (launch, _place) = match while_allowed(context.clone(), context.deadline, plan).await {
+            Ok(Ok(planned)) => planned,
             Ok(Err(error)) => return EffectReport::of(Outcome::Err(error)),
             Err(stop) => return stop.report(),
         };

@@ -59,6 +59,10 @@ impl EffectsPort {
 }
 
 impl ports::Effects for EffectsPort {
+    fn programs_per_job(&self) -> u32 {
+        self.effects.programs_per_job()
+    }
+
     fn run(&self, effect: Effect, context: ports::EffectContext) -> BoxFuture<'static, ports::EffectReport> {
         let (effects, logs, keeper) = (self.effects.clone(), self.logs.clone(), self.keeper.clone());
         async move {

@@ -60,6 +60,8 @@ pub(crate) async fn run(flags: RunFlags, format: Format) -> Result<(), Failure> 
         allowed,
         allowed_hosts,
         nearby_files: true,
+        // There is no neighbor to protect, and no setting for programs that wait for each other.
+        capacity: fleet_effects::Capacity { programs: u32::MAX, ..fleet_effects::Capacity::of_machine() },
         secrets,
         environment,
         engine_variables,

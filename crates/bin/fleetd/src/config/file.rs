@@ -79,6 +79,8 @@ pub struct FileConfig {
     pub tags: Vec<String>,
     /// `robot.slots`
     pub slots: Option<u32>,
+    /// `robot.programs`
+    pub programs: Option<u32>,
     /// `robot.allow`
     pub allow: Option<RobotAllow>,
     /// `robot.tools`
@@ -216,6 +218,7 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     }
     config.tools = read_tools(robot.section("tools"));
     config.secrets_dir = robot.string("secrets-dir").map(PathBuf::from);
+    config.programs = robot.number("programs", 1, u32::MAX.into()).and_then(|programs| u32::try_from(programs).ok());
     config.robot_user = robot.string("user");
     config.limits = services::read_limits(robot.section("limits"));
     config.browser = preferences::read_browser(robot.section("browser"));

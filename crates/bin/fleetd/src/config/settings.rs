@@ -289,6 +289,8 @@ pub struct Settings {
     pub secrets_dir: PathBuf,
     /// The user that runs the processes and tools of jobs; `None`: the node's own.
     pub robot_user: Option<String>,
+    /// The most programs of jobs that run at once, if the machine does not decide that.
+    pub programs: Option<u32>,
     /// The most that each process, script and container of a job may use.
     pub limits: fleet_effects::Limits,
     /// The published ports of services.
@@ -388,6 +390,7 @@ impl Settings {
             tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| platform::settings_dir().join(SECRETS_FOLDER)),
             robot_user: file.robot_user,
+            programs: file.programs,
             limits: file.limits,
             services: file.services,
             vault: file.vault,

@@ -12,6 +12,8 @@ use std::fmt;
 
 pub use fleet_core::limits::VALUE_DEPTH_MAX;
 
+use super::interrupt;
+
 const MIB: u64 = 1024 * 1024;
 /// Maximum estimated size of the values that a task collects, and of one value that an expression on little data creates.
 pub const VALUE_BYTES_MAX: u64 = 64 * MIB;
@@ -23,6 +25,8 @@ pub const LARGE_VALUE_BYTES_MAX: u64 = 160 * MIB;
 const LITTLE_DATA_BYTES: u64 = 64 * 1024;
 /// Maximum nesting of updates through a recursive function such as `recurse(f) |= g`.
 const UPDATE_DEPTH_MAX: u32 = 200;
+/// Steps between two looks for an interruption.
+const STEPS_PER_LOOK: u64 = 4_096;
 
 /// The limits of one evaluation.
 #[derive(Clone, Copy, Debug)]
@@ -74,6 +78,8 @@ pub(super) enum Limit {
     ResultSize,
     UpdateDepth,
     PathLength,
+    /// Nobody waits for the result.
+    Interrupted,
 }
 
 impl fmt::Display for Limit {
@@ -90,6 +96,7 @@ impl fmt::Display for Limit {
             Self::ResultSize => write!(formatter, "the result is larger than {result_bytes} bytes"),
             Self::UpdateDepth => write!(formatter, "updates are nested deeper than {UPDATE_DEPTH_MAX} levels"),
             Self::PathLength => write!(formatter, "a path is longer than {VALUE_DEPTH_MAX} parts"),
+            Self::Interrupted => write!(formatter, "the expression was interrupted"),
         }
     }
 }
@@ -128,6 +135,9 @@ pub fn begin_event() {
 
 /// Refuses an evaluation if previous ones for the same event used up their budget.
 pub(super) fn admit_evaluation(budget: Budget) -> Result<(), Limit> {
+    if interrupt::is_raised() {
+        return Err(Limit::Interrupted);
+    }
     EVENT_STEPS_MAX.set(EVENT_STEPS_MAX.get().max(budget.event_steps()));
     if EVENT_STEPS.get() > EVENT_STEPS_MAX.get() { Err(Limit::EventSteps) } else { Ok(()) }
 }
@@ -184,8 +194,8 @@ pub(super) fn step(count: u64) -> Result<(), Limit> {
     }
     match STEPS_LEFT.get().checked_sub(count) {
         Some(left) => {
-            STEPS_LEFT.set(left);
-            Ok(())
+            let looks = STEPS_LEFT.replace(left) / STEPS_PER_LOOK != left / STEPS_PER_LOOK;
+            if looks && interrupt::is_raised() { Err(stop(Limit::Interrupted)) } else { Ok(()) }
         }
         None => {
             STEPS_LEFT.set(0);

@@ -12,6 +12,7 @@ use super::arithmetic::{Error, ValR};
 use super::deletion::delete_paths;
 use super::library::Library;
 use super::meter::{self, Limit};
+use super::occurrences::occurrences;
 use super::order::rank;
 use super::pattern::{self, Groups, Parts};
 use super::val::Val;
@@ -174,9 +175,7 @@ pub(super) fn indices(value: &Val, part: &Val) -> ValR {
             if part.is_empty() {
                 return Ok(Val::from_items([]));
             }
-            let starts = text.char_indices().enumerate();
-            let found = starts.filter(|(_, (byte, _))| text[*byte..].starts_with(&**part));
-            Ok(Val::array(found.map(|(index, _)| Val::from(index)))?)
+            Ok(Val::array(occurrences(text, part).map(Val::from))?)
         }
         (Val::Arr(_), Val::Arr(_)) => value.index_by(part),
         (Val::Arr(array), part) => {

@@ -12,6 +12,7 @@ use jaq_core::path::{Opt, Part};
 use jaq_core::{Compiler, Ctx, Filter, Vars};
 
 use super::instrument::{Instrument, Origin};
+use super::interrupt::Interrupt;
 use super::library::{self, Library};
 use super::meter::{self, Budget, Limit};
 use super::natives::Kind;
@@ -136,8 +137,12 @@ impl Program {
                     meter::begin(now_ms, budget, self.is_exact);
                     (contained(|| run(filter, input, values), failed), meter::take_rounding())
                 };
-                let ((result, steps), has_rounded) =
-                    if *deep { on_big_stack(work).map_err(|error| no_thread(&error))? } else { work() };
+                let ((result, steps), has_rounded) = if *deep {
+                    let signal = Interrupt::of_thread();
+                    on_big_stack(|| signal.watch(work)).map_err(|error| no_thread(&error))?
+                } else {
+                    work()
+                };
                 meter::add_to_event(steps);
                 meter::note_rounding(has_rounded);
                 result

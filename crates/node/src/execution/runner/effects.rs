@@ -168,7 +168,8 @@ impl Execution<'_> {
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
-        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, notices, .. } = ended.report;
+        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, notices, memory, .. } =
+            ended.report;
         let Ok(mut outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
@@ -207,7 +208,11 @@ impl Execution<'_> {
                 }
             }
         };
-        self.apply_events(vec![event]).await
+        self.apply_events(vec![event]).await?;
+        if !memory.is_empty() {
+            self.unstored.push_back((self.state.written_len(), memory));
+        }
+        Ok(())
     }
 
     /// Journals the start of a child job or an approval; the committed record starts it.

@@ -64,7 +64,7 @@ impl ExecutionState {
         for mut waiting in std::mem::take(&mut self.waiting) {
             let may_be_late = waiting.start.deadline.is_some_and(|due| due <= now && self.is_on_probation(due));
             let is_held = holds_steps && waiting.record != StartRecord::Written;
-            if waiting.after > safe || is_full || may_be_late || is_held {
+            if waiting.after > safe || is_full || may_be_late || is_held || !self.admit(&waiting.start) {
                 self.waiting.push_back(waiting);
             } else if waiting.record == StartRecord::Needed {
                 self.append_own(Event::EffectStarted { path: waiting.start.path.clone(), at_ms: now.0 })?;
@@ -77,6 +77,17 @@ impl ExecutionState {
             }
         }
         Ok(())
+    }
+
+    /// Whether `start` is no awaited program, or gets a place among those of the job.
+    fn admit(&mut self, start: &EffectStart) -> bool {
+        if !matches!(start.effect.without_secrets(), Effect::Process(request) if request.awaits) {
+            return true;
+        }
+        if self.programs.len() < self.programs_max {
+            self.programs.insert(start.path.clone());
+        }
+        self.programs.contains(&start.path)
     }
 
     /// The effects that run, or must run because their start is journaled.
@@ -140,6 +151,17 @@ impl ExecutionState {
         cancels
     }
 
+    /// Like [`Self::stop`], while the interpreter had an event. That event is not journaled, so only the effects that still
+    /// run can end.
+    pub(in crate::execution) fn stop_without_machine(
+        &mut self,
+        cause: StopCause,
+        is_running: impl Fn(&EffectPath) -> bool,
+    ) {
+        self.stop(cause);
+        self.required.retain(is_running);
+    }
+
     /// An effect was interrupted without a result. If the job is not stopping, its lease expired, and the effect stays
     /// required. Otherwise the job would seem to wait for an event, and a leader that has not closed the session yet
     /// could park it forever.
@@ -152,6 +174,7 @@ impl ExecutionState {
     pub(super) fn remove_effect(&mut self, path: &EffectPath) {
         self.required.remove(path);
         self.receiving.remove(path);
+        self.programs.remove(path);
         self.withhold_effect(path);
     }
 

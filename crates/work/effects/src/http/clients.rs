@@ -22,6 +22,8 @@ pub(super) const IDLE_TIMEOUT: Duration = Duration::from_millis(1_500);
 const IDLE_PER_HOST_MAX: usize = 128;
 /// Most redirects of a request.
 const REDIRECTS_MAX: usize = 10;
+/// The largest window of HTTP/2. Responses that wait for memory would fill a smaller one, and stop all others of their connection.
+const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
 /// One client per way to follow redirects. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -60,6 +62,7 @@ impl Clients {
                 .redirect(policy)
                 .referer(false)
                 .default_headers(own_headers.clone())
+                .http2_initial_connection_window_size(CONNECTION_WINDOW_BYTES)
                 .connect_timeout(CONNECT_TIMEOUT)
                 .pool_idle_timeout(IDLE_TIMEOUT)
                 .pool_max_idle_per_host(IDLE_PER_HOST_MAX)

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::path::Path;
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -16,6 +17,7 @@ use reqwest::header::{
 use reqwest::{Method, StatusCode, Url};
 use serde_json::Value;
 
+use super::memory::CallMemory;
 use super::response::{HttpResponse, header_text};
 use crate::secrets::Mask;
 
@@ -43,6 +45,8 @@ pub(crate) struct Prepared {
     pub(super) around_file: [Bytes; 2],
     /// Largest body of the response to a call, bytes.
     pub(super) result_bytes_max: usize,
+    /// The memory that its response must fit into.
+    pub(super) memory: Option<Arc<CallMemory>>,
     /// Its name in messages.
     name: String,
 }
@@ -66,6 +70,7 @@ impl Prepared {
             files: HttpFiles::default(),
             around_file: Default::default(),
             result_bytes_max: EARLY_RESULT_BYTES_MAX,
+            memory: None,
             name,
         }
     }
@@ -73,6 +78,11 @@ impl Prepared {
     /// The same request with another limit for its response.
     pub(super) fn receiving(self, result_bytes_max: usize) -> Self {
         Self { result_bytes_max, ..self }
+    }
+
+    /// The same request, whose response waits for room in `memory`.
+    pub(super) fn within(self, memory: &Arc<CallMemory>) -> Self {
+        Self { memory: Some(Arc::clone(memory)), ..self }
     }
 
     /// The same request with the name of another one.

@@ -49,6 +49,7 @@ pub(crate) fn usage() -> Usage {
     Usage {
         memory: kernel.memory(),
         memory_limit: kernel.memory_limit(),
+        process_limit: kernel.process_limit(),
         cpu_time: kernel.cpu_time(),
         resident_bytes: kernel.resident_bytes(),
     }

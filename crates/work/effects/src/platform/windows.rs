@@ -101,6 +101,7 @@ pub(crate) fn usage() -> Usage {
     Usage {
         memory,
         memory_limit: memory.map(Space::total),
+        process_limit: None,
         cpu_time: processors.map(|(busy, count)| CpuTime { busy, count: count.get() as f64 }),
         resident_bytes: machine::resident_bytes().ok(),
     }

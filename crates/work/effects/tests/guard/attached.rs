@@ -30,7 +30,23 @@ pub(crate) const CASES: &[Case] = &[
     ("killed_guard_ends_its_child", || block_on(killed_guard_ends_its_child())),
     ("guard_outlives_the_signal_of_a_shutdown", || block_on(guard_outlives_the_signal_of_a_shutdown())),
     ("lock_shows_running_guards", || block_on(lock_shows_running_guards())),
+    ("programs_of_one_job_wait_for_its_share", || block_on(programs_of_one_job_wait_for_its_share())),
 ];
+
+async fn programs_of_one_job_wait_for_its_share() {
+    let fixture = Fixture::new().with_capacity(2);
+    let alone = "mkdir lock && echo >begun && until [ -e neighbor ]; do sleep 0.01; done && rmdir lock";
+    let lanes = futures_util::future::join_all([(); 8].map(|()| fixture.run(shell(alone, ProcessReturn::Code))));
+    let neighbor = async {
+        fixture.written("begun").await;
+        let other = EffectContext { job: JobId::generate(), ..fixture.context.clone() };
+        fixture.effects.run(other, &Effect::Process(shell("touch neighbor", ProcessReturn::Code))).await
+    };
+
+    let (lanes, neighbor) = tokio::join!(lanes, neighbor);
+    assert_eq!(ok(neighbor), json!(0));
+    assert_eq!(Vec::from_iter(lanes.into_iter().map(ok)), vec![json!(0); 8]);
+}
 
 /// A disconnected robot loses its lease. A job that it may finish has a separate lease, which ends later.
 async fn process_ends_with_the_lease_of_its_own_job() {

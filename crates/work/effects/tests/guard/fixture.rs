@@ -92,6 +92,13 @@ impl Fixture {
         self
     }
 
+    /// The same fixture, on a node that runs at most `programs` at once.
+    pub(crate) fn with_capacity(mut self, programs: u32) -> Self {
+        self.settings.capacity.programs = programs;
+        self.effects = Effects::new(self.settings.clone()).unwrap();
+        self
+    }
+
     fn with_path(mut self, path: String) -> Self {
         self.settings.environment.path = path;
         self.effects = Effects::new(self.settings.clone()).unwrap();

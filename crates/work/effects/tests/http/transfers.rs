@@ -38,6 +38,26 @@ async fn download_may_be_larger_than_a_result() {
     assert_eq!(saved, Ok(json!({"path": path, "size": 40_000_000, "sha256": Digest::of(&content).to_string()})));
 }
 
+#[tokio::test]
+async fn large_responses_take_turns_until_their_results_are_dropped() {
+    let server = Server::start().await;
+    let mut options = options(&["*"]);
+    options.capacity.response_bytes = 1_000_000;
+    let effects = effects(options);
+    let call = Effect::Http(request("GET", server.uri("/large/2000000")));
+    let held = std::cell::Cell::new(0);
+
+    let lane = async || {
+        let report = effects.run(context().1, &call).await;
+        assert!(matches!(report.outcome, Ok(Outcome::Ok(_))));
+        assert_eq!(held.replace(1), 0);
+        let small = effects.run(context().1, &Effect::Http(request("GET", server.uri("/large/100")))).await;
+        assert!(matches!(small.outcome, Ok(Outcome::Ok(_))));
+        held.set(0);
+    };
+    futures_util::future::join_all([(); 10].map(|()| lane())).await;
+}
+
 /// The address of a server that closes its connection in the middle of a body.
 async fn cut_off() -> String {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");

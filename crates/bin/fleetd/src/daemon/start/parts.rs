@@ -11,7 +11,7 @@ use fleet_accounts::{Provider, SiteUsers};
 use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, Error, ErrorKind, site_clock};
-use fleet_effects::{BaseEnvironment, Effects, Functions, JsonClient, Options, Proxies};
+use fleet_effects::{BaseEnvironment, Capacity, Effects, Functions, JsonClient, Options, Proxies};
 use fleet_grpc_server::{Events, FleetServiceParts, ServiceParts, ServiceRoutes, VoterReplicas};
 use fleet_http_server::ServerFiles;
 use fleet_job_runtime::job_files::{FileKeeper, FileLimits};
@@ -436,6 +436,7 @@ pub(crate) async fn open_effects(
         .map_err(|source| Error::new(ErrorKind::Internal, "open the job logs").with_source(source))?;
     let workflows = workflows.clone();
     let functions = Functions::default();
+    let capacity = Capacity::of_machine();
     let connections = crate::daemon::operations::secrets::connections(settings, site, trust)?;
     let effects = Effects::new(Options {
         site: site.name().to_owned(),
@@ -461,6 +462,7 @@ pub(crate) async fn open_effects(
         guard_dir: Some(guard_dir),
         detached_max: DETACHED_MAX,
         limits: settings.limits,
+        capacity: Capacity { programs: settings.programs.unwrap_or(capacity.programs), ..capacity },
         targets: Some(targets),
         output: Some(Arc::new(logs.clone())),
         tools: settings.allow.servers.clone(),

@@ -1,0 +1,59 @@
+//! How much the effects of all jobs may use at once. The defaults follow from the machine, or from the control group of the node.
+
+use crate::kernel::Usage;
+
+const MIB: u64 = 1024 * 1024;
+/// Assumed if the system does not tell its memory.
+const UNKNOWN_MEMORY_BYTES: u64 = 2048 * MIB;
+/// The memory of the node for each byte of a response. Parsed JSON takes up to 20 times the bytes of its text.
+const MEMORY_PER_RESPONSE_BYTE: u64 = 64;
+/// The memory of the node for each program.
+const MEMORY_PER_PROGRAM: u64 = 16 * MIB;
+/// The processes of the node for each program: its guard, its shell, their children, and a part of the node's own threads.
+const PROCESSES_PER_PROGRAM: u64 = 8;
+/// The fewest programs by default.
+const PROGRAMS_MIN: u64 = 4;
+
+/// The totals of a node. One job gets half of each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Capacity {
+    /// Bytes of HTTP responses that are not in a journal yet.
+    pub response_bytes: u32,
+    /// Commands, scripts and containers that tasks wait for.
+    pub programs: u32,
+}
+
+impl Capacity {
+    /// That of this process.
+    pub fn of_machine() -> Self {
+        let usage = Usage::now();
+        Self::within(usage.memory_limit.unwrap_or(UNKNOWN_MEMORY_BYTES), usage.process_limit)
+    }
+
+    fn within(memory_bytes: u64, processes: Option<u64>) -> Self {
+        let by_processes = processes.map_or(u64::MAX, |processes| processes / PROCESSES_PER_PROGRAM);
+        let programs = (memory_bytes / MEMORY_PER_PROGRAM).min(by_processes).max(PROGRAMS_MIN);
+        Self {
+            response_bytes: u32::try_from(memory_bytes / MEMORY_PER_RESPONSE_BYTE).unwrap_or(u32::MAX),
+            programs: u32::try_from(programs).unwrap_or(u32::MAX),
+        }
+    }
+}
+
+impl Default for Capacity {
+    fn default() -> Self {
+        Self::within(UNKNOWN_MEMORY_BYTES, None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tighter_limit_decides_the_number_of_programs() {
+        assert_eq!(Capacity::within(1024 * MIB, None), Capacity { response_bytes: 16 << 20, programs: 64 });
+        assert_eq!(Capacity::within(1024 * MIB, Some(60)).programs, 7);
+        assert_eq!(Capacity::within(16 * MIB, Some(4_000)).programs, 4);
+    }
+}
