@@ -314,7 +314,7 @@ fn respond(result: Result<HookResponse, HookRefusal>) -> Response {
 }
 
 fn with_header(mut response: Response, name: header::HeaderName, value: &str) -> Response {
-    if let Ok(value) = HeaderValue::from_str(value) {
+    if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
         response.headers_mut().insert(name, value);
     }
     response

@@ -64,7 +64,7 @@ fn with_charset(content_type: &str) -> Result<HeaderValue, String> {
         None if content_type.starts_with("text/") => format!("{content_type}; charset=utf-8"),
         _ => content_type.to_owned(),
     };
-    let value = HeaderValue::try_from(&content_type).ok().filter(|_| content_type.contains('/'));
+    let value = HeaderValue::from_bytes(content_type.as_bytes()).ok().filter(|_| content_type.contains('/'));
     value.ok_or_else(|| "`contentType` must be a type such as text/plain".to_owned())
 }
 

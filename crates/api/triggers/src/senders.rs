@@ -106,8 +106,9 @@ pub(super) fn event_name<'a>(sender: WebhookSender, call: &'a HookCall, body: &'
 
 /// The response to a request that only tests the address. Such a request has no signature, and starts no job.
 pub(super) fn probe(webhook: &Webhook, call: &HookCall, body: &[u8]) -> Option<HookResponse> {
-    let with =
-        |name: &'static str, value: String| Some((HeaderName::from_static(name), HeaderValue::try_from(value).ok()?));
+    let with = |name: &'static str, value: String| {
+        Some((HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).ok()?))
+    };
     let (challenge, mut headers) = (header_text(&call.headers, "webhook-challenge"), HeaderMap::new());
     match (webhook.options.sender, &webhook.auth) {
         (Some(WebhookSender::Standard), WebhookAuth::Hmac { key, .. }) if !challenge.is_empty() => {

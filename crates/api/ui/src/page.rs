@@ -139,7 +139,7 @@ pub(crate) async fn respond(visit: &Visit, page: Result<Page, Error>) -> Respons
     ];
     if let Some(file) = visit.download() {
         let name = format!("attachment; filename=\"{}\"", file.name);
-        let kind = [(header::CONTENT_TYPE, file.media_type), (header::CONTENT_DISPOSITION, &name)];
+        let kind = [(header::CONTENT_TYPE, file.media_type.as_bytes()), (header::CONTENT_DISPOSITION, name.as_bytes())];
         return (protection, kind, file.content.clone()).into_response();
     }
     let page = page.unwrap_or_else(|error| Page::of_error(visit, &error));

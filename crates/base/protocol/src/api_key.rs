@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn keys_survive_a_round_trip() {
-        let [signer, other] = [(); 2].map(|()| KeyPair::generate().expect("a pair"));
+        let [signer, other] = [(); 2].map(|()| KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a pair"));
         let key = ApiKey::issue(grant(), &signer.serialize_der()).expect("a key");
         assert!(key.as_str().starts_with(&URL_SAFE_NO_PAD.encode(r#"{"typ":"fleet","alg":"ES256"}"#)));
         let read: ApiKey = format!(" {}\n", key.as_str()).parse().expect("it is a key");
@@ -212,7 +212,11 @@ mod tests {
 
     #[test]
     fn damaged_and_foreign_tokens_are_refused() {
-        let key = ApiKey::issue(grant(), &KeyPair::generate().expect("a pair").serialize_der()).expect("a key");
+        let key = ApiKey::issue(
+            grant(),
+            &KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a pair").serialize_der(),
+        )
+        .expect("a key");
         let text = key.as_str();
         for damaged in ["", "x", &text[..60], &text.replace('.', ""), &format!("{text}.AA"), &"e".repeat(9_000)] {
             assert_eq!(damaged.parse::<ApiKey>().expect_err(damaged).kind, ErrorKind::Unauthenticated);

@@ -18,7 +18,7 @@ fn kinds() -> impl Strategy<Value = ErrorKind> {
 
 /// A new certificate of a node.
 fn certificate() -> Vec<u8> {
-    let key = rcgen::KeyPair::generate().unwrap();
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let mut params = rcgen::CertificateParams::default();
     let name = "fleet://01890000-0000-7000-8000-000000000000/node/01890000-0000-7000-8000-000000000001";
     params.subject_alt_names = vec![rcgen::SanType::URI(name.try_into().unwrap())];

@@ -339,7 +339,11 @@ mod tests {
         let times = (Timestamp(0), Timestamp(9));
         let grant =
             Grant::new(Digest::of(b"root"), "01".to_owned(), "ci".to_owned(), Allowed::Rights(rights.clone()), times);
-        let key = ApiKey::issue(grant, &rcgen::KeyPair::generate().expect("a pair").serialize_der()).expect("a key");
+        let key = ApiKey::issue(
+            grant,
+            &rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a pair").serialize_der(),
+        )
+        .expect("a key");
         PeerIdentity::Key(Arc::new(KeyHolder { key, rights, is_user: false, signer: fleet_protocol::Signer::Root }))
     }
 

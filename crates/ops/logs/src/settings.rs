@@ -118,7 +118,7 @@ impl Target {
         let url = url.ok_or("expected an address that begins with http:// or https://")?;
         let header = |(name, value): &(String, String)| {
             let invalid = || format!("the header `{}` has an invalid name or value", name.escape_debug());
-            let mut value = HeaderValue::from_str(value.trim()).map_err(|_| invalid())?;
+            let mut value = HeaderValue::from_bytes(value.trim().as_bytes()).map_err(|_| invalid())?;
             value.set_sensitive(true);
             Ok((HeaderName::from_bytes(name.as_bytes()).map_err(|_| invalid())?, value))
         };

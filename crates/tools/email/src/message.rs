@@ -161,11 +161,12 @@ mod tests {
         assert_eq!((&result["fromName"], result["warnings"].to_string()), (&"Jürgen".into(), "[]".to_owned()));
         let (result, _) = decode(&with_line_feeds(b"Subject: One\rTo: a@example.test\r\rText\r"), false);
         assert_eq!([&result["subject"], &result["text"]], ["One", "Text"]);
+        let (result, _) = decode(b"From: \"A B\"@example.test\r\n\r\n", false);
+        assert_eq!(result["from"], "\"A B\"@example.test");
 
         for (header, warning) in [
             ("Subject: One\r\nSubject: Two", "several different headers `Subject`"),
             ("To: a@example.test b@example.test", "is not one valid address"),
-            ("From: \"A B\"@example.test", "is not one valid address"),
         ] {
             let (result, _) = decode(format!("{header}\r\n\r\n").as_bytes(), false);
             assert!(result["warnings"].to_string().contains(warning), "{result}");

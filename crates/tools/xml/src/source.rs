@@ -101,7 +101,7 @@ fn explain(text: &str, error: &Error) -> String {
             format!("its DTD uses a parameter entity at {position}; these and external DTDs are never loaded")
         }
         Error::EntityReferenceLoop(position) => format!("its entities are nested too often at {position}"),
-        Error::NodesLimitReached => format!("it has more than {NODES_MAX} nodes"),
+        Error::NodesLimitReached => format!("it has more than {NODES_MAX} nodes, or more than {} levels", u16::MAX),
         other => format!("it is not well-formed XML: {other}"),
     }
 }

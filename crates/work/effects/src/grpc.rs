@@ -94,7 +94,7 @@ impl GrpcClient {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
         Ok(Call {
             name: format!("{}:{}{path}", request.host, request.port),
-            key: HeaderValue::try_from(key)
+            key: HeaderValue::from_bytes(key.as_bytes())
                 .map_err(|_| wrong(format!("`{key}` has characters that are not valid in a header")))?,
             path: PathAndQuery::try_from(path.as_str()).map_err(|error| wrong(format!("`{path}`: {error}")))?,
             method,

@@ -61,7 +61,9 @@ fn shape_depends_on_the_arguments_and_not_on_the_data() {
     xml.fails("read", with(&two, json!({"lists": []})), INVALID, "`line` is repeated in line 2");
     xml.fails("read", with(&two, json!({"list": []})), INVALID, "unknown field `list`");
     xml.fails("read", with(&two, json!({"lists": 1})), INVALID, "`lists`: invalid type");
-    xml.fails("read", json!({"content": "<a>".repeat(100_000) + &"</a>".repeat(100_000)}), INVALID, "50 levels");
+    for (depth, limit) in [(60_000, "50 levels"), (100_000, "65535 levels")] {
+        xml.fails("read", json!({"content": "<a>".repeat(depth) + &"</a>".repeat(depth)}), INVALID, limit);
+    }
     xml.fails("read", json!({"content": &UBL[..UBL.len() - 12]}), INVALID, "not well-formed");
 }
 

@@ -61,7 +61,7 @@ impl Api {
             let mut request =
                 self.http.request(method.clone(), url.clone()).timeout(TIMEOUT).header("x-vault-request", "true");
             if let Some(namespace) = &self.namespace {
-                request = request.header("x-vault-namespace", namespace);
+                request = request.header("x-vault-namespace", namespace.as_bytes());
             }
             let response = complete(request).send().await.map_err(failed)?;
             if response.status() != StatusCode::TEMPORARY_REDIRECT {

@@ -75,7 +75,9 @@ fn redirect<Body>(request: &Request<Body>, pool: &Pool, port: u16) -> Reply {
     let rest = request.uri().path_and_query().map_or("/", |rest| rest.as_str());
     let is_name =
         !host.is_empty() && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:[]".contains(&byte));
-    let Some(location) = HeaderValue::try_from(format!("https://{host}{port}{rest}")).ok().filter(|_| is_name) else {
+    let Some(location) =
+        HeaderValue::from_bytes(format!("https://{host}{port}{rest}").as_bytes()).ok().filter(|_| is_name)
+    else {
         return own(StatusCode::BAD_REQUEST, "The request has no valid host name.".to_owned(), None);
     };
     let mut reply = own(StatusCode::PERMANENT_REDIRECT, "This service needs HTTPS.".to_owned(), None);

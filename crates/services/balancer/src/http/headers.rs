@@ -66,7 +66,9 @@ pub(super) fn forward<Body>(request: &mut Request<Body>, client: &Client, rules:
     }
     if let Some((uri, prefix)) = paths::stripped(request.uri(), &rules.web.strips) {
         *request.uri_mut() = uri;
-        request.headers_mut().extend(HeaderValue::from_str(prefix).ok().map(|prefix| (FORWARDED_PREFIX, prefix)));
+        request
+            .headers_mut()
+            .extend(HeaderValue::from_bytes(prefix.as_bytes()).ok().map(|prefix| (FORWARDED_PREFIX, prefix)));
     }
     wants_upgrade
 }
@@ -116,7 +118,9 @@ fn forwarded_port(headers: &HeaderMap) -> u16 {
 /// Sets the `wanted` headers, and removes those with an empty value. The reader of the file has checked them.
 pub(super) fn replace(headers: &mut HeaderMap, wanted: &BTreeMap<String, String>) {
     for (name, value) in wanted {
-        let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) else { continue };
+        let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes())) else {
+            continue;
+        };
         headers.remove(&name);
         headers.extend((!value.is_empty()).then_some((name, value)));
     }

@@ -99,6 +99,10 @@ fn text_or_unknown(text: Option<String>) -> Rc<str> {
 
 /// The text for the name of a glyph.
 fn named(name: &str) -> Option<String> {
+    // The list has such names for dingbats, but bitmap fonts use them for letters.
+    if name.strip_prefix('a').is_some_and(|number| number.parse::<u8>().is_ok()) {
+        return None;
+    }
     let text = |name| Some(agl::name_to_chars(name).collect::<String>()).filter(|text| !text.is_empty());
     text(name).or_else(|| text(SIZES.iter().find_map(|size| name.strip_suffix(size))?))
 }

@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { PROJECT_MARK } from '../src/robot/load.ts';
 import { pack } from '../src/robot/pack.ts';
 import { folderWith, Process } from './support/robot.ts';
-import { MODULES, requireTool } from './support/tools.ts';
+import { MODULES } from './support/tools.ts';
 
 const IMPORT = "import { workflow } from 'fleet-workflows';";
 
@@ -91,7 +91,9 @@ test('enums have the values of `tsc`, and keep their lines', async (t) => {
     declare enum Ambient { a }
     function local() { enum Plain { z = 0.5, y } return Plain; }
     const all = [half, text, schema, Empty, Plain, Flags.both, Flags.next, Flags.same, Mixed, local()];`;
-  const expected = new Function(`${requireTool('typescript').transpile(enums)}; return all;`)();
+  const folder = folderWith({ 'enums.ts': enums });
+  await execute(folder, folder, join(MODULES, '.bin/tsc'), '--noCheck', 'enums.ts');
+  const expected = new Function(`${readFileSync(join(folder, 'enums.js'), 'utf8')}; return all;`)();
 
   const robot = new Process(t);
   const main = `${IMPORT} ${enums}\nworkflow('t/a', '1.0.0', (job) => job.emit('e', { type: 'e', data: all }));`;

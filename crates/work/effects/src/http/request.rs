@@ -225,7 +225,7 @@ pub(crate) fn form(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
 
 /// An `Authorization` header, marked as sensitive.
 fn credentials(text: String) -> Result<HeaderValue, ErrorObject> {
-    let mut value = HeaderValue::try_from(text).map_err(|_| {
+    let mut value = HeaderValue::from_bytes(text.as_bytes()).map_err(|_| {
         wrong("invalid credentials", "the credentials have characters that are not valid in a header".to_owned())
     })?;
     value.set_sensitive(true);
@@ -264,7 +264,7 @@ fn header(name: &str, value: &str) -> Result<(HeaderName, HeaderValue), ErrorObj
     if RESERVED.contains(&parsed_name.as_str()) {
         return Err(wrong("invalid header", format!("`{name}` cannot be set: the client sets it")));
     }
-    let value = HeaderValue::try_from(value).map_err(|_| {
+    let value = HeaderValue::from_bytes(value.as_bytes()).map_err(|_| {
         wrong("invalid header", format!("the value of `{name}` has characters that are not valid in a header"))
     })?;
     Ok((parsed_name, value))
@@ -272,7 +272,7 @@ fn header(name: &str, value: &str) -> Result<(HeaderName, HeaderValue), ErrorObj
 
 fn insert_key(headers: &mut HeaderMap, key: &str) -> Result<(), ErrorObject> {
     if !headers.contains_key(&IDEMPOTENCY_KEY) {
-        let value = HeaderValue::try_from(key).map_err(|_| {
+        let value = HeaderValue::from_bytes(key.as_bytes()).map_err(|_| {
             wrong("invalid effect key", format!("`{key}` has characters that are not valid in a header"))
         })?;
         headers.insert(IDEMPOTENCY_KEY, value);
@@ -322,6 +322,13 @@ mod tests {
         assert_eq!(prepared.headers[IDEMPOTENCY_KEY], "mine");
         assert_eq!(prepared.headers[CONTENT_TYPE], "text/csv");
         assert_eq!(prepared.body.as_deref(), Some(b"a,b".as_slice()));
+    }
+
+    #[test]
+    fn header_and_key_may_have_any_letters() {
+        let prepared = prepare("job/prüfen", &request(&[("x-city", "Köln")], None), Form::Exposed).unwrap();
+        assert_eq!(prepared.headers["x-city"].as_bytes(), "Köln".as_bytes());
+        assert_eq!(prepared.headers[IDEMPOTENCY_KEY].as_bytes(), "job/prüfen".as_bytes());
     }
 
     #[test]

@@ -52,7 +52,7 @@ impl Poll {
             request = request.header(AUTHORIZATION, authorization);
         }
         if let Some(id) = &self.last_id {
-            request = request.header(LAST_EVENT_ID, id);
+            request = request.header(LAST_EVENT_ID, id.as_bytes());
         }
         Ok(async move {
             tokio::time::sleep(pause).await;
