@@ -314,9 +314,14 @@ impl ExecutionState {
         Ok(())
     }
 
-    /// Whether to write a checkpoint now.
+    /// Whether to write a checkpoint now. One after the completion spares each reader of the job a replay. A failed job gets none,
+    /// because its next attempt continues before the failure.
     pub(super) fn wants_checkpoint(&self) -> bool {
-        self.pace.is_due() && self.accepts_input() && !self.is_disconnected && self.children.fit_checkpoint()
+        let is_completing = matches!(self.end, Some(WorkflowEnd::Complete(_))) && self.stop.is_none() && !self.has_left;
+        self.pace.is_due()
+            && (self.accepts_input() || is_completing)
+            && !self.is_disconnected
+            && self.children.fit_checkpoint()
     }
 
     /// Adds a new event and the machine's response to it.

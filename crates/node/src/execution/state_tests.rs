@@ -200,6 +200,20 @@ fn program_beyond_the_share_of_its_job_is_not_journaled_as_started() {
 }
 
 #[test]
+fn large_job_gets_a_checkpoint_when_it_completes_but_not_when_it_fails() {
+    let complete = Command::Complete { output: serde_json::Value::Null };
+    for (end, is_wanted) in [(complete, true), (Command::Fail { error: ErrorObject::overrun() }, false)] {
+        let mut state = state(1);
+        state.add_commands(vec![end]).unwrap();
+        assert!(!state.wants_checkpoint());
+        state.pace.add(30_000_000);
+        assert_eq!(state.wants_checkpoint(), is_wanted);
+        state.next(NOW).unwrap();
+        assert!(!state.wants_checkpoint(), "it has left the robot");
+    }
+}
+
+#[test]
 fn replay_leaves_only_unfinished_effects() {
     let mut state = state(2);
     state.add_commands(vec![start("a", OnLost::Retry), start("b", OnLost::Retry)]).unwrap();

@@ -355,7 +355,6 @@ impl Settings {
         let http = flags.http.clone().or(file.http).unwrap_or_else(|| format!("{default_host}:8000"));
         let site = flags.site.clone().or(file.site);
         let tags = if flags.tags.is_empty() { file.tags } else { flags.tags.clone() };
-        let slots = flags.slots.or(file.slots);
         let log_format = given(&flags.log_format).and_then(|word| parse_log_format(word, &mut problems));
         let settings = Self {
             dev: flags.dev,
@@ -385,7 +384,7 @@ impl Settings {
             alerts: file.alerts.clone(),
             viewer: file.viewer.clone(),
             tags,
-            slots: slots.unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),
+            slots: flags.slots.or(file.slots).unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },
             tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| platform::settings_dir().join(SECRETS_FOLDER)),
