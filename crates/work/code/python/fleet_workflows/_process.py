@@ -95,7 +95,7 @@ class _Process:
         self._messages = messages
         self._channel = Channel(b"\x1e")
         self._logs = [Log(self._channel, "stdout"), Log(self._channel, "stderr")]
-        self._root = self._working_directory = os.sep
+        self._root = self._first_directory = self._working_directory = os.sep
         self._workflows: dict[str, Workflow[Any]] = {}
         self._run: Run | None = None
         self._imported = Context()
@@ -123,6 +123,7 @@ class _Process:
         return {"type": "packed"} | pack(layout)
 
     def _load(self, message: Message) -> Message:
+        self._first_directory = os.getcwd()
         self._root = new_folder()
         files = message["files"]
         if any(map(_may_start_python, files.values())):
@@ -204,6 +205,7 @@ class _Process:
     def _start(self, message: Message) -> None:
         # A step of the previous job may have changed it.
         os.chdir(self._working_directory)
+        message["folder"] = message.get("folder") or self._first_directory
         host = Host(self._root, self._imported, self._exchange, warn, self._mentions_chance, self._send_progress)
         self._run = Run(self._workflows[message["workflow"]], message, host)
         if self._run._has_cleanup:

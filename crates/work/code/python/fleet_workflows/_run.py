@@ -411,7 +411,8 @@ class Run:
 
     def _attempt(self, message: Message) -> Message:
         name, secrets = message["name"], message.get("secrets") or {}
-        step = Step(name, message["key"], message["attempt"], self.start["id"], secrets, self._signals.get(name))
+        signal, folder = self._signals.get(name), self.start.get("folder")
+        step = Step(name, message["key"], message["attempt"], self.start["id"], secrets, signal, folder)
         step._send_progress = self._host.send_progress
         at = None
         try:

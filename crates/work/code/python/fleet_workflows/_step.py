@@ -1,13 +1,17 @@
 """What the function of a step knows about its own run."""
 
+import os
 import time
 from collections.abc import Callable
 from contextvars import ContextVar
 from copy import deepcopy
 from threading import Event
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._errors import Cancelled, UsageError
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 _T = TypeVar("_T")
 
@@ -32,7 +36,7 @@ class StopSignal(Event):
 
 
 class Step:
-    """One attempt of a step. A task that is called as a tool has only `name` and `idempotency_key`."""
+    """One attempt of a step. A task that is called as a tool has only `name`, `idempotency_key` and `folder`."""
 
     def __init__(
         self,
@@ -42,9 +46,11 @@ class Step:
         job_id: str | None = None,
         secrets: dict[str, Any] | None = None,
         signal: StopSignal | None = None,
+        folder: str | None = None,
     ) -> None:
         self.name = name
         self._signal = signal
+        self._folder = folder
         self._send_progress: Callable[[dict[str, Any]], None] | None = None
         self._progress_due = 0.0
         self._progress_message = ""
@@ -64,6 +70,14 @@ class Step:
     def job_id(self) -> str:
         """The id of the job."""
         return _given(self._job_id, "job_id")
+
+    @property
+    def folder(self) -> "Path":
+        """The folder of the job. Its files move to other robots, but its path may change, so return only names."""
+        # The import would slow down the start of every process.
+        from pathlib import Path
+
+        return Path(self._folder or os.getcwd())
 
     @property
     def cancelled(self) -> bool:

@@ -4,16 +4,20 @@ The workflow runs through the same code as on a robot. This module takes the rob
 in the order of the requests, and a sleep only when nothing else can end. It then replays the run from the results.
 """
 
+import atexit
 import inspect
 import io
 import json
 import os
+import shutil
+import tempfile
 from collections.abc import Callable, Mapping
 from contextlib import redirect_stderr, redirect_stdout
 from contextvars import copy_context
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from itertools import zip_longest
+from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, NoReturn
 
@@ -54,16 +58,19 @@ class Outcome:
     rejections: dict[str, str] = field(default_factory=dict)
     next_input: Any = None
     """The input of the new job, if the workflow continues as new. It then has no output."""
+    folder: Path = field(default_factory=Path, compare=False)
+    """The folder of the job, with the files that its steps have left."""
 
 
 class WorkflowFailed(Exception):
     """The workflow has failed. If it did not catch the error of a step, `step` is the name of that step."""
 
-    def __init__(self, error: Message, requests: dict[str, dict[str, Any]]) -> None:
+    def __init__(self, error: Message, requests: dict[str, dict[str, Any]], folder: Path) -> None:
         self.title: str = error["title"]
         self.detail: str = error["detail"]
         self.step: str | None = error.get("step")
         self.requests = requests
+        self.folder = folder
         super().__init__(f"{self.title}: {self.detail}")
 
 
@@ -77,6 +84,7 @@ def run(
     scheduled_at: datetime | None = None,
     site: str = "local",
     cancel_at: str | None = None,
+    folder: str | os.PathLike[str] | None = None,
 ) -> Outcome:
     """Runs `workflow`. `results` has a value or an exception for steps, by name. Functions without one really run.
 
@@ -84,12 +92,16 @@ def run(
 
     `cancel_at` cancels the job when it requests this step. After its cleanup, it fails with the title `Job cancelled`.
     If a site would end the job as `failed`, the title is `Cleanup not finished`.
+
+    `folder` is an existing folder for `step.folder`. The default is a new one, which is deleted when Python exits.
     """
     Program.main = workflow._function.file
     start: Message = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
     start["scheduledMs"] = None if scheduled_at is None else epoch_ms(scheduled_at, "scheduled_at")
     start |= {"site": site, "version": workflow.version}
     start["input"] = workflow._input(input, "the input")
+    folder = _temporary_folder() if folder is None else Path(os.path.abspath(folder))
+    start["folder"] = str(folder)
     declared = workflow._entry.get("secrets", [])
     robot = _Robot(workflow, start, results or {}, {k: v for k, v in (secrets or {}).items() if k in declared})
     end = robot.execute(cancel_at)
@@ -98,17 +110,23 @@ def run(
         raise AssertionError(f"`results` has `{unused[0]}`, but the workflow has no step of this name{failure}")
     _require_same_replay(workflow, start, robot, end)
     if problem := robot.cleanup_problem(end):
-        raise WorkflowFailed({"title": "Cleanup not finished", "detail": problem}, robot.requests)
+        raise WorkflowFailed({"title": "Cleanup not finished", "detail": problem}, robot.requests, folder)
     if "error" in end:
-        raise WorkflowFailed(robot.cause(end["error"]), robot.requests)
+        raise WorkflowFailed(robot.cause(end["error"]), robot.requests, folder)
     if robot._run.is_cancelled:
-        raise WorkflowFailed(JOB_CANCELLED, robot.requests)
+        raise WorkflowFailed(JOB_CANCELLED, robot.requests, folder)
 
     state = next(reversed(robot.noticed("state")), None)
     responses = {each["id"]: each["value"] for each in robot.noticed("response")}
     rejections = {each["id"]: each["message"] for each in robot.noticed("rejection")}
     output, next_input = (None, end["value"]) if robot._run.successor else (end["value"], None)
-    return Outcome(output, robot.requests, state, responses, rejections, next_input)
+    return Outcome(output, robot.requests, state, responses, rejections, next_input, folder)
+
+
+def _temporary_folder() -> Path:
+    folder = Path(tempfile.mkdtemp(prefix="fleet-job-")).resolve()
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return folder
 
 
 class _Stop(BaseException):

@@ -13,14 +13,16 @@ from pathlib import Path
 PROJECT = Path(__file__).resolve().parent.parent
 SDK = {file.relative_to(PROJECT).as_posix(): file.read_text() for file in PROJECT.glob("fleet_workflows/**/*.py")}
 HEADER = "from fleet_workflows import FinalError, StepError, task, workflow"
+# Mode bits bind root only without its capabilities.
+WITHOUT_CAPABILITIES = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []
 
 
 class Process:
     """A process as a robot starts it. `logs` has the log messages so far."""
 
-    def __init__(self, folder, python=sys.executable, **environment):
+    def __init__(self, folder, python=sys.executable, launcher=(), **environment):
         environment = {"PATH": os.environ["PATH"], "HOME": str(folder), "TMPDIR": str(folder)} | environment
-        command = [python, "-c", (PROJECT / "boot.py").read_text()]
+        command = [*launcher, python, "-c", (PROJECT / "boot.py").read_text()]
         self._stderr = tempfile.TemporaryFile()
         streams = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": self._stderr}
         self.child = subprocess.Popen(command, env=environment, cwd=folder, **streams)
@@ -55,11 +57,11 @@ class Process:
         self.send(type, **members)
         return self.receive()
 
-    def load(self, files, main="main.py", installs=True):
-        return self.ask("load", sdk=SDK, files=files, main=main, installs=installs)
+    def load(self, files, main="main.py", installs=True, **members):
+        return self.ask("load", sdk=SDK, files=files, main=main, installs=installs, **members)
 
-    def start(self, input=None, workflow="t/w"):
-        self.send("start", workflow=workflow, id="job-1", seed="seed", startedMs=1000, input=input)
+    def start(self, input=None, workflow="t/w", **members):
+        self.send("start", workflow=workflow, id="job-1", seed="seed", startedMs=1000, input=input, **members)
 
     def advance(self, *results):
         return self.ask("advance", results=[{"atMs": 2000} | result for result in results])

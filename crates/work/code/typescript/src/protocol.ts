@@ -73,6 +73,8 @@ export interface Start {
   site: string;
   version: string;
   input: unknown;
+  /** The absolute path of the job's folder. */
+  folder?: string | null;
 }
 
 /** One attempt of a step's function. */

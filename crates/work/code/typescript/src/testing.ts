@@ -3,8 +3,11 @@
 // can end. It then replays the run from the results.
 
 import { AssertionError } from 'node:assert';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { JOB_CANCELLED, type Problem, StepError } from './errors.ts';
+import { JOB_CANCELLED, type Problem, StepError, warn } from './errors.ts';
 import type { Failure, Notice, Outcome, Request, Result } from './protocol.ts';
 import { watchChance } from './runtime/determinism.ts';
 import { exceptionOf } from './runtime/exceptions.ts';
@@ -18,6 +21,9 @@ const ERRORS = 'https://serverlessworkflow.io/spec/1.0.0/errors/';
 const RUNTIME = { type: `${ERRORS}runtime`, status: 500 };
 /** The kinds of steps that need no given result, and take no time. */
 const SELF_ENDING = ['step', 'emit', 'detach'];
+
+/** Has the folders of all runs that were given none. */
+let temporaryParent: string | undefined;
 
 watchChance();
 
@@ -46,6 +52,8 @@ export interface RunSettings {
    * If a site would end the job as `failed`, the title is `Cleanup not finished`.
    */
   cancelAt?: string;
+  /** An existing folder for `step.folder`. The default is a new one, which is deleted when Node.js exits. */
+  folder?: string;
 }
 
 /** What the callers of a job would see. Members without a value are absent. */
@@ -67,13 +75,16 @@ export class WorkflowFailed extends Error {
   /** The step whose error the workflow did not catch. */
   readonly step: string | undefined;
   readonly requests: Requests;
+  /** The folder of the job, with the files that its steps have left. */
+  readonly folder: string;
 
-  constructor({ title, detail, step }: Failure, requests: Requests) {
+  constructor({ title, detail, step }: Failure, requests: Requests, folder: string) {
     super(`${title}: ${detail}`);
     this.title = title;
     this.detail = detail;
     this.step = step;
     this.requests = requests;
+    this.folder = folder;
   }
 }
 
@@ -81,8 +92,10 @@ export class WorkflowFailed extends Error {
 export async function run<I, O>(
   workflow: Workflow<I, O>,
   input: NoInfer<I> = {} as I,
-  { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z'), scheduledAt, site, cancelAt }: RunSettings = {},
-): Promise<{ output: Stored<O>; requests: Requests } & Seen> {
+  settings: RunSettings = {},
+): Promise<{ output: Stored<O>; requests: Requests; folder: string } & Seen> {
+  const { results = {}, secrets = {}, now = new Date('2030-01-01T00:00:00Z'), scheduledAt, site, cancelAt } = settings;
+  const folder = settings.folder === undefined ? temporaryFolder() : resolve(settings.folder);
   setRoot(process.cwd());
   // Node.js opens these streams at their first use, which would count as I/O of the workflow function.
   void [process.stdout, process.stderr];
@@ -91,7 +104,7 @@ export async function run<I, O>(
   const declared = (workflow.manifest as { secrets?: string[] }).secrets ?? [];
   const allowed = Object.fromEntries(Object.entries(secrets).filter(([name]) => declared.includes(name)));
   const problems: string[] = [];
-  const newExecution = (): Execution => new Execution(workflow, start, (problem) => problems.push(problem));
+  const newExecution = (): Execution => new Execution(workflow, { ...start, folder }, (problem) => problems.push(problem));
   const execution = newExecution();
   if (cancelAt !== undefined) execution.requireCleanup('cancelAt');
   const robot = new Robot(execution, results, allowed);
@@ -108,13 +121,28 @@ export async function run<I, O>(
   await requireSameReplay(newExecution(), robot, end);
   const requests = Object.fromEntries(robot.requests);
   const detail = robot.cleanupProblem(end);
-  if (detail) throw new WorkflowFailed({ title: 'Cleanup not finished', detail }, requests);
-  if ('value' in end && execution.isJobCancelled) throw new WorkflowFailed(JOB_CANCELLED, requests);
+  if (detail) throw new WorkflowFailed({ title: 'Cleanup not finished', detail }, requests, folder);
+  if ('value' in end && execution.isJobCancelled) throw new WorkflowFailed(JOB_CANCELLED, requests, folder);
   if ('value' in end) {
-    const ran = { output: end.value as Stored<O>, requests, ...robot.seen };
+    const ran = { output: end.value as Stored<O>, requests, folder, ...robot.seen };
     return execution.successor ? { ...ran, output: null as Stored<O>, nextInput: end.value } : ran;
   }
-  throw new WorkflowFailed(robot.cause(end.error), requests);
+  throw new WorkflowFailed(robot.cause(end.error), requests, folder);
+}
+
+function temporaryFolder(): string {
+  if (temporaryParent === undefined) {
+    const parent = (temporaryParent = realpathSync(mkdtempSync(join(tmpdir(), 'fleet-jobs-'))));
+    process.on('exit', () => {
+      try {
+        rmSync(parent, { recursive: true, force: true });
+      } catch (error) {
+        // A step may have left a read-only folder or an open file, which must not fail the tests.
+        warn(`cannot remove the folders of the jobs in ${parent}: ${String(error)}`);
+      }
+    });
+  }
+  return mkdtempSync(join(temporaryParent, 'job-'));
 }
 
 class Robot {

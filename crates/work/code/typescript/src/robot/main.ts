@@ -33,6 +33,7 @@ class Session {
     () => this.#isStale(),
   );
   #workflows: AnyWorkflow[] = [];
+  #firstDirectory = '/';
   #workingDirectory = '/';
   #mentionsBranches = true;
   #hasStartedPrograms = (): boolean => false;
@@ -56,6 +57,7 @@ class Session {
 
   async #prepare(first: First, strip: Strip): Promise<object> {
     if (first.type === 'pack') return { type: 'packed', ...(await import('./pack.ts')).pack(first.path, strip) };
+    this.#firstDirectory = process.cwd();
     this.#workflows = await load(first, strip);
     this.#workingDirectory = process.cwd();
     this.#mentionsBranches = mentionsBranches(Object.values(first.files));
@@ -73,7 +75,7 @@ class Session {
       if (workflow === undefined) throw new Error(`the program has no workflow \`${message.workflow}\``);
       // A step of the previous job may have changed it.
       if (this.#execution) process.chdir(this.#workingDirectory);
-      this.#execution = new Execution(workflow, message, warn);
+      this.#execution = new Execution(workflow, { ...message, folder: message.folder ?? this.#firstDirectory }, warn);
       this.#execution.branches.moments.isWatching = this.#mentionsBranches || this.#execution.hasCleanup;
     } else if (message.type === 'advance' && this.#execution) {
       const turn = await this.#execution.advance(message.results);

@@ -18,12 +18,12 @@ export type StepFunction<I, O> = (step: Step, input: I) => O | Promise<O>;
 const UNFINISHED_MS_MAX = 10_000;
 const PROGRESS_EVERY_MS = 100;
 
-type Facts = Partial<Attempt & { jobId: string; signal: AbortSignal }>;
+type Facts = Partial<Attempt & { jobId: string; folder: string | null; signal: AbortSignal }>;
 
 /** The name and keys of each secret that a step of this process has read. A variable may keep it for any later step. */
 const secretsRead = new Map<string, [string, ...string[]]>();
 
-/** One attempt of a step. A task that is called as a tool has only `name` and `idempotencyKey`. */
+/** One attempt of a step. A task that is called as a tool has only `name`, `idempotencyKey` and `folder`. */
 export class Step {
   /** The name of the step. */
   readonly name: string;
@@ -51,6 +51,11 @@ export class Step {
   /** The id of the job. */
   get jobId(): string {
     return this.#facts.jobId ?? unavailable('jobId');
+  }
+
+  /** The folder of the job. Its files move to other robots, but its path may change, so return only names. */
+  get folder(): string {
+    return this.#facts.folder ?? process.cwd();
   }
 
   /** Aborts when the function should stop. If its work is incomplete, it must throw an error and not return. */
@@ -126,7 +131,8 @@ export async function runAttempt(
   const work = new Work(stopper?.signal, new Callbacks(owner, request));
   const startedMs = performance.now();
   const call = async (): Promise<Outcome> => {
-    const step = new Step(name, { ...attempt, jobId: owner.start.id, signal: stopper?.signal });
+    const { id: jobId, folder } = owner.start;
+    const step = new Step(name, { ...attempt, jobId, folder, signal: stopper?.signal });
     const returned = await body(step, structuredClone(input) as never);
     const value = storedResult(returned, `step \`${name}\``);
     await finishWork(work, request, patienceMs(request, startedMs), false);

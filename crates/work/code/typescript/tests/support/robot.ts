@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -15,7 +15,16 @@ const read = (path: string): string => readFileSync(join(PACKAGE, path), 'utf8')
 const names = globSync('**/*.ts', { cwd: join(PACKAGE, 'src') });
 const sdk = Object.fromEntries(names.map((name) => [name, read(`src/${name}`)]));
 const scratch = mkdtempSync(join(tmpdir(), 'fleet-typescript-'));
-process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
+process.on('exit', () => {
+  // A walled process leaves its read-only project behind.
+  for (const name of globSync('*/fleet-code-*/**', { cwd: scratch, withFileTypes: true })) {
+    if (name.isDirectory()) chmodSync(join(name.parentPath, name.name), 0o700);
+  }
+  rmSync(scratch, { recursive: true, force: true });
+});
+
+/** Mode bits bind root only without its capabilities. */
+export const WITHOUT_CAPABILITIES = process.geteuid?.() === 0 ? 'setpriv --bounding-set=-all --inh-caps=-all' : '';
 
 /** The members of all messages from the process. */
 export interface Reply {
@@ -34,6 +43,12 @@ export interface Reply {
   text: string;
 }
 
+interface LoadSettings {
+  main?: string;
+  installs?: boolean;
+  isWalled?: boolean;
+}
+
 /** A new folder with `files`. */
 export function folderWith(files: Record<string, string | Buffer>): string {
   const folder = mkdtempSync(join(scratch, 'a b-'));
@@ -49,11 +64,12 @@ export class Process {
   readonly #child;
   readonly #lines;
 
-  constructor(test: TestContext, { home = scratch, cwd = scratch, before = '' } = {}) {
+  constructor(test: TestContext, { home = scratch, cwd = scratch, before = '', launcher = '', variables = {} } = {}) {
     // Node.js connects its children with sockets, but robots use pipes.
-    const script = '{ cat | "$0" -e "$1" 2>&1 >&3 | cat >&2; } 3>&1 | cat';
+    const script = `{ cat | ${launcher} "$0" -e "$1" 2>&1 >&3 | cat >&2; } 3>&1 | cat`;
     const command = ['-c', script, process.execPath, before + read('boot.cjs')];
-    this.#child = spawn('sh', command, { cwd, env: { PATH: process.env.PATH, HOME: home, TMPDIR: folderWith({}) } });
+    const env = { PATH: process.env.PATH, HOME: home, TMPDIR: folderWith({}), ...variables };
+    this.#child = spawn('sh', command, { cwd, env });
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
     const exited = once(this.#child, 'exit');
     test.after(() => (this.#child.stdin.end(), exited));
@@ -89,13 +105,17 @@ export class Process {
     return this.ask({ type: 'pack', sdk, path });
   }
 
-  load(files: Files, { main = 'main.ts', installs = true } = {}): Promise<Reply> {
-    return this.ask({ type: 'load', sdk, files, main, installs });
+  load(files: Files, { main = 'main.ts', installs = true, ...members }: LoadSettings = {}): Promise<Reply> {
+    return this.ask({ type: 'load', sdk, files, main, installs, ...members });
+  }
+
+  install(files: Files): Promise<Reply> {
+    return this.ask({ type: 'install', sdk, files, main: 'main.ts' });
   }
 
   /** Starts a job of the workflow `t/name`, and returns its first turn. */
-  start(name: string, results: Result[] = []): Promise<Reply> {
-    this.send({ type: 'start', workflow: `t/${name}`, id: 'job', seed: 'seed', startedMs: 0, input: {} });
+  start(name: string, results: Result[] = [], members = {}): Promise<Reply> {
+    this.send({ type: 'start', workflow: `t/${name}`, id: 'job', seed: 'seed', startedMs: 0, input: {}, ...members });
     return this.advance(...results);
   }
 
