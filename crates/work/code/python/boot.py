@@ -21,11 +21,16 @@ CACHED_SECONDS_MAX = 30 * 24 * 3600
 
 
 def cache_folder() -> "str | None":
-    """The folder for compiled modules, if the user has a home folder of their own and others cannot write to it."""
-    home = os.path.expanduser("~")
+    """The folder for compiled modules, if the user owns the home of caches and others cannot write to it."""
+    home = caches = os.environ.get("XDG_CACHE_HOME", "")
     with suppress(OSError):
+        if os.path.isabs(caches):
+            os.makedirs(caches, 0o700, exist_ok=True)
+        else:
+            home = os.path.expanduser("~")
+            caches = os.path.join(home, ".cache")
         if os.path.isabs(home) and is_own(home, 0o002):
-            folder = os.path.join(home, ".cache", "fleet-workflows", "compiled")
+            folder = os.path.join(caches, "fleet-workflows", "compiled")
             os.makedirs(folder, 0o700, exist_ok=True)
             return folder if is_own(folder, 0o022) else None
     return None

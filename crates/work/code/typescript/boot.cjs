@@ -36,6 +36,13 @@ function tryCache(access) {
   }
 }
 
+/** The folder of all caches, by the same rule as in `src/robot/libraries.ts`. */
+function cacheFolder() {
+  const { HOME, XDG_CACHE_HOME = '' } = process.env;
+  if (process.getBuiltinModule('node:path').isAbsolute(XDG_CACHE_HOME)) return `${XDG_CACHE_HOME}/fleet-workflows`;
+  return HOME ? `${HOME}/.cache/fleet-workflows` : undefined;
+}
+
 /**
  * Removes old entries, once per process. One that is still in use is made again, so a read need not record its time.
  * @param {string} folder
@@ -58,9 +65,10 @@ function cleanCache(folder) {
  * @param {string} sourceUrl names the file in a syntax error
  */
 function strip(source, sourceUrl) {
-  const folder = `${process.env.HOME}/.cache/fleet-workflows/stripped`;
+  const cache = cacheFolder();
+  const folder = `${cache}/stripped`;
   const path = `${folder}/${crypto.hash('sha256', process.version + source)}`;
-  const isCached = Boolean(process.env.HOME);
+  const isCached = cache !== undefined;
   const cached = (isCached && tryCache(() => fs.readFileSync(path, 'utf8'))) || '';
   if (cached.endsWith('\n// end')) return cached;
   const emitWarning = process.emitWarning;

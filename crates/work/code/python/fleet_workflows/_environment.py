@@ -13,7 +13,7 @@ from ._errors import warn
 from ._places import caller_outside, is_own, place
 from ._step import current_step
 
-_PASSED = ("PATH", "HOME", "LANG", "TMPDIR", "PYTHONPATH")
+_PASSED = ("PATH", "HOME", "LANG", "TMPDIR", "XDG_CACHE_HOME", "PYTHONPATH")
 
 
 @contextmanager

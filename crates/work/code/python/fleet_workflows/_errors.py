@@ -24,6 +24,10 @@ def warn(problem: str) -> None:
     print(f"warning: {problem}", file=sys.stderr)
 
 
+class LibrariesMissing(Exception):
+    """The cache lacks the program's libraries, and this process must leave them to an installer."""
+
+
 class FinalError(Exception):
     """A failure that no retry can avoid. Raise it, or a subclass, to stop the retries."""
 

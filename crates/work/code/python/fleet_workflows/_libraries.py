@@ -11,7 +11,7 @@ import os
 import sys
 
 from ._cleanup import LISTING, delete_unused, note_use
-from ._errors import UsageError
+from ._errors import LibrariesMissing, UsageError
 from ._manifest import Manifest
 from ._metadata import satisfies
 
@@ -20,7 +20,7 @@ class InstallationError(Exception):
     """The libraries could not be installed. Another attempt or another robot may succeed."""
 
 
-def provide(manifest: Manifest, main: str, installs: bool, is_project: bool) -> list[str]:
+def provide(manifest: Manifest, main: str, installs: bool, is_project: bool, is_walled: bool) -> list[str]:
     """Checks the version of Python, and returns the folder with the libraries, if the program needs any."""
     if manifest.requires_python and not satisfies(sys.version_info[:3], manifest.requires_python):
         program = "python" if sys.platform == "win32" else "python3"
@@ -40,21 +40,31 @@ def provide(manifest: Manifest, main: str, installs: bool, is_project: bool) -> 
     identity = repr([sys.version, sys.implementation.cache_tag, machine, is_locked, lines])
     if is_project:
         identity += "project"
-    cache = os.path.join(os.path.expanduser("~"), ".cache", "fleet-workflows")
+    cache = _cache_folder()
     folder = os.path.join(cache, hashlib.sha256(identity.encode()).hexdigest()[:32])
     try:
         os.makedirs(cache, exist_ok=True)
         if is_project:
             note_use(folder)
-        if not os.path.isdir(folder):
+        if not is_walled and not os.path.isdir(folder):
             _install_once(folder, lines, is_locked)
             # A robot that cannot install could not get the others back either.
             delete_unused(cache)
     except OSError as error:
         # A cache that is read-only can still be used.
-        if not os.path.isdir(folder):
+        if not is_walled and not os.path.isdir(folder):
             raise InstallationError(f"cannot install the libraries in {cache}: {error}") from None
+    if is_walled and not os.path.isdir(folder):
+        raise LibrariesMissing
     return [folder]
+
+
+def _cache_folder() -> str:
+    """`boot.py` has the same rule. The XDG specification says to ignore a relative path."""
+    caches = os.environ.get("XDG_CACHE_HOME", "")
+    if not os.path.isabs(caches):
+        caches = os.path.join(os.path.expanduser("~"), ".cache")
+    return os.path.join(caches, "fleet-workflows")
 
 
 def _install_once(folder: str, lines: list[str], is_locked: bool) -> None:

@@ -28,7 +28,12 @@ def _temporary_folder() -> str:
     return os.environ.get("TMPDIR") or "/tmp"
 
 
-def load(root: str, files: dict[str, str], main: str, installs: bool) -> list[Workflow[Any]]:
+def install(files: dict[str, str], main: str) -> None:
+    """Puts the program's libraries into the cache. It writes and imports none of the program's files."""
+    _provide(files, main, installs=True, is_walled=False)
+
+
+def load(root: str, files: dict[str, str], main: str, installs: bool, is_walled: bool) -> list[Workflow[Any]]:
     """Returns the workflows that `main` defines. If it defines none, returns those that it imports."""
     if sys.platform == "win32":
         from ._windows import check_names
@@ -37,23 +42,18 @@ def load(root: str, files: dict[str, str], main: str, installs: bool) -> list[Wo
     for path, text in files.items():
         _write(root, path, text)
     is_project = Program.is_project = MANIFEST in files
-    modules = []
-    libraries = []
-    if is_project or "# /// script" in files[main]:
-        from ._libraries import provide
-        from ._manifest import manifest_of
-
-        manifest = manifest_of(files, main, installs)
-        modules = [os.path.normpath(root + path) for path in manifest.import_paths]
-        libraries = provide(manifest, main, installs, is_project)
+    import_paths, libraries = _provide(files, main, installs, is_walled)
 
     # The files that Fleet adds are in the root.
-    modules = list(dict.fromkeys([*modules, os.path.normpath(root)]))
+    modules = list(dict.fromkeys(os.path.normpath(root + path) for path in [*import_paths, ""]))
     _extend_path(modules, libraries)
     if libraries or is_project:
         from ._children import share
 
         share(root, modules, libraries, is_project)
+    if is_walled:
+        _make_read_only(root)
+        os.chdir(root)
 
     folder, name = os.path.split(os.path.normpath(root + main))
     if not is_project:
@@ -73,6 +73,28 @@ def load(root: str, files: dict[str, str], main: str, installs: bool) -> list[Wo
         if names.count(name) > 1:
             raise UsageError(f"{main} defines the workflow `{name}` twice; rename one of them")
     return offered
+
+
+def _provide(files: dict[str, str], main: str, installs: bool, is_walled: bool) -> tuple[list[str], list[str]]:
+    """The program's import paths, and the folders with its libraries."""
+    is_project = MANIFEST in files
+    if not is_project and "# /// script" not in files[main]:
+        return [], []
+
+    from ._libraries import provide
+    from ._manifest import manifest_of
+
+    manifest = manifest_of(files, main, installs)
+    return manifest.import_paths, provide(manifest, main, installs, is_project, is_walled)
+
+
+def _make_read_only(root: str) -> None:
+    """Windows ignores the mode of a folder, and could not delete a read-only file."""
+    if sys.platform != "win32":
+        for folder, _, names in os.walk(root):
+            for path in [folder, *(os.path.join(folder, name) for name in names)]:
+                if not os.path.islink(path):
+                    os.chmod(path, os.stat(path).st_mode & 0o555)
 
 
 def _write(root: str, path: str, text: str) -> None:

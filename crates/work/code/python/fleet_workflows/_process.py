@@ -16,10 +16,10 @@ from typing import IO, Any, NoReturn
 from ._channel import Channel, Log
 from ._definitions import Workflow
 from ._determinism import mentions_chance
-from ._errors import warn
+from ._errors import LibrariesMissing, warn
 from ._files import finish_files, watch_files
 from ._job import Job
-from ._load import load, new_folder
+from ._load import install, load, new_folder
 from ._run import Host, Message, Run
 from ._threads import deferred_call, late_timers, occupied_threads, other_threads, own_work
 
@@ -104,9 +104,11 @@ class _Process:
         self._has_started_programs: Callable[[], bool] = lambda: False
 
     def prepare(self, message: Message) -> None:
-        """Answers `pack` or `load`."""
+        """Answers `pack`, `install` or `load`."""
         try:
-            answer = self._pack(message) if message["type"] == "pack" else self._load(message)
+            answer = {"pack": self._pack, "install": self._install, "load": self._load}[message["type"]](message)
+        except LibrariesMissing:
+            answer = {"type": "needsLibraries"}
         except BaseException as error:
             from ._reports import report
 
@@ -122,6 +124,12 @@ class _Process:
         self._root = os.path.join(layout.root, "")
         return {"type": "packed"} | pack(layout)
 
+    def _install(self, message: Message) -> Message:
+        # A report removes the root from all paths, and this program has no folder.
+        self._root = "<program>/"
+        install(message["files"], message["main"])
+        return {"type": "installed"}
+
     def _load(self, message: Message) -> Message:
         self._first_directory = os.getcwd()
         self._root = new_folder()
@@ -130,7 +138,7 @@ class _Process:
             # A new interpreter may import the program again, and so must find this package beside it.
             files = files | message["sdk"]
         watch_files()
-        offered = load(self._root, files, message["main"], message["installs"])
+        offered = load(self._root, files, message["main"], message["installs"], message.get("isWalled", False))
         self._working_directory = os.getcwd()
         self._imported = copy_context()
         self._threads_of_import = occupied_threads()

@@ -104,7 +104,8 @@ export async function run<I, O>(
   const declared = (workflow.manifest as { secrets?: string[] }).secrets ?? [];
   const allowed = Object.fromEntries(Object.entries(secrets).filter(([name]) => declared.includes(name)));
   const problems: string[] = [];
-  const newExecution = (): Execution => new Execution(workflow, { ...start, folder }, (problem) => problems.push(problem));
+  const newExecution = (): Execution =>
+    new Execution(workflow, { ...start, folder }, (problem) => problems.push(problem));
   const execution = newExecution();
   if (cancelAt !== undefined) execution.requireCleanup('cancelAt');
   const robot = new Robot(execution, results, allowed);

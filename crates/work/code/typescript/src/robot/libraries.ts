@@ -5,7 +5,7 @@
 // jump of the clock or a long pause is one day. Each such day has a file in `days`, as in the package for Python.
 
 import { hash } from 'node:crypto';
-import { dirname, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import { warn } from '../errors.ts';
 import type { Files } from '../protocol.ts';
 
@@ -19,23 +19,30 @@ const UNUSED_DAYS_MAX = 30;
 /** The libraries could not be installed. Another attempt may succeed. */
 class InstallError extends Error {}
 
-/** The `node_modules` of a program: that of the cache if it `installs`, or else that of its image. */
-export function libraryFolder(files: Files, installs: boolean, isProject: boolean): string | undefined {
-  if (!installs) return nearestLibraries(process.cwd());
-  if (!process.env.HOME) throw new InstallError('cannot install the libraries: HOME is not set');
+/** The `node_modules` of a program in the cache. A walled process gets none if an installer must run first. */
+export function cachedLibraries(files: Files, isProject: boolean, isWalled: boolean): string | undefined {
   const identity = [process.version, process.platform, process.arch, ...INPUTS.map((name) => files[name])];
   if (isProject) identity.push('project');
-  const folder = join(process.env.HOME, '.cache', 'fleet-workflows', hash('sha256', JSON.stringify(identity)));
+  const folder = join(cacheFolder(), hash('sha256', JSON.stringify(identity)));
   if (isProject) {
     markUsed(folder);
     setInterval(() => markUsed(folder), DAY_MS).unref();
   }
 
   if (!fs.existsSync(folder)) {
+    if (isWalled) return undefined;
     install(files, folder);
     removeUnused(dirname(folder));
   }
   return join(folder, 'node_modules');
+}
+
+/** `boot.cjs` has the same rule. The XDG specification says to ignore a relative path. */
+function cacheFolder(): string {
+  const { HOME, XDG_CACHE_HOME = '' } = process.env;
+  if (isAbsolute(XDG_CACHE_HOME)) return join(XDG_CACHE_HOME, 'fleet-workflows');
+  if (!HOME) throw new InstallError('cannot install the libraries: HOME is not set');
+  return join(HOME, '.cache', 'fleet-workflows');
 }
 
 function countDays(cache: string): number {
@@ -65,7 +72,8 @@ export function link(libraries: string, path: string): void {
   }
 }
 
-function nearestLibraries(folder: string): string | undefined {
+/** The `node_modules` of an image, in or above `folder`. */
+export function nearestLibraries(folder: string): string | undefined {
   const candidate = join(folder, 'node_modules');
   if (fs.existsSync(candidate)) return candidate;
   return dirname(folder) === folder ? undefined : nearestLibraries(dirname(folder));

@@ -28,10 +28,12 @@ const CLIENT_NAMES = /\b(Client|FleetError|ItemsRefused|JobError|WaitTimeout)\b/
 /** Replaces the types in `source` with spaces. Syntax errors name the file `path`. */
 export type Strip = (source: string, path: string) => string;
 
-interface Program {
+/** The members of the message `load`. */
+export interface Program {
   files: Files;
   main: string;
   installs: boolean;
+  isWalled?: boolean;
 }
 
 /** The JavaScript of a module. */
@@ -45,14 +47,29 @@ export function compile(path: string, source: string, strip: Strip): string {
   }
 }
 
-/** Imports the program, and returns the workflows that its main file defines or exports. */
-export async function load({ files, main, installs }: Program, strip: Strip): Promise<AnyWorkflow[]> {
+/** Puts the program's libraries into the cache. It writes and imports none of the program's modules. */
+export async function install(files: Files): Promise<void> {
+  if (!('package-lock.json' in files)) return;
+  const { cachedLibraries } = await import('./libraries.ts');
+  cachedLibraries(files, PROJECT_MARK in files, false);
+}
+
+/**
+ * Imports the program, and returns the workflows that its main file defines or exports. Returns nothing if an installer
+ * must run first.
+ */
+export async function load(program: Program, strip: Strip): Promise<AnyWorkflow[] | undefined> {
+  const { files, main, installs, isWalled = false } = program;
   if (process.platform === 'win32') (await import('./windows.ts')).checkNames(Object.keys(files));
-  const folder = writeFiles(files);
+  const folder = writeFiles(files, isWalled);
   setRoot(folder);
   if (!installs || 'package-lock.json' in files) {
-    const { libraryFolder, link } = await import('./libraries.ts');
-    const libraries = libraryFolder(files, installs, PROJECT_MARK in files);
+    const { cachedLibraries, link, nearestLibraries } = await import('./libraries.ts');
+    const libraries = installs
+      ? cachedLibraries(files, PROJECT_MARK in files, isWalled)
+      : nearestLibraries(process.cwd());
+    if (libraries === undefined && installs) return undefined;
+
     if (libraries !== undefined) link(libraries, join(folder, 'node_modules'));
     // Child processes find the commands of the libraries. Only in a project do they hide those of the machine.
     if (libraries !== undefined && installs) {
@@ -60,6 +77,12 @@ export async function load({ files, main, installs }: Program, strip: Strip): Pr
       process.env.PATH = (PROJECT_MARK in files ? folders.reverse() : folders).join(delimiter);
     }
   }
+  if (isWalled) {
+    // Windows ignores the mode of a folder, and could not delete a read-only file.
+    if (process.platform !== 'win32') makeReadOnly(folder);
+    process.chdir(folder);
+  }
+
   serveModules(folder, files, strip);
   const exported = await import(pathToFileURL(join(folder, main)).href).then(Object.values, async (error: unknown) => {
     throw (await import('./diagnosis.ts')).locateImportError(error, files, strip);
@@ -71,11 +94,12 @@ export async function load({ files, main, installs }: Program, strip: Strip): Pr
   );
 }
 
-function writeFiles(files: Files): string {
+function writeFiles(files: Files, isWalled: boolean): string {
   const parent =
     process.platform === 'win32' ? process.getBuiltinModule('node:os').tmpdir() : process.env.TMPDIR || '/tmp';
   const folder = fs.realpathSync(fs.mkdtempSync(join(parent, 'fleet-code-')));
-  process.on('exit', () => fs.rmSync(folder, { recursive: true, force: true }));
+  // The folder of a walled process becomes read-only, and its robot removes it.
+  if (!isWalled) process.on('exit', () => fs.rmSync(folder, { recursive: true, force: true }));
   for (const [path, text] of Object.entries(files)) {
     const target = join(folder, path);
     if (!target.startsWith(folder + sep)) throw new UsageError(`the file \`${path}\` is outside the program's folder`);
@@ -83,6 +107,14 @@ function writeFiles(files: Files): string {
     fs.writeFileSync(target, text);
   }
   return folder;
+}
+
+/** Skips links, because that of the libraries leads into the cache. */
+function makeReadOnly(path: string): void {
+  const status = fs.lstatSync(path);
+  if (status.isSymbolicLink()) return;
+  if (status.isDirectory()) for (const name of fs.readdirSync(path)) makeReadOnly(join(path, name));
+  fs.chmodSync(path, status.mode & 0o555);
 }
 
 function serveModules(folder: string, files: Files, strip: Strip): void {

@@ -14,10 +14,10 @@ import type { AnyWorkflow } from '../workflow.ts';
 import { mayHaveChildren, watchPrograms } from './children.ts';
 import { exit, exitAfterHooks } from './exit.ts';
 import { flushingFiles, watchFiles } from './files.ts';
-import { load, type Strip } from './load.ts';
+import { install, load, type Program, type Strip } from './load.ts';
 import { Output } from './output.ts';
 
-type First = { type: 'pack'; path: string } | { type: 'load'; files: Files; main: string; installs: boolean };
+type First = { type: 'pack'; path: string } | { type: 'install'; files: Files } | ({ type: 'load' } & Program);
 
 type Message =
   | ({ type: 'start'; workflow: string } & Start)
@@ -57,8 +57,15 @@ class Session {
 
   async #prepare(first: First, strip: Strip): Promise<object> {
     if (first.type === 'pack') return { type: 'packed', ...(await import('./pack.ts')).pack(first.path, strip) };
+    if (first.type === 'install') {
+      await install(first.files);
+      return { type: 'installed' };
+    }
+
     this.#firstDirectory = process.cwd();
-    this.#workflows = await load(first, strip);
+    const workflows = await load(first, strip);
+    if (workflows === undefined) return { type: 'needsLibraries' };
+    this.#workflows = workflows;
     this.#workingDirectory = process.cwd();
     this.#mentionsBranches = mentionsBranches(Object.values(first.files));
     this.#hasStartedPrograms = watchPrograms();
