@@ -77,7 +77,8 @@ export class Process {
 
   /** The first line on standard error. */
   async errorLine(): Promise<string> {
-    return (await once(createInterface({ input: this.#child.stderr }), 'line'))[0];
+    for await (const line of createInterface({ input: this.#child.stderr })) return line;
+    throw new Error('the process has ended without a line on standard error');
   }
 
   closeInput(): void {
