@@ -150,24 +150,27 @@ robot:
     http: ["*"]
     # Allow `run: shell`, and workflows that are written in Python or TypeScript.
     shell: false
-    # Languages for `run: script`: `python`, `js`. Scripts may come from any `file:` address that the user of jobs can read.
+    # Languages for `run: script`: `python`, `js`. Scripts may come from any `file:` address that the job can read.
     script: []
-    # Allow `run: container` with `docker` or `podman`. Such jobs can read and change this machine with the
-    # permissions of the container engine.
+    # Allow `run: container` with `docker` or `podman`. A container may mount its job's folder and those in
+    # `robot.folders`.
     container: false
-    # Names of secrets that jobs may use, or `*` for all. With `shell` or `script` this is no protection unless `robot.user`
-    # is set: programs run as the user of fleetd and can read all its files. `fleetctl config reload` applies a change.
+    # Names of secrets that jobs may use, or `*` for all. `fleetctl config reload` applies a change.
     secrets: []
     # Standard tool servers that jobs may use: `browser`, `desktop`, `email`, `files`, `ftp`, `ocr`, `pdf`, `sftp`, `sheet`, `sql`,
-    # `word`, `xml`, or `*` for all. All but `files` need the program `fleet-tools`. Tools reach every host and use the files of the
-    # user of jobs, except the data and secrets directories, and `desktop` starts any program. Allow them only where you would allow
-    # `shell`. Each one that works here becomes the tag `tool:NAME`.
+    # `word`, `xml`, or `*` for all. All but `files` need the program `fleet-tools`. Tools reach every host, and `desktop` controls
+    # all programs on the display. Each one that works here becomes the tag `tool:NAME`.
     tools: []
   # Other MCP servers that jobs may use by name, each with its program and arguments: `{git: [uvx, mcp-server-git]}`.
   tools: {}
   # Directory with one file per secret. For a missing file, the variable FLEET_SECRET_NAME is used.
   secrets-dir: /etc/fleet/secrets
-  # The user that runs the processes and tools of jobs, so that they cannot read the files of the node: a name, or the numbers
+  # With `off`, the programs and tools of jobs have all rights of their user; see docs/operations/sandbox.md.
+  sandbox: "on"
+  # The folders that jobs may use besides their own: `{inbox: {path: /srv/inbox, write: true, namespaces: [shop]}}`. Without
+  # `write`, a folder is read-only. Without `namespaces`, it is for the workflows that belong to no team.
+  folders: {}
+  # Another user for the processes and tools of jobs, in addition to the sandbox or in its place: a name, or the numbers
   # `USER:GROUP`. It needs the setup in docs/operations/job-user.md. Default: the user of fleetd.
   user: null
   # The most that each shell command, script and container of a job may use, with its children. Processes need a control group

@@ -3,6 +3,7 @@
 mod containers;
 mod dovecot;
 mod examples;
+mod folders;
 mod imports;
 mod job_user;
 mod loopback;
@@ -10,6 +11,7 @@ mod mail_trigger;
 mod masking;
 mod own_files;
 mod recorder;
+mod sandbox;
 mod scanned_invoice;
 mod secured;
 mod servers;

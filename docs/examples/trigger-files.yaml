@@ -1,4 +1,4 @@
-# Runs for each new file in a directory of a robot.
+# Runs for each new file in a directory of a robot, which must be in its `robot.folders`.
 #   fleetctl trigger create inbox --files /data/in --pattern '*.csv' --workflow docs/examples/trigger-files.yaml
 document:
   dsl: 1.0.3

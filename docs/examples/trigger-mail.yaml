@@ -1,4 +1,4 @@
-# Runs for each new mail, and saves its attachments on the robot.
+# Runs for each new mail, and saves its attachments in /srv/mail, which must be in `robot.folders`.
 #   fleetctl secret set mailbox --from-file mailbox.json
 #   fleetctl trigger create invoices --mail mailbox --workflow docs/examples/trigger-mail.yaml
 document:

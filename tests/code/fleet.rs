@@ -42,7 +42,11 @@ impl CodeFleet {
         let root = cluster.root().to_owned();
         copy_sources(&in_checkout(WORKFLOWS), &root.join("source"));
         let ledger = install_tasks(language, &root.join("tasks"));
-        let config = cluster.write_config(&json!({"robot": {"allow": allow, "tools": {"ledger": ledger}}}).to_string());
+        fs::create_dir(root.join("holds")).expect("the directory is writable");
+        let folders =
+            json!({"holds": {"path": root.join("holds"), "write": true}, "tasks": {"path": root.join("tasks")}});
+        let config = json!({"robot": {"allow": allow, "tools": {"ledger": ledger}, "folders": folders}});
+        let config = cluster.write_config(&config.to_string());
         for node in 0..count {
             let home = root.join(format!("home-{node}"));
             fs::create_dir(&home).expect("the directory is writable");

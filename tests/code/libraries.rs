@@ -83,7 +83,9 @@ async fn libraries_are_installed_once_per_robot(language: Language) {
 
     // Neither an idle process nor the installer's own cache may hide a second installation.
     fleet.cluster.nodes[0].kill();
-    for cache in [".npm", ".cache/pip"].map(|cache| fleet.cluster.root().join("home-0").join(cache)) {
+    let of_namespace = fleet.cluster.nodes[0].data_dir.join("jobs/test-jobs.cache");
+    assert!(of_namespace.join("fleet-workflows").is_dir(), "each namespace has its own libraries");
+    for cache in ["npm", "pip"].map(|cache| of_namespace.join(cache)) {
         if cache.exists() {
             fs::remove_dir_all(cache).expect("the cache is ours");
         }

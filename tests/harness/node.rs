@@ -138,8 +138,10 @@ impl TestNode {
         if !self.extra_arguments.iter().any(|argument| argument == "--config") {
             command.args(self.config());
         }
+        // A development fleet gives its jobs the folder in which it was started, and the tests keep their files there.
         command
             .args(&self.extra_arguments)
+            .current_dir(std::env::temp_dir())
             .env_clear()
             .env("PATH", std::env::var_os("PATH").unwrap_or_default())
             .env("FLEET_LOG_LEVEL", std::env::var("FLEET_LOG_LEVEL").unwrap_or_else(|_| "info".to_owned()))

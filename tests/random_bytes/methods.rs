@@ -371,10 +371,14 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             let parts = br#"{"position":1,"startedMs":1,"path":"/a","stream":"stdout","text":"x"}"#.to_vec();
             peer::KeepOutputRequest { job: id(), parts }.encode_to_vec()
         }
-        Method::PeerKeepFile => {
-            peer::FilePart { job: id(), sha256: vec![7; 32], keep_ms: Some(7), content: payload(random) }
-                .encode_to_vec()
+        Method::PeerKeepFile => peer::FilePart {
+            obsolete: Vec::new(),
+            job: id(),
+            sha256: vec![7; 32],
+            keep_ms: Some(7),
+            content: payload(random),
         }
+        .encode_to_vec(),
         Method::PeerFindFiles => peer::FindFilesRequest { jobs: vec![id()], sha256: vec![vec![7; 32]] }.encode_to_vec(),
         Method::PeerReadFile => {
             peer::ReadFileRequest { jobs: vec![id()], sha256: vec![7; 32], offset: 7 }.encode_to_vec()

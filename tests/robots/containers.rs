@@ -30,7 +30,8 @@ impl Engine {
     /// Starts a node that uses this engine, with further `variables`.
     async fn node(&self, name: &str, variables: &[&str]) -> Secured {
         let path = format!("PATH={}:/usr/bin:/bin", self.folder.path().display());
-        let config = json!({"robot": {"allow": {"container": true}}});
+        let folders = json!({"volume": {"path": self.path("volume"), "write": true}});
+        let config = json!({"robot": {"allow": {"container": true}, "folders": folders}});
         Secured::start(Cluster::new_secured(name, 2), config, &[&["env", &path], variables].concat()).await
     }
 
@@ -70,6 +71,14 @@ async fn container_runs_on_the_engine_that_works() {
     assert_eq!(engine.podman(&["ps", "--all", "--quiet"]), "");
     fleet.assert_fails(&engine.task("echo why >&2; exit 3"), "exit code 3: why").await;
     assert_eq!(engine.podman(&["ps", "--all", "--quiet"]).lines().count(), 1, "it stays unless the task removes it");
+
+    let mut copy = engine.task("cp /v/input /job/copy");
+    copy["run"]["container"]["volumes"] = json!({"volume": "/v:ro", ".": "/job"});
+    let read = json!({"run": {"container": {"image": IMAGE, "pullPolicy": "never", "command": "cat /job/copy", "volumes": {".": "/job"}}}});
+    assert_eq!(fleet.run(&json!({"do": [{"copy": copy}, {"read": read}]})).await, Ok(json!("text")));
+    copy["run"]["container"]["volumes"] = json!({"shared": "/v"});
+    fleet.assert_fails(&copy, "a name in `robot.folders`").await;
+
     task["run"]["container"]["image"] = json!("localhost/absent:1");
     fleet.assert_fails(&task, "container not run").await;
 }

@@ -30,7 +30,12 @@ async fn start(name: &str, user: Option<&str>) -> Secured {
     fs::set_permissions(cluster.root(), Permissions::from_mode(0o777)).expect("it is ours");
     let allow = json!({"shell": true, "script": ["python"], "tools": ["files"]});
     let launcher: Vec<&str> = launcher.split(' ').chain(["env", "PATH=/usr/bin:/bin"]).collect();
-    Secured::start(cluster, json!({"robot": {"user": user, "allow": allow}}), &launcher).await
+    let shared = cluster.root().join("shared");
+    fs::create_dir(&shared)
+        .and_then(|()| fs::set_permissions(&shared, Permissions::from_mode(0o777)))
+        .expect("it is ours");
+    let robot = json!({"user": user, "allow": allow, "folders": {"shared": {"path": shared, "write": true}}});
+    Secured::start(cluster, json!({"robot": robot}), &launcher).await
 }
 
 async fn output(fleet: &Secured, task: &Value) -> String {
@@ -51,7 +56,7 @@ async fn jobs_cannot_use_the_rights_of_the_node() {
     assert_eq!(output(&fleet, &shell(IDENTITY)).await, format!("61002\n61003\n{NO_CAPABILITIES}"));
     let key = fleet.node().data_dir.join("admin.json");
     fleet.assert_fails(&shell(&format!("cat {}", key.display())), "Permission denied").await;
-    let private = fleet.write("private.json", "{}");
+    let private = fleet.write("shared/private.json", "{}");
     chown(&private, Some(NODE_USER), None).expect("the test runs as root");
     fs::set_permissions(&private, Permissions::from_mode(0o600)).expect("it is ours");
     let schema = json!({"input": {"schema": {"resource": {"endpoint": format!("file://{private}")}}}, "set": {"a": 1}});
@@ -61,6 +66,10 @@ async fn jobs_cannot_use_the_rights_of_the_node() {
     assert_eq!(fleet.run(&schema).await, Ok(json!({"a": 1})));
     let read = fleet.run(&json!({"call": "files.read", "with": {"path": private}})).await;
     assert_eq!(read.expect("the tool runs")["content"], "{}");
+
+    let tasks =
+        json!([{"write": shell("id -u >owner")}, {"pause": {"wait": {"seconds": 1}}}, {"read": shell("cat owner")}]);
+    assert_eq!(output(&fleet, &json!({"do": tasks})).await, "61002\n");
 
     let code = "import os\nopen(os.path.dirname(__file__) + '/left', 'w')\nprint(os.path.dirname(__file__), end='')";
     let folder = output(&fleet, &json!({"run": {"script": {"language": "python", "code": code}}})).await;
@@ -77,7 +86,7 @@ async fn jobs_cannot_use_the_rights_of_the_node() {
 async fn processes_of_the_job_user_end_with_job_and_guard() {
     let fleet = start("job-user-end", Some(JOB_USER)).await;
     let begin = async |name: &str| {
-        let file = fleet.cluster.root().join(name);
+        let file = fleet.cluster.root().join("shared").join(name);
         let job = fleet.submit(&shell(&format!("echo $$ $PPID >{}; exec sleep 600", file.display())), &[]).await;
         let read = || fs::read_to_string(&file).ok().filter(|text| text.ends_with('\n')).ok_or_else(String::new);
         let ids = until("the process to start", START_BOUND, || async { read() }).await;

@@ -9,7 +9,7 @@ use super::secured::Secured;
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::wait::until;
 
-async fn start(name: &str) -> Secured {
+async fn start(name: &str, sandbox: &str) -> Secured {
     let allow = json!({"shell": true, "script": ["python"], "container": true, "tools": ["files"]});
     let cluster = Cluster::new_secured(name, 2);
     // The programs in this `PATH` do nothing, so no case reaches an engine of the machine.
@@ -19,16 +19,17 @@ async fn start(name: &str) -> Secured {
     }
 
     let path = format!("PATH={}", path_text(cluster.root()));
-    Secured::start(cluster, json!({"robot": {"allow": allow}}), &["env", &path]).await
+    let robot =
+        json!({"allow": allow, "sandbox": sandbox, "folders": {"schemas": {"path": cluster.root().join("schemas")}}});
+    Secured::start(cluster, json!({"robot": robot}), &["env", &path]).await
 }
 
 fn with_schema(address: &str) -> Value {
     json!({"input": {"schema": {"resource": {"endpoint": address}}}, "set": {"read": true}})
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn addresses_tools_and_volumes_refuse_files_of_the_node() {
-    let fleet = start("own-files").await;
+/// Asserts that each way to name a file refuses those of the node, with this `reason`.
+async fn assert_refused(fleet: &Secured, reason: &str) {
     let (data, link) = (&fleet.node().data_dir, fleet.cluster.root().join("link"));
     std::os::unix::fs::symlink(data, &link).expect("the directory is writable");
     let port = fleet.node().http_port;
@@ -46,12 +47,27 @@ async fn addresses_tools_and_volumes_refuse_files_of_the_node() {
             json!({"call": "files.read", "with": {"path": path}}),
             json!({"run": {"container": {"image": "any", "volumes": {&path: "/v"}}}}),
         ] {
-            fleet.assert_fails(&task, "jobs may not use the").await;
+            fleet.assert_fails(&task, reason).await;
         }
     }
     let above = json!({"run": {"container": {"image": "any", "volumes": {path_text(fleet.cluster.root()): "/v"}}}});
-    fleet.assert_fails(&above, "jobs may not use the").await;
-    fleet.assert_fails(&json!({"call": "files.list", "with": {"path": data}}), "data directory").await;
+    fleet.assert_fails(&above, reason).await;
+    fleet.assert_fails(&json!({"call": "files.list", "with": {"path": data}}), reason).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn addresses_tools_and_volumes_refuse_files_of_the_node() {
+    assert_refused(&start("own-files", "on").await, "`robot.folders`").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn they_also_refuse_them_without_the_sandbox() {
+    let fleet = start("own-files-open", "off").await;
+    assert_refused(&fleet, "jobs may not use the").await;
+
+    let own = json!({"call": "files.write", "with": {"path": "own.txt", "content": "1"}});
+    fleet.run(&own).await.expect("the job's folder is its own");
+    let data = &fleet.node().data_dir;
     let write = json!({"call": "files.write", "with": {"path": data.join("work/schema.json"), "content": "{}"}});
     let written = fleet.run(&write).await.expect("the folder `work` belongs to jobs");
     let address = format!("file://{}", written["path"].as_str().expect("a path"));
@@ -60,9 +76,9 @@ async fn addresses_tools_and_volumes_refuse_files_of_the_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn policy_sees_file_addresses() {
-    let fleet = start("file-policy").await;
+    let fleet = start("file-policy", "on").await;
     fleet.admin.until_accepted(&["policy", "set", "*", "--capability", "file", "--deny"]).await;
-    let address = format!("file://{}", fleet.write("schema.json", "{}"));
+    let address = format!("file://{}", fleet.write("schemas/schema.json", "{}"));
     let mut jobs = Vec::new();
     for address in [address.clone(), address.replace("file:", "FILE:"), format!("${{ \"{address}\" }}")] {
         let job = fleet.submit(&with_schema(&address), &[]).await;

@@ -109,11 +109,8 @@ async fn scanned_invoice_arrives_once_while_robots_die() {
         fs::write(&file, value.to_string()).expect("it is written");
         operator.until_accepted(&["secret", "set", name, "--from-file", &path_text(&file)]).await;
     }
-    let example = fs::read_to_string("docs/examples/robots/scanned-invoice.yaml").expect("it exists");
-    let file = path_text(&folder.join("example.yaml"));
-    fs::write(&file, example.replace("/srv/mail", &path_text(&folder.join("mail")))).expect("it is written");
     let create = words("trigger create scans --mail mailbox --check-every 1s --look-back 1m --workflow");
-    operator.until_accepted(&[create.as_slice(), &[&file]].concat()).await;
+    operator.until_accepted(&[create.as_slice(), &["docs/examples/robots/scanned-invoice.yaml"]].concat()).await;
 
     dovecot.deliver(mail_with_scan(&folder));
     let jobs = || async { operator.json(&words("job list --schedule scans")).await["jobs"].take() };

@@ -7,10 +7,12 @@ mod own_journal;
 mod sites;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
 use fleet_core::{Error, JobId, NodeId, Timestamp};
+use fleet_journal::folder::FolderState;
 use fleet_store::record::ChildJob;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
@@ -33,6 +35,11 @@ pub trait Effects: Send + Sync + 'static {
     /// Runs `effect` once. Returns after all its processes have exited: by themselves, at the deadline, after a cancel
     /// or with the lease.
     fn run(&self, effect: Effect, context: EffectContext) -> BoxFuture<'static, EffectReport>;
+
+    /// The folder of `job` for one execution. `recorded` is its state in the journal. `None` if this robot has no folders.
+    fn folder(&self, _job: JobId, _namespace: &str, _recorded: Option<FolderState>) -> Option<Arc<dyn JobFolder>> {
+        None
+    }
 
     /// How many programs of one job run at once.
     fn programs_per_job(&self) -> u32 {
@@ -63,6 +70,36 @@ pub trait Effects: Send + Sync + 'static {
     }
 }
 
+/// The folder of a job during one execution.
+pub trait JobFolder: Send + Sync {
+    /// Like [`Effects::run`], in the folder. It first gets the recorded files, and afterwards stores what has changed.
+    fn run(&self, effect: Effect, context: EffectContext, journal: JournalStanding)
+    -> BoxFuture<'static, EffectReport>;
+
+    /// Deletes what this robot no longer needs. Called when no effect of the execution runs any more.
+    fn close(&self, leaving: Leaving) -> BoxFuture<'static, ()>;
+}
+
+/// What a folder must know about the journal of its job.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct JournalStanding {
+    /// The number of a state of the folder that is committed, or 0. No robot will ask for an earlier one.
+    pub committed_number: u64,
+    /// Whether the robot is disconnected, so that no other node can get a copy.
+    pub is_disconnected: bool,
+}
+
+/// Why an execution has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Leaving {
+    /// The job has completed, so nothing needs its files.
+    Completed,
+    /// The job waits, and probably continues on this robot.
+    Parked,
+    /// The job has failed or was stopped. A step may have changed files without a record.
+    Stopped,
+}
+
 /// Interprets workflow definitions. Pure. Callers use threads with a large stack.
 pub trait Interpreter: Send + Sync + 'static {
     /// A new machine for `job`, which is pinned to the version `interpreter`. Its first event must be [`Event::Started`].
@@ -83,6 +120,14 @@ pub trait JobMachine: Send {
     fn is_timed_out(&self) -> bool;
     /// Name of its workflow for messages.
     fn workflow(&self) -> String;
+    /// The namespace of its workflow.
+    fn namespace(&self) -> &str {
+        ""
+    }
+    /// The job's folder after the latest step that has changed it.
+    fn folder(&self) -> Option<&FolderState> {
+        None
+    }
     /// Whether its workflow declares secrets.
     fn has_secrets(&self) -> bool {
         false

@@ -1,7 +1,7 @@
-# Books each new PDF invoice in a folder. An amount above 1,000 needs an approval. After `cargo build` and `fleetd dev`:
-#   mkdir -p /tmp/invoices
-#   fleetctl trigger create invoices --files /tmp/invoices --pattern '*.pdf' --shared --workflow docs/examples/robots/invoice.yaml
-#   cp docs/examples/robots/invoice-2031.pdf /tmp/invoices
+# Books each new PDF invoice in a folder. An amount above 1,000 needs an approval. After `cargo build` and `fleetd dev` in the same folder:
+#   mkdir invoices
+#   fleetctl trigger create invoices --files "$PWD/invoices" --pattern '*.pdf' --shared --workflow docs/examples/robots/invoice.yaml
+#   cp docs/examples/robots/invoice-2031.pdf invoices
 #   fleetctl approval list
 #   fleetctl approval grant ID
 document:

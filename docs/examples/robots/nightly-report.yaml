@@ -1,7 +1,7 @@
 # Emails the invoices that invoice.yaml has booked in the last day, as a spreadsheet. To send one now, to a server that prints it:
 #   pipx run aiosmtpd -n -l 127.0.0.1:8025 &
 #   fleetctl run docs/examples/robots/nightly-report.yaml
-# To send it every night:
+# To send it every night, change `folder` to the absolute path of that named folder, and run:
 #   fleetctl workflow deploy docs/examples/robots/nightly-report.yaml
 # A real server also needs `user` and `password: ${ $secrets.mail }`, with `mail` in `use.secrets`.
 document:
@@ -13,7 +13,7 @@ document:
 schedule:
   cron: 0 2 * * *
 input:
-  from: '{folder: "/tmp/invoices", server: "smtp://127.0.0.1:8025", to: "finance@example.com", day: (now | strftime("%Y-%m-%d"))} + .'
+  from: '{folder: "invoices", server: "smtp://127.0.0.1:8025", to: "finance@example.com", day: (now | strftime("%Y-%m-%d"))} + .'
 do:
   - invoices:
       call: sql.query

@@ -1,5 +1,5 @@
 # Reads the scanned invoice in each new mail, asks for approval, and delivers it as XML by SFTP, exactly once.
-# All robots must share the folder /srv/mail. The secret `mailbox` has `server`, `user` and `password`, and the secret
+# The secret `mailbox` has `server`, `user` and `password`, and the secret
 # `accounting` has `server`, `user`, `privateKey` and `hostKey`.
 #   fleetctl secret set mailbox --from-file mailbox.json
 #   fleetctl secret set accounting --from-file accounting.json
@@ -27,7 +27,7 @@ do:
         folder: ${ .[0].data.folder }
         uid: ${ .[0].data.uid }
         uidValidity: ${ .[0].data.uidValidity }
-        saveTo: /srv/mail
+        saveTo: mail
       export:
         as: |
           [.messages[0].attachments[].path]

@@ -131,7 +131,8 @@ class Node:
         self.data = test.folder / name
         self.log = test.folder / f"{name}.log"
         config = test.folder / "fleetd.json"
-        config.write_text(json.dumps({"robot": {"allow": {"shell": True, "script": ["python"], "tools": ["files"]}}}))
+        allow = {"shell": True, "script": ["python"], "tools": ["files"]}
+        config.write_text(json.dumps({"robot": {"allow": allow, "sandbox": "off"}}))
 
         path = native if is_windows else str
         self.command = [*(windows if is_windows else linux)("fleetd"), *flags, "--name", name, "--listen", self.address]

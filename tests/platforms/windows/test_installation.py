@@ -99,7 +99,8 @@ class Installation(Case):
 
     def allow_shell(self, folder):
         file = folder / "config/fleetd.yaml"
-        file.write_text(file.read_text(encoding="utf-8").replace("shell: false", "shell: true"), encoding="utf-8")
+        settings = file.read_text(encoding="utf-8").replace("shell: false", "shell: true")
+        file.write_text(settings.replace("robot:", "robot:\n  sandbox: off"), encoding="utf-8")
 
     def assert_runs_a_job(self):
         file = self.save(workflow(shell("cmd", "echo %FLEET_NODE%"), tags=["office"]))
@@ -144,7 +145,8 @@ class Service(Installation):
         self.assertIn("Did not find", self.succeed(self.fleetd("uninstall")))
 
     def test_stop_request_lets_a_running_job_finish(self):
-        config = self.save({"stop": {"grace-ms": 200_000}, "robot": {"allow": {"shell": True}}}, "own.json")
+        robot = {"allow": {"shell": True}, "sandbox": "off"}
+        config = self.save({"stop": {"grace-ms": 200_000}, "robot": robot}, "own.json")
         if not HAS_WINE:
             self.succeed(system("icacls", str(self.folder), "/grant", "*S-1-1-0:(OI)(CI)R"))
         self.succeed(self.install("--tag", "office", "--config", native(config)))

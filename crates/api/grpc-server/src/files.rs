@@ -1,6 +1,7 @@
 //! The files of jobs. The journal lists them (`journal`). Their content is on the robot that produced them, and on the voters
 //! if it is replicated (`replicas`). The leader asks these nodes for each list and each part, so no record can be out of date.
 
+mod folder_parts;
 mod journal;
 mod local;
 mod replicas;

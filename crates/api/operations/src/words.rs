@@ -45,6 +45,7 @@ pub fn record(event: &Value) -> &str {
         "cancelled" => "cleanup requested",
         "checkpoint" => "state saved",
         "notice" => "news for callers",
+        "folderChanged" => "folder changed",
         "kept" => "steps kept for later",
         "continued" => "earlier job continued",
         "retried" => "attempt failed",

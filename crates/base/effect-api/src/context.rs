@@ -1,5 +1,6 @@
 //! The context in which an effect runs.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use fleet_core::{JobId, Timestamp};
@@ -33,6 +34,26 @@ pub struct EffectContext {
     pub grace: Grace,
     /// Bounds the run.
     pub lease: Lease,
+    /// Where it finds its files. Without one, it has the working directory and the rights of this process.
+    pub workplace: Option<Arc<Workplace>>,
+}
+
+/// The folder of a job on its robot, and the facts that decide which other folders it may use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Workplace {
+    /// The absolute path of the folder. Its parent has the folders of all jobs of the namespace.
+    pub folder: PathBuf,
+    /// The namespace of the job.
+    pub namespace: String,
+    /// Whether the job may use the folders that name no namespace.
+    pub is_unscoped: bool,
+}
+
+impl Workplace {
+    /// The folder for the copies of uploads. They exist only during a call, so they are no part of the job's folder.
+    pub fn uploads(&self) -> PathBuf {
+        self.folder.with_extension("uploads")
+    }
 }
 
 impl EffectContext {
@@ -100,6 +121,7 @@ mod tests {
             cancelled,
             deadline: None,
             lease: Lease::unlimited(),
+            workplace: None,
         };
         assert_eq!(context.key(), format!("{}/do/0/get%20it/%C3%A9%20#1", context.job));
         assert_eq!(context.idempotency_key(), context.key(), "jobs of an older version keep their key");
@@ -118,6 +140,7 @@ mod tests {
             cancelled: watch::channel(false).1,
             deadline: None,
             lease: Lease::unlimited(),
+            workplace: None,
         };
         let keys = ["do/0/pay", "do/1/pay"].map(|path| context(path).idempotency_key());
         // Released: another value would repeat a payment.

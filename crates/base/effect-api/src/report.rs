@@ -1,6 +1,7 @@
 //! The report of a run of an effect.
 
 use fleet_journal::event::{JobFile, Outcome, ProcessWarning, ToolSession};
+use fleet_journal::folder::FolderState;
 use fleet_journal::notice::Notice;
 
 use crate::Share;
@@ -26,6 +27,8 @@ pub struct EffectReport {
     pub files: Vec<(JobFile, Vec<u8>)>,
     /// What a turn of code tells the callers of its job, even if it has failed.
     pub notices: Vec<Notice>,
+    /// The job's folder after the effect, if any step has changed it.
+    pub folder: Option<Box<FolderState>>,
     /// The memory of the result. Keep it until the result is stored.
     pub memory: Share,
 }
@@ -62,6 +65,7 @@ impl EffectReport {
             session: None,
             files: Vec::new(),
             notices: Vec::new(),
+            folder: None,
             memory: Share::default(),
         }
     }

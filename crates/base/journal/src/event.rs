@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use crate::cloud_event::CloudEvent;
 use crate::error::ErrorObject;
+use crate::folder::FolderState;
 use crate::kept::{KeptStep, Rule};
 use crate::notice::Notice;
 
@@ -239,6 +240,13 @@ pub enum Event {
         /// The news.
         notice: Notice,
     },
+    /// A step has changed the job's folder. It precedes the record of that step.
+    FolderChanged {
+        /// When, milliseconds since the epoch.
+        at_ms: u64,
+        /// The folder after the change.
+        folder: Box<FolderState>,
+    },
 }
 
 impl Event {
@@ -282,6 +290,7 @@ impl Event {
             | Self::Kept { at_ms, .. }
             | Self::Checkpoint { at_ms, .. }
             | Self::Notice { at_ms, .. }
+            | Self::FolderChanged { at_ms, .. }
             | Self::Cancelled { at_ms }
             | Self::ChildCancelled { at_ms, .. }
             | Self::Overrun { at_ms } => *at_ms,
@@ -309,6 +318,7 @@ impl Event {
             | Self::Retried { .. }
             | Self::Checkpoint { .. }
             | Self::Notice { .. }
+            | Self::FolderChanged { .. }
             | Self::Kept { .. } => None,
         }
     }

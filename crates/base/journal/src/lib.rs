@@ -8,6 +8,7 @@ pub mod cloud_event;
 pub mod code_path;
 pub mod error;
 pub mod event;
+pub mod folder;
 pub mod kept;
 pub mod lifecycle;
 pub mod notice;

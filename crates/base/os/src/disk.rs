@@ -98,3 +98,8 @@ pub fn when_free<T>(paths: &[&Path], mut operation: impl FnMut() -> io::Result<T
         std::thread::sleep(IN_USE_PAUSE);
     }
 }
+
+/// When the content or the mode of a file has last changed. On Linux, no program can set this time.
+pub fn changed_at(metadata: &std::fs::Metadata) -> io::Result<std::time::SystemTime> {
+    system::changed_at(metadata)
+}

@@ -63,6 +63,9 @@ pub struct Semantics {
     pub code_sees_origin: bool,
     /// A gRPC call with credentials is encrypted, except on loopback. Otherwise only a call to port 443 is.
     pub encrypted_credentials: bool,
+    /// A job has a folder of its own, and its programs run in a sandbox. Otherwise they run in the working directory of their
+    /// node, with the rights of its user.
+    pub walls: bool,
 }
 
 impl Semantics {
@@ -93,6 +96,7 @@ impl Semantics {
             once_means_once: version >= 11,
             code_sees_origin: version >= 11,
             encrypted_credentials: version >= 11,
+            walls: version >= 11,
         }
     }
 }

@@ -131,6 +131,7 @@ fn value(event: Event) -> String {
         | Event::ChildCancelled { job, .. }
         | Event::Continued { job, .. } => job,
         Event::Notice { notice, .. } => short(&serde_json::json!(notice)),
+        Event::FolderChanged { folder, .. } => format!("{} bytes", folder.bytes),
         Event::Kept { steps, .. } => steps.len().to_string(),
         Event::Retried { failed: Some(failed), .. } => format!("retry from record {failed}"),
         Event::Retried { failed: None, .. } => "retry from the beginning".to_owned(),

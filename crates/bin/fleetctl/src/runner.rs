@@ -257,6 +257,7 @@ impl Runner {
             grace,
             deadline: deadline_ms.map(Timestamp),
             lease: Lease::unlimited(),
+            workplace: None,
         };
         let (effects, folder) = (self.effects.clone(), self.folder.clone());
         let prints = self.shown.is_none() && matches!(effect.without_secrets(), Effect::Code(_));

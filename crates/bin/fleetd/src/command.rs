@@ -156,7 +156,7 @@ fn run_node((configuration, mut settings): (Configuration, Settings), join: Join
         if settings.stop_on_stdin_close {
             daemon::watch_stdin(requests.stop.clone());
         }
-        let settings = daemon::with_tools(settings).await;
+        let settings = daemon::with_tools(daemon::with_sandbox(settings)?).await;
         let process = daemon::Process::new(settings, configuration, metrics, log.outputs(), requests);
         daemon::watch_reloads(reloads, process.clone());
         let node = Box::pin(daemon::keep(process.clone(), beginning, peers.handle().clone(), stop.clone()));

@@ -12,6 +12,7 @@ mod tasks;
 pub use identity::enrollment::{Beginning, Token};
 pub use identity::owner::{OwnerRequest, run_for_owner};
 pub use recovery::restoring::restore;
+pub use start::job_rights::with_sandbox;
 pub(crate) use start::parts::check_files;
 pub use start::process::Process;
 pub use start::restart_loop::keep;
@@ -22,6 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SystemClock};
+use fleet_effects::Reach;
 use fleet_grpc_server::TASK_EVENTS_WAITING_MAX;
 use fleet_job_runtime::InterpreterPort;
 use fleet_listener::{Listener, Runtimes};
@@ -177,6 +179,7 @@ async fn run_on(
         interpreter,
         logs: effects.port.logs().clone(),
         files: effects.port.files().clone(),
+        folders: effects.port.folders().clone(),
         connections: effects.connections.clone(),
         functions: effects.functions.clone(),
         local_services: services,
@@ -408,7 +411,11 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
             Arc::clone(&parts.home),
         )),
         around.peer.spawn(fleet_grpc_server::copy_output(parts.site.clone(), parts.logs.clone())),
-        tokio::spawn(fleet_grpc_server::delete_old_files(parts.site.clone(), parts.files.clone())),
+        tokio::spawn(fleet_grpc_server::delete_old_files(
+            parts.site.clone(),
+            parts.files.clone(),
+            parts.folders.clone(),
+        )),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
         around.peer.spawn(watch_files(parts.watching_node(), around.settings.clone())),
         tokio::spawn(start::store_version::follow_gate(parts.site.clone())),
@@ -421,7 +428,11 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
 /// Watches the directories of the file triggers that select this robot.
 async fn watch_files(node: fleet_watchers::WatchingNode, settings: Settings) {
     match start::job_rights::reserved_folders(&settings) {
-        Ok(reserved) => fleet_watchers::file_triggers::run(node, settings.tags, reserved).await,
+        Ok(reserved) => {
+            let reach =
+                settings.allow.sandbox.map_or(Reach::Outside(reserved), |sandbox| Reach::Within(sandbox.named_walls()));
+            fleet_watchers::file_triggers::run(node, settings.tags, reach).await;
+        }
         Err(error) => {
             tracing::error!(error = %fleet_core::error::chain(&error), "cannot watch directories for file triggers")
         }

@@ -26,6 +26,6 @@ pub use fleet_core::text;
 pub use fleet_journal::{cloud_event, without_nulls};
 pub use problem::{Problem, Severity};
 pub use validate::{
-    ANY_HOST_WORD, FILE_WORD, GRAPH_WORD, Parsed, SECRET_WORD, needs, parse, parse_definition, parse_without_advice,
-    unsupported,
+    ANY_HOST_WORD, FILE_WORD, FOLDER_WORD, GRAPH_WORD, Parsed, SECRET_WORD, needs, parse, parse_definition,
+    parse_without_advice, unsupported,
 };

@@ -188,7 +188,10 @@ impl Machine {
 
     /// Applies the next event of the journal and returns the resulting commands in order.
     pub fn apply(&mut self, event: &Event) -> Vec<Command> {
-        if matches!(event, Event::Checkpoint { .. } | Event::Notice { .. }) {
+        if let Event::FolderChanged { folder, .. } = event {
+            self.state.folder = Some(folder.clone());
+        }
+        if matches!(event, Event::Checkpoint { .. } | Event::Notice { .. } | Event::FolderChanged { .. }) {
             self.state.events += 1;
             return Vec::new();
         }
@@ -221,6 +224,16 @@ impl Machine {
             self.spread_cancellation();
             self.warn_of_remaining_rounding();
         }
+    }
+
+    /// The job's folder after the latest step that has changed it.
+    pub fn folder(&self) -> Option<&fleet_journal::folder::FolderState> {
+        self.state.folder.as_deref()
+    }
+
+    /// The namespace of its workflow.
+    pub fn namespace(&self) -> &str {
+        &self.workflow.workflow.document.namespace
     }
 
     /// All commands without a reply, in the order in which they were issued, or the command that ended the workflow.

@@ -129,6 +129,9 @@ const HOSTS_MAX: usize = 16;
 /// The prefix of the capability to use a secret: `secret:NAME`.
 pub const SECRET_WORD: &str = "secret:";
 
+/// The prefix of the capability of a robot that has a named folder: `folder:NAME`.
+pub const FOLDER_WORD: &str = "folder:";
+
 /// The capability to read files of the robot at `file:` addresses. Only policies restrict it; every robot fits.
 pub const FILE_WORD: &str = "file";
 
@@ -147,6 +150,7 @@ pub fn needs(workflow: &Workflow) -> Vec<String> {
     needs.schemas(workflow.input.as_ref(), workflow.output.as_ref(), None);
     workflow.callable_tasks().into_iter().for_each(|task| needs.task(task));
     needs.found.extend(workflow.document.fleet.platform.map(|platform| platform.word().to_owned()));
+    needs.found.extend(workflow.document.fleet.folders.iter().map(|name| format!("{FOLDER_WORD}{name}")));
     needs.capabilities(&workflow.components.secrets)
 }
 

@@ -138,6 +138,9 @@ impl fmt::Display for UnplacedReason {
                 Some(("tool", name)) => {
                     write!(f, "no node has the tool server `{name}`; add it to `robot.tools` {IN_SETTINGS}")
                 }
+                Some(("folder", name)) => {
+                    write!(f, "no node has the folder `{name}`; add it to `robot.folders` {IN_SETTINGS}")
+                }
                 Some(("platform", name)) => write!(f, "no node has the platform `{name}`; add such a node"),
                 Some(("program", "sh")) => f.write_str(
                     "no node runs on Linux, and the job's commands, code or libraries may need `sh`; if they work on \
@@ -159,7 +162,8 @@ impl fmt::Display for UnplacedReason {
                         "container" => "containers",
                         other => other,
                     };
-                    write!(f, "no node may run {activity}; set `robot.allow.{capability}: true` {IN_SETTINGS}")
+                    write!(f, "no node may run {activity}; set `robot.allow.{capability}: true` {IN_SETTINGS}")?;
+                    f.write_str(if capability == "shell" { ". If that is set, run `fleetctl doctor`" } else { "" })
                 }
             },
             Self::InterpreterMissing(version) => {

@@ -5,6 +5,7 @@
 
 mod controls;
 mod effects;
+mod folder;
 mod waiting;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -26,6 +27,7 @@ use fleet_workflow::machine::event::{ErrorObject, Event};
 
 use self::controls::Controls;
 use self::effects::Effect;
+use self::folder::OpenFolder;
 use super::checkpoint::Checkpoint;
 use super::input::{self, AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
@@ -137,6 +139,8 @@ struct Execution<'a> {
     state: ExecutionState,
     effects: FuturesUnordered<BoxFuture<'static, Effect>>,
     stoppers: BTreeMap<EffectPath, Stopper>,
+    /// The job's folder, once an effect has needed it.
+    folder: Option<OpenFolder>,
     /// The memory of results, each with the length of the journal that contains it.
     unstored: VecDeque<(u32, Share)>,
     /// The write to the own journal in progress; at most one at a time.
@@ -175,6 +179,7 @@ pub(crate) async fn run(
         state: ExecutionState::new(deps.node, job.held_job.job, job.held_job.fence, committed),
         effects: FuturesUnordered::new(),
         stoppers: BTreeMap::new(),
+        folder: None,
         unstored: VecDeque::new(),
         saving: None,
         revision: deps.site_events.revision(),
@@ -191,14 +196,16 @@ pub(crate) async fn run(
     if matches!(exit, ExitReason::Ended(EndKind::Finished)) && execution.state.has_saved() {
         delete_own_journal(deps, execution.held_job).await;
     }
-    match exit {
+    let how = match exit {
         ExitReason::Ended(EndKind::Finished) => EndKind::Finished,
         ExitReason::Ended(how) => Box::pin(execution.save_results()).await.unwrap_or(how),
         ExitReason::Failed(reason) => {
             tracing::error!(job = %execution.held_job.job, reason, "an execution failed");
             execution.fail(reason).await
         }
-    }
+    };
+    execution.close_folder(how).await;
+    how
 }
 
 impl Execution<'_> {

@@ -265,7 +265,7 @@ impl ExecutionState {
             Event::ChildCancelled { job, .. } => self.cancellation.children.retain(|child| child != job),
             Event::Notice { notice, .. } => self.notices.add(notice),
             Event::Started { .. } => self.notices.state = None,
-            Event::Overrun { .. } | Event::EventsRead { .. } => {}
+            Event::Overrun { .. } | Event::EventsRead { .. } | Event::FolderChanged { .. } => {}
             Event::Continued { .. } => self.end_copied_hold(),
             Event::Retried { .. } | Event::Kept { .. } | Event::Checkpoint { .. } => {}
         }

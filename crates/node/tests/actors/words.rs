@@ -71,6 +71,7 @@ impl JobMachine for WordMachine {
             | Event::Continued { .. }
             | Event::Kept { .. }
             | Event::Notice { .. }
+            | Event::FolderChanged { .. }
             | Event::Checkpoint { .. }
             | Event::ChildBegun { .. }
             | Event::ChildEnded { .. }

@@ -17,6 +17,10 @@ pub struct NodeRisks {
     pub capabilities: Vec<String>,
     /// Whether its robot runs programs as another user than the node.
     pub has_robot_user: bool,
+    /// Whether the kernel confines the programs of its jobs.
+    pub has_sandbox: bool,
+    /// What its sandbox lacks.
+    pub sandbox_doubt: Option<SandboxDoubt>,
     /// Whether the fleet has other sites.
     pub has_other_sites: bool,
     /// Whether `node.trust-sites` is true, and `sites.admitted` has another site than the first.
@@ -50,6 +54,15 @@ pub struct SiteRisks {
     pub jobs: Vec<String>,
 }
 
+/// What the sandbox of a robot lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SandboxDoubt {
+    /// The machine cannot confine programs for this reason, so the robot offers none.
+    Missing(String),
+    /// What programs can still do, because the kernel has no rules for it.
+    Gaps(String),
+}
+
 impl NodeRisks {
     /// A warning for each risk of the node called `node`, or one check with the result `ok`.
     pub fn checks(&self, node: &str) -> Vec<Check> {
@@ -57,7 +70,7 @@ impl NodeRisks {
             let words = self.capabilities.iter().filter(|word| starts.iter().any(|start| word.starts_with(start)));
             Some(words.map(String::as_str).collect::<Vec<_>>().join(", ")).filter(|words| !words.is_empty())
         };
-        let programs = allowed(&["shell", "script:"]).filter(|_| !self.has_robot_user);
+        let programs = allowed(&["shell", "script:"]).filter(|_| !self.has_robot_user && !self.has_sandbox);
         let may_use = |words: Option<String>, danger: &str| Some(format!("jobs may use {}{danger}", words?));
         let between_sites = |is_set: bool, detail: &str| (is_set && self.has_other_sites).then(|| detail.to_owned());
         let admin_file = "`admin.json` is still in the data directory; whoever reads it controls the fleet";
@@ -69,8 +82,9 @@ impl NodeRisks {
 
         let risks = [
             (may_use(programs, programs_danger), programs_step),
+            self.risk_of_sandbox(allowed(&["shell", "script:"]).is_some()),
             (
-                may_use(allowed(&["container"]), ", which can mount the node's files"),
+                may_use(allowed(&["container"]).filter(|_| !self.has_sandbox), ", which can mount the node's files"),
                 "Allow containers only on nodes whose submitters you trust.",
             ),
             (
@@ -99,6 +113,21 @@ impl NodeRisks {
         checks(risks, "none").into_iter().map(|check| check.at(node)).collect()
     }
 
+    /// What the sandbox lacks, if that matters, and the next step.
+    fn risk_of_sandbox(&self, runs_programs: bool) -> (Option<String>, &'static str) {
+        match &self.sandbox_doubt {
+            Some(SandboxDoubt::Missing(reason)) => (
+                Some(format!("the robot runs no commands, scripts or code, because it has no sandbox: {reason}")),
+                "Set `robot.user` on Linux, or `robot.sandbox: off` if all workflows may have the node's rights.",
+            ),
+            Some(SandboxDoubt::Gaps(gaps)) if runs_programs && !self.has_robot_user => (
+                Some(format!("on this kernel, programs in the sandbox can still {gaps}")),
+                "Upgrade Linux, or set `robot.user`.",
+            ),
+            _ => (None, ""),
+        }
+    }
+
     /// The danger of programs that run as the node's user, and the next step. Windows has no `robot.user`.
     fn risk_of_programs(&self) -> (&'static str, &'static str) {
         let is_windows = self.capabilities.iter().any(|word| word == "platform:windows");
@@ -109,8 +138,8 @@ impl NodeRisks {
                 (same_account, "Give the node the tag `no-vote`, or limit `robot.allow` to what its jobs need.")
             }
             (false, _) => (
-                " without `robot.user`, so they can read the node's keys",
-                "Set `robot.user`, or limit `robot.allow` to what its jobs need.",
+                " without a sandbox or `robot.user`, so they can read the node's keys",
+                "Remove `robot.sandbox: off`, set `robot.user`, or limit `robot.allow` to what its jobs need.",
             ),
         }
     }

@@ -82,6 +82,14 @@ impl SecretGuard for AuthorGuard {
         async move { self.user(job).await.map(drop) }.boxed()
     }
 
+    fn is_unscoped(&self, job: JobId) -> BoxFuture<'_, Result<bool, Error>> {
+        let is_unscoped = |user: Result<SecretUser, Error>| match user {
+            Err(error) if error.kind == ErrorKind::PermissionDenied => Ok(false),
+            user => user.map(|user| !user.is_team),
+        };
+        self.user(job).map(is_unscoped).boxed()
+    }
+
     fn check_secret<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {
         self.check_name(job, name).boxed()
     }

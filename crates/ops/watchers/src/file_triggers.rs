@@ -15,7 +15,7 @@ use std::time::Duration;
 use fleet_contracts::cloud::{Attributes, FileData};
 use fleet_core::error::chain;
 use fleet_core::{BootInstant, Clock, Digest, Error, NodeId, SystemClock, Timestamp};
-use fleet_effects::ReservedFolders;
+use fleet_effects::Reach;
 use fleet_membership::Membership;
 use fleet_os::disk::Writers;
 use fleet_protocol::pb::v1;
@@ -43,8 +43,8 @@ const REPORTS_AT_ONCE: usize = 32;
 /// Most removed files in a report.
 const REMOVED_PER_REPORT: usize = 1_000;
 
-/// Watches the directories of all file triggers that select a robot with these `tags`. It looks into none of the `reserved` folders.
-pub async fn run(node: WatchingNode, tags: Vec<String>, reserved: ReservedFolders) {
+/// Watches the directories of all file triggers that select a robot with these `tags`. It looks only within `reach`.
+pub async fn run(node: WatchingNode, tags: Vec<String>, reach: Reach) {
     let mut watcher = Watcher {
         hooks: node.hooks,
         node: node.id,
@@ -52,7 +52,7 @@ pub async fn run(node: WatchingNode, tags: Vec<String>, reserved: ReservedFolder
         site: node.site,
         membership: node.membership,
         tags,
-        reserved,
+        reach,
         triggers: Remembered::default(),
         directories: BTreeMap::new(),
     };
@@ -73,7 +73,7 @@ struct Watcher {
     node: NodeId,
     node_name: String,
     tags: Vec<String>,
-    reserved: ReservedFolders,
+    reach: Reach,
     triggers: Remembered<Arc<Vec<(String, Trigger)>>>,
     /// The directory of each trigger, by the trigger's id.
     directories: BTreeMap<u128, Directory>,
@@ -142,7 +142,7 @@ impl Watcher {
             return Ok(());
         }
         // After a change of the tags, this robot forgets its files.
-        let listed = if is_meant { directory.list(watch, &self.reserved).await } else { Ok(Listing::default()) };
+        let listed = if is_meant { directory.list(watch, &self.reach).await } else { Ok(Listing::default()) };
         let prefix = format!("{}: ", self.node_name);
         let has_warning = shown_warning(trigger).is_some();
         let error = match listed {
@@ -279,13 +279,13 @@ impl Watcher {
 }
 
 impl Directory {
-    async fn list(&mut self, watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String> {
+    async fn list(&mut self, watch: &FileWatch, reach: &Reach) -> Result<Listing, String> {
         let listing = self.listing.get_or_insert_with(|| {
-            let (watch, reserved) = (watch.clone(), reserved.clone());
+            let (watch, reach) = (watch.clone(), reach.clone());
             let stable = self.memory.stable.clone();
             let mut writers = std::mem::take(&mut self.writers);
             tokio::task::spawn_blocking(move || {
-                (listing::list_with_writers(&watch, &reserved, stable, &mut writers), writers)
+                (listing::list_with_writers(&watch, &reach, stable, &mut writers), writers)
             })
         });
         let Ok(listed) = tokio::time::timeout(LISTING_WAIT_MAX, listing).await else {

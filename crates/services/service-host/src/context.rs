@@ -29,6 +29,7 @@ impl Context {
             engine_variables: settings.engine_variables.clone(),
             user: settings.user.clone(),
             reserved: settings.reserved.clone(),
+            sandbox: settings.sandbox.clone(),
             guard_dir: Some(directory.to_owned()),
             ..Options::default()
         });

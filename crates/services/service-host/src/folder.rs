@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use fleet_effects::{Access, Extent, Walls};
 use fleet_service_spec::host::Order;
 use fleet_service_spec::{ReplicaId, Source};
 
@@ -34,6 +35,13 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
     for mount in &spec.mounts {
         let Source::Path(source) = &mount.source else { continue };
         let named = |error: io::Error| mount_error(source, &error);
+        if let Some(walls) = named_walls(context, order) {
+            let access = if mount.is_read_only { Access::Read } else { Access::Write };
+            walls
+                .for_containers()
+                .check(Path::new(source), Extent::Tree, access)
+                .map_err(|_| named(not_named(order, access)))?;
+        }
         // An engine would create a missing folder, and the replica would start without its data.
         context
             .supervisor
@@ -42,9 +50,11 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
             .map_err(named)?;
         // These have the secrets and volumes of other replicas.
         let real = fs::canonicalize(source).map_err(named)?;
-        let is_secret = real.to_string_lossy().starts_with(&format!("{}/{SECRETS_PREFIX}", platform::IN_MEMORY));
-        if is_secret
-            || Path::new(platform::IN_MEMORY).starts_with(&real)
+        let has_secrets = |folder: PathBuf| {
+            real.to_string_lossy().starts_with(&format!("{}/{SECRETS_PREFIX}", folder.display()))
+                || folder.starts_with(&real)
+        };
+        if platform::folders_in_memory().any(has_secrets)
             || real.starts_with(context.files())
             || context.files().starts_with(&real)
         {
@@ -61,7 +71,7 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
             files.push((path, file.target.clone()));
         }
         if spec.secrets.iter().any(|secret| !secret.is_variable) {
-            let secrets = tempfile::Builder::new().prefix(SECRETS_PREFIX).tempdir_in(platform::IN_MEMORY)?;
+            let secrets = create_secrets_folder()?;
             let private = secrets.path().join("values");
             fleet_os::private::create_dir(&private)?;
             platform::symlink(secrets.keep(), folder.join(SECRETS_LINK))?;
@@ -76,6 +86,32 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
         }
         Ok(files)
     })
+}
+
+/// The named folders for the service of `order`, if the node has a sandbox. Any team may have deployed a service, so it gets only
+/// those that list its namespace.
+fn named_walls(context: &Context, order: &Order) -> Option<Walls> {
+    context.settings.sandbox.as_ref().map(|sandbox| sandbox.walls_of(order.service.namespace(), false))
+}
+
+/// What the process of `replica` may reach: its folder, its secrets, its volumes and the named folders.
+pub(crate) fn walls(context: &Context, replica: ReplicaId, order: &Order) -> Option<Walls> {
+    let mut walls = named_walls(context, order)?;
+    let volumes = order.spec.mounts.iter().filter_map(|mount| match &mount.source {
+        Source::Volume(name) => Some(volume(context, order, name)),
+        Source::Path(_) | Source::Temporary => None,
+    });
+    walls.write.extend(volumes.chain([path(context, replica)]));
+    walls.read.extend(context.supervisor.as_user(|| Ok(secrets_of(&path(context, replica)))).ok().flatten());
+    Some(walls)
+}
+
+fn not_named(order: &Order, access: Access) -> io::Error {
+    let write = if access == Access::Write { "`write: true` and " } else { "" };
+    let namespace = order.service.namespace();
+    io::Error::other(format!(
+        "name it in `robot.folders` of the node's fleetd.yaml, with {write}`namespaces: [{namespace}]`"
+    ))
 }
 
 /// The `error` about the mount of `source`, with a remedy if the operating system has denied the access.
@@ -127,12 +163,26 @@ pub(crate) fn remove(context: &Context, replica: Option<ReplicaId>) -> io::Resul
     })
 }
 
-fn delete(folder: &Path) -> io::Result<()> {
+/// The folder with the secrets of the replica that has `folder`.
+fn secrets_of(folder: &Path) -> Option<PathBuf> {
     let is_own = |path: &PathBuf| {
-        path.parent() == Some(Path::new(platform::IN_MEMORY))
+        path.parent().is_some_and(|parent| platform::folders_in_memory().any(|folder| folder == parent))
             && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(SECRETS_PREFIX))
     };
-    let secrets = fs::read_link(folder.join(SECRETS_LINK)).ok().filter(is_own);
+    fs::read_link(folder.join(SECRETS_LINK)).ok().filter(is_own)
+}
+
+/// A new folder for the secrets of a replica, in the first place in memory where its user can create one.
+fn create_secrets_folder() -> io::Result<tempfile::TempDir> {
+    let create = |parent: PathBuf| tempfile::Builder::new().prefix(SECRETS_PREFIX).tempdir_in(parent);
+    platform::folders_in_memory()
+        .map(create)
+        .find(Result::is_ok)
+        .unwrap_or_else(|| create(platform::SHARED_MEMORY.into()))
+}
+
+fn delete(folder: &Path) -> io::Result<()> {
+    let secrets = secrets_of(folder);
     secrets.iter().map(PathBuf::as_path).chain([folder]).try_for_each(|folder| match fs::remove_dir_all(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,

@@ -132,6 +132,7 @@ impl Launch<'_> {
             command,
             environment: self.variables().into_iter().chain(given).collect(),
             work_dir: Some(work_dir),
+            walls: folder::walls(self.context, self.id, self.order),
             ..Start::default()
         }
     }

@@ -17,10 +17,19 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::unit::Rights;
 
-/// A folder whose files stay in memory.
-pub(crate) const IN_MEMORY: &str = "/dev/shm";
+/// A folder in memory that every machine has.
+pub(crate) const SHARED_MEMORY: &str = "/dev/shm";
+/// The `RuntimeDirectory` of `fleet-services.service`.
+const UNIT_MEMORY: &str = "/run/fleet-replicas";
 const SOCKET: &str = "host.sock";
 const LOCK: &str = "host.pid";
+
+/// The folders whose files stay in memory, the most private first. Programs in the sandbox can open the files of the last one,
+/// if they learn their names.
+pub(crate) fn folders_in_memory() -> impl Iterator<Item = PathBuf> {
+    let of_user = format!("/run/user/{}", rustix::process::geteuid().as_raw());
+    [UNIT_MEMORY.into(), of_user.into(), SHARED_MEMORY.into()].into_iter()
+}
 
 /// Starts a host. It is this executable, even if its file was replaced.
 pub(crate) fn start_host(arguments: &[&OsStr], errors: File) -> io::Result<tokio::process::Child> {

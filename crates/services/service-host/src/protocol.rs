@@ -4,8 +4,9 @@
 
 use std::io;
 use std::net::IpAddr;
+use std::sync::Arc;
 
-use fleet_effects::{Account, ReservedFolders};
+use fleet_effects::{Account, ReservedFolders, Sandbox};
 use fleet_service_spec::host::{Orders, Report};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,9 @@ pub struct Settings {
     pub user: Option<Account>,
     /// The folders that no replica may mount.
     pub reserved: ReservedFolders,
+    /// The sandbox for processes, which also has the folders that replicas may mount.
+    #[serde(default)]
+    pub sandbox: Option<Arc<Sandbox>>,
 }
 
 /// A call.

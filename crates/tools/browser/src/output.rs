@@ -56,9 +56,9 @@ impl Destination {
     }
 }
 
-/// Replaces the file, and returns its absolute path.
+/// Replaces the file, and returns its path for later steps.
 fn write(path: &Path, content: &mut (impl Read + Seek)) -> Result<String, Failure> {
     let failed = disk::cannot("write", path);
     disk::replace(path, |file| content.rewind().and_then(|()| io::copy(content, file)).map_err(failed))?;
-    Ok(std::path::absolute(path).map_err(failed)?.display().to_string())
+    Ok(fleet_tool_server::files::reserved::lasting_path(path).map_err(failed)?.display().to_string())
 }

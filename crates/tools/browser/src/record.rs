@@ -93,7 +93,7 @@ fn free_path(domain: &str) -> PathBuf {
 
 /// Fails before the user has done any work.
 fn check_output(path: &Path) -> Result<(), Failure> {
-    reserved::check("write", path, Extent::Entry)?;
+    reserved::check_change("write", path, Extent::Entry)?;
     if path.symlink_metadata().is_ok() {
         return Err(Failure::invalid(format!(
             "`{}` already exists; remove it, or choose another file with `-o`",

@@ -36,6 +36,17 @@ pub enum ToProcess<'a> {
         main: &'a str,
         /// Whether to install its libraries.
         installs: bool,
+        /// Whether its jobs have folders. The project is then read-only, and another process installs the libraries.
+        is_walled: bool,
+    },
+    /// Installs the libraries of a program, without importing it.
+    Install {
+        /// The package.
+        sdk: Package,
+        /// The program's files.
+        files: &'a BTreeMap<String, String>,
+        /// The path of its main file.
+        main: &'a str,
     },
     /// Prepares a job. It has no response.
     Start {
@@ -55,6 +66,8 @@ pub enum ToProcess<'a> {
         version: &'a str,
         /// Its input.
         input: &'a Val,
+        /// Its folder, if it has one.
+        folder: Option<&'a std::path::Path>,
     },
     /// Runs a turn.
     Advance {
@@ -110,6 +123,10 @@ pub enum FromProcess {
         /// The workflows of the main file.
         workflows: Vec<Description>,
     },
+    /// The response to [`ToProcess::Load`] if the libraries must be installed first.
+    NeedsLibraries,
+    /// The response to [`ToProcess::Install`].
+    Installed,
     /// The process cannot do what was asked.
     Failed {
         /// Why.

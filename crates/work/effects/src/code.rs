@@ -92,9 +92,9 @@ impl Code {
             return Arc::clone(session);
         }
         sessions.idle.retain(|(session, lease)| !session.has_ended() && lease.is_live());
-        let session = match sessions.idle.iter().rposition(|(session, _)| session.fits(request)) {
+        let session = match sessions.idle.iter().rposition(|(session, _)| session.fits(context, request)) {
             Some(position) => sessions.idle.remove(position).0,
-            None => Arc::new(Session::start(self, request)),
+            None => Arc::new(Session::start(self, context, request)),
         };
         sessions.of_jobs.insert(context.job, Arc::clone(&session));
         session

@@ -6,15 +6,17 @@ mod uploading;
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
 use fleet_core::{Clock, JobId, Timestamp, site_clock};
-use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_effect_api::{EffectContext, EffectReport, Interruption, Workplace};
 use fleet_tool_api::reserved::ReservedFolders;
+use fleet_tool_api::walls::Walls;
 use fleet_workflow::dsl::call::code::CodeLanguage;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
@@ -39,6 +41,7 @@ use crate::process::program_of;
 use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
 use crate::result_size;
+use crate::sandbox::{self, Sandbox};
 use crate::secret_guard::SecretGuard;
 use crate::secrets::{AllowedSecrets, Mask, SecretProvider, SecretService, Secrets, unserved};
 use crate::tools::{InstalledTools, Tools};
@@ -59,7 +62,9 @@ pub struct Options {
     pub nearby_files: bool,
     /// Whether HTTP requests have the header that tells a node that they come from a job.
     pub marks_requests: bool,
-    /// The folders that `file` URIs, volumes of containers and the standard tools refuse.
+    /// What jobs with a folder of their own may reach. Without it, they have the rights of their user.
+    pub sandbox: Option<Arc<Sandbox>>,
+    /// The folders that `file` URIs, volumes of containers and the standard tools refuse to all other jobs.
     pub reserved: ReservedFolders,
     /// The defaults of browser tasks.
     pub browser: crate::BrowserDefaults,
@@ -90,7 +95,7 @@ pub struct Options {
     pub environment: BaseEnvironment,
     /// Additional variables for the client of the container engine, such as `DOCKER_HOST`.
     pub engine_variables: Vec<(String, String)>,
-    /// Working directory of child processes; this process's own if absent.
+    /// Working directory of the processes of jobs without a folder; this process's own if absent.
     pub work_dir: Option<PathBuf>,
     /// Directory with the lock that guards hold while they run; see [`crate::guard::wait_until_gone`].
     pub guard_dir: Option<PathBuf>,
@@ -154,6 +159,7 @@ impl Default for Options {
             allowed_hosts: Vec::new(),
             nearby_files: false,
             marks_requests: false,
+            sandbox: None,
             reserved: ReservedFolders::default(),
             browser: crate::BrowserDefaults::default(),
             user: None,
@@ -326,19 +332,22 @@ impl Effects {
             return EffectReport::of(Outcome::Err(no_files()));
         }
         let interpreter = context.interpreter;
+        let is_confined = context.workplace.is_some() && self.inner.processes.are_confined();
         // The other effects are boxed, or each HTTP call would allocate and copy the largest future among them.
-        let report = match effect {
+        let mut report = match effect {
             Effect::Http(request) => {
                 let bound = site_clock().now().saturating_add(self.inner.http_timeout);
                 let deadline = context.deadline.unwrap_or(bound);
                 let key = context.idempotency_key();
                 let memory = self.inner.responses.for_call(context.job);
-                let call = pin!(self.inner.http.call(&key, request, result_size::bytes_max(interpreter), memory, mask));
+                let http = self.inner.http.for_effect(&context);
+                let call = pin!(http.call(&key, request, result_size::bytes_max(interpreter), memory, mask));
                 while_allowed(context, Some(deadline), call).await.unwrap_or_else(Stop::report)
             }
             Effect::Resource(request) => {
                 let (key, deadline) = (context.key(), context.deadline);
-                let read = Box::pin(self.inner.resources.read(&key, interpreter, request, mask));
+                let workplace = context.workplace.clone();
+                let read = Box::pin(self.inner.resources.read(&key, interpreter, workplace.as_deref(), request, mask));
                 while_allowed(context, deadline, read).await.map_or_else(Stop::report, EffectReport::of)
             }
             Effect::Grpc(request) => Box::pin(self.call_grpc(context, request, mask)).await,
@@ -365,6 +374,9 @@ impl Effects {
                 EffectReport::of(Outcome::Err(ErrorObject::standard("runtime", 500, "effect not known", detail)))
             }
         };
+        if let (Ok(outcome), true) = (&mut report.outcome, is_confined && runs_program(effect)) {
+            sandbox::explain_denial(outcome, matches!(effect, Effect::Code(_)));
+        }
         bounded(report, interpreter)
     }
 
@@ -394,6 +406,39 @@ impl Effects {
         self.inner.processes.remove_due(now).await;
     }
 
+    /// The [`Workplace`] of `job`, which has this `namespace` and `folder`.
+    ///
+    /// # Errors
+    /// If this node cannot tell now whether the job belongs to a team.
+    pub async fn workplace(
+        &self,
+        job: JobId,
+        namespace: &str,
+        folder: PathBuf,
+    ) -> Result<Workplace, fleet_core::Error> {
+        let mut named = self.inner.processes.sandbox().into_iter().flat_map(Sandbox::folders);
+        let is_unscoped = match &self.inner.guard {
+            Some(guard) if named.any(|folder| folder.namespaces.is_empty()) => guard.is_unscoped(job).await?,
+            _ => true,
+        };
+        Ok(Workplace { folder, namespace: namespace.to_owned(), is_unscoped })
+    }
+
+    /// Runs `work`, which may block, with the rights of the user of jobs. With a `folder`, the sandbox confines it to that one.
+    ///
+    /// # Errors
+    /// Those of `work`.
+    pub fn as_job<T: Send>(&self, folder: Option<&Path>, work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+        let folder = folder.filter(|_| self.inner.processes.are_confined());
+        let walls = folder.map(|folder| Walls { write: vec![folder.to_owned()], ..Walls::default() });
+        crate::files::with_rights(self.inner.processes.user(), walls.as_ref(), work)
+    }
+
+    /// Whether a process of `job` with `await: false` still runs.
+    pub fn has_detached(&self, job: JobId) -> bool {
+        self.inner.processes.has_detached(job)
+    }
+
     /// Ends the tool servers and detached processes of `job`, waits until they have exited, and closes the job's
     /// subscriptions. Call it when this robot stops running a job that has not ended.
     pub async fn end_job(&self, job: JobId) {
@@ -414,6 +459,17 @@ impl Effects {
         self.inner.code.end(None).await;
         self.inner.tools.end(None).await;
         self.inner.processes.end_detached(None).await;
+    }
+}
+
+/// Whether `effect` runs in a process of this machine.
+fn runs_program(effect: &Effect) -> bool {
+    match effect {
+        Effect::Process(_) | Effect::Code(_) => true,
+        Effect::Mcp(_) => effect.may_use_files(),
+        // The standard servers name the setting themselves.
+        Effect::Tool(request) => request.transport.is_some() && effect.capability() == Some("shell"),
+        _ => false,
     }
 }
 
@@ -575,6 +631,7 @@ mod tests {
             cancelled: watch::channel(false).1,
             deadline: None,
             lease,
+            workplace: None,
         }
     }
 

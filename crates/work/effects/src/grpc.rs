@@ -54,6 +54,11 @@ impl GrpcClient {
         Self { http, local, tls }
     }
 
+    /// The client for a job with this `workplace`.
+    pub(crate) fn at(&self, workplace: Option<&fleet_effect_api::Workplace>) -> Self {
+        Self::new(self.http.clone(), self.local.at(workplace), self.tls.clone())
+    }
+
     /// Runs `request` for the effect with this `key`. `mask` finds its secrets in the response.
     pub(crate) async fn call(&self, key: &str, request: &GrpcRequest, mask: &Mask) -> Outcome {
         self.try_call(key, request, mask).await.map_or_else(Outcome::Err, Outcome::Ok)

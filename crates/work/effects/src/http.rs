@@ -25,13 +25,14 @@ pub(crate) mod tls;
 mod token;
 mod transfer;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use fleet_core::error::chain;
 use fleet_core::limits::{RESOURCE_BYTES_MAX, RESOURCE_TIMEOUT};
 use fleet_core::{Clock, SystemClock};
-use fleet_effect_api::EffectReport;
+use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_workflow::hosts::JOB_HEADER;
 use fleet_workflow::machine::effect::{Authentication, HttpOutput, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -124,6 +125,14 @@ impl HttpClient {
             local: LocalFiles::new(options),
             targets,
         })
+    }
+
+    /// The client for the effect of `context`, whose paths begin in the folder of its job.
+    pub(crate) fn for_effect(&self, context: &EffectContext) -> Cow<'_, Self> {
+        match context.workplace.as_deref() {
+            None => Cow::Borrowed(self),
+            workplace => Cow::Owned(Self { local: self.local.at(workplace), ..self.clone() }),
+        }
     }
 
     /// The headers of every request. A workflow can change their values, but cannot remove them.

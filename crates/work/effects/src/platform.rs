@@ -17,14 +17,22 @@ use unix as system;
 use windows as system;
 
 use serde::{Deserialize, Serialize};
-pub use system::{Account, enter_subgroup, limits_leave_unit};
+pub use system::{Account, confinement_gaps, enter_subgroup, limits_leave_unit};
 pub(crate) use system::{
-    Alarm, PYTHON, Tree, as_user, delivered, find_program, guard_pipes, kill_group, launch_step, misreadings, pipe,
-    prepare_guard, read_now, run, start_guard, system_variables, termination_requests, this_executable, usage,
+    Alarm, PYTHON, Tree, as_user, confine_thread, delivered, find_program, guard_pipes, kill_group, launch_step,
+    misreadings, pipe, prepare_guard, read_now, remove_office_sockets, run, start_guard, system_folders,
+    system_variables, termination_requests, this_executable, usage,
 };
 
 /// Whether a process can be asked to stop. On Windows, every signal kills it.
 pub(crate) const HAS_STOP_SIGNAL: bool = cfg!(unix);
+
+impl Account {
+    /// Its home folder, unless it has none of its own.
+    pub fn home(&self) -> Option<&std::path::Path> {
+        Some(std::path::Path::new(&self.home)).filter(|home| home.parent().is_some())
+    }
+}
 
 /// The most that a child and its descendants may use together. 0 means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +64,7 @@ pub(crate) enum ExitStatus {
     /// Killed by this signal.
     #[cfg_attr(windows, expect(dead_code))]
     Signalled(i32),
-    /// It failed after the kernel had killed it or a descendant for exceeding their limit of memory.
+    /// It failed after the kernel had killed it or a descendant for lack of memory.
     #[cfg_attr(windows, expect(dead_code))]
     OutOfMemory,
 }
@@ -70,6 +78,8 @@ pub(crate) struct Terms<'a> {
     pub(crate) limits: Limits,
     /// Whether it has a lower priority than the node.
     pub(crate) is_background: bool,
+    /// Its sandbox.
+    pub(crate) confinement: Option<&'a crate::sandbox::Confinement>,
 }
 
 /// This process's ends of the child's three streams.

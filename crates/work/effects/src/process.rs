@@ -1,8 +1,7 @@
 //! `run: shell`, `run: script` and `run: container`: child processes, each with its own guard.
 //!
 //! The source of a script may be an `http` or `https` URI at a host in [`Options::allowed_hosts`], or a `file` URI. A
-//! `file` URI may name almost any file that the user of jobs can read: the script runs as that user and could read the file
-//! itself.
+//! `file` URI may name any file that the script could read itself.
 
 mod batch_file;
 mod captured;
@@ -30,8 +29,7 @@ use std::time::Duration;
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_effect_api::{Budget, EffectContext, EffectReport, Grace, Interruption};
-use fleet_tool_api::reserved::Extent;
-use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
+use fleet_workflow::machine::effect::{ProcessRequest, Program, ScriptSource};
 use fleet_workflow::machine::event::{ErrorObject, Outcome, ProcessWarning};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -44,9 +42,10 @@ use crate::guard::protocol::{Ending, Launch, Stream};
 use crate::guard::removal;
 use crate::http::HttpClient;
 use crate::mcp::Session;
-use crate::platform::HAS_STOP_SIGNAL;
+use crate::platform::{self, Account, HAS_STOP_SIGNAL};
+use crate::sandbox::Sandbox;
 use crate::secrets::Mask;
-pub(crate) use code_process::{CodeProcess, ProcessIds, Written, broken};
+pub(crate) use code_process::{CodeProcess, CodeRole, ProcessIds, Written, broken};
 pub use container::engine_variables;
 use engine::Engine;
 use guarded::{ChildEvent, Guarded};
@@ -93,6 +92,25 @@ impl Processes {
         &self.options.site
     }
 
+    pub(crate) fn sandbox(&self) -> Option<&Sandbox> {
+        self.options.sandbox.as_deref()
+    }
+
+    /// Whether the kernel confines the programs of jobs that have a folder.
+    pub(crate) fn are_confined(&self) -> bool {
+        self.sandbox().is_some_and(Sandbox::is_enforced)
+    }
+
+    /// The user of jobs, if that is not the node's own.
+    pub(crate) fn user(&self) -> Option<&Account> {
+        self.options.user.as_ref()
+    }
+
+    /// Whether a detached process of `job` runs.
+    pub(crate) fn has_detached(&self, job: JobId) -> bool {
+        self.detached.lock().running.values().any(|(owner, _)| *owner == job)
+    }
+
     /// Removes the containers that guards of an earlier run left.
     pub(crate) async fn remove_left(&self) {
         if let Some(guard_dir) = &self.options.guard_dir {
@@ -104,6 +122,14 @@ impl Processes {
     pub(crate) async fn remove_due(&self, now: Timestamp) {
         if let Some(guard_dir) = &self.options.guard_dir {
             removal::remove_due(guard_dir, &self.engine_environment(), now).await;
+        }
+        if self.are_confined() {
+            let user = self.options.user.clone();
+            let removal =
+                tokio::task::spawn_blocking(move || platform::as_user(user.as_ref(), platform::remove_office_sockets));
+            if let Err(error) = removal.await.map_err(io::Error::other).flatten() {
+                tracing::debug!(%error, "old sockets of LibreOffice were not deleted");
+            }
         }
     }
 
@@ -175,35 +201,32 @@ impl Processes {
         mask: &Mask,
     ) -> Result<Launch, ErrorObject> {
         let key = context.key();
+        let workplace = context.workplace.as_deref();
+        let mut with_volumes = None;
         let found = match &request.program {
             Program::Script { source: ScriptSource::Code(code), .. } => Some(code.clone()),
             Program::Script { source: ScriptSource::Uri { uri, authentication }, .. } => {
                 let authentication = authentication.as_ref();
                 let file = File { uri, authentication, bytes_max: PROCESS_OUTPUT_BYTES_MAX };
-                let bytes = file.read(&self.http, &self.local, &key, mask).await?;
+                let bytes = file.read(&self.http, &self.local.at(workplace), &key, mask).await?;
                 let code = String::from_utf8(bytes);
                 Some(code.map_err(|_| file.unreadable("the script is not UTF-8 text".to_owned()))?)
             }
             Program::Container(container) => {
                 plan::require_linux("containers")?;
-                self.check_volumes(container).await?;
+                let local = self.local.at(workplace);
+                let mut container = container.clone();
+                for (source, target) in &mut container.volumes {
+                    *source = local.volume(source, target).await?;
+                }
+                with_volumes = Some(ProcessRequest { program: Program::Container(container), ..request.clone() });
                 Some(self.engine.client(&self.options, &self.engine_environment()).await?)
             }
             Program::Shell { .. } | Program::WindowsShell { .. } => None,
         };
-        let identity = EffectIdentity { key: &key, job: &context.job.to_string(), node_name: &context.node_name };
-        plan::launch(&self.options, &identity, request, found, context.lease.end())
-    }
-
-    /// Refuses volumes with files of the node. A source that is no path is the name of a volume of the engine.
-    async fn check_volumes(&self, container: &ContainerRequest) -> Result<(), ErrorObject> {
-        for (source, _) in &container.volumes {
-            if source.starts_with('.') || source.contains('/') {
-                let path = self.options.work_dir.clone().unwrap_or_default().join(source);
-                self.local.check(path, Extent::Tree, &format!("the volume `{source}`")).await?;
-            }
-        }
-        Ok(())
+        let identity =
+            EffectIdentity { key: &key, job: &context.job.to_string(), node_name: &context.node_name, workplace };
+        plan::launch(&self.options, &identity, with_volumes.as_ref().unwrap_or(request), found, context.lease.end())
     }
 
     async fn run_attached(

@@ -1,11 +1,12 @@
 //! Reads files that a workflow refers to. The result of the effect contains only the part that the task needs.
 //!
-//! A `file` URI can name almost any file that the user of jobs can read. So only development robots, and robots that
-//! may run programs, read such files: a program could read them as well.
+//! A `file` URI can name any file that the job's programs can read. So only development robots, and robots that may run
+//! programs, read such files.
 
 use std::collections::BTreeSet;
 
 use fleet_core::limits::RESOURCE_BYTES_MAX;
+use fleet_effect_api::Workplace;
 use fleet_workflow::dsl::tools::TOOL_WORD;
 use fleet_workflow::machine::effect::{Effect, ResourceRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -29,7 +30,14 @@ pub(crate) struct Resources {
 impl Resources {
     /// Reads the part of a file that `request` needs, for the effect with this `key` of a job that is pinned to the
     /// version `interpreter`.
-    pub(crate) async fn read(&self, key: &str, interpreter: u32, request: &ResourceRequest, mask: &Mask) -> Outcome {
+    pub(crate) async fn read(
+        &self,
+        key: &str,
+        interpreter: u32,
+        workplace: Option<&Workplace>,
+        request: &ResourceRequest,
+        mask: &Mask,
+    ) -> Outcome {
         let uri = request.uri.public().as_str();
         if files::path(request.uri.expose()).is_some()
             && let Err(error) = self.check_files(uri)
@@ -38,7 +46,7 @@ impl Resources {
         }
         let authentication = request.authentication.as_ref();
         let file = File { uri: &request.uri, authentication, bytes_max: RESOURCE_BYTES_MAX };
-        let file = match file.read(&self.http, &self.local, key, mask).await {
+        let file = match file.read(&self.http, &self.local.at(workplace), key, mask).await {
             Ok(file) => file,
             Err(error) => return Outcome::Err(error),
         };
@@ -100,7 +108,7 @@ mod tests {
         let resources = Resources { http, local: LocalFiles::new(&options), allowed, nearby_files: false };
         let uri = reqwest::Url::from_file_path(&path).unwrap().to_string();
         let request = ResourceRequest { uri: uri.into(), authentication: None, part: ResourcePart::Function };
-        resources.read("key", 6, &request, &Mask::default()).await
+        resources.read("key", 6, None, &request, &Mask::default()).await
     }
 
     #[tokio::test]

@@ -10,6 +10,9 @@ pub trait SecretGuard: fmt::Debug + Send + Sync {
     /// Succeeds if `job` may use secrets at all. Jobs show the error.
     fn check(&self, job: JobId) -> BoxFuture<'_, Result<(), Error>>;
 
+    /// Whether the workflow of `job` is from a trusted author without a scope.
+    fn is_unscoped(&self, job: JobId) -> BoxFuture<'_, Result<bool, Error>>;
+
     /// Succeeds if `job` may use the secret `name`, whichever source has it.
     fn check_secret<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<(), Error>>;
 }

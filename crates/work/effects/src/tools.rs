@@ -21,6 +21,7 @@ use parking_lot::Mutex;
 
 use self::connection::Connector;
 pub use self::installed::InstalledTools;
+pub(crate) use self::installed::ServerNeeds;
 use self::session::{Call, Session};
 use crate::effects::{Options, while_allowed};
 use crate::http::HttpClient;

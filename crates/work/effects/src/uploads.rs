@@ -172,7 +172,8 @@ impl LocalCopy {
         let name = upload.name.clone();
         let written = tokio::task::spawn_blocking(move || {
             let bytes = STANDARD.decode(content.as_str().unwrap_or_default()).map_err(io::Error::other)?;
-            let parent = std::path::absolute(std::env::temp_dir())?;
+            files.create_uploads()?;
+            let parent = std::path::absolute(&files.uploads)?;
             let folder = files.with_user(|| tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir_in(&parent))?;
             let record =
                 files.guard_dir.as_ref().zip(folder.path().file_name()).map(|(records, name)| records.join(name));

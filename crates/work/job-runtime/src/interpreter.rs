@@ -102,6 +102,14 @@ impl JobMachine for RunningMachine {
         self.0.workflow_name()
     }
 
+    fn namespace(&self) -> &str {
+        self.0.namespace()
+    }
+
+    fn folder(&self) -> Option<&fleet_journal::folder::FolderState> {
+        self.0.folder()
+    }
+
     fn has_secrets(&self) -> bool {
         self.0.has_secrets()
     }

@@ -32,6 +32,9 @@ const DIRECTORY: &str = "files";
 /// The retention that marks the upload of a form, on every node. An upload is an input, so no workflow shortens its life.
 pub const UPLOAD_KEEP_MS: Option<u64> = Some(u64::MAX);
 
+/// The retention that marks a part of a job's folder, on every node. It stays as long as the job or a retry may need it.
+pub const FOLDER_KEEP_MS: Option<u64> = Some(u64::MAX - 1);
+
 /// A file to store. Cheap to clone.
 #[derive(Clone)]
 pub struct NewFile {
@@ -97,6 +100,9 @@ impl JobFiles {
             if keep_ms == UPLOAD_KEEP_MS {
                 self.index().admit_upload(size)?;
             }
+            if keep_ms == FOLDER_KEEP_MS {
+                return self.admit_layer(size);
+            }
             let free_bytes = (self.0.free_bytes)();
             self.index().admit(job, digest, size, free_bytes)
         };
@@ -114,6 +120,28 @@ impl JobFiles {
         Ok(())
     }
 
+    /// Succeeds if a layer of a folder with `size` bytes fits.
+    ///
+    /// # Errors
+    /// `ResourceExhausted` with the setting to raise.
+    pub fn admit_layer(&self, size: u64) -> Result<(), Error> {
+        let free_bytes = (self.0.free_bytes)();
+        self.index().admit_layer(size, free_bytes)
+    }
+
+    /// Whether at least half of the disk's reserve is free.
+    pub fn has_room_to_finish(&self) -> bool {
+        (self.0.free_bytes)().is_none_or(|free| free >= self.index().reserve_bytes() / 2)
+    }
+
+    /// Deletes these `parts` of the folder of `job`, or all. Other files stay.
+    pub fn delete_layers(&self, job: JobId, parts: Option<&[Digest]>) {
+        let _changing = self.changing();
+        let is_part = |(_, stored): &(&(JobId, Digest), &Stored)| stored.keep_ms == FOLDER_KEEP_MS;
+        let is_named = |(_, digest): &(JobId, Digest)| parts.is_none_or(|parts| parts.contains(digest));
+        self.delete(|index| index.of_job(job).filter(is_part).map(|(key, _)| *key).filter(is_named).collect());
+    }
+
     /// The `digests` whose content one of `jobs` has here. It does not use the disk.
     pub fn find(&self, jobs: &[JobId], digests: &[Digest], now: Timestamp) -> Vec<Digest> {
         let index = self.index();
@@ -126,13 +154,32 @@ impl JobFiles {
     /// # Errors
     /// `Internal` if the disk fails.
     pub fn read(&self, jobs: &[JobId], digest: Digest, offset: u64, now: Timestamp) -> Result<Option<Vec<u8>>, Error> {
+        self.read_up_to(jobs, digest, offset, JOB_FILE_PART_BYTES_MAX, now)
+    }
+
+    /// As [`Self::read`], for all of a file of `job`.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn read_whole(&self, job: JobId, digest: Digest, now: Timestamp) -> Result<Option<Vec<u8>>, Error> {
+        self.read_up_to(&[job], digest, 0, usize::MAX, now)
+    }
+
+    fn read_up_to(
+        &self,
+        jobs: &[JobId],
+        digest: Digest,
+        offset: u64,
+        bytes_max: usize,
+        now: Timestamp,
+    ) -> Result<Option<Vec<u8>>, Error> {
         let Some((job, stored)) = self.index().find(jobs, digest, now) else { return Ok(None) };
         // A verification has the whole file in memory.
         let _only_one = (offset == 0).then(|| VERIFYING.lock());
-        let length = if offset == 0 { stored.size } else { JOB_FILE_PART_BYTES_MAX as u64 };
+        let length = if offset == 0 { stored.size } else { bytes_max as u64 };
         match disk::read(&self.path(job, digest, stored), offset.min(stored.size), length) {
             Ok(mut content) if offset > 0 || Digest::of(&content) == digest => {
-                content.truncate(JOB_FILE_PART_BYTES_MAX);
+                content.truncate(bytes_max);
                 content.shrink_to_fit();
                 Ok(Some(content))
             }

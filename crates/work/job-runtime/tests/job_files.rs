@@ -168,6 +168,7 @@ fn context() -> EffectContext {
         deadline: None,
         cancelled: watch::channel(false).1,
         lease: Lease::unlimited(),
+        workplace: None,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reads and replaces files. Only regular files are opened, because opening a pipe or device can block forever.
 //!
-//! All functions refuse the [`reserved`] folders.
+//! All functions refuse the paths that the job may not use; see [`reserved`].
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Write};
@@ -14,6 +14,9 @@ use crate::reserved::{self, Extent};
 
 /// Most files and folders in one listing, copy or archive.
 pub const ENTRIES_MAX: usize = 100_000;
+
+/// Begins the name of a file while it is written.
+pub const PARTIAL_PREFIX: &str = ".fleet-";
 
 /// A file, folder or link below a folder.
 pub struct Entry {
@@ -102,7 +105,7 @@ impl Replacement {
         let target = if existing.is_some() { fs::canonicalize(path).map_err(failed)? } else { path.to_owned() };
         // `make_in` instead of `tempfile_in`, whose files only their owner can read.
         let temporary =
-            tempfile::Builder::new().prefix(".fleet-").make_in(make_parent(&target)?, |at| File::create_new(at));
+            tempfile::Builder::new().prefix(PARTIAL_PREFIX).make_in(make_parent(&target)?, |at| File::create_new(at));
         let temporary = temporary.map_err(failed)?;
         if let Some(existing) = existing {
             temporary.as_file().set_permissions(existing.permissions()).map_err(failed)?;
@@ -134,7 +137,7 @@ impl Replacement {
 
 /// The metadata of `path` if it exists. Fails unless it is a regular file that may be changed.
 pub fn writable(path: &Path) -> Result<Option<Metadata>, Failure> {
-    reserved::check("write", path, Extent::Entry)?;
+    reserved::check_change("write", path, Extent::Entry)?;
     let Ok(metadata) = fs::metadata(path) else { return Ok(None) };
     require_regular("write", path, &metadata)?;
     if metadata.permissions().readonly() {
@@ -155,7 +158,7 @@ pub fn make_folder(path: &Path) -> Result<(), Failure> {
     // With `..` in the path, a missing folder on the way may be somewhere else than the last one.
     let missing = path.ancestors().skip(1).take_while(|folder| !folder.exists());
     for folder in std::iter::once(path).chain(missing) {
-        reserved::check("create the folder", folder, Extent::Entry)?;
+        reserved::check_change("create the folder", folder, Extent::Entry)?;
     }
     fs::create_dir_all(path).map_err(cannot("create the folder", path))
 }

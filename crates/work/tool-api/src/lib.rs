@@ -11,6 +11,7 @@ mod reply;
 pub mod reserved;
 pub mod spelling;
 mod surrogates;
+pub mod walls;
 mod warning;
 
 pub use browser_defaults::BrowserDefaults;

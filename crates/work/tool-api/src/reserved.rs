@@ -1,7 +1,8 @@
-//! Folders that jobs may not use: those with the keys, journals and secrets of a node.
+//! The paths that a tool refuses: those outside the [`Walls`] of its job. A job has none if it has started before the sandbox
+//! existed, or if its robot has turned the sandbox off. Then tools refuse the folders with the keys and secrets of the node.
 //!
 //! A path is checked after its links are resolved, also if it does not exist yet. This cannot stop a program that changes
-//! links between the check and the use; only another user for jobs can.
+//! links between the check and the use; only the sandbox or another user for jobs can.
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::LazyLock;
@@ -10,11 +11,14 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::{cannot, is_same, refuse};
+use crate::walls::{Access, Walls};
 use crate::{Failure, spelling};
 
-/// The variable in which a robot names the folders for its tool servers, as JSON.
+/// The variable in which a robot gives its tool servers their [`Reach`], as JSON.
 pub const VARIABLE: &str = "FLEET_RESERVED_FOLDERS";
-/// The folder in the data directory that belongs to jobs.
+/// The variable with the absolute path of the job's folder, for its programs and tool servers.
+pub const JOB_FOLDER_VARIABLE: &str = "FLEET_JOB_FOLDER";
+/// The folder in the data directory that jobs without walls may use, and that the robot's owner may name.
 const WORK_FOLDER: &str = "work";
 /// The folders of processes in it show the environment and the memory of the node.
 const PROCESSES: &str = "/proc";
@@ -28,6 +32,36 @@ pub struct ReservedFolders {
     pub data: Option<PathBuf>,
     /// The directory with secrets, as an absolute path.
     pub secrets: Option<PathBuf>,
+}
+
+/// The paths that a job may use.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Reach {
+    /// Only these.
+    Within(Walls),
+    /// All but the reserved folders, apart from the job's own, which are inside them.
+    Beside(ReservedFolders, [PathBuf; 2]),
+    /// All but these.
+    Outside(ReservedFolders),
+}
+
+impl Reach {
+    /// Refuses a path that the job may not use in this way.
+    ///
+    /// # Errors
+    /// `PermissionDenied` with the reason and the next step.
+    pub fn check(&self, path: &Path, extent: Extent, access: Access) -> io::Result<()> {
+        match self {
+            Self::Within(walls) => walls.check(path, extent, access),
+            Self::Beside(_, own)
+                if resolve(path, &mut Vec::new()).is_ok_and(|real| own.iter().any(|own| is_below(&real, own))) =>
+            {
+                Ok(())
+            }
+            Self::Beside(reserved, _) | Self::Outside(reserved) => reserved.check(path, extent),
+        }
+    }
 }
 
 /// How much of a path an operation uses.
@@ -86,7 +120,7 @@ impl ReservedFolders {
 ///
 /// On Windows, a folder has many names: in another letter case, shortened, or through a share or a substituted drive. So existing
 /// folders are compared by their identity there, and missing ones by their names in lower case.
-fn is_below(path: &Path, folder: &Path) -> bool {
+pub(crate) fn is_below(path: &Path, folder: &Path) -> bool {
     if !cfg!(windows) {
         return path.starts_with(folder);
     }
@@ -107,7 +141,7 @@ fn shows_processes(target: &Path, extent: Extent) -> bool {
 
 /// The absolute path without links, `.` and `..`. Adds the links on the way to `links`. Unlike `fs::canonicalize`, it accepts
 /// parts that do not exist, because tools create them.
-fn resolve(path: &Path, links: &mut Vec<PathBuf>) -> io::Result<PathBuf> {
+pub(crate) fn resolve(path: &Path, links: &mut Vec<PathBuf>) -> io::Result<PathBuf> {
     let mut real = PathBuf::new();
     for part in std::path::absolute(Path::new(".").join(path))?.components() {
         match part {
@@ -132,24 +166,49 @@ fn resolve(path: &Path, links: &mut Vec<PathBuf>) -> io::Result<PathBuf> {
     Ok(real)
 }
 
-/// The folders that the robot has named to this tool server.
-static OF_ROBOT: LazyLock<Result<ReservedFolders, String>> = LazyLock::new(|| match std::env::var_os(VARIABLE) {
-    Some(json) => serde_json::from_slice(json.as_encoded_bytes()).map_err(|error| format!("{VARIABLE}: {error}")),
-    None => Ok(ReservedFolders::default()),
+/// What the robot has given this tool server, with the server's own temporary folder.
+static OF_ROBOT: LazyLock<Result<Reach, String>> = LazyLock::new(|| {
+    let Some(json) = std::env::var_os(VARIABLE) else { return Ok(Reach::Outside(ReservedFolders::default())) };
+    let mut reach = serde_json::from_slice(json.as_encoded_bytes()).map_err(|error| format!("{VARIABLE}: {error}"))?;
+    if let Reach::Within(walls) = &mut reach {
+        walls.write.push(resolve(&std::env::temp_dir(), &mut Vec::new()).map_err(|error| error.to_string())?);
+    }
+    Ok(reach)
 });
 
-/// Whether a robot has named folders to this tool server.
+/// Whether this tool server refuses any path.
 pub fn has_folders() -> bool {
-    !OF_ROBOT.as_ref().is_ok_and(ReservedFolders::is_empty)
+    !matches!(&*OF_ROBOT, Ok(Reach::Outside(reserved)) if reserved.is_empty())
 }
 
-/// Refuses `verb` on `path` if this tool server may not use it.
+/// The path under which later steps find the file at `path`. It is absolute, unless it begins in a job's folder, which has
+/// another place on the next robot.
 ///
 /// # Errors
-/// As [`ReservedFolders::check`], but a misspelled path is an invalid argument.
+/// If the working directory is unknown.
+pub fn lasting_path(path: &Path) -> io::Result<PathBuf> {
+    if std::env::var_os(JOB_FOLDER_VARIABLE).is_some() { Ok(path.to_owned()) } else { std::path::absolute(path) }
+}
+
+/// Refuses `verb`, which only reads, on a `path` that this tool server may not read.
+///
+/// # Errors
+/// As [`Reach::check`], but a misspelled path is an invalid argument.
 pub fn check(verb: &str, path: &Path, extent: Extent) -> Result<(), Failure> {
+    check_access(verb, path, extent, Access::Read)
+}
+
+/// Refuses `verb` on a `path` that this tool server may not change.
+///
+/// # Errors
+/// As [`check`].
+pub fn check_change(verb: &str, path: &Path, extent: Extent) -> Result<(), Failure> {
+    check_access(verb, path, extent, Access::Write)
+}
+
+fn check_access(verb: &str, path: &Path, extent: Extent, access: Access) -> Result<(), Failure> {
     spelling::check(path, Path::new(".")).map_err(|reason| refuse(verb, path, reason))?;
 
-    let folders = OF_ROBOT.as_ref().map_err(|reason| io::Error::other(reason.clone()));
-    folders.and_then(|folders| folders.check(path, extent)).map_err(cannot(verb, path))
+    let reach = OF_ROBOT.as_ref().map_err(|reason| io::Error::other(reason.clone()));
+    reach.and_then(|reach| reach.check(path, extent, access)).map_err(cannot(verb, path))
 }

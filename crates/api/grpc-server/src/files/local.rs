@@ -47,17 +47,21 @@ impl LocalFiles {
             joined(parts).await.map(|file| (file, permit))
         };
         let late = |_| Error::new(ErrorKind::DeadlineExceeded, "the file did not arrive in time");
-        let (file, permit) = tokio::time::timeout(COPY_TIME_MAX, receive).await.map_err(late)??;
+        let ((file, obsolete), permit) = tokio::time::timeout(COPY_TIME_MAX, receive).await.map_err(late)??;
         let files = self.files.clone();
         on_disk(move || {
             let _permit = permit;
+            if !obsolete.is_empty() {
+                files.delete_layers(file.job, Some(&obsolete));
+            }
             files.put(&file, site_clock().now())
         })
         .await
     }
 }
 
-async fn joined(mut parts: Streaming<peer::FilePart>) -> Result<NewFile, Error> {
+/// The file, and the parts of its job's folder that it makes obsolete.
+async fn joined(mut parts: Streaming<peer::FilePart>) -> Result<(NewFile, Vec<Digest>), Error> {
     let first = parts.message().await.map_err(|status| error_of(&status))?.unwrap_or_default();
     let (job, digest, mut content) = (job_of(&first.job)?, digest_of(&first.sha256)?, first.content);
     while let Some(part) = parts.message().await.map_err(|status| error_of(&status))? {
@@ -66,7 +70,8 @@ async fn joined(mut parts: Streaming<peer::FilePart>) -> Result<NewFile, Error> 
         }
         content.extend(part.content);
     }
-    Ok(NewFile { job, digest, keep_ms: first.keep_ms, content: Arc::new(content) })
+    let obsolete = first.obsolete.iter().map(|bytes| digest_of(bytes)).collect::<Result<_, _>>()?;
+    Ok((NewFile { job, digest, keep_ms: first.keep_ms, content: Arc::new(content) }, obsolete))
 }
 
 fn jobs_of(ids: &[Vec<u8>]) -> Result<Vec<JobId>, Error> {

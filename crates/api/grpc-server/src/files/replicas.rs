@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::limits::JOB_FILE_PART_BYTES_MAX;
-use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_core::{Digest, Error, ErrorKind, JobId, NodeId};
 use fleet_job_runtime::job_files::{NewFile, Replicas};
+use fleet_job_runtime::job_folders::FolderPeers;
 use fleet_protocol::pb::peer;
 use fleet_protocol::status::error_of;
 use fleet_site_access::{Purpose, Site};
@@ -26,16 +27,26 @@ pub struct VoterReplicas(pub Site);
 
 impl Replicas for VoterReplicas {
     fn replicate(&self, file: NewFile) -> BoxFuture<'_, Result<(), Error>> {
-        replicate(&self.0, file).boxed()
+        replicate(&self.0, file, Vec::new()).boxed()
+    }
+}
+
+impl FolderPeers for VoterReplicas {
+    fn send_part(&self, part: NewFile, obsolete: Vec<Digest>) -> BoxFuture<'_, Result<(), Error>> {
+        replicate(&self.0, part, obsolete).boxed()
+    }
+
+    fn fetch_part(&self, job: JobId, part: Digest, robot: NodeId) -> BoxFuture<'_, Result<Vec<u8>, Error>> {
+        super::folder_parts::fetch(&self.0, job, part, robot).boxed()
     }
 }
 
 /// Sends `file` to all other voters, and stops when a majority has it. So a slow voter delays no task.
-async fn replicate(site: &Site, file: NewFile) -> Result<(), Error> {
+async fn replicate(site: &Site, file: NewFile, obsolete: Vec<Digest>) -> Result<(), Error> {
     let (own, status) = (site.group().node(), site.group().status().borrow().clone());
     let mut copies = FuturesUnordered::new();
     for voter in status.voters().into_iter().filter(|voter| *voter != own) {
-        copies.push(send(site, voter, file.clone()).map(move |sent| (voter, sent)));
+        copies.push(send(site, voter, file.clone(), &obsolete).map(move |sent| (voter, sent)));
     }
     let (mut holders, mut failures) = (BTreeSet::from([own]), Vec::new());
     while !is_majority(&status.voter_sets, &holders) {
@@ -53,10 +64,16 @@ fn is_majority(voter_sets: &[BTreeSet<NodeId>], holders: &BTreeSet<NodeId>) -> b
     !voter_sets.is_empty() && voter_sets.iter().all(|voters| 2 * voters.intersection(holders).count() > voters.len())
 }
 
-async fn send(site: &Site, voter: NodeId, file: NewFile) -> Result<(), Error> {
+async fn send(site: &Site, voter: NodeId, file: NewFile, obsolete: &[Digest]) -> Result<(), Error> {
     let NewFile { job, digest, keep_ms, content } = file;
-    let first =
-        peer::FilePart { job: job.as_bytes().to_vec(), sha256: digest.0.to_vec(), keep_ms, content: Vec::new() };
+    let obsolete = obsolete.iter().map(|part| part.0.to_vec()).collect();
+    let first = peer::FilePart {
+        obsolete,
+        job: job.as_bytes().to_vec(),
+        sha256: digest.0.to_vec(),
+        keep_ms,
+        content: Vec::new(),
+    };
     let parts = (0..content.len()).step_by(JOB_FILE_PART_BYTES_MAX).map(move |start| {
         let end = content.len().min(start + JOB_FILE_PART_BYTES_MAX);
         peer::FilePart { content: content[start..end].to_vec(), ..peer::FilePart::default() }

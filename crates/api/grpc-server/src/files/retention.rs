@@ -1,13 +1,14 @@
-//! Deletes this node's files when their retention has ended or their job was deleted.
+//! Deletes this node's files when their retention has ended or their job was deleted, and the folders that no retry can use.
 //!
 //! Invariant: only the leader decides that a job does not exist. The state of this node may be older than a job.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
-use fleet_job_runtime::JobFiles;
 use fleet_job_runtime::job_files::on_disk;
+use fleet_job_runtime::job_folders::JobEnd;
+use fleet_job_runtime::{JobFiles, JobFolders};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
@@ -28,11 +29,14 @@ const NEW_JOB_WITHIN: Duration = Duration::from_secs(30 * 60);
 const JOBS_PER_READ: usize = 256;
 
 /// Deletes old files, as long as the node runs.
-pub async fn delete_old_files(site: Site, files: JobFiles) {
+pub async fn delete_old_files(site: Site, files: JobFiles, folders: JobFolders) {
     loop {
         tokio::time::sleep(PERIOD).await;
         if let Err(error) = sweep(&site, files.clone()).await {
             tracing::warn!(%error, "old files of jobs were not deleted");
+        }
+        if let Err(error) = sweep_folders(&site, files.clone(), folders.clone()).await {
+            tracing::warn!(%error, "old folders of jobs were not deleted");
         }
     }
 }
@@ -71,6 +75,50 @@ async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
         deleted.retain(|job| files.uploaded_at(*job).is_none_or(|at| now.saturating_since(at) > NEW_JOB_WITHIN));
         files.hold_uploads(held);
         files.sweep(|age| counted.older_than(age), &deleted);
+        Ok(())
+    })
+    .await
+}
+
+/// Deletes the layers of completed jobs, and the folders that ended jobs have left on this robot.
+async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), Error> {
+    let unlisted = |source| Error::new(ErrorKind::Internal, "list the folders of jobs").with_source(source);
+    let listed_folders = folders.clone();
+    let idle = on_disk(move || listed_folders.idle().map_err(unlisted)).await?;
+    let with_folder: BTreeSet<JobId> = idle.iter().map(|folder| folder.job).collect();
+    let jobs: Vec<JobId> = files.jobs().into_iter().chain(with_folder.iter().copied()).collect();
+
+    let mut ends = BTreeMap::new();
+    for page in jobs.chunks(JOBS_PER_READ) {
+        let own_state = |state: &_, job: &JobId| Some((*job, listed(state, *job).ok()?.map(|row| row.state())));
+        let read = async {
+            site.whole_state()?.read(|state| Ok(page.iter().filter_map(|job| own_state(state, job)).collect())).await
+        };
+        let states: Vec<(JobId, Option<JobState>)> = match read.await {
+            // They wait for the next sweep.
+            Err(error) if error.kind == ErrorKind::Unavailable => break,
+            states => states?,
+        };
+        for (job, state) in states {
+            let end = match state {
+                Some(JobState::Completed) => Some(JobEnd::Final),
+                Some(state) => state.is_ended().then_some(JobEnd::Retryable),
+                None => (with_folder.contains(&job) && is_deleted(site, job).await.unwrap_or(false))
+                    .then_some(JobEnd::Final),
+            };
+            ends.extend(end.map(|end| (job, end)));
+        }
+    }
+
+    on_disk(move || {
+        for (job, _) in ends.iter().filter(|(_, end)| **end == JobEnd::Final) {
+            files.delete_layers(*job, None);
+        }
+        for folder in idle {
+            if let Some(Err(error)) = ends.get(&folder.job).map(|end| folders.delete(&folder, *end)) {
+                tracing::warn!(job = %folder.job, %error, "the job's folder was not deleted");
+            }
+        }
         Ok(())
     })
     .await

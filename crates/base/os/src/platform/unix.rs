@@ -53,6 +53,12 @@ pub(crate) fn copy_access_list(_: &Path, _: &Path) -> io::Result<()> {
     Ok(())
 }
 
+pub(crate) fn changed_at(metadata: &fs::Metadata) -> io::Result<std::time::SystemTime> {
+    let seconds = u64::try_from(metadata.ctime()).unwrap_or_default();
+    let nanoseconds = u32::try_from(metadata.ctime_nsec()).unwrap_or_default();
+    Ok(std::time::UNIX_EPOCH + std::time::Duration::new(seconds, nanoseconds))
+}
+
 pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }

@@ -195,3 +195,7 @@ fn node_account() -> io::Result<Option<String>> {
     let is_always_trusted = name == "localsystem" || name.starts_with(r"nt service\");
     if is_always_trusted { Ok(None) } else { access::account_named(name).map(Some) }
 }
+
+pub(crate) fn changed_at(metadata: &std::fs::Metadata) -> io::Result<std::time::SystemTime> {
+    metadata.modified()
+}

@@ -2,6 +2,7 @@
 
 pub(super) mod alerts;
 mod backup;
+mod folders;
 pub(super) mod health;
 mod log;
 mod oidc;
@@ -87,6 +88,10 @@ pub struct FileConfig {
     pub tools: Vec<(String, String, Vec<String>)>,
     /// `robot.secrets-dir`
     pub secrets_dir: Option<PathBuf>,
+    /// `robot.sandbox: off`
+    pub is_sandbox_off: bool,
+    /// `robot.folders`
+    pub folders: Vec<fleet_effects::NamedFolder>,
     /// `robot.user`
     pub robot_user: Option<String>,
     /// `robot.limits`
@@ -219,6 +224,8 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     config.tools = read_tools(robot.section("tools"));
     config.secrets_dir = robot.string("secrets-dir").map(PathBuf::from);
     config.programs = robot.number("programs", 1, u32::MAX.into()).and_then(|programs| u32::try_from(programs).ok());
+    config.is_sandbox_off = folders::is_sandbox_off(&mut robot);
+    config.folders = folders::read(robot.section("folders"));
     config.robot_user = robot.string("user");
     config.limits = services::read_limits(robot.section("limits"));
     config.browser = preferences::read_browser(robot.section("browser"));

@@ -2,11 +2,14 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use fleet_accounts::ProviderSettings;
+use fleet_checks::risks::SandboxDoubt;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
+use fleet_effects::Sandbox;
 use fleet_effects::{BrowserDefaults, InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_grpc_server::Preferences;
 use fleet_http_server::Base;
@@ -105,6 +108,12 @@ pub struct RobotAllow {
     pub tools: Vec<String>,
     /// The tool servers that this machine has. Empty until the node has looked for them.
     pub servers: InstalledTools,
+    /// The sandbox of this machine, unless it is turned off. `None` also until the node has set it up.
+    pub sandbox: Option<Arc<Sandbox>>,
+    /// What `doctor` says about a sandbox that the kernel does not enforce, or not completely.
+    pub sandbox_doubt: Option<SandboxDoubt>,
+    /// The names of the folders that jobs may ask for.
+    pub folders: Vec<String>,
 }
 
 impl Default for RobotAllow {
@@ -117,6 +126,9 @@ impl Default for RobotAllow {
             secrets: Vec::new(),
             tools: Vec::new(),
             servers: InstalledTools::default(),
+            sandbox: None,
+            sandbox_doubt: None,
+            folders: Vec::new(),
         }
     }
 }
@@ -131,7 +143,7 @@ impl RobotAllow {
             container: true,
             secrets: vec!["*".to_owned()],
             tools: vec!["*".to_owned()],
-            servers: InstalledTools::default(),
+            ..Self::default()
         }
     }
 
@@ -175,6 +187,7 @@ impl RobotAllow {
     /// The capabilities, secrets, host patterns and tool servers that placement and other sites see, sorted.
     pub fn words(&self) -> Vec<String> {
         let mut words = [self.offers(), self.secret_words(), self.host_words(), self.servers.words()].concat();
+        words.extend(self.folders.iter().map(|name| format!("{}{name}", fleet_workflow::FOLDER_WORD)));
         words.extend([fleet_workflow::FILE_WORD, fleet_workflow::ANY_HOST_WORD].map(str::to_owned));
         words.sort();
         words.dedup();
@@ -287,6 +300,12 @@ pub struct Settings {
     pub tools: Vec<(String, String, Vec<String>)>,
     /// Directory with a file for each secret.
     pub secrets_dir: PathBuf,
+    /// Whether the owner has turned the sandbox off.
+    pub is_sandbox_off: bool,
+    /// The folders that jobs may use besides their own.
+    pub folders: Vec<fleet_effects::NamedFolder>,
+    /// The file or folder in `--config`.
+    pub config: Option<PathBuf>,
     /// The user that runs the processes and tools of jobs; `None`: the node's own.
     pub robot_user: Option<String>,
     /// The most programs of jobs that run at once, if the machine does not decide that.
@@ -388,6 +407,9 @@ impl Settings {
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },
             tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| platform::settings_dir().join(SECRETS_FOLDER)),
+            is_sandbox_off: file.is_sandbox_off,
+            folders: file.folders,
+            config: flags.config.clone(),
             robot_user: file.robot_user,
             programs: file.programs,
             limits: file.limits,

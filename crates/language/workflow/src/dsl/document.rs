@@ -44,6 +44,8 @@ pub struct Document {
 pub struct FleetSettings {
     /// Tags that a robot must have.
     pub tags: Vec<String>,
+    /// The named folders that a robot must have.
+    pub folders: Vec<String>,
     /// The site that runs it.
     pub site: Option<String>,
     /// The operating system that a robot must have.
@@ -174,6 +176,10 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     let what = "`metadata.fleet`";
     let mut fields = Fields::open(place, what, reader)?;
     let tags = fields.optional("tags", reader, |place, reader| list(place, reader, non_empty_text)).unwrap_or_default();
+    let folders = fields.optional("folders", reader, |place, reader| {
+        reader.requires_interpreter(Feature::Folders);
+        list(place, reader, label)
+    });
     let site = fields.optional("site", reader, label);
     let platform = fields.optional("platform", reader, |place, reader| {
         reader.requires_interpreter(Feature::Platforms);
@@ -213,6 +219,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     fields.finish(what, reader);
     Some(FleetSettings {
         tags,
+        folders: folders.unwrap_or_default(),
         site,
         platform,
         priority,

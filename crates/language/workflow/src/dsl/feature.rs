@@ -86,6 +86,8 @@ pub(crate) enum Feature {
     ExactJqFunctions,
     /// `repeat`, `catchLost`, `onLost` of a workflow, and `repeatable` of an agent's tool.
     Repetition,
+    /// `folders` in `metadata.fleet`.
+    Folders,
 }
 
 impl Feature {
@@ -120,7 +122,7 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
-            Self::Repetition => 11,
+            Self::Repetition | Self::Folders => 11,
         }
     }
 }

@@ -85,6 +85,21 @@ impl Effect {
         })
     }
 
+    /// Whether it may read or write files of its robot.
+    pub fn may_use_files(&self) -> bool {
+        match self.without_secrets() {
+            Self::Http(request) => !request.files.is_empty(),
+            Self::Resource(request) => !hosts::is_http(request.uri.public()),
+            Self::Grpc(request) => !hosts::is_http(request.proto.uri.public()),
+            Self::Mcp(request) => request.transport.capability() != "http",
+            Self::Tool(request) => request.server != crate::dsl::call::playbook::FUNCTIONS_SERVER,
+            Self::Process(_) | Self::Code(_) | Self::Secret(_) => true,
+            Self::A2a(_) | Self::Message(_) | Self::Emit(_) | Self::Workflow(_) | Self::Approval(_) | Self::Log(_) => {
+                false
+            }
+        }
+    }
+
     /// The effect itself, or the one that it wraps until its secrets are inserted.
     pub fn without_secrets(&self) -> &Self {
         match self {

@@ -76,6 +76,9 @@ pub(super) struct State {
     /// The unused steps of the ended job that this one continues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) reserve: Option<Box<Reserve>>,
+    /// The job's folder. No task reads this; it is here so that snapshots and retries keep it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) folder: Option<Box<fleet_journal::folder::FolderState>>,
     /// Set when the workflow function has failed.
     #[serde(skip)]
     pub(super) code_failure: Option<Failure>,

@@ -70,7 +70,7 @@ impl Machine {
             }
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}
-            Event::Checkpoint { .. } | Event::Notice { .. } => {}
+            Event::Checkpoint { .. } | Event::Notice { .. } | Event::FolderChanged { .. } => {}
         }
     }
 

@@ -110,6 +110,7 @@ impl Execution<'_> {
             cancelled,
             grace,
             lease: self.lease.clone(),
+            workplace: None,
         };
         let run = self.run(start.task, start.effect, context);
 
@@ -125,7 +126,7 @@ impl Execution<'_> {
 
     /// Runs `effect` of the task at the pointer `task`. Returns its report with the additional content of its record.
     fn run(
-        &self,
+        &mut self,
         task: String,
         effect: EffectRequest,
         context: EffectContext,
@@ -159,7 +160,7 @@ impl Execution<'_> {
             | EffectRequest::Secret(_) => EffectFollowUp::Nothing,
         };
 
-        let run = self.deps.effects.run(effect, context);
+        let run = self.run_effect(effect, context);
         Box::pin(async move { (run.await, follow_up) })
     }
 
@@ -168,8 +169,9 @@ impl Execution<'_> {
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
-        let EffectReport { outcome, stdout_tail, stderr_tail, warnings, session, files, notices, memory, .. } =
-            ended.report;
+        let EffectReport {
+            outcome, stdout_tail, stderr_tail, warnings, session, files, notices, folder, memory, ..
+        } = ended.report;
         let Ok(mut outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
@@ -184,6 +186,9 @@ impl Execution<'_> {
 
         let (path, at_ms) = (ended.path, self.deps.clock.now().0);
         self.state.add_notices(notices, at_ms).map_err(failed)?;
+        if let Some(folder) = folder {
+            self.record_folder(folder, at_ms)?;
+        }
         let event = match (ended.follow_up, outcome) {
             (EffectFollowUp::Event(cloud_event), EffectOutcome::Ok(_)) => {
                 Event::EventEmitted { path, at_ms, cloud_event }

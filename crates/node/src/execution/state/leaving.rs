@@ -7,7 +7,8 @@ use std::time::Duration;
 use fleet_core::Timestamp;
 use fleet_store::record::StopCause;
 
-use super::ExecutionState;
+use super::{ExecutionState, WorkflowEnd};
+use crate::ports::Leaving;
 
 /// A job keeps its sessions through a wait that ends within this time. Otherwise it only waits, and leaves.
 const SESSION_WAIT_MAX: Duration = Duration::from_secs(30);
@@ -46,6 +47,20 @@ impl ExecutionState {
             self.cancel_child_or_effect(path);
         }
         self.stop(StopCause::Drain);
+    }
+
+    /// Why the job has left this robot, after the leader has committed its last batch.
+    pub(in crate::execution) fn leaving(&self) -> Leaving {
+        match (&self.end, self.stop) {
+            (Some(WorkflowEnd::Complete(_)), None) if !self.is_on_hold() => Leaving::Completed,
+            (None, None) => Leaving::Parked,
+            _ => Leaving::Stopped,
+        }
+    }
+
+    /// Whether the robot has lost its leader, and goes on with the job or its open steps.
+    pub(in crate::execution) fn is_disconnected(&self) -> bool {
+        self.is_disconnected
     }
 
     /// Whether a stopped job has nothing left to do on its disconnected robot, because the own journal has all its records.

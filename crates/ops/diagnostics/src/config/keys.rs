@@ -59,6 +59,8 @@ pub(super) const PROTECTED: &[&str] = &[
     "oidc",
     "orchestrator",
     "robot.allow",
+    "robot.folders",
+    "robot.sandbox",
     "robot.tools",
     "services.listen",
     "sites",

@@ -154,6 +154,7 @@ impl Trace {
             | Event::ChildCancelled { .. }
             | Event::Kept { .. }
             | Event::Notice { .. }
+            | Event::FolderChanged { .. }
             | Event::Checkpoint { .. } => {}
         }
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use fleet_core::limits::TRIGGER_FILES_MAX;
-use fleet_effects::{Extent, ReservedFolders};
+use fleet_effects::{Access, Extent, Reach};
 use fleet_os::disk::{self, Writers};
 use fleet_store::record::{FileWatch, SeenFile};
 
@@ -47,13 +47,13 @@ pub(super) struct Listing {
 /// As [`list`], and finds the open files and the closed `stable` ones. That comes first, so a closed file has its final size.
 pub(super) fn list_with_writers(
     watch: &FileWatch,
-    reserved: &ReservedFolders,
+    reach: &Reach,
     stable: Vec<String>,
     writers: &mut Writers,
 ) -> Result<Listing, String> {
     let closed = stable.into_iter().filter(|path| !disk::has_writer(Path::new(path))).collect();
     let mut open = writers.open_files();
-    let mut listing = list(watch, reserved)?;
+    let mut listing = list(watch, reach)?;
 
     if let Err(error) = writers.watch(&listing.folders) {
         let problem = format!("cannot see whether files are still open: {error}; raise the limits `fs.inotify.*`");
@@ -64,19 +64,21 @@ pub(super) fn list_with_writers(
     Ok(Listing { closed, open, early, remote: writers.remote_folders(), ..listing })
 }
 
-/// The files that `watch` selects, outside the `reserved` folders.
+/// The files that `watch` selects, within `reach`.
 ///
 /// # Errors
 /// The reason why the directory cannot be read. A folder below it is only a problem of the listing.
-fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String> {
+fn list(watch: &FileWatch, reach: &Reach) -> Result<Listing, String> {
     let root = PathBuf::from(&watch.directory);
     if !root.is_absolute() {
         let advice = "start a robot of that system with the trigger's tags";
         return Err(format!("{} is a path of another operating system; {advice}", root.display()));
     }
-    reserved.check(&root, Extent::Entry).map_err(|error| format!("cannot read {}: {error}", root.display()))?;
-    let is_all_open = reserved.check(&root, Extent::Tree).is_ok();
-    let is_open = |folder: &Path| is_all_open || reserved.check(folder, Extent::Entry).is_ok();
+    reach
+        .check(&root, Extent::Entry, Access::Read)
+        .map_err(|error| format!("cannot read {}: {error}", root.display()))?;
+    let is_all_open = reach.check(&root, Extent::Tree, Access::Read).is_ok();
+    let is_open = |folder: &Path| is_all_open || reach.check(folder, Extent::Entry, Access::Read).is_ok();
     let (mut files, mut folders, mut count) = (Files::new(), vec![root.clone()], 0);
     let (mut problem, mut unreadable, mut identities) = (None, Vec::new(), BTreeMap::new());
     let mut visited = Vec::new();
@@ -165,7 +167,7 @@ mod tests {
         let [first, second] = ["a.csv", "b.csv"].map(|name| root.path().join(name));
         let mut writers = Writers::default();
         let mut open = || {
-            list_with_writers(&watch, &ReservedFolders::default(), Vec::new(), &mut writers)
+            list_with_writers(&watch, &Reach::Outside(Default::default()), Vec::new(), &mut writers)
                 .expect("it can be read")
                 .open
         };
@@ -212,7 +214,8 @@ mod tests {
         }
         let mut watch = tables_in(root.path());
         let names = |watch: &FileWatch| -> Vec<String> {
-            let Listing { files, problem, .. } = list(watch, &ReservedFolders::default()).expect("it can be read");
+            let Listing { files, problem, .. } =
+                list(watch, &Reach::Outside(Default::default())).expect("it can be read");
             assert_eq!(problem, None);
             assert!(files.values().all(|file| file.bytes == 4 && file.modified_ms > 0), "{files:?}");
             files.into_keys().map(|path| path.replace(&watch.directory, "")).collect()
@@ -221,7 +224,9 @@ mod tests {
         watch.is_recursive = true;
         assert_eq!(names(&watch), ["/a.csv", "/below/b.csv"]);
         watch.directory.push_str("/missing");
-        assert!(list(&watch, &ReservedFolders::default()).expect_err("it is missing").starts_with("cannot read /"));
+        assert!(
+            list(&watch, &Reach::Outside(Default::default())).expect_err("it is missing").starts_with("cannot read /")
+        );
     }
 
     #[test]
@@ -238,7 +243,7 @@ mod tests {
         }
         let watch = FileWatch { is_recursive: true, ..tables_in(root.path()) };
         let Listing { files, problem, unreadable, .. } =
-            list(&watch, &ReservedFolders::default()).expect("it can be read");
+            list(&watch, &Reach::Outside(Default::default())).expect("it can be read");
         assert_eq!((files.len(), unreadable.len()), (1, 1));
         assert!(problem.is_some_and(|problem| problem.ends_with("its files are skipped")));
     }
@@ -251,10 +256,10 @@ mod tests {
         for folder in [root.path(), &data] {
             fs::write(folder.join("a.csv"), "1").expect("it is written");
         }
-        let reserved = ReservedFolders { data: Some(data.clone()), secrets: None };
-        let around = list(&FileWatch { is_recursive: true, ..tables_in(root.path()) }, &reserved);
+        let reach = Reach::Outside(fleet_effects::ReservedFolders { data: Some(data.clone()), secrets: None });
+        let around = list(&FileWatch { is_recursive: true, ..tables_in(root.path()) }, &reach);
         assert_eq!(around.expect("it can be read").files.len(), 1);
-        assert!(list(&tables_in(&data), &reserved).expect_err("it is refused").contains("data directory"));
+        assert!(list(&tables_in(&data), &reach).expect_err("it is refused").contains("data directory"));
     }
 
     #[test]
@@ -264,7 +269,7 @@ mod tests {
         let root = tempfile::tempdir().expect("a directory");
         fs::write(root.path().join(std::ffi::OsStr::from_bytes(b"M\xfcller.csv")), "1").expect("it is written");
         let Listing { files, problem, .. } =
-            list(&tables_in(root.path()), &ReservedFolders::default()).expect("it can be read");
+            list(&tables_in(root.path()), &Reach::Outside(Default::default())).expect("it can be read");
         assert!(files.is_empty() && problem.is_some_and(|problem| problem.contains("ller.csv is not UTF-8")));
     }
 }

@@ -261,7 +261,7 @@ impl FileMemory {
 
 #[cfg(test)]
 mod tests {
-    use fleet_effects::ReservedFolders;
+    use fleet_effects::Reach;
     use fleet_os::disk::Writers;
 
     use super::super::listing::list_with_writers;
@@ -361,7 +361,7 @@ mod tests {
         let mut memory = FileMemory::default();
         let mut look = || {
             let now = (Timestamp(0), BootInstant(Duration::ZERO));
-            let listing = list_with_writers(&watch, &ReservedFolders::default(), Vec::new(), &mut writers);
+            let listing = list_with_writers(&watch, &Reach::Outside(Default::default()), Vec::new(), &mut writers);
             let (new, _) = memory.compare(&watch, &listing.expect("it can be read"), &BTreeMap::new(), now);
             (new.len(), memory.unsettled(&watch, now.1))
         };

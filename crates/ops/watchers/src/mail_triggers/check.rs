@@ -194,6 +194,7 @@ impl Check {
             cancelled: watch::channel(false).1,
             // The call changes nothing, so it needs no lease.
             lease: Lease::unlimited(),
+            workplace: None,
         };
         let called = self.effects.call_for_trigger(context, request, &self.mail.secret).await;
         read_result(called.map(|report| report.outcome.ok()))

@@ -61,7 +61,8 @@ pub(super) fn screenshot(
         return Err(Problem::failed(format!("the image exceeds {FILE_BYTES_MAX} bytes; give a window or `area`")));
     }
     let write = |path: &Path| {
-        disk::write(path, &bytes).and_then(|()| std::path::absolute(path).map_err(disk::cannot("write", path)))
+        disk::write(path, &bytes)?;
+        fleet_tool_server::files::reserved::lasting_path(path).map_err(disk::cannot("write", path))
     };
     let path = path.as_deref().map(write).transpose()?.map(|path| path.display().to_string());
     let value =

@@ -92,7 +92,7 @@ impl Store {
 /// Waits for the lock at `path`, until the time limit of the call ends.
 async fn lock(folder: &Path, path: &Path) -> Result<File, Failure> {
     let failed = disk::cannot("lock", path);
-    reserved::check("lock", path, Extent::Entry)?;
+    reserved::check_change("lock", path, Extent::Entry)?;
     fs::create_dir_all(folder).map_err(failed)?;
 
     // Windows does not lock a file that is open only for appending.

@@ -34,7 +34,8 @@ pub(crate) async fn read_definitions(
         }
         other => return Err(unexpected(other)),
     };
-    let load = ToProcess::Load { sdk, files: &call.files, main: &call.main, installs: call.image.is_none() };
+    let load =
+        ToProcess::Load { sdk, files: &call.files, main: &call.main, installs: call.image.is_none(), is_walled: false };
     // The output of the import appears in the log of a job.
     let (loaded, _) = ask(processes, language, call.image.as_deref(), &load).await?;
     let workflows = match loaded {
@@ -55,7 +56,7 @@ async fn ask(
     image: Option<&str>,
     message: &ToProcess<'_>,
 ) -> Result<(FromProcess, Vec<String>), ErrorObject> {
-    let mut process = processes.start_code(language, image, "local", Lease::unlimited()).await?;
+    let mut process = processes.start_code(language, image, "local", Lease::unlimited(), None).await?;
     process.send(message).await?;
 
     let mut warnings = Vec::new();

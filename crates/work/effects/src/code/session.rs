@@ -55,11 +55,13 @@ pub(super) struct Session {
     /// Tells the process's task that the grace period of a step has begun.
     interrupted: Arc<Notify>,
     program: Digest,
+    /// The namespace of its sandbox, and whether that has the folders without a namespace.
+    rights: Option<(String, bool)>,
 }
 
 impl Session {
     /// A session for the code of `request`. Its first call starts the process.
-    pub(super) fn start(code: &Code, request: &CodeRequest) -> Self {
+    pub(super) fn start(code: &Code, context: &EffectContext, request: &CodeRequest) -> Self {
         let (orders, receiver) = mpsc::channel(1);
         let (reason, stopped) = watch::channel(None);
         let is_retiring = Arc::default();
@@ -72,12 +74,19 @@ impl Session {
             Arc::clone(&is_retiring),
             Arc::clone(&interrupted),
         ));
-        Self { orders, reason, is_retiring, interrupted, program: request.past.program.digest }
+        Self {
+            orders,
+            reason,
+            is_retiring,
+            interrupted,
+            program: request.past.program.digest,
+            rights: rights_of(context),
+        }
     }
 
-    /// Whether the process has the code of `request`.
-    pub(super) fn fits(&self, request: &CodeRequest) -> bool {
-        self.program == request.past.program.digest
+    /// Whether the process has the code of `request`, and the rights of its job.
+    pub(super) fn fits(&self, context: &EffectContext, request: &CodeRequest) -> bool {
+        self.program == request.past.program.digest && self.rights == rights_of(context)
     }
 
     pub(super) fn call(&self, call: Call) -> Pending<'_> {
@@ -108,6 +117,10 @@ impl Session {
     pub(super) async fn ended(&self) {
         self.orders.closed().await;
     }
+}
+
+fn rights_of(context: &EffectContext) -> Option<(String, bool)> {
+    context.workplace.as_ref().map(|workplace| (workplace.namespace.clone(), workplace.is_unscoped))
 }
 
 /// A call without an answer. Dropping it after it was sent kills the process.

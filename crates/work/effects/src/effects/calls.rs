@@ -21,7 +21,8 @@ const NAMED_IN_ERRORS: [&str; 3] = ["server", "user", "caFile"];
 impl Effects {
     pub(super) async fn call_grpc(&self, context: EffectContext, request: &GrpcRequest, mask: &Mask) -> EffectReport {
         let (key, deadline) = (context.idempotency_key(), self.call_deadline(&context, None));
-        self.run_call(context, deadline, self.inner.grpc.call(&key, request, mask)).await
+        let grpc = self.inner.grpc.at(context.workplace.as_deref());
+        self.run_call(context, deadline, grpc.call(&key, request, mask)).await
     }
 
     pub(super) async fn call_agent(&self, context: EffectContext, request: &A2aRequest, mask: &Mask) -> EffectReport {

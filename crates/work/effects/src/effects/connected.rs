@@ -124,8 +124,9 @@ impl Effects {
         if !self.inner.allowed.contains("http") {
             return failed(not_allowed("http"));
         }
+        let http = self.inner.http.for_effect(&context);
         let mut call = OperationCall {
-            http: &self.inner.http,
+            http: &http,
             passage: Passage::new(&opened, context.deadline, self.inner.http_timeout),
             opened,
             key: context.idempotency_key(),

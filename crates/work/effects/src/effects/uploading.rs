@@ -1,6 +1,5 @@
 //! Runs a call that reads or mentions uploaded files.
 
-use fleet_core::JobId;
 use fleet_core::upload::Upload;
 use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_tool_api::Warning;
@@ -24,12 +23,11 @@ impl Effects {
         warning: Option<Warning>,
     ) -> EffectReport {
         let deadline = self.call_deadline(&context, None);
-        let copies =
-            match while_allowed(context.clone(), Some(deadline), self.fetch_uploads(context.job, uploads)).await {
-                Ok(Ok(copies)) => copies,
-                Ok(Err(error)) => return EffectReport::of(Outcome::Err(error)),
-                Err(stop) => return stop.report(),
-            };
+        let copies = match while_allowed(context.clone(), Some(deadline), self.fetch_uploads(&context, uploads)).await {
+            Ok(Ok(copies)) => copies,
+            Ok(Err(error)) => return EffectReport::of(Outcome::Err(error)),
+            Err(stop) => return stop.report(),
+        };
 
         let has_unsent = warning.is_none() && sends_reference(effect);
         let mut effect = effect.clone();
@@ -53,12 +51,18 @@ impl Effects {
         report
     }
 
-    async fn fetch_uploads(&self, job: JobId, uploads: Vec<Upload>) -> Result<Vec<LocalCopy>, ErrorObject> {
+    async fn fetch_uploads(
+        &self,
+        context: &EffectContext,
+        uploads: Vec<Upload>,
+    ) -> Result<Vec<LocalCopy>, ErrorObject> {
         if uploads.len() > UPLOADS_MAX {
             let detail = format!("one call can read at most {UPLOADS_MAX} uploads");
             return Err(ErrorObject::standard("validation", 400, "too many uploads", detail));
         }
 
+        let job = context.job;
+        let local = self.inner.resources.local.at(context.workplace.as_deref());
         let mut copies = Vec::new();
         for upload in uploads {
             // A child or a retry may run another workflow of the namespace, so its author must be one who may deploy there.
@@ -66,7 +70,7 @@ impl Effects {
                 guard.check(job).await.map_err(|error| unserved("upload", &upload.name, &error))?;
             }
             let content = functions::read_upload(self.inner.functions.as_ref(), job, &upload).await?;
-            copies.push(LocalCopy::write(upload, content, self.inner.resources.local.clone()).await?);
+            copies.push(LocalCopy::write(upload, content, local.clone()).await?);
         }
         Ok(copies)
     }

@@ -10,6 +10,7 @@ use fleet_workflow::machine::event::ProcessWarning;
 use serde::{Deserialize, Serialize};
 
 use crate::platform::{Account, Limits};
+use crate::sandbox::Confinement;
 
 /// Version of the frames.
 const VERSION: u8 = 1;
@@ -71,6 +72,8 @@ pub(crate) struct Launch {
     pub(crate) is_background: bool,
     /// Its user; that of the guard if absent.
     pub(crate) user: Option<Account>,
+    /// Its sandbox. With one, `TMPDIR` and `HOME` are a new folder, unless `environment` has them.
+    pub(crate) confinement: Option<Confinement>,
     /// Removes what the child leaves besides its processes.
     pub(crate) removal: Option<Removal>,
 }

@@ -1,18 +1,19 @@
 //! Runs a guard: starts the child, watches it, kills all its processes and reports. [`GuardState`] makes the decisions.
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fleet_core::{Clock, SystemClock};
-use tempfile::{TempDir, TempPath};
+use tempfile::TempPath;
 
 use super::link::{self, Orders, Reports};
-use super::protocol::{Ending, FromGuard, Launch, Script, ScriptStart, Stream, ToGuard};
+use super::protocol::{Ending, FromGuard, Launch, ScriptStart, Stream, ToGuard};
 use super::removal;
+use super::scratch::Scratch;
 use super::state::GuardState;
-use crate::platform::{self, Account, Alarm, ExitStatus, Terms, Tree, pipe};
+use crate::platform::{self, Alarm, ExitStatus, Terms, Tree, pipe};
 
 /// Timeout for sending the last report. The guard still holds its lock then, although nothing runs any more.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -64,31 +65,15 @@ struct Prepared {
     guard_dir: Option<PathBuf>,
 }
 
-/// A temporary directory that belongs to the child's user.
-struct Scratch {
-    directory: Option<TempDir>,
-    user: Option<Account>,
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        if let Some(directory) = self.directory.take() {
-            // The system clears what remains in its temporary folder.
-            let _ = platform::as_user(self.user.as_ref(), || directory.close());
-        }
-    }
-}
-
 fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, String> {
     let search_path = launch.environment.iter().rev().find(|(name, _)| name == "PATH");
     let mut program = platform::find_program(&launch.program, search_path.map_or("", |(_, value)| value.as_str()))
         .ok_or_else(|| format!("there is no program `{}` in PATH", launch.program))?;
 
     let mut arguments = Vec::with_capacity(launch.arguments.len() + 1);
-    let mut scratch = None;
-    if let Some(script) = &launch.script {
-        let written = platform::as_user(launch.user.as_ref(), || write_script(script));
-        let (directory, file) = written.map_err(|error| format!("cannot write the script to a file: {error}"))?;
+    let scratch = Scratch::for_launch(launch).map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+    if let (Some(script), Some(scratch)) = (&launch.script, &scratch) {
+        let file = scratch.write(script).map_err(|error| format!("cannot write the script to a file: {error}"))?;
         match &script.start {
             ScriptStart::AfterOptions(options) => {
                 arguments.extend(options.iter().map(OsString::from));
@@ -96,18 +81,7 @@ fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, St
             }
             ScriptStart::AsProgram => program = file,
         }
-        scratch = Some(directory);
-    } else if launch.has_temporary_dir {
-        let directory =
-            platform::as_user(launch.user.as_ref(), || tempfile::Builder::new().prefix("fleet-tool-").tempdir());
-        let directory = directory.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
-        let names: &[&str] = if cfg!(windows) { &["TMP", "TEMP"] } else { &["TMPDIR"] };
-        launch
-            .environment
-            .extend(names.iter().map(|name| ((*name).to_owned(), directory.path().display().to_string())));
-        scratch = Some(directory);
     }
-    let scratch = scratch.map(|directory| Scratch { directory: Some(directory), user: launch.user.clone() });
     arguments.extend(launch.arguments.iter().map(OsString::from));
     let pending =
         guard_dir.zip(launch.removal.as_ref()).map(|(guard_dir, removal)| removal::record(guard_dir, removal));
@@ -115,18 +89,6 @@ fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, St
         pending.transpose().map_err(|error| format!("cannot record the removal of the container: {error}"))?;
     let guard_dir = guard_dir.map(Path::to_path_buf);
     Ok(Prepared { program, arguments, _scratch: scratch, _pending: pending, guard_dir })
-}
-
-/// Writes the script to a file that only this user can read, in a directory that only this user can enter.
-fn write_script(script: &Script) -> io::Result<(TempDir, PathBuf)> {
-    let directory = tempfile::Builder::new().prefix("fleet-script-").tempdir()?;
-    let mut file = tempfile::Builder::new()
-        .prefix("script")
-        .suffix(&script.suffix)
-        .make_in(directory.path(), fleet_os::private::create_new)?;
-    file.write_all(script.code.as_bytes())?;
-    let (_, path) = file.keep().map_err(|error| error.error)?;
-    Ok((directory, path))
 }
 
 async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports: &mut Reports) -> io::Result<Ending> {
@@ -137,7 +99,12 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     }
     let alarm = Alarm::at(state.lease_end())?;
     let (program, work_dir) = (&prepared.program, launch.work_dir.as_deref());
-    let terms = Terms { user: launch.user.as_ref(), limits: launch.limits, is_background: launch.is_background };
+    let terms = Terms {
+        user: launch.user.as_ref(),
+        limits: launch.limits,
+        is_background: launch.is_background,
+        confinement: launch.confinement.as_ref(),
+    };
     let started = Tree::start(program, &prepared.arguments, &launch.environment, terms, work_dir, launch.captures);
     let (mut tree, streams) = match started {
         Ok(started) => started,

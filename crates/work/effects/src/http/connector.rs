@@ -80,7 +80,7 @@ impl HttpClient {
 
     /// The name, size and media type of the file at `path`, and its content if `has_content`.
     pub(crate) async fn describe_file(&self, path: &str, has_content: bool) -> Result<Value, ErrorObject> {
-        let path = self.local.allowed(path).await?;
+        let path = self.local.allowed(path, fleet_tool_api::walls::Access::Read).await?;
         let local = self.local.clone();
         let describe = move || {
             let size = disk::open(&path)?.metadata().map_err(disk::cannot("read", &path))?.len();

@@ -10,6 +10,7 @@ use bytes::{Bytes, BytesMut};
 use fleet_core::Digest;
 use fleet_tool_api::Failure;
 use fleet_tool_api::disk::{self, Replacement};
+use fleet_tool_api::walls::Access;
 use fleet_workflow::machine::event::ErrorObject;
 use futures_util::StreamExt;
 use reqwest::{Body, Response};
@@ -24,7 +25,7 @@ const CHUNK_BYTES: usize = 256 * 1024;
 
 /// The file at `path` as a body with the bytes `around` it, and the length of that.
 pub(super) async fn upload(local: &LocalFiles, path: &str, around: [Bytes; 2]) -> Result<(Body, u64), ErrorObject> {
-    let (path, local) = (local.allowed(path).await?, local.clone());
+    let (path, local) = (local.allowed(path, Access::Read).await?, local.clone());
     let (file, length) = blocking(move || {
         let file = local.as_user(|| disk::open(&path))?;
         let length = file.metadata().map_err(disk::cannot("read", &path))?.len();
@@ -47,6 +48,8 @@ pub(super) async fn upload(local: &LocalFiles, path: &str, around: [Bytes; 2]) -
 /// A file that waits for the body of a response. It exists before the request is sent, so a wrong path has no effect.
 pub(crate) struct Download {
     local: LocalFiles,
+    /// The path as the job has written it. Unlike `path`, it also holds on the next robot.
+    named: String,
     path: PathBuf,
     /// `None` after it has replaced the file.
     replacement: Option<Replacement>,
@@ -56,10 +59,11 @@ pub(crate) struct Download {
 
 impl Download {
     pub(super) async fn begin(local: &LocalFiles, path: &str) -> Result<Self, ErrorObject> {
-        let (path, local) = (local.allowed(path).await?, local.clone());
+        let named = path.to_owned();
+        let (path, local) = (local.allowed(path, Access::Write).await?, local.clone());
         blocking(move || {
             let replacement = Some(local.as_user(|| Replacement::begin(&path))?);
-            Ok(Self { local, path, replacement, digest: Context::new(&SHA256), size: 0 })
+            Ok(Self { local, named, path, replacement, digest: Context::new(&SHA256), size: 0 })
         })
         .await
     }
@@ -114,7 +118,7 @@ impl Download {
         let replacement = self.replacement.take();
         self.local.as_user(|| replacement.map_or(Ok(()), Replacement::finish))?;
         let digest = Digest::from_slice(self.digest.clone().finish().as_ref()).unwrap_or_default();
-        Ok(json!({"path": self.path.to_string_lossy(), "size": self.size, "sha256": digest.to_string()}))
+        Ok(json!({"path": self.named, "size": self.size, "sha256": digest.to_string()}))
     }
 }
 

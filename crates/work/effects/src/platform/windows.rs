@@ -87,6 +87,31 @@ impl Alarm {
 }
 
 /// The file from which this process was started. An upgrade stops the node before it replaces that file.
+/// Windows has no sandbox for programs.
+///
+/// # Errors
+/// Always.
+pub fn confinement_gaps() -> io::Result<Vec<&'static str>> {
+    Err(io::Error::other("Fleet has no sandbox on Windows"))
+}
+
+pub(crate) fn confine_thread(_: &fleet_tool_api::walls::Walls) -> io::Result<()> {
+    confinement_gaps().map(drop)
+}
+
+pub(crate) fn remove_office_sockets() -> io::Result<()> {
+    Ok(())
+}
+
+/// The folders of the operating system and of installed programs.
+pub(crate) fn system_folders() -> Vec<PathBuf> {
+    ["SystemRoot", "ProgramFiles", "ProgramFiles(x86)"]
+        .into_iter()
+        .filter_map(std::env::var_os)
+        .map(PathBuf::from)
+        .collect()
+}
+
 pub(crate) fn this_executable() -> PathBuf {
     static PATH: LazyLock<PathBuf> = LazyLock::new(|| {
         std::env::current_exe().unwrap_or_else(|_| std::env::args_os().next().unwrap_or_default().into())

@@ -1,10 +1,11 @@
 //! A process that runs workflows as code, on the robot's machine or in a container: its start, its messages and its end.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fleet_code::{FromProcess, MESSAGE_MARK, Package, ToProcess};
 use fleet_core::text::cut;
-use fleet_effect_api::Lease;
+use fleet_effect_api::{Lease, Workplace};
 use fleet_workflow::dsl::call::code::CodeLanguage;
 use fleet_workflow::machine::effect::code::PROCESS_STATUS;
 use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, ProcessReturn, Program, PullPolicy};
@@ -16,9 +17,10 @@ use super::plan::{self, EffectIdentity, JOB_VARIABLE, KEY_VARIABLE, Server};
 use super::resident::Resident;
 use super::{Processes, container, outcome};
 use crate::guard::protocol::{Ending, Launch, Stream};
-use crate::output_text;
+use crate::sandbox::{INDEX_SETTINGS, cache_folder, namespace_folder};
 use crate::secrets::Mask;
 use crate::tools::MESSAGE_BYTES_MAX;
+use crate::{output_text, platform};
 
 /// Bytes that are passed to the guard at a time. A message with all results of a job exceeds its limit.
 const PART_BYTES: usize = 1024 * 1024;
@@ -47,6 +49,15 @@ pub(crate) struct ProcessIds {
     pub(crate) child: i32,
 }
 
+/// The work of a process for a namespace, which decides about its sandbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CodeRole {
+    /// It runs jobs, and may change their folders.
+    Jobs,
+    /// It installs libraries, and may read the settings of package indexes.
+    Installer,
+}
+
 /// What a process has written.
 pub(crate) enum Written {
     /// A message.
@@ -63,23 +74,29 @@ impl Processes {
         image: Option<&str>,
         node_name: &str,
         lease: Lease,
+        job: Option<(&Workplace, CodeRole)>,
     ) -> Result<CodeProcess, ErrorObject> {
         let Package { program, arguments, .. } = Package::of(language);
         let arguments = arguments.map(str::to_owned);
         // The order of a set of texts is then the same in every process.
         let environment = vec![("PYTHONHASHSEED".to_owned(), "0".to_owned())];
         // The name of a container is derived from the key.
-        let identity = EffectIdentity { key: &uuid::Uuid::new_v4().to_string(), job: "", node_name };
+        let identity = EffectIdentity { key: &uuid::Uuid::new_v4().to_string(), job: "", node_name, workplace: None };
         let mut launch = match image {
             None => {
                 let command = plan::program_of(language.into());
                 let server = Server { command, arguments: &arguments, environment: &environment };
-                let launch = plan::launch_server(&self.options, &identity, server, String::new(), lease.end())?;
+                let mut launch = plan::launch_server(&self.options, &identity, server, String::new(), lease.end())?;
+                if let Some((workplace, role)) = job {
+                    self.wall_in(&mut launch, workplace, role)?;
+                }
                 Launch { has_temporary_dir: true, ..launch }
             }
             Some(image) => {
                 plan::require_linux("containers")?;
-                let container = in_image(image, program);
+                let mut container = in_image(image, program);
+                let folders = job.map(|(workplace, _)| namespace_folder(workplace).display().to_string());
+                container.volumes.extend(folders.map(|path| (path.clone(), path)));
                 let request = ProcessRequest {
                     program: Program::Container(Box::new(container.clone())),
                     arguments: arguments.to_vec().into(),
@@ -96,6 +113,36 @@ impl Processes {
         launch.environment.retain(|(name, _)| name != KEY_VARIABLE && name != JOB_VARIABLE);
         let process = Resident::start(self.options.guard_dir.as_deref(), launch, lease).await?;
         Ok(CodeProcess { process, reading: None, stderr: Captured::default(), is_in_container: image.is_some() })
+    }
+
+    /// Gives `launch` the sandbox for its `role` in the namespace of `workplace`, if this robot has one.
+    fn wall_in(&self, launch: &mut Launch, workplace: &Workplace, role: CodeRole) -> Result<(), ErrorObject> {
+        let Some(sandbox) = self.sandbox().filter(|sandbox| sandbox.is_enforced()) else { return Ok(()) };
+        let cache = cache_folder(workplace);
+        platform::as_user(self.user(), || fleet_os::private::create_dir(&cache))
+            .map_err(|error| broken(format!("cannot create {}: {error}", cache.display())))?;
+
+        let variable = |name: &str, path: &Path| (name.to_owned(), path.display().to_string());
+        let mut walls = sandbox.walls_of(&workplace.namespace, workplace.is_unscoped);
+        let home = launch.environment.iter().find(|(name, _)| name == "HOME").map(|(_, home)| PathBuf::from(home));
+        match role {
+            CodeRole::Jobs => {
+                walls.write.push(namespace_folder(workplace).to_owned());
+                launch.environment.retain(|(name, _)| name != "HOME");
+                launch.environment.extend(plan::user_libraries(&self.options));
+            }
+            CodeRole::Installer => {
+                let settings = home.iter().flat_map(|home| INDEX_SETTINGS.map(|name| home.join(name)));
+                walls.read.extend(settings.filter_map(|path| path.canonicalize().ok()));
+                launch.environment.push(variable("npm_config_cache", &cache.join("npm")));
+            }
+        }
+
+        launch.environment.push(variable("XDG_CACHE_HOME", &cache));
+        launch.work_dir = Some(cache.clone());
+        walls.write.push(cache);
+        launch.confinement = sandbox.confinement(walls);
+        Ok(())
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) fn launch(
     let name = name_of(identity.key, container.name.as_deref());
     let (for_container, passed): (Vec<_>, Vec<_>) =
         request.environment.expose().iter().cloned().partition(|(name, _)| configures_client(name));
-    let mut variables = environment(options, identity, &passed)?;
+    let mut variables = environment(options, &EffectIdentity { workplace: None, ..*identity }, &passed, false)?;
     let pull = match container.pull {
         PullPolicy::IfNotPresent => "missing",
         PullPolicy::Always => "always",
@@ -108,7 +108,7 @@ pub(super) fn launch(
         script: None,
         arguments,
         environment: variables,
-        work_dir: options.work_dir.clone(),
+        work_dir: identity.work_dir(options),
         stdin: request.stdin.expose().clone().unwrap_or_default(),
         has_temporary_dir: false,
         keeps_stdin: false,
@@ -119,6 +119,8 @@ pub(super) fn launch(
         limits: Limits::default(),
         is_background: true,
         user: options.user.clone(),
+        // The client needs its engine and its credentials. The container gets only its volumes.
+        confinement: None,
         removal: Some(Removal {
             program: engine,
             arguments: removal,

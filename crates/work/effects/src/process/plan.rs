@@ -1,7 +1,11 @@
 //! Turns a request of the workflow language into a launch for a guard.
 
+use std::path::{Path, PathBuf};
+
 use fleet_core::BootInstant;
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
+use fleet_effect_api::Workplace;
+use fleet_tool_api::reserved::JOB_FOLDER_VARIABLE;
 use fleet_workflow::machine::effect::{ProcessRequest, ProcessReturn, Program, ScriptLanguage};
 use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::platform::Interpreter;
@@ -10,6 +14,7 @@ use super::{container, windows_shell};
 use crate::effects::Options;
 use crate::guard::protocol::{Launch, Script, ScriptStart, Stream};
 use crate::platform;
+use crate::sandbox::Confinement;
 
 /// Variables that identify the effect. Tasks cannot set them.
 pub(super) const KEY_VARIABLE: &str = "FLEET_EFFECT_KEY";
@@ -24,6 +29,21 @@ pub(crate) struct EffectIdentity<'a> {
     pub(crate) job: &'a str,
     /// The node's name.
     pub(crate) node_name: &'a str,
+    /// The job's folder, if it has one.
+    pub(crate) workplace: Option<&'a Workplace>,
+}
+
+impl EffectIdentity<'_> {
+    /// The working directory of the child.
+    pub(super) fn work_dir(&self, options: &Options) -> Option<PathBuf> {
+        self.workplace.map(|workplace| workplace.folder.clone()).or_else(|| options.work_dir.clone())
+    }
+
+    /// The sandbox of the child.
+    fn confinement(&self, options: &Options) -> Option<Confinement> {
+        let sandbox = options.sandbox.as_ref()?;
+        sandbox.confinement(sandbox.walls(self.workplace?))
+    }
 }
 
 /// The program of a tool server.
@@ -50,12 +70,13 @@ pub(crate) fn launch_server(
         let program = options.environment.find(server.command).unwrap_or_else(|| server.command.into());
         windows_shell::check_batch_file(&program, server.arguments, server.environment)?;
     }
+    let confinement = identity.confinement(options);
     Ok(Launch {
         program: server.command.to_owned(),
         script: None,
         arguments: server.arguments.to_vec(),
-        environment: environment(options, identity, server.environment)?,
-        work_dir: options.work_dir.clone(),
+        environment: environment(options, identity, server.environment, confinement.is_some())?,
+        work_dir: identity.work_dir(options),
         stdin: opening,
         has_temporary_dir: false,
         keeps_stdin: true,
@@ -66,6 +87,7 @@ pub(crate) fn launch_server(
         limits: options.limits,
         is_background: true,
         user: options.user.clone(),
+        confinement,
         removal: None,
     })
 }
@@ -112,7 +134,8 @@ pub(crate) fn launch(
     };
     check(&arguments)?;
 
-    let mut environment = environment(options, identity, &variables)?;
+    let confinement = identity.confinement(options);
+    let mut environment = environment(options, identity, &variables, confinement.is_some())?;
     if matches!(request.program, Program::WindowsShell { .. }) {
         windows_shell::remove_python_default(&mut environment, &variables);
     }
@@ -122,7 +145,7 @@ pub(crate) fn launch(
         script,
         arguments,
         environment,
-        work_dir: options.work_dir.clone(),
+        work_dir: identity.work_dir(options),
         stdin: request.stdin.expose().clone().unwrap_or_default(),
         has_temporary_dir: false,
         keeps_stdin: false,
@@ -133,6 +156,7 @@ pub(crate) fn launch(
         limits: options.limits,
         is_background: true,
         user: options.user.clone(),
+        confinement,
         removal: None,
     })
 }
@@ -184,13 +208,29 @@ pub(super) fn base_environment(options: &Options) -> Vec<(String, String)> {
         .collect()
 }
 
+/// The same for a child in the sandbox, whose guard gives it another `HOME`.
+pub(super) fn confined_environment(options: &Options) -> Vec<(String, String)> {
+    let mut variables = base_environment(options);
+    variables.retain(|(name, _)| name != "HOME");
+    variables.extend(user_libraries(options));
+    variables
+}
+
+/// The variable with which Python finds the libraries of `pip install --user`, if there are any, although `HOME` has changed.
+pub(super) fn user_libraries(options: &Options) -> Option<(String, String)> {
+    let base = Path::new(&options.environment.home).join(".local");
+    let has_libraries = options.user.is_none() && base.join("lib").is_dir();
+    has_libraries.then(|| ("PYTHONUSERBASE".to_owned(), base.display().to_string()))
+}
+
 /// The complete environment. Variables of the task replace those of the machine; the identity replaces both.
 pub(super) fn environment(
     options: &Options,
     identity: &EffectIdentity<'_>,
     own: &[(String, String)],
+    is_confined: bool,
 ) -> Result<Vec<(String, String)>, ErrorObject> {
-    let mut variables = base_environment(options);
+    let mut variables = if is_confined { confined_environment(options) } else { base_environment(options) };
     let is_same =
         |known: &str, name: &str| if cfg!(windows) { known.eq_ignore_ascii_case(name) } else { known == name };
     let mut set = |name: &str, value: &str| match variables.iter_mut().find(|(known, _)| is_same(known, name)) {
@@ -210,6 +250,9 @@ pub(super) fn environment(
     {
         set(name, value);
     }
+    if let Some(workplace) = identity.workplace {
+        set(JOB_FOLDER_VARIABLE, &workplace.folder.to_string_lossy());
+    }
     Ok(variables)
 }
 
@@ -224,7 +267,7 @@ mod tests {
 
     use super::*;
 
-    const ACTOR: EffectIdentity<'_> = EffectIdentity { key: "j/p", job: "j", node_name: "n" };
+    const ACTOR: EffectIdentity<'_> = EffectIdentity { key: "j/p", job: "j", node_name: "n", workplace: None };
 
     fn request(program: Program, environment: &[(&str, &str)]) -> ProcessRequest {
         ProcessRequest {

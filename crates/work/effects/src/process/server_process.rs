@@ -13,7 +13,7 @@ use super::{EXIT_TIMEOUT, outcome};
 use crate::effects::Options;
 use crate::guard::protocol::{Ending, Launch};
 use crate::secrets::Mask;
-use crate::tools::MESSAGE_BYTES_MAX;
+use crate::tools::{MESSAGE_BYTES_MAX, ServerNeeds};
 use crate::{mcp, output_text, rpc};
 
 /// A running server. Dropping it kills the process.
@@ -28,11 +28,21 @@ impl ServerProcess {
         options: &Options,
         context: &EffectContext,
         server: Server<'_>,
+        needs: ServerNeeds,
     ) -> Result<Self, ErrorObject> {
         let (key, job) = (context.key(), context.job.to_string());
-        let identity = EffectIdentity { key: &key, job: &job, node_name: &context.node_name };
+        let identity = EffectIdentity {
+            key: &key,
+            job: &job,
+            node_name: &context.node_name,
+            workplace: context.workplace.as_deref(),
+        };
         let launch = plan::launch_server(options, &identity, server, String::new(), context.lease.end())?;
-        let launch = Launch { has_temporary_dir: true, ..launch };
+        let mut launch = Launch { has_temporary_dir: true, ..launch };
+        if let Some(confinement) = &mut launch.confinement {
+            confinement.walls.system.extend(needs.files);
+            confinement.desktop = needs.desktop;
+        }
         let process = Resident::start(options.guard_dir.as_deref(), launch, context.lease.clone()).await?;
         Ok(Self { process, output: options.output.clone() })
     }

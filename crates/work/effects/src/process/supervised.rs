@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use fleet_core::BootInstant;
 use fleet_tool_api::reserved::Extent;
+use fleet_tool_api::walls::Walls;
 use serde_json::Value;
 
 use super::container::configures_client;
 use super::engine::{self, Engine};
 use super::guarded::{ChildEvent, Guarded};
-use super::plan::base_environment;
+use super::plan::{base_environment, confined_environment};
 use crate::effects::Options;
 use crate::guard::protocol::{Ending, Launch, Removal};
 use crate::guard::{self, removal};
@@ -35,6 +36,8 @@ pub struct Start {
     pub environment: Vec<(String, String)>,
     /// Its working directory.
     pub work_dir: Option<PathBuf>,
+    /// What it may reach, if the supervisor has a sandbox. The client of an engine has no walls.
+    pub walls: Option<Walls>,
     /// Its limits.
     pub limits: Limits,
     /// The time at which it is killed, unless [`Supervised::renew`] moves it.
@@ -150,7 +153,7 @@ impl Supervisor {
     /// # Errors
     /// If its guard cannot be started. Other failures are its [`Event::Ended`].
     pub async fn start(&self, start: Start) -> io::Result<Supervised> {
-        let Start { command, environment, work_dir, limits, lease_end, container, secrets } = start;
+        let Start { command, environment, work_dir, walls, limits, lease_end, container, secrets } = start;
         let (program, arguments) = command.split_first().ok_or_else(|| io::Error::other("the command is empty"))?;
         let user = self.options.user.clone();
         let removal = container.map(|name| Removal {
@@ -161,11 +164,15 @@ impl Supervisor {
             user: user.clone(),
         });
         let lease_end = lease_end.unwrap_or(BootInstant::NEVER);
+        let confinement =
+            self.options.sandbox.as_ref().zip(walls).and_then(|(sandbox, walls)| sandbox.confinement(walls));
+        let base =
+            if confinement.is_some() { confined_environment(&self.options) } else { base_environment(&self.options) };
         let launch = Launch {
             program: program.clone(),
             script: None,
             arguments: arguments.to_vec(),
-            environment: [base_environment(&self.options), environment].concat(),
+            environment: [base, environment].concat(),
             work_dir,
             has_temporary_dir: false,
             stdin: String::new(),
@@ -177,6 +184,7 @@ impl Supervisor {
             limits,
             is_background: false,
             user,
+            confinement,
             removal,
         };
         let mask = Mask::of(secrets.into_iter().map(Value::String).collect::<Vec<_>>().iter());

@@ -23,7 +23,12 @@ impl Processes {
     ) -> EffectReport {
         let mut session = Session::new(request);
         let (key, job) = (context.key(), context.job.to_string());
-        let identity = EffectIdentity { key: &key, job: &job, node_name: &context.node_name };
+        let identity = EffectIdentity {
+            key: &key,
+            job: &job,
+            node_name: &context.node_name,
+            workplace: context.workplace.as_deref(),
+        };
         let launch = plan::launch_server(&self.options, &identity, server, session.opening(), context.lease.end());
         let launch = match launch {
             Ok(launch) => launch,

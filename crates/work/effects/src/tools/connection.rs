@@ -8,7 +8,9 @@ use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::ErrorObject;
 use serde_json::{Value, json};
 
+use super::ServerNeeds;
 use crate::effects::Options;
+use crate::files::LocalFiles;
 use crate::http::HttpClient;
 use crate::mcp::{self, RemoteSession};
 use crate::process::{Server, ServerProcess};
@@ -66,6 +68,7 @@ impl Connector {
         context: &EffectContext,
         request: &ToolRequest,
     ) -> Result<Connection, ErrorObject> {
+        let mut needs = ServerNeeds::default();
         let server = match &request.transport {
             Some(McpTransport::Http { endpoint, headers }) => {
                 let remote = RemoteSession::new(self.http.clone(), endpoint.clone(), headers.clone(), context.key());
@@ -74,15 +77,21 @@ impl Connector {
             Some(McpTransport::Stdio { command, arguments, environment }) => {
                 Server { command, arguments: arguments.expose(), environment: environment.expose() }
             }
-            None => self.options.tools.server(&request.server)?,
+            None => {
+                needs = self.options.tools.needs(&request.server, &self.options.environment);
+                self.options.tools.server(&request.server)?
+            }
         };
-        let folders = serde_json::to_string(&self.options.reserved);
+
+        let local = LocalFiles::new(&self.options).at(context.workplace.as_deref());
+        local.create_uploads().map_err(|error| mcp::failed(&request.server, &error.to_string()))?;
+        let folders = serde_json::to_string(&*local.reach);
         let folders = folders.map_err(|error| mcp::failed(&request.server, &error.to_string()))?;
         let browser =
             (crate::BrowserDefaults::VARIABLE.to_owned(), serde_json::json!(self.options.browser).to_string());
         let environment = [server.environment, &[(reserved::VARIABLE.to_owned(), folders), browser]].concat();
         let server = Server { environment: &environment, ..server };
-        let process = ServerProcess::start(&self.options, context, server).await?;
+        let process = ServerProcess::start(&self.options, context, server, needs).await?;
         Ok(Connection::over(Channel::Process(Box::new(process))))
     }
 }

@@ -15,8 +15,11 @@ use serde::Deserialize;
 use crate::effects::BaseEnvironment;
 use crate::platform;
 use crate::process::Server;
+use crate::sandbox::installation_of;
 
 const FILES: &str = "files";
+/// The standard servers that open windows.
+const DESKTOP_SERVERS: [&str; 2] = ["browser", "desktop"];
 const PROGRAM: &str = "fleet-tools";
 /// Time for `fleet-tools` to list its servers.
 const LIST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -43,6 +46,15 @@ pub struct InstalledTools {
     variables: Vec<(String, String)>,
 }
 
+/// What the sandbox allows a server of this machine, beyond the walls of its job.
+#[derive(Debug, Default)]
+pub(crate) struct ServerNeeds {
+    /// The programs and files that it reads.
+    pub(crate) files: Vec<PathBuf>,
+    /// The places with the sockets of the desktop, if it may use that.
+    pub(crate) desktop: Option<Vec<PathBuf>>,
+}
+
 /// The output of `fleet-tools list -o json`.
 #[derive(Deserialize)]
 struct Listing {
@@ -67,6 +79,12 @@ impl InstalledTools {
         let text = |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
         let variables = variables.into_iter().filter_map(text).filter(|(name, _)| VARIABLES.contains(&name.as_str()));
         let mut tools = Self { variables: variables.collect(), ..Self::default() };
+        // Without this variable, X11 looks in `HOME`, which is another folder in the sandbox.
+        let authority = Path::new(&base.home).join(".Xauthority");
+        if authority.is_file() && tools.variables.iter().all(|(name, _)| name != "XAUTHORITY") {
+            tools.variables.push(("XAUTHORITY".to_owned(), authority.display().to_string()));
+        }
+
         let is_allowed = |name: &&str| allowed.iter().any(|allowed| allowed == name || allowed == "*");
         let (own, others): (Vec<&str>, Vec<&str>) =
             STANDARD_SERVERS.into_iter().filter(is_allowed).partition(|name| *name == FILES);
@@ -124,6 +142,33 @@ impl InstalledTools {
             return Err(ErrorObject::standard("configuration", 404, "tool server missing", detail));
         };
         Ok(Server { command, arguments, environment: &self.variables })
+    }
+
+    /// What the server `name` needs in the sandbox. The robot's owner has chosen all of it, and no workflow.
+    pub(super) fn needs(&self, name: &str, base: &BaseEnvironment) -> ServerNeeds {
+        let Some((command, arguments)) = self.commands.get(name) else { return ServerNeeds::default() };
+        let variable =
+            |wanted: &str| self.variables.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+        let home = Path::new(&base.home);
+        let is_standard = STANDARD_SERVERS.contains(&name);
+
+        let mut files = vec![PathBuf::from(command)];
+        files.extend(arguments.iter().map(String::as_str).chain(variable("SSL_CERT_FILE")).map(PathBuf::from));
+        files.retain(|file| file.is_absolute());
+        if !is_standard {
+            files.extend(base.find(command).into_iter().flat_map(|program| installation_of(&program, home)));
+        }
+        if is_standard && !DESKTOP_SERVERS.contains(&name) {
+            return ServerNeeds { files, desktop: None };
+        }
+
+        let browser = variable("FLEET_BROWSER").and_then(|browser| base.find(browser));
+        files.extend(browser.into_iter().flat_map(|browser| installation_of(&browser, home)));
+        files.extend(variable("XAUTHORITY").map(PathBuf::from));
+        let bus = variable("DBUS_SESSION_BUS_ADDRESS")
+            .and_then(|address| address.strip_prefix("unix:path=")?.split(',').next());
+        let sockets = variable("XDG_RUNTIME_DIR").into_iter().chain(bus).map(PathBuf::from);
+        ServerNeeds { files, desktop: Some(sockets.collect()) }
     }
 
     /// The path of `fleet-tools`, beside this program or in `PATH`, and its servers.

@@ -23,6 +23,7 @@ pub(crate) fn context() -> EffectContext {
         cancelled: watch::channel(false).1,
         deadline: None,
         lease: Lease::unlimited(),
+        workplace: None,
     }
 }
 

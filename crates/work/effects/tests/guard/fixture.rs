@@ -70,6 +70,7 @@ impl Fixture {
             cancelled,
             deadline: None,
             lease,
+            workplace: None,
         };
         Self { effects: Effects::new(options).unwrap(), settings, directory, cancel, context }
     }

@@ -47,6 +47,7 @@ pub(crate) fn run(mut arguments: impl Iterator<Item = String>) -> ExitCode {
             cancelled,
             deadline: None,
             lease,
+            workplace: None,
         };
         let effect = Effect::Process(shell(COMMAND, ProcessReturn::None));
         let renew = async {

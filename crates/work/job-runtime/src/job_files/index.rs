@@ -53,49 +53,87 @@ pub struct Stored {
     pub keep_ms: Option<u64>,
 }
 
+impl Stored {
+    /// Whether it is a part of a job's folder.
+    fn is_layer(&self) -> bool {
+        self.keep_ms == super::FOLDER_KEEP_MS
+    }
+}
+
 /// All stored files.
 pub(super) struct Index {
     limits: FileLimits,
     files: BTreeMap<(JobId, Digest), Stored>,
-    /// Their disk space.
+    /// Their disk space, without that of folders.
     bytes: u64,
+    /// The disk space of the layers of folders. They have a limit of their own, so neither kind can starve the other.
+    folder_bytes: u64,
     /// The jobs that may still read their uploads.
     pub(super) held: BTreeSet<JobId>,
 }
 
 impl Index {
     pub(super) fn new(limits: FileLimits) -> Self {
-        Self { limits, files: BTreeMap::new(), bytes: 0, held: BTreeSet::new() }
+        Self { limits, files: BTreeMap::new(), bytes: 0, folder_bytes: 0, held: BTreeSet::new() }
     }
 
     /// Whether `job` may store a content of `size` bytes. Content that the job has already counts once.
     pub(super) fn admit(&self, job: JobId, digest: Digest, size: u64, free_bytes: Option<u64>) -> Result<(), Error> {
-        let FileLimits { job_count, job_bytes, node_bytes, reserve_bytes, .. } = self.limits;
+        let FileLimits { job_count, job_bytes, node_bytes, .. } = self.limits;
         let is_new = self.get(job, digest).is_none();
-        let (count, bytes) =
-            self.of_job(job).fold((1, size), |(count, bytes), (_, file)| (count + 1, bytes + file.size));
+        let files = self.of_job(job).filter(|(_, file)| !file.is_layer());
+        let (count, bytes) = files.fold((1, size), |(count, bytes), (_, file)| (count + 1, bytes + file.size));
         let (reason, setting) = if is_new && count > job_count {
             (format!("a job may store at most {job_count} files"), "raise `files.job-count`")
         } else if is_new && bytes > job_bytes {
             (format!("the files of a job may have at most {job_bytes} bytes"), "raise `files.job-bytes`")
         } else if is_new && self.bytes + space(size) > node_bytes {
             (format!("the files of all jobs may have at most {node_bytes} bytes"), "raise `files.node-bytes`")
-        } else if free_bytes.is_some_and(|free| free.saturating_sub(space(size)) < reserve_bytes) {
-            (format!("{reserve_bytes} bytes of the disk must stay free"), "free space, or lower `store.reserve-bytes`")
         } else {
-            return Ok(());
+            return self.check_reserve(size, free_bytes);
         };
-        Err(Error::new(ErrorKind::ResourceExhausted, format!("{reason}; {setting} in the node's fleetd.yaml")))
+        Err(exhausted(&reason, setting))
+    }
+
+    /// Whether a layer of a folder with `size` bytes fits.
+    pub(super) fn admit_layer(&self, size: u64, free_bytes: Option<u64>) -> Result<(), Error> {
+        let node_bytes = self.limits.node_bytes;
+        if self.folder_bytes.saturating_add(space(size)) > node_bytes {
+            return Err(exhausted(
+                &format!("the copies of all folders may have at most {node_bytes} bytes"),
+                "raise `files.node-bytes`",
+            ));
+        }
+        self.check_reserve(size, free_bytes)
+    }
+
+    fn check_reserve(&self, size: u64, free_bytes: Option<u64>) -> Result<(), Error> {
+        let reserve_bytes = self.reserve_bytes();
+        if free_bytes.is_some_and(|free| free.saturating_sub(space(size)) < reserve_bytes) {
+            let reason = format!("{reserve_bytes} bytes of the disk must stay free");
+            return Err(exhausted(&reason, "free space, or lower `store.reserve-bytes`"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn reserve_bytes(&self) -> u64 {
+        self.limits.reserve_bytes
     }
 
     pub(super) fn insert(&mut self, job: JobId, digest: Digest, stored: Stored) {
         self.remove(job, digest);
         self.files.insert((job, digest), stored);
-        self.bytes += space(stored.size);
+        *self.total_of(stored) += space(stored.size);
     }
 
     pub(super) fn remove(&mut self, job: JobId, digest: Digest) {
-        self.bytes -= self.files.remove(&(job, digest)).map_or(0, |stored| space(stored.size));
+        if let Some(stored) = self.files.remove(&(job, digest)) {
+            *self.total_of(stored) -= space(stored.size);
+        }
+    }
+
+    fn total_of(&mut self, stored: Stored) -> &mut u64 {
+        if stored.is_layer() { &mut self.folder_bytes } else { &mut self.bytes }
     }
 
     pub(super) fn get(&self, job: JobId, digest: Digest) -> Option<Stored> {
@@ -110,7 +148,10 @@ impl Index {
 
     /// The files whose retention has ended. Files from before `older_than(age)` are at least that old.
     pub(super) fn expired(&self, older_than: impl Fn(Duration) -> Timestamp) -> Vec<(JobId, Digest)> {
-        let expired = self.files.iter().filter(|(_, stored)| stored.at < older_than(self.retention(stored)));
+        let expired = self
+            .files
+            .iter()
+            .filter(|(_, stored)| !stored.is_layer() && stored.at < older_than(self.retention(stored)));
         let unused =
             expired.filter(|((job, _), stored)| stored.keep_ms != super::UPLOAD_KEEP_MS || !self.held.contains(job));
         unused.map(|(key, _)| *key).collect()
@@ -138,7 +179,7 @@ impl Index {
 
     /// The number of files, and their disk space.
     pub(super) fn totals(&self) -> (usize, u64) {
-        (self.files.len(), self.bytes)
+        (self.files.len(), self.bytes + self.folder_bytes)
     }
 
     /// The disk space that further uploads may take.
@@ -166,12 +207,16 @@ impl Index {
 
     fn is_expired(&self, stored: &Stored, now: Timestamp) -> bool {
         let retention = self.retention(stored);
-        retention <= SHORT_RETENTION_MAX && now.saturating_since(stored.at) >= retention
+        !stored.is_layer() && retention <= SHORT_RETENTION_MAX && now.saturating_since(stored.at) >= retention
     }
 
     fn retention(&self, stored: &Stored) -> Duration {
         stored.keep_ms.map_or(Duration::MAX, Duration::from_millis).min(self.limits.keep)
     }
+}
+
+fn exhausted(reason: &str, setting: &str) -> Error {
+    Error::new(ErrorKind::ResourceExhausted, format!("{reason}; {setting} in the node's fleetd.yaml"))
 }
 
 /// The disk space of a file with `size` bytes.

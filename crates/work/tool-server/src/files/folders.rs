@@ -148,8 +148,8 @@ pub(super) fn copy(transfer: Transfer) -> Result<Value, Failure> {
 
 pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let (from, to) = (transfer.from.as_path(), transfer.target());
-    reserved::check("move", from, Extent::Tree)?;
-    reserved::check("write", &to, Extent::Tree)?;
+    reserved::check_change("move", from, Extent::Tree)?;
+    reserved::check_change("write", &to, Extent::Tree)?;
     let failed = cannot("move", from);
     let metadata = match fs::symlink_metadata(from) {
         // An existing folder is no sign of an earlier run, so `target` has put the source's name into it.
@@ -188,7 +188,7 @@ pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failur
         return Err(refuse("delete", &path, "the path must end with the name of a file or folder, without a slash"));
     }
 
-    reserved::check("delete", &path, Extent::Tree)?;
+    reserved::check_change("delete", &path, Extent::Tree)?;
     match remove(&path, recursive) {
         Ok(()) => Ok(json!({"path": path, "deleted": true})),
         Err(error) if error.kind() == ErrorKind::NotFound => {

@@ -60,7 +60,7 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
             return Err(refuse("unpack", &path, format!("it has more than {ENTRIES_MAX} entries")));
         }
         let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
-        reserved::check("write", &target, Extent::Entry)?;
+        reserved::check_change("write", &target, Extent::Entry)?;
         let room = bytes_max - size;
         size += match member.size {
             stated if stated > room => room + 1,

@@ -37,6 +37,8 @@ pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
     let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
     let risks = NodeRisks {
         has_robot_user: settings.robot_user.is_some(),
+        has_sandbox: settings.allow.sandbox.as_ref().is_some_and(|sandbox| sandbox.is_enforced()),
+        sandbox_doubt: settings.allow.sandbox_doubt.clone(),
         obeys_branches: settings.trusts_sites && parts.site_rules.admits_branches(),
         trusts_all: parts.site_rules.trusted == SiteSet::All,
         admits_all: parts.site_rules.admitted == SiteSet::All,

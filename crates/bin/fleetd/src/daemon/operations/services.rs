@@ -42,6 +42,7 @@ pub(super) fn start(
         engine_variables: fleet_effects::engine_variables(std::env::vars_os()),
         user: job_rights::user(settings)?,
         reserved: job_rights::reserved_folders(settings)?,
+        sandbox: settings.allow.sandbox.clone(),
     };
     let mut current = around.process.settings.subscribe();
     let (words, allowed) = watch::channel(current.borrow_and_update().allow.checked_words());

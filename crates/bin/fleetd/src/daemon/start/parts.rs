@@ -15,7 +15,7 @@ use fleet_effects::{BaseEnvironment, Capacity, Effects, Functions, JsonClient, O
 use fleet_grpc_server::{Events, FleetServiceParts, ServiceParts, ServiceRoutes, VoterReplicas};
 use fleet_http_server::ServerFiles;
 use fleet_job_runtime::job_files::{FileKeeper, FileLimits};
-use fleet_job_runtime::{EffectsPort, InterpreterPort, JobFiles, JobLogs, Workflows};
+use fleet_job_runtime::{EffectsPort, InterpreterPort, JobFiles, JobFolders, JobLogs, Workflows};
 use fleet_listener::{Bounds, ListenerOptions, Services};
 use fleet_membership::{Membership, MembershipConfig, Metadata, Profile};
 use fleet_node::actor_mesh::Links;
@@ -83,6 +83,8 @@ pub(crate) struct Parts {
     pub(crate) logs: JobLogs,
     /// The files of jobs on this node.
     pub(crate) files: JobFiles,
+    /// The folders of jobs on this robot.
+    pub(crate) folders: JobFolders,
     /// The robot and the services share it, so that only one of them refreshes a token.
     pub(crate) connections: ConnectionKeeper,
     /// Passes calls of built-in functions from the robot to the services.
@@ -228,7 +230,7 @@ async fn identify(caller: Result<PeerIdentity, Error>, mut request: Request, nex
 
 /// Refuses unusable TLS files.
 pub(crate) fn check_files(settings: &Settings) -> Result<(), Error> {
-    crate::daemon::start::job_rights::user(settings)?;
+    crate::daemon::start::job_rights::check(settings)?;
     if let Some((certificate, key)) = &settings.http_tls {
         ServerFiles::new(certificate.clone(), key.clone())
             .check()
@@ -446,6 +448,7 @@ pub(crate) async fn open_effects(
         nearby_files: settings.dev,
         // A development fleet gives every caller all rights.
         marks_requests: !settings.dev,
+        sandbox: settings.allow.sandbox.clone(),
         reserved: crate::daemon::start::job_rights::reserved_folders(settings)?,
         browser: settings.browser,
         user: crate::daemon::start::job_rights::user(settings)?,
@@ -472,9 +475,32 @@ pub(crate) async fn open_effects(
     if gone.is_ok() {
         effects.remove_left().await;
     }
-    let keeper = FileKeeper::new(open_files(settings, directory)?, Arc::new(VoterReplicas(site.clone())));
-    let port = EffectsPort::new(effects.clone(), logs, keeper, workflows);
+    let port = effects_port(settings, directory, site, effects.clone(), logs, workflows)?;
     Ok(OpenedEffects { port, effects, functions, connections, guards_gone: gone.is_ok() })
+}
+
+/// The port that runs `effects` and stores their output, their files and the folders of their jobs.
+fn effects_port(
+    settings: &Settings,
+    directory: &DataDir,
+    site: &Site,
+    effects: Effects,
+    logs: JobLogs,
+    workflows: Workflows,
+) -> Result<EffectsPort, Error> {
+    let files = open_files(settings, directory)?;
+    let voters = Arc::new(VoterReplicas(site.clone()));
+
+    let root = crate::daemon::start::job_rights::jobs_folder(settings)?;
+    // This fails for a folder of another user, who could read the files of jobs.
+    let create = || private::create_dir(&root).and_then(|()| private::restrict_dir(&root));
+    effects.as_job(None, create).map_err(|source| {
+        Error::new(ErrorKind::Internal, format!("create {} for the folders of jobs", root.display()))
+            .with_source(source)
+    })?;
+
+    let folders = JobFolders::new(root, site.group().node(), effects.clone(), files.clone(), voters.clone());
+    Ok(EffectsPort::new(effects, logs, FileKeeper::new(files, voters), folders, workflows))
 }
 
 fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Error> {

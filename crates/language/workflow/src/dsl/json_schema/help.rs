@@ -18,6 +18,7 @@ const HELP: &[(&str, &str, &str)] = &[
     ("document", "version", "A version such as 1.0.0. Raise it to deploy a change."),
     ("metadata", "fleet", "Fleet's own settings. Other runtimes ignore them."),
     ("metadata-fleet", "tags", "Tags that a robot must have."),
+    ("metadata-fleet", "folders", "Names in `robot.folders` that a robot must have."),
     ("metadata-fleet", "site", "The site that runs the jobs."),
     ("metadata-fleet", "platform", "The operating system that a robot must have."),
     ("metadata-fleet", "priority", "Jobs with a higher priority run first. The default is normal (10)."),

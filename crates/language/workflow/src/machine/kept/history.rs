@@ -487,6 +487,9 @@ impl History {
         let Effective { mut events, earlier_runs, uncertain } = effective(events, machine.interpreter());
         // They have the state of the ended job, which is not that of the new one.
         events.retain(|(_, event)| !matches!(event, Event::Checkpoint { .. } | Event::Notice { .. }));
+        for (_, change) in events.extract_if(.., |(_, event)| matches!(event, Event::FolderChanged { .. })) {
+            machine.apply(&change);
+        }
         let mut recorder = Recorder { earlier_runs, uncertain, ..Recorder::default() };
         machine.entered_paths = Some(Vec::new());
         machine.retried = Some(Retried::default());

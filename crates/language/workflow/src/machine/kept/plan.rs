@@ -38,6 +38,8 @@ pub struct Plan {
     first_number: Option<Option<u64>>,
     /// The rules for the new job.
     rules: BTreeSet<Rule>,
+    /// The folder of the ended job, with the files of the kept steps.
+    folder: Option<Box<fleet_journal::folder::FolderState>>,
 }
 
 /// A child job of the ended job that did not complete.
@@ -226,7 +228,8 @@ impl History {
         let has_started = self.machine.state.started_ms.is_some();
         let restarts_children =
             steps.iter().enumerate().any(|(number, step)| step.restarts_child() && !trial.used.contains(&number));
-        Plan { preview, children, restarts_children, trial, unused, inserted, has_started, first_number, rules }
+        let folder = self.machine.state.folder.clone();
+        Plan { preview, children, restarts_children, trial, unused, inserted, has_started, first_number, rules, folder }
     }
 }
 
@@ -270,6 +273,11 @@ impl Plan {
         (self.trial.used.is_empty() || is_idle) && !self.unused.values().any(KeptStep::matters)
     }
 
+    /// Whether the new job may take the result of a step, and so may need the files of that step.
+    fn keeps_work(&self) -> bool {
+        !self.preview.kept.is_empty() || self.unused.values().any(KeptStep::has_ended) || !self.is_empty()
+    }
+
     /// Names the new child job that continues `child`. `None` lets the child job start from its beginning.
     pub fn continue_child(&mut self, child: &UnfinishedChild, new_child: Option<Inherited>) {
         let Some(step) = self.unused.get_mut(&child.number) else { return };
@@ -282,6 +290,7 @@ impl Plan {
     /// The journal of the new job, which continues the job `ended` with the number `number` at the time `at_ms`. Each event
     /// has the position of its record in the ended job's journal, if it has one.
     pub fn journal(self, ended: &str, number: u64, at_ms: u64) -> Vec<(Option<u32>, Event)> {
+        let folder = self.folder.clone().filter(|_| self.keeps_work());
         let continued = |job: &str, at_ms: u64| (None, Event::Continued { job: job.to_owned(), at_ms });
         let origin = self.trial.machine.state.origin.as_deref().filter(|origin| *origin != ended);
         let mut journal = vec![continued(ended, 0)];
@@ -309,6 +318,7 @@ impl Plan {
             }
         }
         journal.extend(self.trial.events);
+        journal.extend(folder.map(|folder| (None, Event::FolderChanged { at_ms, folder })));
         journal.push(continued(ended, at_ms));
         journal
     }

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use super::detached::{self, Detached};
 use super::{Answer, Call, Order, Reason, lost};
 use crate::guard::protocol::Stream;
-use crate::process::{CodeProcess, EffectLog, Processes, Written, broken};
+use crate::process::{CodeProcess, CodeRole, EffectLog, Processes, Written, broken};
 use crate::secrets::Mask;
 
 /// How long a process without a job waits for one.
@@ -276,6 +276,7 @@ impl Driver {
                 site: &site,
                 version: &start.version,
                 input: &start.input,
+                folder: context.workplace.as_ref().map(|workplace| workplace.folder.as_path()),
             };
             self.send(&message).await?;
         }
@@ -302,18 +303,45 @@ impl Driver {
         });
 
         let program = &past.program.call;
-        let image = program.image.as_deref();
-        let lease = context.lease.clone();
-        self.process = Some(self.processes.start_code(program.language, image, &context.node_name, lease).await?);
-
         let sdk = Package::of(program.language);
-        let load = ToProcess::Load { sdk, files: &program.files, main: &program.main, installs: image.is_none() };
-        self.send(&load).await?;
-        match self.receive().await? {
-            FromProcess::Loaded { .. } => drop(loading),
-            other => return Err(unexpected(other)),
+        let (files, main) = (&program.files, program.main.as_str());
+        let installs = program.image.is_none();
+        let load = ToProcess::Load { sdk, files, main, installs, is_walled: installs && context.workplace.is_some() };
+
+        let mut response = self.ask_new_process(context, past, CodeRole::Jobs, &load).await?;
+        if matches!(response, FromProcess::NeedsLibraries) {
+            let install = ToProcess::Install { sdk, files, main };
+            response = self.ask_new_process(context, past, CodeRole::Installer, &install).await?;
+            if matches!(response, FromProcess::Installed) {
+                response = self.ask_new_process(context, past, CodeRole::Jobs, &load).await?;
+            }
         }
-        Ok(())
+
+        drop(loading);
+        if matches!(response, FromProcess::Loaded { .. }) { Ok(()) } else { Err(unexpected(response)) }
+    }
+
+    /// Replaces the process with a new one for `role`, and returns its response to `message`.
+    async fn ask_new_process(
+        &mut self,
+        context: &EffectContext,
+        past: &Past,
+        role: CodeRole,
+        message: &ToProcess<'_>,
+    ) -> Result<FromProcess, ErrorObject> {
+        if let Some(earlier) = &mut self.process {
+            earlier.kill().await;
+        }
+
+        let program = &past.program.call;
+        let job = context.workplace.as_deref().map(|workplace| (workplace, role));
+        let lease = context.lease.clone();
+        let process =
+            self.processes.start_code(program.language, program.image.as_deref(), &context.node_name, lease, job);
+        self.process = Some(process.await?);
+
+        self.send(message).await?;
+        self.receive().await
     }
 
     async fn run_step(

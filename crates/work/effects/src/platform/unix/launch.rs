@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::THIS_EXECUTABLE;
 use super::account::{self, Account};
+use super::confinement::confine_process;
+use crate::sandbox::Confinement;
 
 /// First argument of the launch step.
 pub(crate) const LAUNCH_WORD: &str = "__fleet-launch";
@@ -39,12 +41,14 @@ pub(super) struct Setup {
     pub(super) is_limited: bool,
     /// Whether the program gets a lower priority than the node.
     pub(super) is_background: bool,
+    /// Its sandbox.
+    pub(super) confinement: Option<Confinement>,
 }
 
 impl Setup {
     /// The setup that only changes the user and the priority.
     pub(super) fn of(user: Option<&Account>) -> Self {
-        Self { user: user.cloned(), groups: Vec::new(), is_limited: false, is_background: true }
+        Self { user: user.cloned(), groups: Vec::new(), is_limited: false, is_background: true, confinement: None }
     }
 }
 
@@ -76,7 +80,8 @@ pub(crate) fn exec_program(mut arguments: impl Iterator<Item = OsString>) -> Exi
 }
 
 fn prepare(guard: &OsStr, setup: &OsStr) -> io::Result<()> {
-    let Setup { user, groups, is_limited, is_background } = serde_json::from_slice(setup.as_encoded_bytes())?;
+    let Setup { user, groups, is_limited, is_background, confinement } =
+        serde_json::from_slice(setup.as_encoded_bytes())?;
     // These may be denied; safety does not depend on them.
     if is_background {
         let _ = nice(NICENESS);
@@ -90,6 +95,10 @@ fn prepare(guard: &OsStr, setup: &OsStr) -> io::Result<()> {
     match user {
         Some(user) => user.assume_for_good()?,
         None => account::drop_right_to_switch()?,
+    }
+    if let Some(confinement) = &confinement {
+        confine_process(confinement)
+            .map_err(|error| io::Error::other(format!("it cannot enter its sandbox: {error}")))?;
     }
     // A change of the user clears this signal.
     set_parent_process_death_signal(Some(Signal::KILL))?;

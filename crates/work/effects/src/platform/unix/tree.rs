@@ -24,6 +24,9 @@ use crate::guard::protocol::Stream;
 use crate::kernel::Process;
 use crate::platform::{ExitStatus, Limits, Streams, Terms};
 
+/// The number of the signal, and the exit code of a shell whose command has died from it.
+const SIGKILL: i32 = 9;
+const SIGKILL_CODE: i32 = 128 + SIGKILL;
 /// Most rounds of stopping processes before killing them.
 const STOP_ROUNDS_MAX: usize = 64;
 /// First and longest pause between two attempts to kill the remaining processes.
@@ -38,6 +41,8 @@ pub(crate) struct Tree {
     /// Whether it was asked to stop.
     is_stopping: bool,
     has_memory_limit: bool,
+    /// The result of [`kills_for_memory`] before the child has started.
+    earlier_kills: Option<u64>,
     exits: tokio::signal::unix::Signal,
     cgroups: Cgroups,
 }
@@ -48,7 +53,7 @@ impl Tree {
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
-        Terms { user, limits, is_background }: Terms<'_>,
+        Terms { user, limits, is_background, confinement }: Terms<'_>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
@@ -57,12 +62,14 @@ impl Tree {
         let cgroups = Cgroups::create(limits)?;
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
         let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
-        let setup = launch::Setup { user: user.cloned(), groups, is_limited, is_background };
+        let setup =
+            launch::Setup { user: user.cloned(), groups, is_limited, is_background, confinement: confinement.cloned() };
         let mut command = launch::command(program, environment, &setup)?;
         command.args(arguments).stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
         if let Some(work_dir) = work_dir {
             command.current_dir(work_dir);
         }
+        let earlier_kills = kills_for_memory();
         let mut child = command.spawn()?;
         let streams = Streams {
             stdin: child.stdin.take().map(OwnedFd::from).map(pipe::Sender::from_owned_fd).transpose()?,
@@ -75,6 +82,7 @@ impl Tree {
                 status: None,
                 is_stopping: false,
                 has_memory_limit: limits.memory_bytes > 0,
+                earlier_kills,
                 exits,
                 cgroups,
             },
@@ -115,12 +123,19 @@ impl Tree {
         loop {
             let is_any_left = self.reap()?;
             if let Some(status) = self.status.filter(|_| !(self.is_stopping && is_any_left)) {
-                let may_have_run_out = self.has_memory_limit && status != ExitStatus::Exited(0);
-                let has_run_out = may_have_run_out && self.cgroups.has_run_out_of_memory();
-                return Ok(if has_run_out { ExitStatus::OutOfMemory } else { status });
+                return Ok(if self.has_run_out_of_memory(status) { ExitStatus::OutOfMemory } else { status });
             }
             self.exits.recv().await;
         }
+    }
+
+    /// Whether the child has ended with `status` for lack of memory. Without a group of its own, the only evidence is that it was
+    /// killed while the kernel killed some process for that reason.
+    fn has_run_out_of_memory(&self, status: ExitStatus) -> bool {
+        let is_killed = matches!(status, ExitStatus::Signalled(SIGKILL) | ExitStatus::Exited(SIGKILL_CODE));
+        let exceeded_limit =
+            self.has_memory_limit && status != ExitStatus::Exited(0) && self.cgroups.has_run_out_of_memory();
+        exceeded_limit || is_killed && kills_for_memory() > self.earlier_kills
     }
 
     /// Kills all remaining processes and completes when they have exited.
@@ -179,6 +194,12 @@ impl Tree {
             send(process, Signal::KILL);
         }
     }
+}
+
+/// How many processes the kernel has killed for lack of memory since its start, if it tells.
+fn kills_for_memory() -> Option<u64> {
+    let counters = std::fs::read_to_string("/proc/vmstat").ok()?;
+    counters.lines().find_map(|line| line.strip_prefix("oom_kill ")?.parse().ok())
 }
 
 /// Sends `signal`. This fails if the process has exited or belongs to another user.

@@ -56,11 +56,11 @@ impl Tree {
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
-        Terms { user, limits, is_background }: Terms<'_>,
+        Terms { user, limits, is_background, confinement }: Terms<'_>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
-        if user.is_some() {
+        if user.is_some() || confinement.is_some() {
             return Err(io::Error::other("on Windows, jobs run under the account of the node"));
         }
         let output = || if captures { Stdio::piped() } else { Stdio::null() };

@@ -1,0 +1,57 @@
+//! The temporary folder of one child, for its script and its own temporary files. Only its user can enter it.
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+use super::protocol::{Launch, Script};
+use crate::files::remove_tree;
+use crate::platform::{self, Account};
+
+/// The variables that name the folder for temporary files.
+const TEMPORARY_VARIABLES: &[&str] = if cfg!(windows) { &["TMP", "TEMP"] } else { &["TMPDIR"] };
+
+/// Dropping it deletes the folder.
+pub(super) struct Scratch {
+    path: PathBuf,
+    user: Option<Account>,
+}
+
+impl Scratch {
+    /// Creates the folder if `launch` needs one, and adds it to its variables and its sandbox.
+    pub(super) fn for_launch(launch: &mut Launch) -> io::Result<Option<Self>> {
+        if launch.script.is_none() && !launch.has_temporary_dir && launch.confinement.is_none() {
+            return Ok(None);
+        }
+        let create = || {
+            let prefix = if launch.script.is_some() { "fleet-script-" } else { "fleet-tool-" };
+            let path = tempfile::Builder::new().prefix(prefix).tempdir()?.keep();
+            fleet_os::private::restrict_dir(&path).map(|()| path)
+        };
+        let scratch = Self { path: platform::as_user(launch.user.as_ref(), create)?, user: launch.user.clone() };
+
+        let variable = |name: &str| (name.to_owned(), scratch.path.display().to_string());
+        if launch.has_temporary_dir {
+            launch.environment.extend(TEMPORARY_VARIABLES.iter().map(|name| variable(name)));
+        }
+        if let Some(confinement) = &mut launch.confinement {
+            confinement.walls.write.push(scratch.path.clone());
+            // A later variable of the same name replaces these.
+            launch.environment.splice(..0, ["HOME", "TMPDIR"].map(variable));
+        }
+        Ok(Some(scratch))
+    }
+
+    /// Writes `script` to a file that only the child's user can read, and returns its path.
+    pub(super) fn write(&self, script: &Script) -> io::Result<PathBuf> {
+        let path = self.path.join(format!("script{}", script.suffix));
+        let write = || fleet_os::private::create_new(&path)?.write_all(script.code.as_bytes());
+        platform::as_user(self.user.as_ref(), write).map(|()| path)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        // The system clears what remains in its temporary folder.
+        let _ = platform::as_user(self.user.as_ref(), || remove_tree(&self.path));
+    }
+}
