@@ -6,16 +6,20 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Fence, JobId, SystemClock};
+use fleet_journal::folder::FolderState;
 use fleet_store::Evidence;
 use fleet_workflow::machine::command::{Command, OnLost};
-use fleet_workflow::machine::effect::Effect as WorkflowEffect;
+use fleet_workflow::machine::effect::{Effect as WorkflowEffect, ProcessRequest, ProcessReturn, Program};
 use fleet_workflow::machine::event::{ErrorResponse, Outcome as EffectOutcome};
 use fleet_workflow::machine::retrying::RetryFrom;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine};
 
 use super::super::state::tests::start;
 use super::*;
-use crate::ports::{EffectContext, EffectReport};
+use crate::ports::{EffectContext, EffectReport, JobFolder, JournalStanding, Leaving};
+
+/// The definition of a job that release 0.5 has started.
+const OF_EARLIER_RELEASE: &str = "earlier";
 
 /// Effects with immediate results.
 struct ImmediateEffects;
@@ -110,7 +114,7 @@ async fn control_job(
         held_job,
         definition: Payload::from(definition),
         input,
-        interpreter: INTERPRETER_VERSION,
+        interpreter: if definition == OF_EARLIER_RELEASE { 10 } else { INTERPRETER_VERSION },
         journal: records,
         finish_within: None,
         scheduled_at: None,
@@ -372,3 +376,77 @@ async fn aborted_execution_completes_its_write() {
 
 #[path = "spec_tests.rs"]
 mod spec;
+
+/// A robot with folders, and the interpreter of a job that runs one command. The command returns where it ran.
+struct OneCommand;
+
+impl Effects for OneCommand {
+    fn run(&self, _: WorkflowEffect, _: EffectContext) -> BoxFuture<'static, EffectReport> {
+        Box::pin(async { EffectReport::of(EffectOutcome::Ok("working directory".into())) })
+    }
+
+    fn folder(&self, _: JobId, _: &str, _: Option<FolderState>) -> Option<Arc<dyn JobFolder>> {
+        Some(Arc::new(Self))
+    }
+
+    fn end_job(&self, _: JobId) -> BoxFuture<'static, ()> {
+        Box::pin(async {})
+    }
+}
+
+impl JobFolder for OneCommand {
+    fn run(&self, _: WorkflowEffect, _: EffectContext, _: JournalStanding) -> BoxFuture<'static, EffectReport> {
+        Box::pin(async { EffectReport::of(EffectOutcome::Ok("folder".into())) })
+    }
+
+    fn close(&self, _: Leaving) -> BoxFuture<'static, ()> {
+        Box::pin(async {})
+    }
+}
+
+impl Interpreter for OneCommand {
+    fn begin(&self, _: JobId, _: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+        Ok(Box::new(Self))
+    }
+}
+
+impl JobMachine for OneCommand {
+    fn apply(&mut self, event: &Event) -> Vec<Command> {
+        if let Event::EffectEnded { outcome: EffectOutcome::Ok(output), .. } = event {
+            return vec![Command::Complete { output: output.clone() }];
+        }
+        let effect = WorkflowEffect::Process(ProcessRequest {
+            program: Program::Shell { command: "pwd".to_owned() },
+            arguments: Vec::new().into(),
+            stdin: None.into(),
+            environment: Vec::new().into(),
+            returns: ProcessReturn::Stdout,
+            awaits: true,
+        });
+        let path = EffectPath("/do/0".to_owned());
+        vec![Command::Start { task: path.0.clone(), path, effect, on_lost: OnLost::Retry, deadline_ms: None }]
+    }
+
+    fn is_timed_out(&self) -> bool {
+        false
+    }
+
+    fn workflow(&self) -> String {
+        "test/command:1.0.0".to_owned()
+    }
+}
+
+#[tokio::test]
+async fn job_of_an_earlier_release_keeps_its_working_directory() {
+    let interpreter_pool = InterpreterPool::start(1, Duration::from_secs(30)).unwrap();
+    let deps = ExecutionDeps {
+        effects: Arc::new(OneCommand),
+        interpreter: Arc::new(OneCommand),
+        interpreter_pool,
+        ..execution_deps(None)
+    };
+    for (definition, place) in [(OF_EARLIER_RELEASE, r#""working directory""#), ("new", r#""folder""#)] {
+        let (_, end) = run_job(definition, &deps).await;
+        assert_eq!(end, Next::Complete { output: Content::Inline(Payload::from(place)) });
+    }
+}

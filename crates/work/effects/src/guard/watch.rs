@@ -67,7 +67,11 @@ struct Prepared {
 
 fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, String> {
     let search_path = launch.environment.iter().rev().find(|(name, _)| name == "PATH");
-    let mut program = platform::find_program(&launch.program, search_path.map_or("", |(_, value)| value.as_str()))
+    // A relative path begins in the child's working directory.
+    let in_folder =
+        launch.work_dir.as_ref().filter(|_| launch.program.contains('/')).map(|folder| folder.join(&launch.program));
+    let wanted = in_folder.as_deref().and_then(Path::to_str).unwrap_or(&launch.program);
+    let mut program = platform::find_program(wanted, search_path.map_or("", |(_, value)| value.as_str()))
         .ok_or_else(|| format!("there is no program `{}` in PATH", launch.program))?;
 
     let mut arguments = Vec::with_capacity(launch.arguments.len() + 1);

@@ -52,7 +52,7 @@ pub(super) struct Content {
     /// `None` until a step has changed anything.
     pub(super) state: Option<FolderState>,
     /// `None` if the next step must store the folder even without a change.
-    listing: Option<Listing>,
+    pub(super) listing: Option<Listing>,
     /// The layers of `state`, if this job has stored them.
     stack: Stack,
     /// The parts of earlier stacks, each with the number of the first state that does not need them.
@@ -90,6 +90,13 @@ impl Site {
         tokio::task::spawn_blocking(confined).await.map_err(io::Error::other)?
     }
 
+    /// Lists the folder without the cost of a sandbox, because most steps change nothing. The result is only for a comparison.
+    async fn glance(&self) -> io::Result<Listing> {
+        let site = self.clone();
+        let list = move || site.robot.effects.as_job(None, || Listing::of(&site.path));
+        tokio::task::spawn_blocking(list).await.map_err(io::Error::other)?
+    }
+
     /// Leaves an empty folder.
     async fn clear(&self) -> io::Result<()> {
         let site = self.clone();
@@ -119,6 +126,19 @@ impl Site {
         Ok((digest, heading, bytes))
     }
 
+    /// Deletes these `parts` from this node.
+    async fn delete_parts(&self, parts: Vec<Digest>) -> Result<(), FolderError> {
+        if parts.is_empty() {
+            return Ok(());
+        }
+        let (files, job) = (self.robot.files.clone(), self.job);
+        let delete = move || {
+            files.delete_layers(job, Some(&parts));
+            Ok(())
+        };
+        Ok(on_disk(delete).await?)
+    }
+
     /// Unpacks the layer with this `head`. Returns all its parts.
     async fn unpack(&self, state: &FolderState, head: &str) -> Result<Vec<Digest>, FolderError> {
         let (sender, receiver) = mpsc::channel(1);
@@ -146,11 +166,6 @@ impl Content {
     /// Whether layers could rebuild the folder.
     pub(super) fn has_copy(&self) -> bool {
         self.state.as_ref().is_none_or(|state| state.copy != FolderCopy::Missing)
-    }
-
-    /// The listing after the last step.
-    pub(super) fn listing(&self) -> Listing {
-        self.listing.clone().unwrap_or_default()
     }
 
     /// Gives the folder at `site` exactly the `recorded` content.
@@ -192,11 +207,11 @@ impl Content {
 
     /// Stores what has changed in the folder at `site`, after the step of `context`.
     pub(super) async fn store_changes(&mut self, site: &Site, context: &EffectContext, journal: JournalStanding) {
-        let listing = site.in_folder(Listing::of).await;
-        if listing.as_ref().is_ok_and(|listing| Some(listing) == self.listing.as_ref()) {
+        if self.listing.is_some() && site.glance().await.ok() == self.listing {
             return;
         }
 
+        let listing = site.in_folder(Listing::of).await;
         let number = self.state.as_ref().map_or(0, |state| state.number) + 1;
         let bytes = listing.as_ref().map_or(0, Listing::bytes);
         let (stored, listing) = match listing {
@@ -260,20 +275,6 @@ impl Content {
             FolderCopy::Local(top) if !is_replicated => Some(top.clone()),
             FolderCopy::Local(_) | FolderCopy::Missing => None,
         }
-    }
-}
-
-impl Site {
-    async fn delete_parts(&self, parts: Vec<Digest>) -> Result<(), FolderError> {
-        if parts.is_empty() {
-            return Ok(());
-        }
-        let (files, job) = (self.robot.files.clone(), self.job);
-        let delete = move || {
-            files.delete_layers(job, Some(&parts));
-            Ok(())
-        };
-        Ok(on_disk(delete).await?)
     }
 }
 

@@ -15,6 +15,7 @@ use super::content::{FolderError, Site};
 use super::*;
 use crate::job_files::FileLimits;
 
+const FREE_BYTES: u64 = 1 << 30;
 const JOB: JobId = JobId::from_bytes([1; 16]);
 
 /// The only other voter.
@@ -50,7 +51,7 @@ impl Fleet {
 
     fn robot(&self, number: u8, limits: FileLimits) -> Site {
         let root = self.root.path().join(number.to_string());
-        let files = JobFiles::open(&root, limits, || None).unwrap();
+        let files = JobFiles::open(&root, limits, || Some(FREE_BYTES)).unwrap();
         let effects = Effects::new(Options::default()).unwrap();
         let folders =
             JobFolders::new(root.clone(), NodeId::from_bytes([number; 16]), effects, files, self.voter.clone());
@@ -184,4 +185,21 @@ async fn folder_without_a_copy_is_only_on_its_robot() {
     assert!(matches!(Content::rebuild(&second, content.state.as_ref()).await, Err(FolderError::NoCopy)));
     Content::rebuild(&first, content.state.as_ref()).await.unwrap();
     assert_eq!(fs::read(first.path.join("total")).unwrap(), b"42\n");
+}
+
+#[tokio::test]
+async fn step_that_fills_the_disk_loses_only_its_large_files() {
+    let fleet = Fleet::new();
+    let robot = fleet.robot(1, FileLimits { reserve_bytes: 3 * FREE_BYTES, ..FileLimits::default() });
+    let mut content = Content::rebuild(&robot, None).await.unwrap();
+    step(&mut content, &robot, "head -c 5000000 /dev/zero >earlier", false).await;
+    let content = tokio::sync::Mutex::new(Some(content));
+
+    fs::write(robot.path.join("note"), "1").unwrap();
+    fs::write(robot.path.join("flood"), vec![0; 5_000_000]).unwrap();
+    let error = room::exhausted(&robot, &content).await;
+    assert!(error.may_have_effect && error.summary().contains("`store.reserve-bytes`"), "{error:?}");
+
+    room::delete_new_files(&robot, &content).await;
+    assert_eq!(["earlier", "note", "flood"].map(|name| robot.path.join(name).exists()), [true, true, false]);
 }

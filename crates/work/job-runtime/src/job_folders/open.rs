@@ -56,14 +56,15 @@ impl OpenFolder {
             }
         }
 
-        let mut report = tokio::select! {
+        let ended = tokio::select! {
             biased;
-            report = self.site.robot.effects.run(context.clone(), effect) => report,
-            error = room::exhausted(&self.site, &self.content) => EffectReport::of(Outcome::Err(error)),
+            report = self.site.robot.effects.run(context.clone(), effect) => Ok(report),
+            error = room::exhausted(&self.site, &self.content) => Err(error),
         };
-        if matches!(&report.outcome, Ok(Outcome::Err(error)) if error.title.as_deref() == Some(room::TITLE)) {
+        if ended.is_err() {
             room::delete_new_files(&self.site, &self.content).await;
         }
+        let mut report = ended.unwrap_or_else(|error| EffectReport::of(Outcome::Err(error)));
 
         // The workflow function of code may not use files.
         let is_turn = matches!(effect.without_secrets(), Effect::Code(request) if request.step.is_none());

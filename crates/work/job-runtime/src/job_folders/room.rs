@@ -11,8 +11,6 @@ use tokio::sync::Mutex;
 use super::content::{Content, Site};
 use super::listing::Listing;
 
-/// The title of the error.
-pub(super) const TITLE: &str = "disk full";
 const CHECK_EVERY: Duration = Duration::from_millis(100);
 /// A step that has added less is not the cause, and may finish.
 const HARMLESS_BYTES: u64 = 4 << 20;
@@ -33,14 +31,14 @@ pub(super) async fn exhausted(site: &Site, content: &Mutex<Option<Content>>) -> 
             let detail = "the step was stopped, because the job's folder filled the node's disk below half of `store.reserve-bytes`; \
                           free space, or write such files to a named folder on another disk";
             // It was stopped halfway, as by a timeout.
-            return ErrorObject { may_have_effect: true, ..ErrorObject::standard("runtime", 507, TITLE, detail) };
+            return ErrorObject { may_have_effect: true, ..ErrorObject::standard("runtime", 507, "disk full", detail) };
         }
     }
 }
 
 /// Deletes the large files that the stopped step has created, so that the node has room again.
 pub(super) async fn delete_new_files(site: &Site, content: &Mutex<Option<Content>>) {
-    let earlier = content.lock().await.as_ref().map(Content::listing).unwrap_or_default();
+    let Some(earlier) = content.lock().await.as_ref().and_then(|content| content.listing.clone()) else { return };
     let delete = move |folder: &std::path::Path| {
         let listing = Listing::of(folder)?;
         let mut large = listing.new_files(&earlier).filter(|(_, size)| *size > HARMLESS_BYTES);

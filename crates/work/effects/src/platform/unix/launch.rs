@@ -41,6 +41,8 @@ pub(super) struct Setup {
     pub(super) is_limited: bool,
     /// Whether the program gets a lower priority than the node.
     pub(super) is_background: bool,
+    /// Its working directory, if only its user can enter that.
+    pub(super) work_dir: Option<PathBuf>,
     /// Its sandbox.
     pub(super) confinement: Option<Confinement>,
 }
@@ -48,7 +50,14 @@ pub(super) struct Setup {
 impl Setup {
     /// The setup that only changes the user and the priority.
     pub(super) fn of(user: Option<&Account>) -> Self {
-        Self { user: user.cloned(), groups: Vec::new(), is_limited: false, is_background: true, confinement: None }
+        Self {
+            user: user.cloned(),
+            groups: Vec::new(),
+            is_limited: false,
+            is_background: true,
+            work_dir: None,
+            confinement: None,
+        }
     }
 }
 
@@ -80,7 +89,7 @@ pub(crate) fn exec_program(mut arguments: impl Iterator<Item = OsString>) -> Exi
 }
 
 fn prepare(guard: &OsStr, setup: &OsStr) -> io::Result<()> {
-    let Setup { user, groups, is_limited, is_background, confinement } =
+    let Setup { user, groups, is_limited, is_background, work_dir, confinement } =
         serde_json::from_slice(setup.as_encoded_bytes())?;
     // These may be denied; safety does not depend on them.
     if is_background {
@@ -95,6 +104,10 @@ fn prepare(guard: &OsStr, setup: &OsStr) -> io::Result<()> {
     match user {
         Some(user) => user.assume_for_good()?,
         None => account::drop_right_to_switch()?,
+    }
+    if let Some(work_dir) = work_dir {
+        std::env::set_current_dir(&work_dir)
+            .map_err(|error| io::Error::other(format!("{}: {error}", work_dir.display())))?;
     }
     if let Some(confinement) = &confinement {
         confine_process(confinement)

@@ -62,11 +62,17 @@ impl Tree {
         let cgroups = Cgroups::create(limits)?;
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
         let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
-        let setup =
-            launch::Setup { user: user.cloned(), groups, is_limited, is_background, confinement: confinement.cloned() };
+        let setup = launch::Setup {
+            user: user.cloned(),
+            groups,
+            is_limited,
+            is_background,
+            work_dir: work_dir.filter(|_| user.is_some()).map(Path::to_owned),
+            confinement: confinement.cloned(),
+        };
         let mut command = launch::command(program, environment, &setup)?;
         command.args(arguments).stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
-        if let Some(work_dir) = work_dir {
+        if let Some(work_dir) = work_dir.filter(|_| user.is_none()) {
             command.current_dir(work_dir);
         }
         let earlier_kills = kills_for_memory();
