@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, START_BOUND};
-use crate::harness::jobs::{JOB_BOUND, output_of, until_state};
+use crate::harness::jobs::{JOB_BOUND, output_of, until_job, until_state};
 use crate::harness::tool::{Operator, admin, send, text, until_api, words};
 use crate::harness::wait::until;
 
@@ -51,15 +51,18 @@ pub(super) async fn audited(admin: &Operator, action: &str) -> Vec<Value> {
     entries
 }
 
-/// Waits until the audit log has `count` drains, and returns the job of the last one, which `principal` must have made.
+/// Waits until `count` jobs have drained a node, and returns the job of the last one, which `principal` must have made.
 async fn drained_by(admin: &Operator, count: usize, principal: &str) -> String {
     let drains = until(&format!("{count} drains"), JOB_BOUND, || async {
-        let drains = audited(admin, "node.drain").await;
+        // A call is repeated after a lost lease or an election, and the log lists each request.
+        let mut drains = audited(admin, "node.drain").await;
+        drains.retain(|entry| entry["outcome"] == "ok");
+        drains.dedup_by_key(|entry| entry["caller"].clone());
         if drains.len() == count { Ok(drains) } else { Err(format!("{drains:?}")) }
     })
     .await;
     let last = &drains[count - 1];
-    assert_eq!((&last["object"], &last["outcome"]), (&json!("node-2"), &json!("ok")), "{last}");
+    assert_eq!(last["object"], "node-2", "{last}");
     text(&last["caller"]).strip_prefix(&format!("{principal} in job ")).unwrap_or_else(|| panic!("{last}")).to_owned()
 }
 
@@ -150,6 +153,33 @@ async fn only_the_jobs_of_operators_drain_a_node() {
     let child = admin.json(&words("job list --state failed --workflow fleet/drain")).await["jobs"][0]["jobId"].clone();
     fails(&cluster, &submit(&ops, &format!("job retry {}", text(&child))).await, "has no principal").await;
     drained_by(&admin, WAYS.len() + 2, "API key b").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_call_of_a_function_submits_one_job() {
+    let cluster = Cluster::start("functions-once", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let gate = file(&cluster, "shop/gate", calling("approval", &json!({ "title": "Continue?" })));
+    operator.until_accepted(&["workflow", "deploy", &gate]).await;
+    // Each attempt times out while the submitted job waits, so its outcome is unknown.
+    let call = json!({
+        "call": "fleet/submit",
+        "with": { "workflow": "shop/gate", "wait": true },
+        "timeout": { "after": "PT1S" },
+    });
+    let retry = json!({ "delay": "PT0.1S", "limit": { "attempt": { "count": 100 } } });
+    let tasks = json!({ "do": [{ "again": { "try": [{ "start": call }], "catch": { "retry": retry } } }] });
+    let playbook = submit(&operator, &format!("submit {}", file(&cluster, "fleet/starter", tasks))).await;
+
+    let client = cluster.client();
+    until_job(&client, &playbook, "in its fourth attempt", |job| job.tasks.iter().any(|task| task.runs >= 3)).await;
+    let gates = async || operator.json(&words("job list --workflow shop/gate")).await["jobs"].clone();
+    let first =
+        until("the submitted job", JOB_BOUND, || async { gates().await.get(0).cloned().ok_or_else(String::new) }).await;
+    operator.until_accepted(&["approval", "grant", &text(&first["jobId"])]).await;
+    assert_eq!(gates().await.as_array().map(Vec::len), Some(1));
+    until_state(&client, &playbook, "completed").await;
+    assert_eq!(gates().await.as_array().map(Vec::len), Some(1));
 }
 
 /// Waits until a revocation has reached the node, which may take two seconds.

@@ -59,7 +59,7 @@ impl BuiltInFunctions {
             None if name == READ_FUNCTION => self.upload(job, &arguments).await,
             None if name == ADDRESS_FUNCTION => Ok(self.address()),
             None if name == UNSENT_FUNCTION => Ok(warn_unsent(job, &arguments)),
-            None => self.run(job, &name, arguments).await,
+            None => self.run(job, &key, &name, arguments).await,
         };
         let outcome = result.as_ref().map_or_else(|error| error.kind.as_str(), |_| "ok");
         metrics::counter!("fleet_function_calls_total", "outcome" => outcome).increment(1);
@@ -83,14 +83,14 @@ impl BuiltInFunctions {
         json!({ "url": url.trim_end_matches('/') })
     }
 
-    async fn run(&self, job: JobId, name: &str, arguments: Value) -> Result<Value, Error> {
+    async fn run(&self, job: JobId, key: &str, name: &str, arguments: Value) -> Result<Value, Error> {
         let operation = AnyOperation::of_function(name)?;
         let mandate = until_led(ARRIVES_WITHIN, || self.mandate(job)).await?;
         let rights = self.keys.rights_of(&mandate.principal).map_err(|error| {
             error.with_next_step("Submit the job again, or deploy or set its schedule again, with a valid credential.")
         })?;
         let acting = ActingJob { job, rights: mandate.limit(rights), principal: mandate.principal };
-        operation.call(self.calls_of(acting), given(arguments)?).await
+        operation.call(self.calls_of(acting).of_step(key), given(arguments)?).await
     }
 
     /// Runs `call: graph`. The job reaches the tenant that has the name of its namespace.

@@ -109,7 +109,7 @@ pub struct Message {
 }
 
 async fn notify(calls: Calls, Message { text, severity }: Message) -> Result<NotifiedReceivers, Error> {
-    let (request_id, severity) = (Uuid::new_v4().to_string(), severity.unwrap_or_default());
+    let (request_id, severity) = (calls.request_id(), severity.unwrap_or_default());
     let response = calls.fleet(AlertsClient::notify, v1::NotifyRequest { request_id, text, severity }).await?;
     Ok(NotifiedReceivers::from(&response))
 }
@@ -131,7 +131,7 @@ async fn clear(calls: Calls, _: Nothing) -> Result<Announcement, Error> {
 }
 
 async fn replace(calls: Calls, text: String, until_ms: u64) -> Result<Announcement, Error> {
-    let request = v1::AnnounceRequest { request_id: Uuid::new_v4().to_string(), text, until_ms, by: String::new() };
+    let request = v1::AnnounceRequest { request_id: calls.request_id(), text, until_ms, by: String::new() };
     Ok(Announcement::from(&calls.fleet(AlertsClient::announce, request).await?))
 }
 

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::client::{SHARED_COUNTS_HEADER, SITE_HEADER, until_led};
 use fleet_protocol::flags::{rewritten, without_flags};
@@ -19,9 +19,13 @@ use tonic::codegen::http::{Extensions, Request as HttpRequest, Response as HttpR
 use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request, Response, Status};
 use tower::util::BoxCloneSyncService;
+use uuid::Uuid;
 
 /// How long a call within a node is repeated while the site has no leader. A new one is elected within about a second.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Sets the ids of steps apart from those for the keys of clients. No namespace has this name.
+const STEP_KEYS: &str = "/steps";
 
 /// Interval at which a stream checks that its caller was not revoked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -46,6 +50,8 @@ pub struct Calls {
     check: Arc<Check>,
     scope: Arc<Scope>,
     note: Option<Arc<Note>>,
+    /// The id for the change, if a step of a job asks for it.
+    step_id: Option<JobId>,
 }
 
 /// Notes a refused request in the audit log.
@@ -67,6 +73,7 @@ impl Calls {
             check,
             scope: Arc::default(),
             note: None,
+            step_id: None,
         }
     }
 
@@ -82,6 +89,7 @@ impl Calls {
             check,
             scope: Arc::default(),
             note: None,
+            step_id: None,
         }
     }
 
@@ -107,6 +115,22 @@ impl Calls {
     #[must_use]
     pub fn with_refusals(self, note: impl Fn(Method, &Error) + Send + Sync + 'static) -> Self {
         Self { note: Some(Arc::new(note)), ..self }
+    }
+
+    /// The same for the step of a job with this idempotency `key`. The step may run again, and must then change nothing more.
+    #[must_use]
+    pub fn of_step(self, key: &str) -> Self {
+        Self { step_id: Some(JobId::from_idempotency_key(&SiteName::default(), STEP_KEYS, key)), ..self }
+    }
+
+    /// The id of the one change that an operation makes, or of the object that it creates. A service makes one change for each id.
+    pub(crate) fn change_id(&self) -> JobId {
+        self.step_id.unwrap_or_else(JobId::generate)
+    }
+
+    /// The same as a text, for services that keep it as one.
+    pub(crate) fn request_id(&self) -> String {
+        self.step_id.map_or_else(Uuid::new_v4, |id| Uuid::from_bytes(*id.as_bytes())).to_string()
     }
 
     pub fn scope(&self) -> Arc<Scope> {

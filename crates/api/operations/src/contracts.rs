@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use fleet_contracts::bundle::{self, Bundle, ENVELOPE};
 use fleet_core::text::cut;
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::schemas_client::SchemasClient;
 use jsonschema::{ValidationError, Validator};
@@ -102,7 +102,7 @@ async fn publish(calls: Calls, publication: Publication) -> Result<Contract, Err
         descriptor_path: publication.descriptor_path.unwrap_or_default(),
         is_forced: publication.force,
         is_dry_run: publication.dry_run,
-        request_id: JobId::generate().to_string(),
+        request_id: calls.change_id().to_string(),
     };
     Ok(Contract::from(&calls.fleet(SchemasClient::publish_contract, request).await?))
 }

@@ -48,6 +48,7 @@ pub fn complete(event: &mut Map<String, Value>, source: &str) {
 }
 
 async fn publish(calls: Calls, Publication { mut event }: Publication) -> Result<PublishedEvent, Error> {
+    event.entry("id").or_insert_with(|| calls.change_id().to_string().into());
     complete(&mut event, SOURCE);
     let request = v1::PublishEventRequest { event: Value::Object(event).to_string().into_bytes() };
     let response = calls.fleet(FleetClient::publish_event, request.clone()).await?;

@@ -6,7 +6,6 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use uuid::Uuid;
 
 use crate::calls::Calls;
 use crate::declaration::operations;
@@ -61,7 +60,7 @@ async fn open(calls: Calls, new: New) -> Result<Incident, Error> {
         severity: new.severity.unwrap_or_default(),
         owner: new.owner.unwrap_or_default(),
         description: new.description.unwrap_or_default(),
-        request_id: Uuid::new_v4().to_string(),
+        request_id: calls.request_id(),
         by: String::new(),
     };
     Ok(Incident::from(&calls.fleet(AlertsClient::open_incident, request).await?))
@@ -99,7 +98,7 @@ async fn change(calls: Calls, step: &'static str, change: Change) -> Result<Inci
         text: change.text.unwrap_or_default(),
         owner: change.owner.unwrap_or_default(),
         severity: change.severity.unwrap_or_default(),
-        request_id: Uuid::new_v4().to_string(),
+        request_id: calls.request_id(),
         by: String::new(),
     };
     Ok(Incident::from(&calls.fleet(AlertsClient::change_incident, request).await?))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob, TaskRuns, job_id};
 use fleet_core::limits::JOB_WAIT_MAX;
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::{Error, ErrorKind};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
@@ -142,7 +142,7 @@ pub(crate) async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob
     }
     let input = if job.input.is_null() { json!({}) } else { job.input };
     let request = v1::SubmitRequest {
-        job_id: JobId::generate().as_bytes().to_vec(),
+        job_id: calls.change_id().as_bytes().to_vec(),
         input: input.to_string().into_bytes(),
         site: job.site.0,
         tags: job.tags,
@@ -357,7 +357,7 @@ async fn resume(calls: Calls, which: Which) -> Result<Job, Error> {
 }
 
 async fn control(calls: &Calls, which: Which, action: v1::JobAction) -> Result<Job, Error> {
-    let request_id = JobId::generate().as_bytes().to_vec();
+    let request_id = calls.change_id().as_bytes().to_vec();
     let request = v1::ControlJobRequest { job: which.job, action: action.into(), request_id };
     Ok(Job::from(&calls.fleet(FleetClient::control_job, request).await?))
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::{Error, ErrorKind};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -54,7 +54,7 @@ async fn send(calls: Calls, sending: Sending) -> Result<JobReply, Error> {
         job: sending.job,
         r#type: sending.type_name,
         data: sending.data.to_string().into_bytes(),
-        idempotency_key: given_key.unwrap_or_else(|| JobId::generate().to_string()),
+        idempotency_key: given_key.unwrap_or_else(|| calls.change_id().to_string()),
         wait_ms: if sending.wait { wait_ms(sending.timeout_ms) } else { 0 },
     };
     let until = Instant::now() + Duration::from_millis(u64::from(request.wait_ms));

@@ -1,7 +1,7 @@
 //! Retries of ended jobs, and their previews.
 
 use crate::views::{RetryPlans, SubmittedJob, job_id};
-use fleet_core::{Error, JobId};
+use fleet_core::Error;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
@@ -83,7 +83,7 @@ pub struct Retry {
 }
 
 async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
-    let options = v1::RetryOptions { new_job_id: JobId::generate().as_bytes().to_vec(), ..retry.options.read()? };
+    let options = v1::RetryOptions { new_job_id: calls.change_id().as_bytes().to_vec(), ..retry.options.read()? };
     if !retries::is_correcting(&options) {
         let request = retries::plain_request(retry.job, options);
         return Ok(SubmittedJob::from(&calls.fleet(FleetClient::retry_job, request).await?));

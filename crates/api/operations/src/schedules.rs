@@ -1,7 +1,7 @@
 //! Schedules and their ticks.
 
 use crate::views::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
-use fleet_core::{Error, ErrorKind, JobId, limits};
+use fleet_core::{Error, ErrorKind, limits};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
@@ -251,7 +251,7 @@ async fn trigger(calls: Calls, which: Which) -> Result<ControlledSchedule, Error
 
 async fn control(calls: &Calls, which: Which, action: v1::ScheduleAction) -> Result<ControlledSchedule, Error> {
     let is_trigger = action == v1::ScheduleAction::Trigger;
-    let job_id = if is_trigger { JobId::generate().as_bytes().to_vec() } else { Vec::new() };
+    let job_id = if is_trigger { calls.change_id().as_bytes().to_vec() } else { Vec::new() };
     let name = which.schedule;
     send(calls, v1::ControlScheduleRequest { name, action: action.into(), job_id, ..Default::default() }).await
 }
@@ -288,7 +288,7 @@ async fn backfill(calls: Calls, range: Range) -> Result<ControlledSchedule, Erro
     let request = v1::ControlScheduleRequest {
         name: range.schedule,
         action: v1::ScheduleAction::Backfill.into(),
-        job_id: JobId::generate().as_bytes().to_vec(),
+        job_id: calls.change_id().as_bytes().to_vec(),
         from_ms: range.from.ms(),
         to_ms: range.to.map_or(0, Moment::ms),
         again: range.again,

@@ -7,7 +7,6 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::services_client::ServicesClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use uuid::Uuid;
 
 use crate::calls::Calls;
 use crate::declaration::operations;
@@ -189,7 +188,7 @@ async fn deploy(calls: Calls, deployment: Deployment) -> Result<ServicePlans, Er
         is_dry_run: deployment.dry_run,
         project: deployment.project.unwrap_or_default(),
         takes_over: deployment.take_over,
-        request_id: Uuid::new_v4().to_string(),
+        request_id: calls.request_id(),
         within: Vec::new(),
         within_queues: Vec::new(),
     };
@@ -217,11 +216,15 @@ async fn logs(calls: Calls, Reading { which, tail, after }: Reading) -> Result<S
 }
 
 fn command(which: Which, action: &str) -> v1::ControlServiceRequest {
-    let (service, action, request_id) = (which.service.0, action.to_owned(), Uuid::new_v4().to_string());
-    v1::ControlServiceRequest { service, action, request_id, ..v1::ControlServiceRequest::default() }
+    v1::ControlServiceRequest {
+        service: which.service.0,
+        action: action.to_owned(),
+        ..v1::ControlServiceRequest::default()
+    }
 }
 
 async fn control(calls: Calls, request: v1::ControlServiceRequest) -> Result<ServicePlan, Error> {
+    let request = v1::ControlServiceRequest { request_id: calls.request_id(), ..request };
     Ok(ServicePlan::from(&calls.fleet(ServicesClient::control_service, request).await?))
 }
 

@@ -6,7 +6,6 @@ use fleet_protocol::pb::v1::state_client::StateClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
-use uuid::Uuid;
 
 use crate::calls::Calls;
 use crate::declaration::operations;
@@ -119,7 +118,7 @@ async fn change(
         namespace: which.namespace.clone(),
         key: which.key.clone(),
         if_version,
-        request_id: Uuid::new_v4().to_string(),
+        request_id: calls.request_id(),
         ..edit
     };
     let response = calls.fleet(StateClient::change_state, request).await?;

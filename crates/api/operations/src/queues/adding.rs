@@ -143,7 +143,7 @@ impl Item {
 
 pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error> {
     let Items { queue, source, items, idempotency_key, replace_failed, keep, again, batch, bad_rows } = request;
-    let run = idempotency_key.map_or_else(JobId::generate, |Text(key)| run_id(calls.site(), &queue, &key));
+    let run = idempotency_key.map_or_else(|| calls.change_id(), |Text(key)| run_id(calls.site(), &queue, &key));
     // The leader of another site may not have a new version yet.
     let deployed = source.name().filter(|_| calls.site().is_none()).unwrap_or_default().to_owned();
     let workflow = source.optional(&calls).await?;
