@@ -58,6 +58,66 @@ pub struct Exception {
     pub classes: Vec<String>,
     /// An object with its own attributes.
     pub data: Value,
+    /// The HTTP status that it reports.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<u16>,
+    /// The exceptions that it wraps or groups, or during whose handling it was raised.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
+}
+
+/// An exception that has led to another one. It has no free text, which could contain a secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Cause {
+    /// The names of its class and of the base classes.
+    pub classes: Vec<String>,
+    /// The code of an error of Node.js, such as `ECONNRESET`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+    /// The HTTP status that it reports.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<u16>,
+}
+
+impl Cause {
+    /// Whether a usual client of Python or Node.js says with it that a request has got no complete response from its server.
+    fn is_broken_exchange(&self) -> bool {
+        let is_a = |names: &[&str]| self.classes.iter().any(|own| names.contains(&own.as_str()));
+        let is_broken = is_a(&BROKEN_CLASSES)
+            || self.code.as_deref().is_some_and(|code| BROKEN_CODES.contains(&code))
+            || self.status.is_some_and(is_of_gateway);
+        is_broken && !is_a(&REFUSED_CLASSES)
+    }
+}
+
+/// The classes of exceptions for a lost connection or a timeout.
+const BROKEN_CLASSES: [&str; 8] = [
+    "AbortError",
+    "ClientConnectionError",
+    "ClientPayloadError",
+    "ConnectionError",
+    "IncompleteRead",
+    "Timeout",
+    "TimeoutError",
+    "TransportError",
+];
+/// Their subclasses for a connection that was never made.
+const REFUSED_CLASSES: [&str; 2] = ["ConnectError", "ConnectionRefusedError"];
+/// The codes of Node.js for a lost connection or a timeout.
+const BROKEN_CODES: [&str; 7] = [
+    "ECONNABORTED",
+    "ECONNRESET",
+    "EPIPE",
+    "ETIMEDOUT",
+    "UND_ERR_BODY_TIMEOUT",
+    "UND_ERR_HEADERS_TIMEOUT",
+    "UND_ERR_SOCKET",
+];
+
+/// Whether a gateway says with this HTTP `status` that it has got no response.
+const fn is_of_gateway(status: u16) -> bool {
+    matches!(status, 502 | 504)
 }
 
 impl Exception {
@@ -101,16 +161,15 @@ impl ErrorObject {
     /// The title of the error with which a job stops before it repeats a step with another request.
     pub const CHOICE_TITLE: &'static str = "Choice needed";
 
-    /// Whether it is the exception with which a usual HTTP client of Python or Node.js says that a request has got no response.
+    /// Whether it is an exception that says, itself or by a cause, that a request has got no response.
     pub fn is_broken_exchange(&self) -> bool {
         let Some(exception) = &self.exception else { return false };
-        let is_a =
-            |names: &[&str]| exception.classes.iter().chain(&self.title).any(|own| names.contains(&own.as_str()));
-        let is_broken =
-            is_a(&["ConnectionError", "ClientConnectionError", "TransportError", "TimeoutError", "Timeout"])
-                || exception.message == "fetch failed"
-                || matches!(exception.data["code"].as_str(), Some("ECONNRESET" | "ECONNABORTED" | "ETIMEDOUT"));
-        is_broken && !is_a(&["ConnectionRefusedError", "ConnectError"])
+        let own = Cause {
+            classes: exception.classes.iter().chain(&self.title).cloned().collect(),
+            code: exception.data["code"].as_str().map(str::to_owned),
+            status: exception.status,
+        };
+        exception.message == "fetch failed" || exception.causes.iter().chain([&own]).any(Cause::is_broken_exchange)
     }
 
     /// Appends `advice`, which begins with a semicolon, to its detail, unless that ends with it.
@@ -203,7 +262,7 @@ pub fn is_uncertain(error: &ErrorObject) -> bool {
         return true;
     }
     if error.response.is_some() {
-        return matches!(error.status, 502 | 504);
+        return is_of_gateway(error.status);
     }
     let is_unanswered = is_type(error, "communication") && error.status >= 499 && !is_unsent(error);
     is_type(error, "timeout") || error.is_lost() || is_unanswered

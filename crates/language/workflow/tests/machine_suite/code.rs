@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fleet_journal::error::Exception;
+use fleet_journal::error::{Cause, Exception};
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::code::CodeRequest;
@@ -296,7 +296,18 @@ fn function_that_may_have_acted_reaches_no_handler() {
         let exception = Some(Box::new(Exception { classes: vec![class.to_owned()], ..Exception::default() }));
         ErrorObject { exception, may_have_effect, ..ErrorObject::standard("runtime", 500, class, "no") }
     };
+    let described =
+        |exception: Exception| ErrorObject { exception: Some(Box::new(exception)), ..raised("PaymentError", false) };
+    let wrapping =
+        |cause: Cause| described(Exception { causes: vec![Cause::default(), cause], ..Exception::default() });
+    let of_classes = |names: &str| Cause { classes: names.split(' ').map(str::to_owned).collect(), ..Cause::default() };
     for (once, error, expected_runs, is_caught) in [
+        (true, wrapping(of_classes("ConnectionResetError ConnectionError")), 1, false),
+        (true, wrapping(of_classes("ConnectionRefusedError ConnectionError")), 2, true),
+        (true, wrapping(Cause { code: Some("UND_ERR_SOCKET".to_owned()), ..Cause::default() }), 1, false),
+        (true, wrapping(Cause { status: Some(504), ..Cause::default() }), 1, false),
+        (true, described(Exception { status: Some(504), ..Exception::default() }), 1, false),
+        (true, described(Exception { status: Some(402), ..Exception::default() }), 2, true),
         (false, raised("ConnectionError", false), 2, true),
         (true, raised("KeyError", false), 2, true),
         (true, raised("ConnectionError", false), 1, false),

@@ -14,6 +14,8 @@ _MESSAGE_BYTES_MAX = 2 << 10
 _TRACE_BYTES_MAX = 9 << 10
 _DATA_BYTES_MAX = 8 << 10
 _DATA_DEPTH_MAX = 20
+_CAUSES_MAX = 32
+_STATUS_NAMES = ("status", "status_code", "http_status")
 _DEBUGGER = "a job has no terminal for `breakpoint()`; debug the workflow with `testing.run`"
 _EXIT = "`sys.exit` is not allowed in a workflow or step; return a value or raise an exception"
 _MISSING_MODULE = (
@@ -64,8 +66,41 @@ def report(error: BaseException, root: str, *, step: str | None = None, at: str 
 def describe(error: BaseException) -> dict[str, Any]:
     """What the workflow learns about the exception of a step."""
     message = str(TracebackException(type(error), error, None, lookup_lines=False))
-    classes = [cls.__name__ for cls in type(error).__mro__ if issubclass(cls, BaseException)]
-    return {"message": _shortened(message, _MESSAGE_BYTES_MAX), "classes": classes, "data": _data(error)}
+    described = {"message": _shortened(message, _MESSAGE_BYTES_MAX), **_kind(error), "data": _data(error)}
+    causes = _causes(error)
+    return described | {"causes": causes} if causes else described
+
+
+def _kind(error: BaseException) -> dict[str, Any]:
+    """The classes of `error`, and the HTTP status that it or its response has."""
+    kind: dict[str, Any] = {"classes": [cls.__name__ for cls in type(error).__mro__ if issubclass(cls, BaseException)]}
+    for holder in (error, _attribute(error, "response")):
+        for name in _STATUS_NAMES:
+            status = _attribute(holder, name)
+            if isinstance(status, int) and 400 <= status <= 599:
+                return kind | {"status": int(status)}
+    return kind
+
+
+def _attribute(holder: Any, name: str) -> Any:
+    try:
+        return getattr(holder, name, None)
+    except Exception:
+        # A property may raise anything.
+        return None
+
+
+def _causes(error: BaseException) -> list[dict[str, Any]]:
+    """The different kinds of exceptions behind `error`. `from None` only hides one from the trace, so it counts too."""
+    chain, seen = [error], {id(error)}
+    for current in chain:
+        grouped = _attribute(current, "exceptions")
+        for inner in (current.__cause__, current.__context__, *(grouped if isinstance(grouped, tuple) else ())):
+            if isinstance(inner, BaseException) and id(inner) not in seen:
+                seen.add(id(inner))
+                chain.append(inner)
+    kinds = {json.dumps(kind): kind for kind in map(_kind, chain[1:])}
+    return list(kinds.values())[:_CAUSES_MAX]
 
 
 def _data(error: BaseException) -> dict[str, Any]:

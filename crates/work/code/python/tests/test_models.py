@@ -293,6 +293,26 @@ class Exceptions(ProcessTest):
                 self.assertNotIn("Q", (error["detail"] + error["exception"]["message"]).replace(secret, ""))
                 self.assertEqual(error["exception"]["data"], {"request": {"headers": {"Authorization": "***"}}})
 
+    def test_robot_learns_the_causes_and_the_status(self):
+        from urllib.error import HTTPError
+
+        from fleet_workflows._reports import describe
+
+        try:
+            try:
+                raise ConnectionResetError("secret")
+            except OSError:
+                raise HTTPError("http://bank", 504, "late", {}, io.BytesIO()) from None
+        except HTTPError as error:
+            with error:
+                wrapper = ValueError("not paid")
+                wrapper.__cause__ = error
+                self.assertEqual(describe(error)["status"], 504)
+                causes = describe(wrapper)["causes"]
+        found = [(cause["classes"][0], cause.get("status")) for cause in causes]
+        self.assertEqual(found, [("HTTPError", 504), ("ConnectionResetError", None)])
+        self.assertNotIn("secret", str(causes))
+
     def test_workflow_gets_the_classes_and_data(self):
         def charge():
             raise Expired

@@ -7,6 +7,10 @@ export interface Exception {
   message: string;
   classes: string[];
   data: Record<string, Json>;
+  /** The HTTP status that it reports. */
+  status?: number;
+  /** The errors that it wraps or groups. The robot learns from them whether a request has lost its response. */
+  causes?: { classes: string[]; code?: string; status?: number }[];
 }
 
 /** An error of the workflow language, with which a step has failed. */

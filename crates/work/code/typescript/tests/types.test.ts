@@ -95,6 +95,29 @@ test('an error keeps its classes and data, also if a test gives it', async () =>
   assert.deepEqual(Object.keys(ofTool), ['name', 'step', 'type', 'status', 'title', 'detail']);
 });
 
+test('the robot learns the causes and the status of an error', async (t) => {
+  const robot = new Process(t);
+  await robot.load({
+    'main.ts': `import { workflow } from 'fleet-workflows';
+      const closed = Object.assign(new Error('closed'), { code: 'UND_ERR_SOCKET' });
+      const response = new Response('', { status: 504 });
+      const late = Object.assign(new TypeError('late'), { code: 'secret', response });
+      const cause = new AggregateError([closed, late, new DOMException('', 'TimeoutError')]);
+      const error = Object.assign(new Error('not paid', { cause }), { statusCode: 502 });
+      closed.cause = error;
+      workflow('t/a', '1.0.0', (job) => job.step('s', () => { throw error; }));`,
+  });
+  await robot.start('a');
+  const { status, causes } = (await robot.run('s')).error.exception;
+  assert.equal(status, 502);
+  assert.deepEqual(causes, [
+    { classes: ['AggregateError', 'Error'] },
+    { classes: ['Error'], code: 'UND_ERR_SOCKET' },
+    { classes: ['TypeError', 'Error'], status: 504 },
+    { classes: ['TimeoutError', 'DOMException', 'Error'] },
+  ]);
+});
+
 test('a member of an error that is too large gives a warning', async (t) => {
   const robot = new Process(t);
   await robot.load({

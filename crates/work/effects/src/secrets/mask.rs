@@ -505,7 +505,8 @@ mod tests {
     fn secret_is_found_in_the_message_and_data_of_an_exception() {
         use fleet_workflow::machine::event::{ErrorObject, Exception};
         let failed = |text: &str| {
-            let exception = Exception { message: text.to_uppercase(), classes: vec![], data: json!({ text: [text] }) };
+            let exception =
+                Exception { message: text.to_uppercase(), data: json!({ text: [text] }), ..Exception::default() };
             Outcome::Err(ErrorObject { exception: Some(Box::new(exception)), ..ErrorObject::default() })
         };
         let mut outcome = failed("no hunter2");
