@@ -10,7 +10,7 @@ mod keys;
 mod leader_state;
 mod retention;
 mod robot_connections;
-mod schedules;
+pub(crate) mod schedules;
 mod server;
 mod work_stream;
 

@@ -1,4 +1,4 @@
-//! The part of the handle for jobs with terms.
+//! The part of the handle for jobs with terms, and for those of schedules.
 
 use fleet_core::{ErrorKind, JobId};
 use fleet_replication::command::{Action, Outcome, QueueCommand};
@@ -7,6 +7,7 @@ use fleet_store::record::{Content, Terms};
 
 use super::{JobRequest, Node, unexpected};
 use crate::Error;
+use crate::actors::scheduler::schedules::event_reader;
 
 /// Name of the operation in errors.
 const OPERATION: &str = "submit a job";
@@ -17,7 +18,12 @@ impl Node {
         self.enqueue_item(request, terms, None).await
     }
 
-    /// The same for a job that may run a `row` of a batch, whose cells may differ from the input.
+    /// Lets the schedule `name` read all events that the site has stored, so that its deletion or a change of its conditions loses none.
+    pub async fn read_events_for(&self, name: &str) -> Result<(), fleet_core::Error> {
+        event_reader::catch_up(&*self.shared.ports.group, name).await
+    }
+
+    /// As [`Self::enqueue_with_terms`], for a job that may run a `row` of a batch, whose cells may differ from the input.
     pub async fn enqueue_item(
         &self,
         request: JobRequest,

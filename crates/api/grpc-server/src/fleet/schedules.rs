@@ -206,6 +206,7 @@ impl FleetService {
         if follows && !(followed && request.workflow.is_empty()) {
             self.check_follower(&plan, !request.workflow.is_empty()).await.map_err(during(&operation))?;
         }
+        self.settle_before_change(&request.name, existing.as_ref(), &plan).await?;
         let waiting = WaitingTimes::of_change(&reader, &request.name, existing.as_ref(), &plan)?;
         let command = put_command(&reader, &request, existing.as_ref(), plan, definition, &waiting)
             .map_err(during(&operation))?;
@@ -241,6 +242,7 @@ impl FleetService {
         if !existing.is_some_and(|existing| existing.is_deployed) {
             return Ok(v1::PutScheduleResponse { result: "none".to_owned(), ..v1::PutScheduleResponse::default() });
         }
+        self.settle_events(&name).await?;
         let next_step = format!("Run `fleetctl schedule delete {name}` when no starts wait, or add `--discard` to it.");
         let checked =
             existing.map_or(Ok(()), |existing| waiting_times::check_deletion(&self.site.reader()?, &name, existing, 0));
@@ -329,6 +331,29 @@ impl FleetService {
         self.propose_schedule(command, "discard the waiting starts").await
     }
 
+    /// Gives each event that the site has accepted its job or its waiting start, before the schedule stops reading such events.
+    pub(super) async fn settle_events(&self, name: &str) -> Result<(), Error> {
+        match Box::pin(self.node.read_events_for(name)).await {
+            // A full or broken schedule cannot read on, and an operator must still be able to remove it.
+            Err(error) if matches!(error.kind, ErrorKind::ResourceExhausted | ErrorKind::InvalidInput) => Ok(()),
+            settled => settled,
+        }
+    }
+
+    /// The same if the `existing` schedule gets a `plan` with other conditions.
+    async fn settle_before_change(
+        &self,
+        name: &str,
+        existing: Option<&Schedule>,
+        plan: &SchedulePlan,
+    ) -> Result<(), Error> {
+        if existing.is_some_and(|existing| existing.plan.timing != plan.timing) {
+            self.settle_events(name).await
+        } else {
+            Ok(())
+        }
+    }
+
     async fn propose_schedule(&self, command: ScheduleCommand, operation: &str) -> Result<(), Error> {
         let action = Action::Schedule(Box::new(command));
         self.site.propose(action).await.map(drop).map_err(|error| {
@@ -410,6 +435,7 @@ impl FleetService {
             }
             v1::ScheduleAction::Delete => {
                 waiting_times::check_deletion(&reader, &name, &schedule, request.discard)?;
+                self.settle_events(&name).await?;
                 self.discard_starts(&name, request.discard).await?;
                 ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
             }

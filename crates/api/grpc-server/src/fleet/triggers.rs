@@ -249,6 +249,7 @@ impl FleetService {
             v1::TriggerAction::Delete => {
                 let deleted = self.trigger_message(&reader, &name, &known)?;
                 if schedule.is_some() {
+                    self.settle_events(&name).await?;
                     self.discard_starts(&name, request.discard).await?;
                 }
                 self.propose_trigger(TriggerCommand::Delete { name: name.clone() }).await?;

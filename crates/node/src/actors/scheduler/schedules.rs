@@ -3,7 +3,7 @@
 //! The decisions are in [`crate::decisions::schedules`]. The state machine refuses a proposal if the schedule has moved on, so a
 //! repeated or late one has no effect. Each schedule has at most one task at a time.
 
-mod event_reader;
+pub(crate) mod event_reader;
 mod rewinding;
 
 use std::collections::{BTreeMap, BTreeSet};

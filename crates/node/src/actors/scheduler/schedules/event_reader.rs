@@ -76,6 +76,20 @@ pub(super) async fn follow(group: Arc<dyn Group>, name: String, wake: Arc<Notify
     }
 }
 
+/// Starts the jobs for all events that the site has stored so far, or lets their starts wait. It may run beside [`follow`], because
+/// only one proposal for a position is accepted.
+pub(crate) async fn catch_up(group: &dyn Group, name: &str) -> Result<(), Error> {
+    let last = events::log(&group.reader()?).map_err(failed)?.last;
+    let mut position = None;
+    while let Progress::MayHaveMore = advance(group, name, &mut position).await? {
+        let stored = schedules::schedule(&group.reader()?, name).map_err(failed)?.map_or(last, |own| own.read.0);
+        if position.as_ref().map_or(stored, |position| position.read) >= last {
+            break;
+        }
+    }
+    Ok(())
+}
+
 /// Reads a page of events, and starts the jobs for it.
 async fn advance(group: &dyn Group, name: &str, position: &mut Option<Position>) -> Result<Progress, Error> {
     let schedule = schedules::schedule(&group.reader()?, name).map_err(failed)?;
