@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::fixture::{Teams, refused};
 use crate::harness::cluster::{Cluster, free_port};
-use crate::harness::services::web;
+use crate::harness::services::{is_settled, web};
 use crate::harness::tool::{Operator, words};
 
 async fn start(name: &str) -> Teams {
@@ -55,6 +55,28 @@ async fn policies_and_queues_apply_to_services() {
     }
     teams.beta.must(&words("service scale web=0")).await;
     deploy(&teams.alpha, "alpha", free_port(), scaled).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn service_gets_no_secret_after_the_deletion_of_its_grant() {
+    let teams = start("teams-service-grant").await;
+    assert_eq!(teams.admin.run_with(&words("secret set key"), b"first").await.code, Some(0));
+    teams.admin.must(&words("grant add secret key --to beta")).await;
+    deploy(&teams.beta, "beta", free_port(), json!({ "secrets": { "KEY": "key" } })).await.unwrap();
+    // The version of a restart has the author of the one that it repeats.
+    teams.admin.must(&words("service restart beta/web")).await;
+    teams.beta.until_service("beta/web", "settled", is_settled).await;
+    teams.admin.must(&words("grant delete secret key --to beta")).await;
+
+    for line in ["service restart beta/web", "service scale beta/web=2"] {
+        refused(&teams.beta, line, "may not use the secret `key`").await;
+    }
+    let says_why =
+        |service: &Value| service.to_string().contains("no new replica can start: the namespace `beta` may not use");
+    teams.beta.until_service("beta/web", "without its secret", says_why).await;
+
+    teams.admin.must(&words("grant add secret key --to beta")).await;
+    teams.beta.must(&words("service restart beta/web")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

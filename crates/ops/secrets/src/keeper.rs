@@ -142,31 +142,19 @@ impl SecretKeeper {
     /// The last change of the secret `name`, from this node's copy of the state.
     ///
     /// # Errors
-    /// If it does not exist, or the services of `namespace` may not use it.
-    pub fn changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error> {
-        Ok(for_service(&self.site.reader()?, self.site.name(), namespace, name)?.changed_at)
+    /// If it does not exist, or the service that is its `user` may not use it.
+    pub fn changed_at(&self, user: &SecretUser, name: &str) -> Result<Timestamp, Error> {
+        Ok(for_service(&self.site.reader()?, self.site.name(), user, name)?.changed_at)
     }
 
     /// Its value. The caller has checked that this node leads, and who receives the value.
     ///
     /// # Errors
     /// The same, and if it cannot be decrypted.
-    pub fn open_for_service(&self, namespace: &str, name: &str) -> Result<String, Error> {
+    pub fn open_for_service(&self, user: &SecretUser, name: &str) -> Result<String, Error> {
         let state = self.site.reader()?;
-        let secret = for_service(&state, self.site.name(), namespace, name)?;
+        let secret = for_service(&state, self.site.name(), user, name)?;
         self.decrypt(&state, &secret)
-    }
-
-    /// Checks that the team of `namespace` may use the secret `name`.
-    ///
-    /// # Errors
-    /// `PermissionDenied` with the command that allows it.
-    pub fn check_team(&self, namespace: &str, name: &str) -> Result<(), Error> {
-        SecretUser { namespace: namespace.to_owned(), is_team: true }.check(
-            &self.site.reader()?,
-            self.site.name(),
-            name,
-        )
     }
 
     /// The names of the secrets that all namespaces may use, from this node's copy of the state.
@@ -228,12 +216,11 @@ fn existing(state: &StateReader, name: &str) -> Result<Stored<Secret>, Error> {
     })
 }
 
-/// The secret `name` for a service of `namespace`. The deployment has checked what a team may use.
-fn for_service(state: &StateReader, site: &str, namespace: &str, name: &str) -> Result<Stored<Secret>, Error> {
+/// The secret `name` for the service that is its `user`. A team does not learn whether a secret of others exists.
+fn for_service(state: &StateReader, site: &str, user: &SecretUser, name: &str) -> Result<Stored<Secret>, Error> {
     let missing = || not_found("secret", name).with_next_step(format!("Store it with `fleetctl secret set {name}`."));
-    let secret = documents::get::<Secret>(state, name)?.ok_or_else(missing)?;
-    SecretUser { namespace: namespace.to_owned(), is_team: false }.check(state, site, name)?;
-    Ok(secret)
+    user.check(state, site, name)?;
+    documents::get::<Secret>(state, name)?.ok_or_else(missing)
 }
 
 /// `job`, if a robot holds it.

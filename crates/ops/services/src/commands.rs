@@ -123,6 +123,17 @@ pub(crate) fn declare(
     sources.declare(&lookup, &mut given).map_err(refused_file)
 }
 
+/// Records who has written the versions that `next` has added to `before`.
+fn note_author(next: &mut State, before: &State, sender: &Sender) {
+    for (name, service) in &mut next.services {
+        let last_known =
+            before.services.get(name).and_then(|known| known.versions.last()).map_or(0, |last| last.number);
+        for version in service.versions.iter_mut().filter(|version| version.number > last_known) {
+            version.is_of_team = sender.is_team;
+        }
+    }
+}
+
 impl Shared {
     pub(crate) async fn deploy(
         &self,
@@ -167,6 +178,7 @@ impl Shared {
                 ..request
             };
             let plans = next.deploy(checked, &request, &world)?;
+            note_author(&mut next, state, &sender);
             let message = |Planned { name, change, deployment, details }| v1::ServicePlan {
                 service: name.to_string(),
                 change: change.as_str().to_owned(),
@@ -201,11 +213,7 @@ impl Shared {
             let message = format!("cannot deploy {name}: secrets need the right to deploy workflows to its namespace");
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
-        if sender.is_team {
-            let mut secrets = spec.secrets.iter().map(|secret| secret.name.as_str()).chain(spec.route_secrets());
-            secrets.try_for_each(|secret| self.areas.check_team_secret(name.namespace(), secret))?;
-        }
-        self.check_start(name, spec)?;
+        self.check_start(name, spec, sender.is_team)?;
         service
             .scaling
             .as_ref()
@@ -235,7 +243,7 @@ impl Shared {
             };
             let service = state.find(name.as_str())?;
             if change == "update" || service.count > count_before {
-                self.check_start(&name, &state.current_spec(service))?;
+                self.check_start(&name, &state.current_spec(service), service.is_of_team(service.current))?;
                 receivers.check(&state.current_spec(service))?;
             }
             let details = match change {
@@ -275,7 +283,7 @@ impl Shared {
                 let service = find(state, &wanted, &asked.within)?;
                 let name = service.name.clone();
                 if scaling.as_ref().is_some_and(|scaling| scaling.max > service.count) {
-                    self.check_start(&name, &state.current_spec(service))?;
+                    self.check_start(&name, &state.current_spec(service), service.is_of_team(service.current))?;
                 }
                 scaling
                     .as_ref()

@@ -219,8 +219,13 @@ impl Shared {
     fn follow_secrets(&self, state: &mut State, world: &World) {
         let changes = state.services.values().filter_map(|service| {
             let spec = state.current_spec(service);
-            let times =
-                spec.secrets.iter().map(|secret| self.areas.secret_changed_at(service.name.namespace(), &secret.name));
+            let times = spec.secrets.iter().map(|secret| {
+                self.areas.secret_changed_at(
+                    service.name.namespace(),
+                    service.is_of_team(service.current),
+                    &secret.name,
+                )
+            });
             Some((service.name.clone(), times.collect::<Result<Vec<_>, _>>().ok()?.into_iter().max()?))
         });
         for (name, changed_at) in changes.collect::<Vec<_>>() {

@@ -47,23 +47,17 @@ pub use local::Local;
 
 /// What services need from the other areas of a node.
 pub trait Areas: Send + Sync {
-    /// The last change of the stored secret `name`.
+    /// The last change of the stored secret `name`, for a version of a service in `namespace` that a team may have written.
     ///
     /// # Errors
-    /// If it does not exist, or `namespace` may not use it.
-    fn secret_changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error>;
-
-    /// Checks that the team of `namespace` may give its services the stored secret `name`.
-    ///
-    /// # Errors
-    /// If the secret neither names the namespace nor is granted to it.
-    fn check_team_secret(&self, namespace: &str, name: &str) -> Result<(), Error>;
+    /// If it does not exist, or that version may not use it.
+    fn secret_changed_at(&self, namespace: &str, is_of_team: bool, name: &str) -> Result<Timestamp, Error>;
 
     /// Its value, on the leader.
     ///
     /// # Errors
     /// The same.
-    fn secret(&self, namespace: &str, name: &str) -> Result<String, Error>;
+    fn secret(&self, namespace: &str, is_of_team: bool, name: &str) -> Result<String, Error>;
 
     /// Adds `entry` to its incident, on the leader.
     fn add_to_incident(&self, entry: IncidentEntry) -> BoxFuture<'_, Result<(), Error>>;

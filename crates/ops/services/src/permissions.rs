@@ -14,7 +14,7 @@ use crate::commands::{invalid, reaches};
 
 impl Shared {
     /// Refuses new replicas that a policy denies, or that would wait for a secret.
-    pub(crate) fn check_start(&self, name: &ServiceName, spec: &Spec) -> Result<(), Error> {
+    pub(crate) fn check_start(&self, name: &ServiceName, spec: &Spec, is_of_team: bool) -> Result<(), Error> {
         let policies = access::policies(&self.site.reader()?).map_err(read_failed)?;
         let needs = spec.capabilities();
         let denying = applying(&policies, name.namespace(), &needs)
@@ -31,7 +31,7 @@ impl Shared {
             self.acme()?;
         }
         for secret in spec.secrets.iter().map(|secret| secret.name.as_str()).chain(spec.route_secrets()) {
-            self.areas.secret_changed_at(name.namespace(), secret).map_err(|mut error| {
+            self.areas.secret_changed_at(name.namespace(), is_of_team, secret).map_err(|mut error| {
                 error.message = format!("cannot start replicas of {name}: {}", error.message);
                 error
             })?;

@@ -187,7 +187,11 @@ impl Sight<'_> {
         let mut warnings = Vec::new();
         for secret in &spec.secrets {
             // `missing_secret` reports the error.
-            let changed_at = self.areas.secret_changed_at(service.name.namespace(), &secret.name);
+            let changed_at = self.areas.secret_changed_at(
+                service.name.namespace(),
+                service.is_of_team(service.current),
+                &secret.name,
+            );
             if changed_at.is_ok_and(|at| service.has_rejected_secret(at)) {
                 warnings.push(format!(
                     "The rollout of the secret `{}` did not complete. Older replicas keep the previous value, but new ones \
@@ -201,8 +205,9 @@ impl Sight<'_> {
 
     fn missing_secret(&self, service: &Service) -> Option<String> {
         let spec = self.state.current_spec(service);
-        let missing =
-            spec.secrets.iter().find_map(|one| self.areas.secret_changed_at(service.name.namespace(), &one.name).err());
+        let missing = spec.secrets.iter().find_map(|one| {
+            self.areas.secret_changed_at(service.name.namespace(), service.is_of_team(service.current), &one.name).err()
+        });
         Some(format!("no new replica can start: {}", missing?.message))
     }
 

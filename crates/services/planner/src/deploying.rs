@@ -370,8 +370,10 @@ impl Service {
         awaits_image: bool,
     ) -> u32 {
         let number = self.versions.last().map_or(1, |last| last.number + 1);
-        let file = self.versions.iter().rfind(|version| version.spec == spec).and_then(|version| version.file.clone());
-        self.versions.push(Version { number, spec, image, awaits_image, file });
+        let equal = self.versions.iter().rfind(|version| version.spec == spec);
+        let file = equal.and_then(|version| version.file.clone());
+        let is_of_team = equal.is_some_and(|version| version.is_of_team);
+        self.versions.push(Version { number, spec, image, awaits_image, file, is_of_team });
         number
     }
 }

@@ -23,6 +23,11 @@ impl Service {
     pub fn version(&self, number: u32) -> Option<&Version> {
         self.versions.iter().find(|version| version.number == number)
     }
+
+    /// Whether a caller with a scope has written the version with this `number`.
+    pub fn is_of_team(&self, number: u32) -> bool {
+        self.version(number).is_some_and(|version| version.is_of_team)
+    }
 }
 
 impl Version {

@@ -139,6 +139,9 @@ pub struct Version {
     /// The digest of the file that declares it, if the site keeps that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
+    /// Whether a caller with a scope has written it. It then gets a secret only while its namespace may use that.
+    #[serde(default, rename = "isOfTeam", skip_serializing_if = "is_default")]
+    pub is_of_team: bool,
 }
 
 /// An attempt to bring a service to a version.

@@ -130,7 +130,7 @@ impl<'a> RouteSecrets<'a> {
                     continue;
                 }
                 used.insert(service.name.clone());
-                match self.follow(&service.name, secrets, &hosts).await {
+                match self.follow(service, secrets, &hosts).await {
                     Ok(true) => arrived.notify_one(),
                     Ok(false) => {}
                     Err(error) => {
@@ -153,11 +153,15 @@ impl<'a> RouteSecrets<'a> {
 
     /// Fetches the values of `service` if one of its `secrets`, or a certificate for its `hosts`, has changed. Returns whether
     /// it did.
-    async fn follow(&self, service: &ServiceName, secrets: BTreeSet<String>, hosts: &[String]) -> Result<bool, Error> {
+    async fn follow(&self, service: &Service, secrets: BTreeSet<String>, hosts: &[String]) -> Result<bool, Error> {
+        let is_of_team = service.is_of_team(service.current);
+        let service = &service.name;
         let mut changes = BTreeMap::new();
         for name in secrets {
-            changes
-                .extend(usable(self.shared.areas.secret_changed_at(service.namespace(), &name))?.map(|at| (name, at)));
+            changes.extend(
+                usable(self.shared.areas.secret_changed_at(service.namespace(), is_of_team, &name))?
+                    .map(|at| (name, at)),
+            );
         }
         for host in hosts {
             changes.extend(self.shared.certified_at(host)?.map(|at| (acme_name(host), at)));
@@ -222,9 +226,11 @@ impl Shared {
         let state = &self.confirmed().await?.state;
         let service = state.find(name.as_str())?;
 
+        let is_of_team = service.is_of_team(service.current);
         let mut values = BTreeMap::new();
         for secret in secret_names(state, service) {
-            values.extend(usable(self.areas.secret(name.namespace(), &secret))?.map(|value| (secret, value)));
+            values
+                .extend(usable(self.areas.secret(name.namespace(), is_of_team, &secret))?.map(|value| (secret, value)));
         }
         for host in certificates::hosts_of(state, service) {
             values.extend(self.certificate(&host)?.map(|pem| (acme_name(&host), pem)));

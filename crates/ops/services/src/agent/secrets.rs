@@ -148,12 +148,14 @@ impl Shared {
         let snapshot = self.confirmed().await?;
         let found = snapshot.state.services.values().find_map(|service| {
             let own = service.replicas.iter().find(|own| own.id == replica && own.node == node)?;
-            Some((service.name.namespace(), snapshot.state.spec(service, own.version)))
+            Some((service.name.namespace(), service.is_of_team(own.version), snapshot.state.spec(service, own.version)))
         });
-        let (namespace, spec) =
+        let (namespace, is_of_team, spec) =
             found.ok_or_else(|| Error::new(ErrorKind::PermissionDenied, "this node does not have the replica"))?;
-        let values =
-            spec.secrets.iter().map(|secret| Ok((secret.name.clone(), self.areas.secret(namespace, &secret.name)?)));
+        let values = spec
+            .secrets
+            .iter()
+            .map(|secret| Ok((secret.name.clone(), self.areas.secret(namespace, is_of_team, &secret.name)?)));
         values.collect::<Result<_, Error>>().map(SecretValues)
     }
 }

@@ -7,7 +7,7 @@ use fleet_core::{Error, NodeId, Timestamp};
 use fleet_membership::Membership;
 use fleet_protocol::pb::peer::replicas_server::ReplicasServer;
 use fleet_protocol::pb::v1::services_server::ServicesServer;
-use fleet_secrets::SecretKeeper;
+use fleet_secrets::{SecretKeeper, SecretUser};
 use fleet_services::{Areas, IncidentEntry, Machine, Services};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -74,16 +74,12 @@ struct OtherAreas {
 }
 
 impl Areas for OtherAreas {
-    fn secret_changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error> {
-        self.secrets.changed_at(namespace, name)
+    fn secret_changed_at(&self, namespace: &str, is_of_team: bool, name: &str) -> Result<Timestamp, Error> {
+        self.secrets.changed_at(&SecretUser { namespace: namespace.to_owned(), is_team: is_of_team }, name)
     }
 
-    fn check_team_secret(&self, namespace: &str, name: &str) -> Result<(), Error> {
-        self.secrets.check_team(namespace, name)
-    }
-
-    fn secret(&self, namespace: &str, name: &str) -> Result<String, Error> {
-        self.secrets.open_for_service(namespace, name)
+    fn secret(&self, namespace: &str, is_of_team: bool, name: &str) -> Result<String, Error> {
+        self.secrets.open_for_service(&SecretUser { namespace: namespace.to_owned(), is_team: is_of_team }, name)
     }
 
     fn add_to_incident(&self, entry: IncidentEntry) -> BoxFuture<'_, Result<(), Error>> {
