@@ -19,6 +19,7 @@
 mod agents;
 mod attempts;
 mod clock;
+mod earlier;
 mod exports;
 mod memory;
 mod runs;

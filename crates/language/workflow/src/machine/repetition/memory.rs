@@ -3,11 +3,12 @@
 //! A request finds its run by its task and the items of the loops around it, and not by its position. So a list may lose the
 //! items that are done, and two equal items stay two runs.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_journal::kept::{EffectKey, Request};
 use serde::{Deserialize, Serialize};
 
+use super::earlier::{EarlierRuns, RunNumber};
 use super::exports::Exports;
 use super::sessions::SessionCall;
 use super::{Last, Next, Safety, decide};
@@ -75,7 +76,7 @@ impl Run {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::machine) struct Memory {
     /// The runs of earlier attempts that no request of this one has found yet.
-    pub(super) earlier: VecDeque<Run>,
+    pub(super) earlier: EarlierRuns,
     /// The runs of this attempt.
     pub(super) current: Vec<Run>,
     /// Whether this attempt has made a read that is not among them.
@@ -93,6 +94,9 @@ pub(in crate::machine) struct Memory {
     items: BTreeSet<String>,
     /// The same for the earlier attempts.
     earlier_items: BTreeSet<String>,
+    /// The earlier runs whose items were gone when this attempt first asked. Later loops can only bring items back.
+    #[serde(skip)]
+    orphans: Option<BTreeSet<RunNumber>>,
 }
 
 impl Memory {
@@ -102,14 +106,27 @@ impl Memory {
 
     /// Its values that may be large, in a fixed order.
     pub(in crate::machine) fn values_mut(&mut self) -> impl Iterator<Item = &mut Val> {
-        let results = self.earlier.iter_mut().chain(&mut self.current).filter_map(|run| run.result.as_mut().ok());
-        results.chain(&mut self.loops).chain(self.exports.values_mut())
+        let current = self.current.iter_mut().filter_map(|run| run.result.as_mut().ok());
+        self.earlier.results_mut().chain(current).chain(&mut self.loops).chain(self.exports.values_mut())
     }
 
     /// Removes the earliest run with the request in `asked`.
     pub(super) fn take_equal(&mut self, asked: &Asked) -> Option<Run> {
-        let index = self.earlier.iter().position(|run| run.is_for(asked) && run.has_content_of(asked))?;
-        self.earlier.remove(index)
+        let number = self.find_for(asked, |run| run.has_content_of(asked))?;
+        self.take(number)
+    }
+
+    /// The earliest run for the task and the items of `asked` that `is_wanted`.
+    fn find_for(&self, asked: &Asked, is_wanted: impl Fn(&Run) -> bool) -> Option<RunNumber> {
+        let mut runs = self.earlier.with_items(&asked.request.items);
+        runs.find(|(_, run)| run.is_for(asked) && is_wanted(run)).map(|(number, _)| number)
+    }
+
+    fn take(&mut self, number: RunNumber) -> Option<Run> {
+        if let Some(orphans) = &mut self.orphans {
+            orphans.remove(&number);
+        }
+        self.earlier.remove(number)
     }
 
     /// Removes a change that `asked` may repeat, although it has no equal run. Also returns whether its request differs.
@@ -117,24 +134,29 @@ impl Memory {
         if self.repeats_all {
             return None;
         }
-        let same_items = self.earlier.iter().position(|run| run.is_for(asked) && run.matters());
-        let (index, is_changed) = same_items.map(|index| (index, true)).or_else(|| self.find_replaced(asked))?;
-        Some((self.earlier.remove(index)?, is_changed))
+        let same_items = self.find_for(asked, Run::matters);
+        let (number, is_changed) = same_items.map(|number| (number, true)).or_else(|| self.find_replaced(asked))?;
+        Some((self.take(number)?, is_changed))
     }
 
     /// A new item may be an old one with other data, such as a new status. So it takes the place of an item that is gone.
-    fn find_replaced(&mut self, asked: &Asked) -> Option<(usize, bool)> {
+    fn find_replaced(&mut self, asked: &Asked) -> Option<(RunNumber, bool)> {
         let is_known = asked.request.items.iter().all(|item| self.earlier_items.contains(item));
         if is_known || self.earlier.is_empty() {
             return None;
         }
 
         self.digest_loops();
-        let is_replaced = |run: &Run| run.asked.place == asked.place && self.has_lost_item(run);
+        if self.orphans.is_none() {
+            let orphans = self.earlier.with_items(&[]).filter(|(_, run)| self.has_lost_item(run));
+            self.orphans = Some(orphans.map(|(number, _)| number).collect());
+        }
+        let orphans = self.orphans.iter().flatten().filter_map(|number| Some((*number, self.earlier.get(*number)?)));
+        let mut replaced = orphans.filter(|(_, run)| run.asked.place == asked.place && self.has_lost_item(run));
         let is_equal = |run: &Run| run.has_content_of(asked) && run.asked.request.position == asked.request.position;
 
-        let equal = self.earlier.iter().position(|run| is_replaced(run) && is_equal(run));
-        equal.map(|index| (index, false)).or_else(|| Some((self.earlier.iter().position(is_replaced)?, true)))
+        let equal = replaced.clone().find(|(_, run)| is_equal(run));
+        equal.map(|(number, _)| (number, false)).or_else(|| Some((replaced.next()?.0, true)))
     }
 
     /// Whether `run` is a change for an item that this attempt's loops no longer have.
@@ -145,12 +167,9 @@ impl Memory {
 
     /// The value that `now` had in the next remembered request for these loop `items`, of the task at `place` if that is given.
     pub(super) fn clock_ms(&self, place: Option<&Vec<TaskId>>, items: &[String]) -> Option<u64> {
-        let is_next = |run: &&Run| {
-            run.next(false) != Next::RunWithNewKey
-                && run.asked.request.items.ends_with(items)
-                && place.is_none_or(|place| run.asked.place == *place)
-        };
-        self.earlier.iter().find(is_next).map(|run| run.asked.clock_ms)
+        let is_next =
+            |run: &&Run| run.next(false) != Next::RunWithNewKey && place.is_none_or(|place| run.asked.place == *place);
+        self.earlier.with_items(items).map(|(_, run)| run).find(is_next).map(|run| run.asked.clock_ms)
     }
 
     /// Offers the runs of this attempt to the next one.
@@ -168,12 +187,14 @@ impl Memory {
         let is_repeated =
             |run: &Run| run.last != Last::Unknown || run.is_final || run.is_child || run.session.is_some();
         let repeats_all = self.repeats_all;
-        self.earlier = self.current.drain(..).filter(|run| !(repeats_all && is_repeated(run))).collect();
+        self.current.retain(|run| !(repeats_all && is_repeated(run)));
+        self.earlier = std::mem::take(&mut self.current).into();
     }
 
     /// No request looks for a run any more.
     pub(super) fn end_attempts(&mut self) {
-        self.current.extend(self.earlier.drain(..));
+        self.current.extend(Vec::from(std::mem::take(&mut self.earlier)));
+        self.orphans = None;
     }
 
     /// Takes over the memory of an `inner` `try` that has ended.
@@ -183,10 +204,14 @@ impl Memory {
         self.has_read |= inner.has_read;
         self.interrupted_listener = self.interrupted_listener.or(inner.interrupted_listener);
         self.exports.append(inner.exports);
-        self.set_clocks.append(&mut inner.set_clocks);
+        // `append` would rebuild these collections after each inner `try` of a loop.
+        self.set_clocks.extend(inner.set_clocks);
         self.loops.append(&mut inner.loops);
-        self.items.append(&mut inner.items);
-        self.earlier_items.append(&mut inner.earlier_items);
+        self.items.extend(inner.items);
+        if !inner.earlier_items.is_subset(&self.earlier_items) {
+            self.orphans = None;
+        }
+        self.earlier_items.extend(inner.earlier_items);
     }
 
     fn digest_loops(&mut self) {

@@ -40,7 +40,7 @@ impl Run {
 impl Memory {
     /// Whether the session of `server` has submitted something.
     pub(super) fn has_submitted(&self, server: &str) -> bool {
-        self.current.iter().chain(&self.earlier).any(|run| run.is_in(server) && run.has_submitted())
+        self.current.iter().chain(self.earlier.iter()).any(|run| run.is_in(server) && run.has_submitted())
     }
 
     /// The session of `server` has ended in order. No call can be repeated alone, so either all keep their results or none.
@@ -56,7 +56,7 @@ impl Memory {
 
     /// Prepares the calls of all sessions for the next attempt. Fails with the server of a lost one that has submitted something.
     pub(super) fn settle_sessions(&mut self, is_open: impl Fn(&str) -> bool) -> Result<(), String> {
-        let calls = self.current.iter().chain(&self.earlier).filter_map(|run| run.session.as_ref());
+        let calls = self.current.iter().chain(self.earlier.iter()).filter_map(|run| run.session.as_ref());
         let servers: std::collections::BTreeSet<String> = calls.map(|call| call.server.clone()).collect();
 
         for server in servers {
