@@ -37,7 +37,10 @@ pub fn input(
     let body = if body.iter().all(u8::is_ascii_whitespace) {
         Map::new()
     } else {
-        serde_json::from_slice(body).map_err(|error| wrong(format!("the body is not a JSON object: {error}")))?
+        serde_json::from_slice(body).map_err(|error| match fleet_core::json::is_too_deep(body) {
+            true => wrong(fleet_core::json::too_deep("a value in the body")),
+            false => wrong(format!("the body is not a JSON object: {error}")),
+        })?
     };
     check_names(schema, &body)?;
     for (name, value) in body {
@@ -199,6 +202,7 @@ mod tests {
             (&[], r#"{"job":"8"}"#, r#"job: the address says "7", the body says "8""#),
             (&[], "[1]", "not a JSON object"),
             (&[], "{", "not a JSON object"),
+            (&[], &format!(r#"{{"input": {}{}}}"#, "[".repeat(127), "]".repeat(127)), "deeper than 100 levels"),
         ] {
             let error = read(query, body).expect_err(part);
             assert!(error.contains(part), "{error}");

@@ -12,6 +12,7 @@ pub mod fence;
 pub mod floors;
 pub mod id;
 pub mod invariant;
+pub mod json;
 pub mod limits;
 pub mod media;
 pub mod names;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::cache::Cache;
-use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, limits};
+use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, json, limits};
 use fleet_node::JobRequest;
 use fleet_node::catalog::FileFacts;
 use fleet_protocol::pb::v1;
@@ -323,6 +323,9 @@ fn input_of(input: &[u8]) -> Result<Vec<u8>, Error> {
     }
     serde_json::from_slice::<serde::de::IgnoredAny>(input)
         .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
+    if json::is_too_deep(input) {
+        return Err(refused(json::too_deep("the input")));
+    }
     Ok(input.to_vec())
 }
 

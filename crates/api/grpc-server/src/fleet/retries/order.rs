@@ -65,6 +65,9 @@ fn json_of(what: &str, json: &[u8]) -> Result<Option<Value>, Error> {
     if json.len() > INPUT_BYTES_MAX {
         return Err(refused(format!("{what} has {} bytes, at most {INPUT_BYTES_MAX} are allowed", json.len())));
     }
+    if fleet_core::json::is_too_deep(json) {
+        return Err(refused(fleet_core::json::too_deep(what)));
+    }
     let read = (!json.is_empty()).then(|| serde_json::from_slice(json));
     read.transpose().map_err(|error| refused(format!("{what} is not JSON: {error}")))
 }

@@ -22,6 +22,9 @@ pub(super) fn checked(input: &[u8]) -> Result<Payload, Error> {
     }
     serde_json::from_slice::<serde::de::IgnoredAny>(input)
         .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
+    if fleet_core::json::is_too_deep(input) {
+        return Err(refused(fleet_core::json::too_deep("the input")));
+    }
     Ok(Payload::from(input.to_vec()))
 }
 
