@@ -59,6 +59,10 @@ pub struct Semantics {
     /// One rule decides every repetition, so finished work stays and an unknown outcome keeps its key. Otherwise each attempt of
     /// a `try` runs all its tasks with new keys, and a lost program runs again.
     pub once_means_once: bool,
+    /// A secret goes only to a host that the workflow names. Otherwise it goes wherever the address leads.
+    pub secrets_need_named_hosts: bool,
+    /// The values of all running tasks of a job have one limit. Otherwise only each value has one.
+    pub bounded_values: bool,
     /// Code sees the scheduled time, the site and the version of its job.
     pub code_sees_origin: bool,
     /// A gRPC call with credentials is encrypted, except on loopback. Otherwise only a call to port 443 is.
@@ -94,6 +98,8 @@ impl Semantics {
             left_steps: version >= 10,
             long_code_jobs: version >= 10,
             once_means_once: version >= 11,
+            secrets_need_named_hosts: version >= 11,
+            bounded_values: version >= 11,
             code_sees_origin: version >= 11,
             encrypted_credentials: version >= 11,
             walls: version >= 11,

@@ -3,9 +3,13 @@
 //! This is not a URI parser. [`literal`] returns a host only if every parser would read the same one; otherwise the
 //! sender checks the final URI.
 
+mod named;
+
 use std::net::Ipv4Addr;
 
 pub use fleet_core::names::JOB_HEADER;
+
+pub(crate) use self::named::{Destination, NamedHosts, is_pattern};
 
 /// The longest host name that DNS allows, in bytes.
 const HOST_BYTES_MAX: usize = 253;

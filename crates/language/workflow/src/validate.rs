@@ -7,6 +7,7 @@ mod expression;
 mod function;
 mod reference;
 mod schema;
+pub mod secret_hosts;
 mod shell_use;
 mod spelling;
 mod tool;
@@ -82,6 +83,9 @@ fn read(tree: Result<Tree, SyntaxError>, is_for_author: bool) -> Result<Parsed, 
     reference::check(&tree.root, &mut reader);
     if let Some(workflow) = &workflow {
         function::check(&tree.root, workflow, &mut reader);
+        if is_for_author {
+            secret_hosts::check(&tree.root, workflow, &mut reader);
+        }
     }
     schema::check(&mut reader);
     crate::dsl::start::check(&tree.root, workflow.as_ref(), is_for_author, &mut reader);

@@ -30,6 +30,7 @@ mod replay;
 mod retry_after;
 mod retrying;
 mod scripted;
+mod secret_hosts;
 mod secrets;
 mod semantics;
 mod tokens;

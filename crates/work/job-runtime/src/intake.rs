@@ -48,6 +48,8 @@ struct Definition {
     json: Payload,
     digest: Digest,
     targets: Targets,
+    /// Why it cannot be deployed now. An earlier release may have deployed it.
+    refusal_to_deploy: Option<String>,
 }
 
 /// Checks submit requests for one site, and the workflows that jobs start as child jobs. A cheap handle.
@@ -84,14 +86,18 @@ impl Intake {
         self.heavily(request.workflow.len(), move |intake| intake.read_request(request)).await
     }
 
-    /// The name of the workflow in `file`, with the same checks as a submit.
+    /// The name of the workflow in `file`, with the checks of a submit and those of a deployment.
     ///
     /// # Errors
     /// As [`Self::take`].
     pub async fn check(&self, file: &[u8]) -> Result<WorkflowName, Error> {
         check_file(file)?;
         let file = file.to_vec();
-        self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.name.clone())).await
+        let known = self.heavily(file.len(), move |intake| intake.definition(&file)).await?;
+        match &known.refusal_to_deploy {
+            Some(reason) => Err(Error::new(ErrorKind::InvalidInput, format!("deploy: {reason}"))),
+            None => Ok(known.name.clone()),
+        }
     }
 
     /// The digest of the definition in the file with the digest `of`. `load` reads the file if it was not checked recently.
@@ -258,6 +264,7 @@ impl Intake {
             interpreter: workflow.interpreter,
             digest: Digest::of(&json),
             targets: Targets::of(&workflow),
+            refusal_to_deploy: fleet_workflow::validate::secret_hosts::refusal(&workflow),
             json: Payload::from(json),
         })
     }
@@ -389,6 +396,29 @@ mod tests {
         assert_eq!(job.spec.workflow.to_string(), "a/b:1.0.0");
         assert_eq!(job.spec.tags, ["arm", "gpu"]);
         assert_eq!((job.priority, job.input.as_slice()), (15, b"{}".as_slice()));
+    }
+
+    #[test]
+    fn input_that_no_job_could_take_is_refused() {
+        let nested = |levels: usize| v1::SubmitRequest {
+            input: format!("{}{}", "[".repeat(levels), "]".repeat(levels)).into_bytes(),
+            ..request(GOOD)
+        };
+        take(nested(100)).expect("it is within the limit");
+        for levels in [101, 127, 100_000] {
+            let refusal = take(nested(levels)).expect_err("it is too deep");
+            assert!(refusal.message.contains("deeper than 100 levels"), "{refusal}");
+        }
+    }
+
+    #[tokio::test]
+    async fn workflow_whose_input_chooses_the_host_of_a_secret_is_not_deployed() {
+        let file = "document: {dsl: '1.0.3', namespace: a, name: b, version: '1.0.0'}\nuse: {secrets: [bank]}\n\
+                    do: [{s: {call: http, with: {method: post, endpoint: '${ .url }', body: '${ $secrets.bank }'}}}]";
+        let intake = Intake::new(SiteName::default(), InterpreterPort::default());
+        let refusal = intake.check(file.as_bytes()).await.expect_err("it names no host");
+        assert!(refusal.message.contains("names no host"), "{refusal}");
+        assert!(describe(file.as_bytes()).is_some(), "an earlier release may have deployed it");
     }
 
     #[test]

@@ -66,6 +66,8 @@ pub struct FleetSettings {
     pub tools: Vec<ToolServer>,
     /// The connections that its code may use.
     pub connections: Vec<String>,
+    /// The hosts that may receive its secrets, beside those in its addresses: names, `*.suffix` or `*`.
+    pub hosts: Vec<String>,
     /// How the files of the job are stored.
     pub files: FileRules,
     /// The times of its cleanup. Without them, a cancellation stops a job at once.
@@ -204,6 +206,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
     let start = fields.optional("start", reader, start::read);
     let tools = fields.optional("tools", reader, tools::read_servers).unwrap_or_default();
     let connections = fields.optional("connections", reader, |place, reader| list(place, reader, read_name));
+    let hosts = fields.optional("hosts", reader, |place, reader| list(place, reader, read_host)).unwrap_or_default();
     let files = fields.optional("files", reader, tools::read_file_rules).unwrap_or_default();
     let limit = fields.take("cleanup");
     let grace_ms = fields.take("grace").and_then(|grace| constant_milliseconds(&grace, reader));
@@ -230,11 +233,21 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         start,
         tools,
         connections: connections.unwrap_or_default(),
+        hosts,
         files,
         cleanup,
         on_lost,
         tries,
     })
+}
+
+fn read_host(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
+    reader.requires_interpreter(Feature::NamedHosts);
+    let host = text(place, reader)?;
+    if !crate::hosts::is_pattern(&host) {
+        reader.problem(place, "must be a host without a scheme or port, such as `api.example` or `*.api.example`");
+    }
+    Some(host)
 }
 
 fn read_cleanup(limit: &Place<'_>, grace_ms: Option<u64>, reader: &mut Reader) -> Option<CleanupTimes> {

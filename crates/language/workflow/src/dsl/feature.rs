@@ -88,6 +88,8 @@ pub(crate) enum Feature {
     Repetition,
     /// `folders` in `metadata.fleet`.
     Folders,
+    /// `metadata.fleet.hosts`.
+    NamedHosts,
 }
 
 impl Feature {
@@ -122,7 +124,7 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
-            Self::Repetition | Self::Folders => 11,
+            Self::Repetition | Self::Folders | Self::NamedHosts => 11,
         }
     }
 }

@@ -180,6 +180,7 @@ impl Machine {
             children: Vec::new(),
             waits: Vec::new(),
             progress: Progress::default(),
+            has_named_document: false,
         };
         self.state.activations.insert(id, Box::new(activation));
         if let Some(around) = parent.and_then(|parent| self.state.activations.get_mut(&parent)) {

@@ -30,6 +30,7 @@ use crate::dsl::task::{Task as Definition, TaskKind, TaskList, Then, Timeout};
 use crate::dsl::{EvaluateMode, Workflow, collect_task};
 use crate::expr::template::ReadText;
 use crate::expr::{Names, Template, Val};
+use crate::hosts::NamedHosts;
 use crate::problem::Problem;
 use crate::validate::needs_of;
 
@@ -76,6 +77,7 @@ pub struct CompiledWorkflow {
     pub(super) order: Vec<TaskId>,
     /// A hash that distinguishes definitions.
     pub(super) fingerprint: u64,
+    named_hosts: OnceLock<NamedHosts>,
     definition: OnceLock<Val>,
 }
 
@@ -213,6 +215,7 @@ impl CompiledWorkflow {
             foreign,
             order,
             fingerprint,
+            named_hosts: OnceLock::new(),
             definition,
             workflow,
         })
@@ -258,6 +261,11 @@ impl CompiledWorkflow {
     /// `$workflow.definition`.
     pub(super) fn definition(&self) -> Val {
         self.definition.get_or_init(|| Val::from(&self.workflow.source)).clone()
+    }
+
+    /// The hosts that may receive its secrets.
+    pub(super) fn named_hosts(&self) -> &NamedHosts {
+        self.named_hosts.get_or_init(|| NamedHosts::of(&self.workflow))
     }
 
     /// `$task.definition`.

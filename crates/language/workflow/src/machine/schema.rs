@@ -143,6 +143,7 @@ impl Machine {
                 let (uri, authentication) = machine.evaluate_endpoint(WORKFLOW, endpoint)?;
                 Ok(Effect::Resource(ResourceRequest { uri: uri.into(), authentication, part: ResourcePart::Schema }))
             })?;
+            self.check_hosts(WORKFLOW, &effect)?;
             let path = EffectPath(format!("{PATH}{place}"));
             let (on_lost, task) = (OnLost::Retry, String::new());
             let command = Command::Start { path: path.clone(), task, effect, on_lost, deadline_ms: None };

@@ -9,6 +9,7 @@
 //! Secrets can only be in the [`Redacted`](super::effect::Redacted) fields of an effect.
 
 mod confidential;
+mod receivers;
 
 use std::collections::BTreeSet;
 

@@ -181,6 +181,9 @@ pub(super) struct Activation {
     pub(super) waits: Vec<EffectPath>,
     #[serde(default, skip_serializing_if = "Progress::is_empty")]
     pub(super) progress: Progress,
+    /// Whether its server comes from an API document at a host that the workflow names.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_named_document: bool,
 }
 
 impl Activation {

@@ -241,6 +241,9 @@ impl Machine {
         on_lost: OnLost,
         effect: Effect,
     ) {
+        if let Err(error) = self.check_hosts(id, &effect) {
+            return self.fault(id, error);
+        }
         let Some(activation) = self.state.activations.get(&id) else { return };
         let path = EffectPath(format!("{}{below}", activation.path));
         let task = self.workflow.tasks[activation.task].pointer.clone();

@@ -337,3 +337,11 @@ pub(crate) fn web(effect: &Effect, path: &str) -> Outcome {
         }
     }
 }
+
+/// `definition` as a robot reads it for a job with this version of the `interpreter`.
+pub(crate) fn pinned(definition: &str, interpreter: u32) -> Arc<CompiledWorkflow> {
+    let parsed = fleet_workflow::validate::parse_without_advice(definition.as_bytes());
+    let mut workflow = parsed.unwrap_or_else(|problems| panic!("{problems:?}\n{definition}")).workflow;
+    workflow.pin(interpreter);
+    Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).expect("it compiles"))
+}

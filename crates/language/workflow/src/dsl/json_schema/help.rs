@@ -33,6 +33,7 @@ const HELP: &[(&str, &str, &str)] = &[
     ("metadata-fleet", "start", "The trigger or queue that a deployment creates, such as {webhook: {}}."),
     ("metadata-fleet", "tools", "Tool servers that the robot keeps running for the job."),
     ("metadata-fleet", "connections", "The connections that a workflow in Python or TypeScript may use."),
+    ("metadata-fleet", "hosts", "Further hosts that may receive secrets, such as api.example or *.api.example."),
     ("metadata-fleet", "files", "How the files of the job are stored."),
     ("metadata-fleet-schedule", "zone", "The time zone of the cron expression, such as Europe/Berlin."),
     ("metadata-fleet-of-task", "onLost", "Whether the task may run again after an unknown outcome. By default, only a read or a call with a key does."),

@@ -157,6 +157,10 @@ impl Machine {
             let part = ResourcePart::AsyncApiChannel(Box::new(query.clone()));
             Ok(Effect::Resource(ResourceRequest { uri: uri.into(), authentication, part }))
         })?;
+        // A computed variable may choose the host of the server.
+        if plan.variables.as_ref().is_none_or(Pairs::is_constant) {
+            self.note_document(id, &effect);
+        }
         // Reading the document again is harmless, even if the call itself must not be repeated.
         self.start_effect_at(id, "/document", Purpose::Resource, OnLost::Retry, effect);
         Ok(())

@@ -58,6 +58,12 @@ pub(super) enum Pairs {
     Expression(Template),
 }
 
+impl Pairs {
+    pub(super) fn is_constant(&self) -> bool {
+        matches!(self, Self::Entries(entries) if entries.iter().all(|(_, text)| matches!(text, Template::Literal(_))))
+    }
+}
+
 pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &HttpCall) -> Option<Http> {
     Some(Http {
         method: builder.text(pointer, &call.method)?,

@@ -51,6 +51,7 @@ impl Machine {
             let part = ResourcePart::OpenApiOperation { id: operation };
             Ok(Effect::Resource(ResourceRequest { uri: uri.into(), authentication, part }))
         })?;
+        self.note_document(id, &effect);
         // Reading the document again is harmless, even if the call itself must not be repeated.
         self.start_effect_at(id, "/document", Purpose::Resource, OnLost::Retry, effect);
         Ok(())

@@ -160,5 +160,6 @@ fn lane_of(id: ActivationId, whole: &Activation, each: Loop) -> Activation {
         children: Vec::new(),
         waits: Vec::new(),
         progress: Progress::default(),
+        has_named_document: false,
     }
 }
