@@ -18,6 +18,7 @@ pub(crate) mod filter;
 mod foreign;
 mod hash;
 mod hold;
+mod holdings;
 pub mod kept;
 mod lifecycle;
 pub mod message;
@@ -126,6 +127,8 @@ pub struct Machine {
     trace: Option<Box<trace::Trace>>,
     /// Whether the current event is a result of the job that this one continues.
     is_reusing: bool,
+    /// See [`Self::take_expression_steps`].
+    expression_steps: u64,
 }
 
 impl Machine {
@@ -160,6 +163,7 @@ impl Machine {
             retried: None,
             trace: None,
             is_reusing: false,
+            expression_steps: 0,
         }
     }
 
@@ -220,6 +224,7 @@ impl Machine {
             self.follow_hold(event);
             self.note_reply(event);
             self.dispatch(event);
+            self.check_holdings();
             self.run_steps();
             self.spread_cancellation();
             self.warn_of_remaining_rounding();

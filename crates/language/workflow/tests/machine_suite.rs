@@ -17,6 +17,7 @@ mod events;
 mod explain;
 mod fixtures;
 mod foreign;
+mod holdings;
 mod journals;
 mod kept;
 mod large;

@@ -67,6 +67,14 @@ impl Budget {
     }
 }
 
+/// What evaluations have used of their budgets.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Usage {
+    pub(crate) steps: u64,
+    /// Bytes of all new values, including freed ones.
+    pub(crate) allocated_bytes: u64,
+}
+
 /// The limit that an evaluation reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limit {
@@ -106,6 +114,7 @@ thread_local! {
     static STEPS_LEFT: Cell<u64> = const { Cell::new(Budget::LEAST.steps) };
     static EVENT_STEPS_MAX: Cell<u64> = const { Cell::new(Budget::LEAST.event_steps()) };
     static EVENT_STEPS: Cell<u64> = const { Cell::new(0) };
+    static UNTAKEN_USAGE: Cell<Usage> = const { Cell::new(Usage { steps: 0, allocated_bytes: 0 }) };
     static BYTES_LEFT: Cell<u64> = const { Cell::new(Budget::LEAST.allocated_bytes) };
     static REACHED: RefCell<Option<Limit>> = const { RefCell::new(None) };
     static UPDATE_DEPTH: Cell<u32> = const { Cell::new(0) };
@@ -129,6 +138,7 @@ pub(super) fn begin(now_ms: u64, budget: Budget, is_exact: bool) {
 /// applies.
 pub fn begin_event() {
     HAS_ROUNDED.set(false);
+    UNTAKEN_USAGE.take();
     EVENT_STEPS.set(0);
     EVENT_STEPS_MAX.set(Budget::LEAST.event_steps());
 }
@@ -142,14 +152,28 @@ pub(super) fn admit_evaluation(budget: Budget) -> Result<(), Limit> {
     if EVENT_STEPS.get() > EVENT_STEPS_MAX.get() { Err(Limit::EventSteps) } else { Ok(()) }
 }
 
-/// Adds the steps of an evaluation, which may have run on another thread, to those of the event.
-pub(super) fn add_to_event(steps: u64) {
-    EVENT_STEPS.set(EVENT_STEPS.get().saturating_add(steps));
+/// Adds the `usage` of an evaluation, which may have run on another thread, to that of the event.
+pub(super) fn add_to_event(usage: Usage) {
+    EVENT_STEPS.set(EVENT_STEPS.get().saturating_add(usage.steps));
+    UNTAKEN_USAGE.update(|earlier| Usage {
+        steps: earlier.steps.saturating_add(usage.steps),
+        allocated_bytes: earlier.allocated_bytes.saturating_add(usage.allocated_bytes),
+    });
 }
 
-/// The number of steps since the evaluation began.
-pub(super) fn steps_taken() -> u64 {
-    budget().steps - STEPS_LEFT.get()
+/// Counts a text that a template has put together from the results of its expressions.
+pub(super) fn add_assembled(allocated_bytes: u64) {
+    add_to_event(Usage { steps: 0, allocated_bytes });
+}
+
+/// What the evaluations for this event have used since the last call.
+pub(crate) fn take_usage() -> Usage {
+    UNTAKEN_USAGE.take()
+}
+
+/// What this evaluation has used so far.
+pub(super) fn usage() -> Usage {
+    Usage { steps: budget().steps - STEPS_LEFT.get(), allocated_bytes: budget().allocated_bytes - BYTES_LEFT.get() }
 }
 
 /// The budget of this evaluation.

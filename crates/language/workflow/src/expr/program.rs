@@ -132,18 +132,18 @@ impl Program {
                 let data_bytes = values.iter().map(Val::bytes).fold(input.bytes(), u64::saturating_add);
                 let budget = if self.takes_large_data { Budget::for_data(data_bytes) } else { Budget::LEAST };
                 meter::admit_evaluation(budget).map_err(|limit| limit.to_string())?;
-                let failed = |message| (Err(message), 0);
+                let failed = |message| (Err(message), meter::Usage::default());
                 let work = || {
                     meter::begin(now_ms, budget, self.is_exact);
                     (contained(|| run(filter, input, values), failed), meter::take_rounding())
                 };
-                let ((result, steps), has_rounded) = if *deep {
+                let ((result, usage), has_rounded) = if *deep {
                     let signal = Interrupt::of_thread();
                     on_big_stack(|| signal.watch(work)).map_err(|error| no_thread(&error))?
                 } else {
                     work()
                 };
-                meter::add_to_event(steps);
+                meter::add_to_event(usage);
                 meter::note_rounding(has_rounded);
                 result
             }
@@ -162,8 +162,8 @@ fn contained<T>(work: impl FnOnce() -> T, failed: impl FnOnce(String) -> T) -> T
         .unwrap_or_else(|_| failed("the expression engine failed on this expression".to_owned()))
 }
 
-/// The first output of a filter, and the number of steps it took.
-fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, String>, u64) {
+/// The first output of a filter, and what it has used of its budget.
+fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, String>, meter::Usage) {
     let context = Ctx::<Kind>::new(&filter.lut, Vars::new(values));
     let first = filter.id.run((context, input.clone())).next();
     let result = match (meter::reached(), first) {
@@ -176,7 +176,7 @@ fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, Str
             Err(_) => "the expression breaks out of itself".to_owned(),
         }),
     };
-    (result, meter::steps_taken())
+    (result, meter::usage())
 }
 
 /// An upper bound for the parser's depth on a text. Computing it needs no stack.

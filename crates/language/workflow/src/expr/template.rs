@@ -9,6 +9,7 @@ use fleet_core::text::cut;
 use fleet_semantics::Semantics;
 use serde_json::Value;
 
+use super::meter;
 use super::program::Program;
 use super::val::Val;
 use super::{LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
@@ -222,6 +223,7 @@ fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result
             }
         }
     }
+    meter::add_assembled(text.len() as u64);
     Ok((Val::text(text), has_null))
 }
 

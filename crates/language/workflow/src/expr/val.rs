@@ -2,6 +2,7 @@
 //! and object stores its size and depth, so that reading them is cheap too.
 
 pub(crate) mod packing;
+pub(crate) mod weighing;
 
 use std::fmt;
 use std::sync::Arc;

@@ -104,6 +104,7 @@ impl Machine {
                 Step::FillLanes { id } => self.fill_lanes(id),
                 Step::EndWorkflow { output } => self.end_workflow(&output),
             }
+            self.check_holdings();
         }
     }
 

@@ -10,6 +10,7 @@ use super::command::{Command, EffectPath};
 use super::event::ErrorObject;
 use super::filter::Keys;
 use super::hold::Hold;
+use super::holdings::Holdings;
 use super::kept::Reserve;
 use super::plan::{BlockId, Flow, TaskId};
 use super::repetition::{Memory, Progress};
@@ -103,6 +104,8 @@ pub(super) struct State {
     /// The number of changes of `$context`.
     #[serde(default)]
     pub(super) exports: u64,
+    #[serde(default, skip_serializing_if = "Holdings::is_empty")]
+    pub(super) holdings: Holdings,
     /// Whether the latest event has ended a run that only an operator may repeat.
     #[serde(skip)]
     pub(super) needs_choice: bool,

@@ -2,21 +2,26 @@
 
 use std::sync::Arc;
 
+use fleet_core::limits::EVENT_BYTES_MAX;
+
 use super::cancellation::Cause;
 use super::command::{Command, EffectPath, OnLost};
 use super::effect::Effect;
 use super::event::{ErrorObject, Event, Outcome, ProcessWarning};
+use super::holdings::request_bytes;
 use super::report::TaskState;
 use super::state::{ActivationId, Purpose, Waiting};
 use super::tasks::Kind;
 use super::tool_warnings::{self, ToolWarning, Warned};
 use super::trace::Traced;
 use super::{Machine, fault};
+use crate::expr::val::weighing::json_bytes;
 use crate::expr::{VALUE_DEPTH_MAX, Val};
 
 impl Machine {
     /// Dispatches an event to the task that is waiting for it.
     pub(super) fn dispatch(&mut self, event: &Event) {
+        self.note_new_bytes(data_bytes(event));
         match event {
             Event::Started { at_ms, scheduled_ms } => self.begin(*at_ms, *scheduled_ms),
             Event::EffectStarted { path, .. } => {
@@ -280,6 +285,7 @@ impl Machine {
         {
             self.trace_value(id, Traced::Request(effect));
         }
+        self.note_new_bytes(request_bytes(&command));
         let number = self.state.next_command;
         self.state.next_command += 1;
         self.commands.push(command.clone());
@@ -337,5 +343,15 @@ impl Machine {
     pub(super) fn touch(&mut self, id: ActivationId, state: TaskState) {
         let event = self.state.events;
         self.report(id, |report| report.touch(state, event));
+    }
+}
+
+/// The estimated size of the data that `event` brings into the job.
+fn data_bytes(event: &Event) -> u64 {
+    match event {
+        Event::EffectEnded { outcome: Outcome::Ok(result), .. }
+        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => json_bytes(result),
+        Event::EventReceived { .. } | Event::EventEmitted { .. } => EVENT_BYTES_MAX as u64,
+        _ => 0,
     }
 }

@@ -26,7 +26,7 @@ const SHARED: u8 = 9;
 const REPEATED: u8 = 10;
 
 /// Smaller values are repeated.
-const SHARED_BYTES_MIN: u64 = 128;
+pub(super) const SHARED_BYTES_MIN: u64 = 128;
 /// Tasks put values of the greatest depth into further arrays, and each level may be shared.
 const LEVELS_MAX: u32 = 8 * VALUE_DEPTH_MAX;
 
