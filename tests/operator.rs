@@ -7,6 +7,7 @@ mod batches;
 mod browser;
 mod clients;
 mod continuing;
+mod costly;
 mod docs;
 mod encrypted;
 mod escapes;

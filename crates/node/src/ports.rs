@@ -169,6 +169,10 @@ pub trait JobMachine: Send {
     fn child_has_cleanup(&self, _path: &EffectPath) -> bool {
         false
     }
+    /// The steps that its expressions have taken since the last call.
+    fn take_expression_steps(&mut self) -> u64 {
+        0
+    }
     /// Its state, if it can be saved now.
     fn snapshot(&self) -> Option<Vec<u8>> {
         None

@@ -5,6 +5,8 @@ mod again;
 mod search;
 mod terms;
 
+use std::sync::Arc;
+
 use fleet_core::{Error, ErrorKind, JobId, SiteName, Timestamp};
 use fleet_job_runtime::{InterpreterPort, job_logs};
 use fleet_operations::unread_requests;
@@ -28,7 +30,7 @@ use self::search::refused;
 pub(super) use self::search::workflow_name;
 use super::contents::{Contents, Names, Records};
 use super::journal_parts;
-use super::tasks::Replay;
+use super::tasks::{ReplayedJob, ReplayedTask, SharedReplay, SharedReplays};
 use fleet_protocol::pages::limits::{Room, page_items, page_name};
 
 /// Default number of jobs per page.
@@ -51,6 +53,7 @@ pub(super) struct RecordedOutput {
 pub(super) struct Jobs {
     contents: Contents,
     interpreter: InterpreterPort,
+    replays: SharedReplays,
 }
 
 /// A job's row and specification, from one reader.
@@ -102,7 +105,7 @@ fn seen(listed: Listed) -> (Job, Option<Elsewhere>) {
 
 impl Jobs {
     pub(super) fn new(site: Site, interpreter: InterpreterPort) -> Self {
-        Self { contents: Contents::new(site), interpreter }
+        Self { contents: Contents::new(site), interpreter, replays: SharedReplays::default() }
     }
 
     /// The id for `text`, which is a whole id or a unique prefix.
@@ -202,8 +205,13 @@ impl Jobs {
             return Ok(view);
         }
 
-        let mut replay = self.replay(reader, &rows).await?;
-        let mut tasks = self.tasks(reader, &rows, &mut replay).await?;
+        let job = self.replayed(reader, &rows);
+        let replayed = match request.tasks_from {
+            Some(_) => Some(self.replays.tasks(self.replays.of(&job), job).await?),
+            None => self.replays.tasks_unless_late(job).await?,
+        };
+        view.tasks_pending = replayed.is_none();
+        let mut tasks = self.shown(&replayed.unwrap_or_default(), &rows.job)?;
         if request.outline {
             for task in &mut tasks {
                 task.input = Vec::new();
@@ -224,19 +232,37 @@ impl Jobs {
         &self.interpreter
     }
 
-    /// The interpreter of a job before its first record.
-    pub(super) async fn replay(&self, reader: &StateReader, rows: &Rows) -> Result<Replay, Error> {
-        Replay::begin(&self.contents, &self.interpreter, reader, rows.id, &rows.spec).await
+    pub(super) fn replays(&self) -> &SharedReplays {
+        &self.replays
     }
 
-    /// The job's tasks from its `replay`, which is updated first.
+    fn replayed(&self, reader: &StateReader, rows: &Rows) -> ReplayedJob {
+        ReplayedJob {
+            contents: self.contents.clone(),
+            interpreter: self.interpreter.clone(),
+            reader: reader.clone(),
+            id: rows.id,
+            row: rows.job.clone(),
+            spec: rows.spec.clone(),
+        }
+    }
+
+    /// The job's tasks for a watcher, who keeps its `replay` for the next change.
     pub(super) async fn tasks(
         &self,
         reader: &StateReader,
         rows: &Rows,
-        replay: &mut Replay,
+        replay: &mut Option<Arc<SharedReplay>>,
     ) -> Result<Vec<v1::Task>, Error> {
-        replay.tasks(&self.contents, reader, &rows.job, &self.names()?).await
+        let job = self.replayed(reader, rows);
+        let replay = Arc::clone(replay.insert(self.replays.of(&job)));
+        let tasks = self.replays.tasks(replay, job).await?;
+        self.shown(&tasks, &rows.job)
+    }
+
+    fn shown(&self, tasks: &[ReplayedTask], row: &Job) -> Result<Vec<v1::Task>, Error> {
+        let names = self.names()?;
+        Ok(tasks.iter().map(|task| task.view(row, &names)).collect())
     }
 
     /// The job as in a list.
@@ -295,11 +321,11 @@ impl Jobs {
         let v1::GetJournalRequest { from, offset, outline, .. } = *request;
         let rows = self.rows(reader, id)?;
         let total = rows.job.journal_length;
+        let interpreter = rows.spec.interpreter;
 
-        if let Some(chosen) = request.runs.clone() {
-            let replay = self.replay(reader, &rows).await?;
-            let runs = Box::pin(replay.runs(&self.contents, reader, &rows.job, chosen)).await?;
-            return Ok(v1::GetJournalResponse { records: Vec::new(), total, runs: Some(runs) });
+        if let Some(chosen) = &request.runs {
+            let runs = self.replays.runs(&self.replayed(reader, &rows), chosen).await?;
+            return Ok(v1::GetJournalResponse { records: Vec::new(), total, runs: Some(runs), interpreter });
         }
 
         let names = self.names()?;
@@ -333,7 +359,7 @@ impl Jobs {
             }
         }
 
-        Ok(v1::GetJournalResponse { records, total, runs: None })
+        Ok(v1::GetJournalResponse { records, total, runs: None, interpreter })
     }
 
     /// The process output of a local job, from position `from` of its journal.

@@ -3,6 +3,8 @@
 //! The interpreter does not know operators, leases or lost robots. For it, a task of a cancelled job still runs.
 
 mod runs;
+mod shared;
+mod turns;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -20,21 +22,43 @@ use fleet_workflow::expr::InterruptOnDrop;
 use fleet_workflow::machine::stack::STACK_BYTES;
 use fleet_workflow::machine::{INTERPRETER_VERSION, Machine, TaskReport, TaskState};
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::Mutex;
 
+pub(super) use self::shared::{SharedReplay, SharedReplays};
 use super::contents::{Contents, Names};
 
 /// Only its pool of blocking threads is used. A new thread for each replay would cost more than most replays.
 static BIG_STACKS: LazyLock<io::Result<Runtime>> =
     LazyLock::new(|| Builder::new_current_thread().thread_name("replay").thread_stack_size(STACK_BYTES).build());
 
-/// A journal with more unread bytes is large.
-const LARGE_BYTES: u64 = 1024 * 1024;
-/// Large journals are replayed one at a time, because each replay needs as much memory as the job did.
-static LARGE_REPLAY: Mutex<()> = Mutex::const_new(());
+/// A job as one reader has seen it, and the ways to its definition and journal.
+pub(super) struct ReplayedJob {
+    pub(super) contents: Contents,
+    pub(super) interpreter: InterpreterPort,
+    pub(super) reader: StateReader,
+    pub(super) id: JobId,
+    pub(super) row: Job,
+    pub(super) spec: JobSpec,
+}
+
+impl ReplayedJob {
+    /// The number of records that readers replay. Until the next attempt starts, the job shows the tasks of the failed one.
+    fn shown_length(&self) -> Result<u32, Error> {
+        let is_between = state::is_retried(&self.reader, self.id, &self.row).map_err(read_failed)?;
+        Ok(self.row.journal_length - u32::from(is_between))
+    }
+}
+
+/// A task as the journal shows it.
+pub(super) struct ReplayedTask {
+    /// Without its state and node, which also depend on the job's row.
+    view: v1::Task,
+    state: TaskState,
+    /// The node that last changed it.
+    node: Option<NodeId>,
+}
 
 /// A job's interpreter, with the journal applied up to a position.
-pub(super) struct Replay {
+struct Replay {
     job: JobId,
     /// The interpreter before the first record. `None` if this version cannot read the definition. Then the job shows no
     /// tasks.
@@ -50,41 +74,27 @@ pub(super) struct Replay {
 
 impl Replay {
     /// The interpreter of `job` before its first record.
-    pub(super) async fn begin(
-        contents: &Contents,
-        interpreter: &InterpreterPort,
-        reader: &StateReader,
-        job: JobId,
-        spec: &JobSpec,
-    ) -> Result<Self, Error> {
-        let definition = state::definition(reader, spec.definition).map_err(read_failed)?;
-        let input = state::input(reader, job).map_err(read_failed)?;
-        let (Some(definition), Some(input)) = (definition, input) else {
-            return Ok(Self { job, new_machine: None, machine: None, read: 0, read_bytes: 0, nodes: BTreeMap::new() });
-        };
-        let (definition, input) = (contents.read(definition).await?, contents.read(input).await?);
-        let (interpreter, version) = (interpreter.clone(), spec.interpreter);
-        let machine = with_big_stack(job, move || interpreter.machine(job, &definition, version, &input).ok()).await?;
-        Ok(Self { job, new_machine: machine.clone(), machine, read: 0, read_bytes: 0, nodes: BTreeMap::new() })
+    async fn begin(job: &ReplayedJob) -> Result<Self, Error> {
+        let id = job.id;
+        let definition = state::definition(&job.reader, job.spec.definition).map_err(read_failed)?;
+        let input = state::input(&job.reader, id).map_err(read_failed)?;
+        let mut machine = None;
+        if let (Some(definition), Some(input)) = (definition, input) {
+            let definition = job.contents.read(definition).await?;
+            let input = job.contents.read(input).await?;
+            let interpreter = job.interpreter.clone();
+            let version = job.spec.interpreter;
+            machine = with_big_stack(id, move || interpreter.machine(id, &definition, version, &input).ok()).await?;
+        }
+        Ok(Self { job: id, new_machine: machine.clone(), machine, read: 0, read_bytes: 0, nodes: BTreeMap::new() })
     }
 
-    /// Applies new journal records, and returns the tasks of the job with the row `row`.
-    pub(super) async fn tasks(
-        &mut self,
-        contents: &Contents,
-        reader: &StateReader,
-        row: &Job,
-        names: &Names,
-    ) -> Result<Vec<v1::Task>, Error> {
-        let is_large = row.journal_bytes.abs_diff(self.read_bytes) > LARGE_BYTES;
-        let _turn = if is_large { Some(LARGE_REPLAY.lock().await) } else { None };
-        self.read_bytes = row.journal_bytes;
-
-        // Until the next attempt starts, the job shows the tasks of the failed one with their errors.
-        let is_between = state::is_retried(reader, self.job, row).map_err(read_failed)?;
-        let (job, length) = (self.job, row.journal_length - u32::from(is_between));
-        let journal =
-            StoredJournal { state: &reader.clone().into(), read_blob: &|blob| contents.payload(blob), job, length };
+    /// Applies the new records of `job`, and returns its tasks. Another reader may have applied later ones.
+    async fn tasks(&mut self, job: &ReplayedJob) -> Result<Vec<ReplayedTask>, Error> {
+        self.read_bytes = self.read_bytes.max(job.row.journal_bytes);
+        let length = job.shown_length()?;
+        let read_blob = |blob| job.contents.payload(blob);
+        let journal = StoredJournal { state: &job.reader.clone().into(), read_blob: &read_blob, job: job.id, length };
         let mut is_restarted = self.read == 0;
         let mut attempt = if is_restarted { self.restart(journal).await? } else { Attempt::default() };
         while self.read < length {
@@ -99,7 +109,7 @@ impl Replay {
         let reports = self.machine.as_ref().map(Machine::tasks).unwrap_or_default();
         let named: BTreeSet<u64> = reports.iter().filter_map(|report| report.last_event).collect();
         self.nodes.retain(|event, _| named.contains(event));
-        Ok(reports.into_iter().map(|report| task(report, &self.nodes, row, names)).collect())
+        Ok(reports.into_iter().map(|report| ReplayedTask::new(report, &self.nodes)).collect())
     }
 
     fn interpreter(&self) -> u32 {
@@ -130,6 +140,7 @@ impl Replay {
 
     async fn apply(&mut self, page: Vec<ReadRecord>) -> Result<(), Error> {
         let Some(mut machine) = self.machine.take() else { return Ok(()) };
+        metrics::counter!("fleet_read_replayed_records_total").increment(page.len() as u64);
         let numbered = (machine.events_applied()..).zip(&page);
         self.nodes.extend(numbered.filter_map(|(event, record)| Some((event, record.node?))));
         let applied = with_big_stack(self.job, move || {
@@ -163,31 +174,44 @@ fn phase(state: TaskState, row: &Job) -> TaskState {
     }
 }
 
-fn task(report: TaskReport, nodes: &BTreeMap<u64, NodeId>, row: &Job, names: &Names) -> v1::Task {
-    let json = |value: Option<serde_json::Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
-    let recorded = report.last_event.and_then(|event| nodes.get(&event).copied());
-    // The journal has the node that last changed a task. A running task is on the node that has the job.
-    let node = if report.state == TaskState::Running { row.node.or(recorded) } else { recorded };
-    let state = phase(report.state, row);
-    let cut_off = row.ended_at.filter(|_| state != report.state).map(|at| at.0);
-    v1::Task {
-        task: report.pointer,
-        name: report.name,
-        state: state.as_str().to_owned(),
-        runs: u32::try_from(report.runs).unwrap_or(u32::MAX),
-        attempt: report.attempt,
-        node: names.of_some(node),
-        started_ms: report.started_ms.unwrap_or(0),
-        ended_ms: report.ended_ms.or(cut_off).unwrap_or(0),
-        input: json(report.input),
-        output: json(report.output),
-        error: report.error.and_then(|error| serde_json::to_vec(&error).ok()).unwrap_or_default(),
-        skipped: report.skipped.unwrap_or_default(),
-        outdated: report.is_outdated,
-        kept: report.is_kept,
-        warning: report.warning.unwrap_or_default(),
-        iteration: report.iteration.unwrap_or_default().0,
-        iterations: report.iteration.unwrap_or_default().1,
+impl ReplayedTask {
+    fn new(report: TaskReport, nodes: &BTreeMap<u64, NodeId>) -> Self {
+        let json =
+            |value: Option<serde_json::Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
+        let view = v1::Task {
+            task: report.pointer,
+            name: report.name,
+            state: String::new(),
+            runs: u32::try_from(report.runs).unwrap_or(u32::MAX),
+            attempt: report.attempt,
+            node: String::new(),
+            started_ms: report.started_ms.unwrap_or(0),
+            ended_ms: report.ended_ms.unwrap_or(0),
+            input: json(report.input),
+            output: json(report.output),
+            error: report.error.and_then(|error| serde_json::to_vec(&error).ok()).unwrap_or_default(),
+            skipped: report.skipped.unwrap_or_default(),
+            outdated: report.is_outdated,
+            kept: report.is_kept,
+            warning: report.warning.unwrap_or_default(),
+            iteration: report.iteration.unwrap_or_default().0,
+            iterations: report.iteration.unwrap_or_default().1,
+        };
+        Self { view, state: report.state, node: report.last_event.and_then(|event| nodes.get(&event).copied()) }
+    }
+
+    /// The task in the job with this `row`.
+    pub(super) fn view(&self, row: &Job, names: &Names) -> v1::Task {
+        // A running task is on the node that has the job.
+        let node = if self.state == TaskState::Running { row.node.or(self.node) } else { self.node };
+        let state = phase(self.state, row);
+        let cut_off = row.ended_at.filter(|_| state != self.state && self.view.ended_ms == 0);
+        v1::Task {
+            state: state.as_str().to_owned(),
+            node: names.of_some(node),
+            ended_ms: cut_off.map_or(self.view.ended_ms, |at| at.0),
+            ..self.view.clone()
+        }
     }
 }
 
@@ -224,7 +248,7 @@ mod tests {
     fn shown(state: TaskState, job: JobState) -> v1::Task {
         let ended_at = job.is_ended().then_some(Timestamp(9));
         let row = Job { state: job, ended_at, node: Some(US), ..Job::queued(1, 10, Timestamp(1)) };
-        task(report(state), &BTreeMap::new(), &row, &Names::default())
+        ReplayedTask::new(report(state), &BTreeMap::new()).view(&row, &Names::default())
     }
 
     #[test]

@@ -7,6 +7,8 @@
 
 pub(super) mod there;
 
+use std::sync::Arc;
+
 use fleet_core::{Error, ErrorKind, JobId, NodeId};
 use fleet_node::{Interest, Node};
 use fleet_protocol::pages::limits::Room;
@@ -23,7 +25,7 @@ use tonic::Status;
 
 use super::elsewhere::OtherSites;
 use super::jobs::{Jobs, Rows};
-use super::tasks::Replay;
+use super::tasks::SharedReplay;
 
 /// Changes in the queue for a slow client. When it is full, the watch waits, and later reads the current state.
 const CHANGES_WAITING_MAX: usize = 16;
@@ -103,7 +105,7 @@ struct Follower {
 /// The tasks of a job as last sent.
 #[derive(Default)]
 struct TaskFollower {
-    replay: Option<Replay>,
+    replay: Option<Arc<SharedReplay>>,
     /// By their position in the workflow.
     told: Vec<TaskLook>,
 }
@@ -178,11 +180,7 @@ impl Follower {
             // No task has started, and the first assignment may still change the interpreter version.
             return Ok(Vec::new());
         }
-        let replay = match &mut follower.replay {
-            Some(replay) => replay,
-            None => follower.replay.insert(self.jobs.replay(reader, rows).await?),
-        };
-        let tasks = self.jobs.tasks(reader, rows, replay).await?;
+        let tasks = self.jobs.tasks(reader, rows, &mut follower.replay).await?;
         Ok(follower.news(tasks))
     }
 

@@ -87,7 +87,12 @@ where
         }
         if is_empty || request.offset == Some(0) && (request.from >= page.total || bytes > JOURNAL_PAGE_BYTES_MAX) {
             records.pop_if(|last| last.next_offset.is_some());
-            return Ok(v1::GetJournalResponse { records, total: page.total, runs: None });
+            return Ok(v1::GetJournalResponse {
+                records,
+                total: page.total,
+                runs: None,
+                interpreter: page.interpreter,
+            });
         }
     }
 }

@@ -18,6 +18,8 @@ use serde::{Deserialize, Serialize};
 const DISTANCE_MIN: u64 = 8 * 1024 * 1024;
 /// The work of replaying any record, in the same unit.
 const WORK_PER_RECORD: u64 = 1024;
+/// The work of one step of an expression, in the same unit.
+const WORK_PER_STEP: u64 = 8;
 /// Largest state before its compression, bytes.
 const STATE_BYTES_MAX: usize = 4 * EFFECT_RESULT_BYTES_MAX;
 /// The fastest level of deflate.
@@ -53,12 +55,13 @@ impl Checkpoint {
 #[derive(Debug)]
 pub(super) struct Pace {
     work: u64,
+    expression_steps: u64,
     distance: u64,
 }
 
 impl Default for Pace {
     fn default() -> Self {
-        Self { work: 0, distance: DISTANCE_MIN }
+        Self { work: 0, expression_steps: 0, distance: DISTANCE_MIN }
     }
 }
 
@@ -72,8 +75,19 @@ impl Pace {
         self.work >= self.distance
     }
 
+    /// Expressions have taken this many `steps`.
+    pub(super) fn add_steps(&mut self, steps: u64) {
+        self.expression_steps = self.expression_steps.saturating_add(steps);
+    }
+
+    /// Whether the end of the job is worth a checkpoint. Expressions count only here, or a long loop that computes much and journals
+    /// little would fill its journal with checkpoints.
+    pub(super) fn is_due_at_end(&self) -> bool {
+        self.work.saturating_add(self.expression_steps.saturating_mul(WORK_PER_STEP)) >= self.distance
+    }
+
     /// A state of `bytes` was saved, restored, or found too large.
     pub(super) fn restart(&mut self, bytes: usize) {
-        *self = Self { work: 0, distance: DISTANCE_MIN.max(4 * bytes as u64) };
+        *self = Self { work: 0, expression_steps: 0, distance: DISTANCE_MIN.max(4 * bytes as u64) };
     }
 }

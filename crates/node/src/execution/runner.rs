@@ -408,6 +408,7 @@ impl Execution<'_> {
             Box::pin(self.apply_events(unstarted)).await?;
         }
 
+        self.state.pace.add_steps(self.machine.as_mut().map_or(0, |machine| machine.take_expression_steps()));
         if Semantics::of(self.interpreter).large_data && self.state.wants_checkpoint() {
             Box::pin(self.write_checkpoint()).await?;
         }

@@ -314,14 +314,10 @@ impl ExecutionState {
         Ok(())
     }
 
-    /// Whether to write a checkpoint now. One after the completion spares each reader of the job a replay. A failed job gets none,
-    /// because its next attempt continues before the failure.
+    /// Whether to write a checkpoint now. One at the end spares each reader of the job a replay. A further attempt ignores it.
     pub(super) fn wants_checkpoint(&self) -> bool {
-        let is_completing = matches!(self.end, Some(WorkflowEnd::Complete(_))) && self.stop.is_none() && !self.has_left;
-        self.pace.is_due()
-            && (self.accepts_input() || is_completing)
-            && !self.is_disconnected
-            && self.children.fit_checkpoint()
+        let is_due = if self.end.is_some() { self.pace.is_due_at_end() } else { self.pace.is_due() };
+        is_due && self.stop.is_none() && !self.has_left && !self.is_disconnected && self.children.fit_checkpoint()
     }
 
     /// Adds a new event and the machine's response to it.

@@ -200,16 +200,19 @@ fn program_beyond_the_share_of_its_job_is_not_journaled_as_started() {
 }
 
 #[test]
-fn large_job_gets_a_checkpoint_when_it_completes_but_not_when_it_fails() {
-    let complete = Command::Complete { output: serde_json::Value::Null };
-    for (end, is_wanted) in [(complete, true), (Command::Fail { error: ErrorObject::overrun() }, false)] {
-        let mut state = state(1);
-        state.add_commands(vec![end]).unwrap();
-        assert!(!state.wants_checkpoint());
-        state.pace.add(30_000_000);
-        assert_eq!(state.wants_checkpoint(), is_wanted);
-        state.next(NOW).unwrap();
-        assert!(!state.wants_checkpoint(), "it has left the robot");
+fn costly_job_gets_a_checkpoint_when_it_ends() {
+    for end in [Command::Complete { output: serde_json::Value::Null }, Command::Fail { error: ErrorObject::overrun() }]
+    {
+        for (bytes, steps, is_wanted) in [(1_000, 1_000, false), (30_000_000, 0, true), (0, 5_000_000, true)] {
+            let mut state = state(1);
+            state.pace.add_steps(steps);
+            assert!(!state.wants_checkpoint(), "steps count only at the end");
+            state.add_commands(vec![end.clone()]).unwrap();
+            state.pace.add(bytes);
+            assert_eq!(state.wants_checkpoint(), is_wanted, "{end:?}, {bytes} bytes, {steps} steps");
+            state.next(NOW).unwrap();
+            assert!(!state.wants_checkpoint(), "it has left the robot");
+        }
     }
 }
 

@@ -154,13 +154,18 @@ impl JobMachine for RunningMachine {
         self.0.child_has_cleanup(path)
     }
 
+    fn take_expression_steps(&mut self) -> u64 {
+        self.0.take_expression_steps()
+    }
+
     fn snapshot(&self) -> Option<Vec<u8>> {
         self.0.snapshot().inspect_err(|error| tracing::debug!(%error, "no checkpoint")).ok()
     }
 
     fn restore(&mut self, snapshot: &[u8]) -> Option<Vec<(Command, bool)>> {
-        self.0 =
-            self.0.restored(snapshot).inspect_err(|error| tracing::warn!(%error, "cannot use a checkpoint")).ok()?;
+        let restored = self.0.restored(snapshot).inspect_err(|error| tracing::warn!(%error, "cannot use a checkpoint"));
+        // The state after a failure is only for readers. It does not say from which record another attempt continues.
+        self.0 = restored.ok().filter(|machine| machine.error().is_none())?;
         let with_start = |command: Command| {
             let is_started = matches!(&command, Command::Start { path, .. } if self.0.is_started(path));
             (command, is_started)
@@ -186,6 +191,20 @@ mod tests {
             let mut machine = port.machine(JobId::default(), definition, version, b"{}").expect("it is valid");
             machine.apply(&Event::started(0));
             assert_eq!(matches!(machine.ended(), Some(Command::Complete { .. })), is_complete, "version {version}");
+        }
+    }
+
+    #[test]
+    fn robot_replays_a_failure_instead_of_restoring_it() {
+        let definition = br#"{"document": {"dsl": "1.0.3", "namespace": "a", "name": "b", "version": "1.0.0"},
+            "do": [{"a": {"set": {"sum": "${ . + 1 }"}}}]}"#;
+        let port = InterpreterPort::default();
+        for (input, is_restored) in [("1", true), ("{}", false)] {
+            let begin = || port.begin(JobId::default(), definition, 9, input.as_bytes()).expect("it is valid");
+            let mut machine = begin();
+            machine.apply(&Event::started(0));
+            assert!(machine.take_expression_steps() > 0);
+            assert_eq!(begin().restore(&machine.snapshot().expect("it is saved")).is_some(), is_restored);
         }
     }
 

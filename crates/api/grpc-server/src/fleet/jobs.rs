@@ -26,6 +26,9 @@ use super::super::{moving, watch};
 use super::FleetService;
 use super::queue_reasons::with_reasons;
 
+/// The note in the reason of a job whose replay is late.
+const TASKS_PENDING: &str = "its tasks are still being computed, so read it again for them";
+
 /// The stream of a job's changes.
 pub(super) type Changes = Messages<v1::JobChange>;
 
@@ -43,7 +46,15 @@ impl FleetService {
         {
             job.reason = format!("{}; {note}", job.reason);
         }
-        self.explained(&reader, job, id).await
+        let mut job = self.explained(&reader, job, id).await?;
+        if job.tasks_pending {
+            job.reason = if job.reason.is_empty() {
+                TASKS_PENDING.to_owned()
+            } else {
+                format!("{}; {TASKS_PENDING}", job.reason)
+            };
+        }
+        Ok(job)
     }
 
     /// The progress of the job `id` or its latest successor. Its robot is asked only if `view` may have a running function.

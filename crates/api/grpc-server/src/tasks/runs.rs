@@ -6,36 +6,25 @@ use fleet_core::Error;
 use fleet_node::execution::stored_journal::StoredJournal;
 use fleet_protocol::pages::limits::Room;
 use fleet_protocol::pb::v1;
-use fleet_site_access::read_failed;
-use fleet_store::StateReader;
 use fleet_store::record::Job;
-use fleet_store::state::jobs as state;
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::trace::{Run, RunData};
 use fleet_workflow::machine::{Machine, TaskState};
 use prost::Message;
 use serde_json::{Value, json};
 
-use super::{Replay, phase, with_big_stack};
-use crate::contents::Contents;
+use super::{Replay, ReplayedJob, phase, with_big_stack};
 
 /// The replay ends after this many records, or after this many bytes of them.
 const RECORDS_MAX: usize = 20_000;
 const BYTES_MAX: usize = 64 << 20;
 
 impl Replay {
-    /// The runs of the job with the row `row`, and the data of the `chosen` one.
-    pub(crate) async fn runs(
-        mut self,
-        contents: &Contents,
-        reader: &StateReader,
-        row: &Job,
-        chosen: v1::TaskRunChoice,
-    ) -> Result<v1::TaskRuns, Error> {
-        let is_between = state::is_retried(reader, self.job, row).map_err(read_failed)?;
-        let (job, length) = (self.job, row.journal_length - u32::from(is_between));
-        let journal =
-            StoredJournal { state: &reader.clone().into(), read_blob: &|blob| contents.payload(blob), job, length };
+    /// The runs of `job`, and the data of the `chosen` one.
+    pub(super) async fn runs(mut self, job: &ReplayedJob, chosen: v1::TaskRunChoice) -> Result<v1::TaskRuns, Error> {
+        let length = job.shown_length()?;
+        let read_blob = |blob| job.contents.payload(blob);
+        let journal = StoredJournal { state: &job.reader.clone().into(), read_blob: &read_blob, job: job.id, length };
         if let Some(machine) = &mut self.machine {
             machine.record_trace((chosen.number > 0).then(|| (chosen.task.clone(), chosen.number)));
         }
@@ -55,11 +44,12 @@ impl Replay {
         let trace = self.machine.map(|mut machine| machine.take_trace()).unwrap_or_default();
         // Without the end of the journal, the latest run is unknown.
         let task = if is_cut && chosen.number == 0 { String::new() } else { chosen.task };
-        let (selected, trace) = with_big_stack(job, move || (trace.data(&task).map(data), trace)).await?;
+        let (selected, trace) = with_big_stack(job.id, move || (trace.data(&task).map(data), trace)).await?;
         let mut room = Room::beside(selected.as_ref().map_or(0, Message::encoded_len));
         let known =
             trace.runs().filter(is_shown).filter(|run| !is_cut || run.ended_ms.is_some() || run.skipped.is_some());
-        let runs: Vec<_> = known.map(|one| run(one, row)).take_while(|run| room.takes(run.encoded_len())).collect();
+        let runs: Vec<_> =
+            known.map(|one| run(one, &job.row)).take_while(|run| room.takes(run.encoded_len())).collect();
         let partial = is_cut || !trace.is_complete() || runs.len() < trace.runs().filter(is_shown).count();
         Ok(v1::TaskRuns { runs, partial, selected })
     }

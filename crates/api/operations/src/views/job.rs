@@ -37,6 +37,8 @@ pub struct Job {
     /// Its error (RFC 7807); `null` if there is none, and in lists.
     pub error: Value,
     pub tasks: Vec<Task>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub tasks_pending: bool,
     pub queue: Option<String>,
     pub reference: Option<String>,
     pub schedule: Option<String>,
@@ -144,6 +146,7 @@ impl From<&v1::Job> for Job {
             output: document(&job.output),
             error: document(&job.error),
             tasks: all(&job.tasks),
+            tasks_pending: job.tasks_pending,
             queue: text(&job.queue),
             reference: text(&job.reference),
             schedule: text(&job.schedule),
@@ -498,13 +501,17 @@ pub struct JobJournal {
     pub next: Option<u32>,
     /// All tasks of the job.
     pub tasks: Vec<Task>,
+    /// The version of the interpreter with which the records replay, unless an older node has sent them.
+    #[serde(skip)]
+    pub interpreter: Option<u32>,
 }
 
 impl JobJournal {
     /// The records in `page`, and all `tasks` of the job.
     pub fn new(page: &v1::GetJournalResponse, tasks: &[v1::Task]) -> Self {
         let next = page.records.iter().map(|record| record.position + 1).max().filter(|next| *next < page.total);
-        Self { records: all(&page.records), total: page.total as usize, next, tasks: all(tasks) }
+        let interpreter = Some(page.interpreter).filter(|version| *version > 0);
+        Self { records: all(&page.records), total: page.total as usize, next, tasks: all(tasks), interpreter }
     }
 }
 

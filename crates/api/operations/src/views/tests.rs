@@ -25,7 +25,7 @@ fn jobs() -> String {
         v1::ListJobsResponse { jobs: vec![samples::job(), v1::Job::default()], next: text("n"), searched: false };
     let recalled = v1::RecallResponse { job_id: id(1), state: text("transferring") };
     let records = [samples::record(), v1::JournalRecord::default()];
-    let journal = v1::GetJournalResponse { records: records.to_vec(), total: 2, runs: None };
+    let journal = v1::GetJournalResponse { records: records.to_vec(), total: 2, ..Default::default() };
     let chunks = [samples::chunk(), v1::LogChunk::default()];
     let (job, no_job) = (samples::job(), v1::Job::default());
     [

@@ -13,8 +13,8 @@ use fleet_operations::views::states::JobState;
 use fleet_operations::views::{Job, JobJournal};
 use fleet_workflow::expr::{Val, paths};
 use fleet_workflow::machine::event::Event;
-use fleet_workflow::machine::retrying;
 use fleet_workflow::machine::trace::{RunData, Trace};
+use fleet_workflow::machine::{INTERPRETER_VERSION, retrying};
 use maud::{Html, html};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -37,6 +37,7 @@ const VALUES_MAX: usize = 300;
 struct Past {
     job: Job,
     definition: Value,
+    interpreter: u32,
     /// The events of its latest attempt, before the first result that is too large.
     journal: Vec<Event>,
     is_whole: bool,
@@ -46,17 +47,18 @@ impl Past {
     async fn read(visit: &Visit, job: Job) -> Self {
         let which = || jobs::Which { job: job.id().to_owned() };
         let asked = jobs::Journal { job: which().job, records_only: true, from: 0, outline: true };
-        let is_short = job.tasks.iter().map(|task| u64::from(task.runs)).sum::<u64>() <= RUNS_MAX;
+        let is_short = !job.tasks_pending && job.tasks.iter().map(|task| u64::from(task.runs)).sum::<u64>() <= RUNS_MAX;
         let journal = if is_short { Box::pin(visit.glance(jobs::JOURNAL, asked)).await } else { None };
         let definition = Box::pin(visit.glance(jobs::DEFINITION, which())).await.map(|found| found.definition);
-        let (events, has_all_events) = journal.as_ref().map(latest_attempt).unwrap_or_default();
+        let interpreter = journal.as_ref().and_then(|journal| journal.interpreter).unwrap_or(INTERPRETER_VERSION);
+        let (events, has_all_events) = journal.map(|journal| latest_attempt(&journal, interpreter)).unwrap_or_default();
         let is_whole = definition.is_some() && has_all_events;
-        Self { job, definition: definition.unwrap_or_default(), journal: events, is_whole }
+        Self { job, definition: definition.unwrap_or_default(), interpreter, journal: events, is_whole }
     }
 }
 
 /// The events that count for the latest attempt, before the first result that is too large, and whether that is all of them.
-fn latest_attempt(journal: &JobJournal) -> (Vec<Event>, bool) {
+fn latest_attempt(journal: &JobJournal, interpreter: u32) -> (Vec<Event>, bool) {
     let all: Vec<Event> = journal.records.iter().map_while(|record| Event::deserialize(&record.event).ok()).collect();
     // An unread record may begin another attempt.
     if all.len() < journal.total {
@@ -64,7 +66,7 @@ fn latest_attempt(journal: &JobJournal) -> (Vec<Event>, bool) {
     }
 
     let mut events = Vec::new();
-    for (position, event) in retrying::effective(all, fleet_workflow::machine::INTERPRETER_VERSION).events {
+    for (position, event) in retrying::effective(all, interpreter).events {
         if journal.records[position as usize].shortened && matches!(event, Event::EffectEnded { .. }) {
             return (events, false);
         }
@@ -125,7 +127,9 @@ impl Results {
     /// Their calls, and the trace of the selected job.
     fn replay(&self) -> (Recorded, Option<Trace>) {
         let mut recorded = Recorded::default();
-        let mut add = |past: &Past| recorded.add(past.job.id(), &past.definition, &past.job.input, &past.journal);
+        let mut add = |past: &Past| {
+            recorded.add(past.job.id(), past.interpreter, &past.definition, &past.job.input, &past.journal)
+        };
         let trace = self.selected.as_ref().and_then(&mut add);
         self.trials.iter().for_each(|trial| drop(add(trial)));
         (recorded, trace)
@@ -381,7 +385,13 @@ do:
         let build = move || {
             let (definition, job) =
                 (fleet_editor::parse_value(FILE).unwrap(), Job { input: json!({}), ..Job::default() });
-            let selected_job = Some(Past { job, definition, journal: journal[..=results].to_vec(), is_whole: true });
+            let selected_job = Some(Past {
+                job,
+                definition,
+                interpreter: INTERPRETER_VERSION,
+                journal: journal[..=results].to_vec(),
+                is_whole: true,
+            });
             let draft = Draft::new(Request { source: text, selected: selected.to_owned(), ..Request::default() });
             Preview::new(&draft, &Results { selected: selected_job, trials: Vec::new() }, None, 0)
         };
@@ -415,14 +425,14 @@ do:
             });
             let mut journal = JobJournal { records: records.collect(), total: 5, ..JobJournal::default() };
 
-            let (events, is_whole) = latest_attempt(&journal);
+            let (events, is_whole) = latest_attempt(&journal, INTERPRETER_VERSION);
             assert!(is_whole && events.contains(&success) && !events.contains(&failure), "{events:?}");
 
             journal.records[4].shortened = true;
-            assert_eq!(latest_attempt(&journal), (events[..events.len() - 1].to_vec(), false));
+            assert_eq!(latest_attempt(&journal, INTERPRETER_VERSION), (events[..events.len() - 1].to_vec(), false));
 
             journal.records.truncate(2);
-            assert_eq!(latest_attempt(&journal), (Vec::new(), false));
+            assert_eq!(latest_attempt(&journal, INTERPRETER_VERSION), (Vec::new(), false));
         }
     }
 

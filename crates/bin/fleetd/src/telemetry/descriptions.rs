@@ -96,6 +96,8 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_outbox_jobs", "Jobs that wait for another `site`, on the leader; counted up to 10,000"),
     ("fleet_outbox_oldest_seconds", "Waiting time of the oldest job for another `site`, on the leader"),
     ("fleet_polls_failing", "Enabled polling triggers that show an error, on the leader"),
+    ("fleet_read_replayed_records_total", "Journal records that were replayed to show the tasks of jobs"),
+    ("fleet_read_replays_total", "Replays for readers of jobs and for plans of retries, by their turn: short, long or plan"),
     ("fleet_refused_records", "Results of a disconnected robot that were refused because the job was reassigned"),
     ("fleet_reports_waiting", "Jobs of another `site` with a newer state than it knows, on the leader; counted up to 10,000"),
     ("fleet_robot_leases_lost", "Leases that the robot of this node has lost in the last 15 minutes"),

@@ -9,7 +9,7 @@ use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{Event, Outcome};
 use fleet_workflow::machine::trace::Trace;
-use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine};
+use fleet_workflow::machine::{CompiledWorkflow, JobContext, Machine};
 use serde_json::Value;
 
 /// A request without its secrets, and its result or error.
@@ -49,11 +49,19 @@ fn unsealed(effect: Effect) -> Effect {
 }
 
 impl Recorded {
-    /// Replays the job `id`, and adds its calls. Returns its trace; `None` if its definition cannot be read. Call it on a big stack.
-    pub fn add(&mut self, id: &str, definition: &Value, input: &Value, journal: &[Event]) -> Option<Trace> {
+    /// Replays the job `id` with its version of the `interpreter`, and adds its calls. Returns its trace; `None` if its definition
+    /// cannot be read. Call it on a big stack.
+    pub fn add(
+        &mut self,
+        id: &str,
+        interpreter: u32,
+        definition: &Value,
+        input: &Value,
+        journal: &[Event],
+    ) -> Option<Trace> {
         let mut workflow = fleet_workflow::parse_definition(definition.to_string().as_bytes()).ok()?.workflow;
-        workflow.pin(INTERPRETER_VERSION);
-        let context = JobContext { job_id: id.to_owned(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
+        workflow.pin(interpreter);
+        let context = JobContext { job_id: id.to_owned(), runtime_version: workflow.interpreter.to_string() };
         let mut machine = Machine::start(Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).ok()?), context, input);
         machine.record_trace(None);
         let (mut open, mut ended) =
@@ -118,11 +126,20 @@ impl Recorded {
 
 #[cfg(test)]
 mod tests {
+    use fleet_workflow::machine::INTERPRETER_VERSION;
     use fleet_workflow::machine::event::ErrorObject;
     use serde_json::json;
 
     use super::*;
     use crate::dry_run::{End, run_recorded};
+
+    #[test]
+    fn job_is_replayed_with_its_own_interpreter() {
+        let document = json!({ "dsl": "1.0.3", "namespace": "a", "name": "b", "version": "1.0.0" });
+        let file = json!({ "document": document, "do": [{ "a": { "set": "${ $runtime.metadata.interpreter }" } }] });
+        let trace = Recorded::default().add("old", 9, &file, &json!({}), &[Event::started(1_000)]);
+        assert_eq!(trace.and_then(|trace| trace.data("/do/0/a")?.output), Some(json!(9)));
+    }
 
     fn definition(amount: u32) -> Value {
         let body = json!({"amount": amount, "at": "${ now }", "id": "${ $workflow.id }"});
@@ -138,7 +155,9 @@ mod tests {
         let refusal = Outcome::Err(ErrorObject::standard("communication", 422, "Refused", "no such account"));
         let ended = Event::effect_ended(EffectPath("/do/0/pay".to_owned()), 2_000, refusal);
         let mut recorded = Recorded::default();
-        recorded.add("first", &file, &json!({}), &[Event::started(1_000), ended]).expect("it is replayed");
+        recorded
+            .add("first", INTERPRETER_VERSION, &file, &json!({}), &[Event::started(1_000), ended])
+            .expect("it is replayed");
 
         let note = json!({"note": {"set": {"status": "${ $error.status }"}}});
         file["do"] = json!([{"attempt": {"try": [pay], "catch": {"do": [note]}}}]);
@@ -159,7 +178,7 @@ mod tests {
         for (id, first, second) in [("earlier", 500, 503), ("latest", 201, 409)] {
             let journal =
                 [Event::started(1_000), ended("/do/0/first/do/0/pay", first), ended("/do/1/second/do/0/pay", second)];
-            recorded.add(id, &file, &json!({}), &journal).expect("it is replayed");
+            recorded.add(id, INTERPRETER_VERSION, &file, &json!({}), &journal).expect("it is replayed");
         }
 
         for (rows, last) in [("[1]", 201), ("[1, 1]", 409), ("[1, 1, 1]", 409)] {
@@ -174,7 +193,9 @@ mod tests {
     fn result_stands_for_another_time_but_not_for_other_data() {
         let ended = Event::effect_ended(EffectPath("/do/0/pay".to_owned()), 2_000, Outcome::Ok(json!("paid")));
         let mut recorded = Recorded::default();
-        recorded.add("first", &definition(100), &json!({}), &[Event::started(1_000), ended]).expect("it is replayed");
+        recorded
+            .add("first", INTERPRETER_VERSION, &definition(100), &json!({}), &[Event::started(1_000), ended])
+            .expect("it is replayed");
 
         let unanswered = |amount| {
             let workflow =

@@ -168,6 +168,10 @@ fn no_such_choice(id: JobId, unknown: &str, open: &[v1::RetryChoice]) -> Error {
 impl FleetService {
     /// Plans the job `new`, which retries the job with `rows`.
     pub(super) async fn plan_retry(&self, rows: &Rows, new: &NewJob, order: &RetryOrder) -> Result<Planned, Error> {
+        self.jobs.replays().plan(rows.job.journal_bytes, Box::pin(self.plan_in_turn(rows, new, order))).await
+    }
+
+    async fn plan_in_turn(&self, rows: &Rows, new: &NewJob, order: &RetryOrder) -> Result<Planned, Error> {
         let job = new.submission.job;
         let program = match &new.corrected {
             Some(corrected) => corrected.clone(),
@@ -220,7 +224,7 @@ impl FleetService {
     async fn steps_of_children(&self, rows: &Rows, new_job: JobId) -> Result<Vec<v1::RetrySteps>, Error> {
         let order = RetryOrder::plain(Start::Failure).previewed();
         let new = self.new_job(rows, new_job, &order).await?;
-        match Box::pin(self.plan_retry(rows, &new, &order)).await {
+        match Box::pin(self.plan_in_turn(rows, &new, &order)).await {
             Ok(Planned { plan, .. }) => {
                 Ok(plan.kept.into_iter().chain(plan.kept_later).filter(|steps| steps.task.contains(BELOW)).collect())
             }
@@ -258,6 +262,10 @@ impl FleetService {
 
     /// Why a saga of the job with `rows` may be half undone, if that is so.
     pub(super) async fn doubts_about_sagas(&self, rows: &Rows) -> Result<Vec<String>, Error> {
+        self.jobs.replays().plan(rows.job.journal_bytes, Box::pin(self.doubts_in_turn(rows))).await
+    }
+
+    async fn doubts_in_turn(&self, rows: &Rows) -> Result<Vec<String>, Error> {
         let Replay { machine, events, .. } = match self.replay_of(rows).await? {
             Ok(replay) => replay,
             Err(Unreadable(reason)) => return Ok(vec![format!("the compensations are unknown ({reason})")]),

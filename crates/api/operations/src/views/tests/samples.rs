@@ -46,6 +46,7 @@ pub(super) fn job() -> v1::Job {
         cleanup_until_ms: 0,
         recalled_from: String::new(),
         approval_title: text("Pay?"),
+        tasks_pending: false,
         scheduled_ms: 0,
         row: None,
         first_fields: Vec::new(),

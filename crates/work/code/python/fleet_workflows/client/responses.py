@@ -87,6 +87,7 @@ class JobRecord(TypedDict):
     output: Any
     error: Any
     tasks: list[TaskRecord]
+    tasksPending: NotRequired[bool]
     queue: str | None
     reference: str | None
     schedule: str | None

@@ -77,6 +77,7 @@ export interface JobRecord {
   output: unknown;
   error: unknown;
   tasks: TaskRecord[];
+  tasksPending?: boolean;
   queue: string | null;
   reference: string | null;
   schedule: string | null;
