@@ -65,11 +65,11 @@ async fn events_before_the_deletion_of_a_schedule_start_their_jobs() {
     const EVENTS: usize = 8;
     let cluster = Cluster::start("op-costly-events", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
-    let client = cluster.client();
+    let client = cluster.client_with(&[0], JOB_BOUND, JOB_BOUND);
     let mut workflow: Value =
         serde_json::from_slice(&document("paid", &json!([{ "a": { "set": { "a": 1 } } }]))).unwrap();
     // The filter keeps the schedule's reader behind the events.
-    let filter = json!({ "type": "paid", "data": format!("${{ ({SUM}) > 0 }}") });
+    let filter = json!({ "type": "paid", "data": "${ ([range(20000) | . + 1] | length) > 0 }" });
     workflow["schedule"] = json!({ "on": { "one": { "with": filter } } });
     let file = cluster.root().join("paid.json");
     std::fs::write(&file, workflow.to_string()).unwrap();

@@ -57,8 +57,9 @@ fn input_cannot_choose_the_receiver_of_any_call() {
         "{call: sql.query, with: {url: '${ .url }', password: '${ $secrets.key }', sql: SELECT 1}}".to_owned(),
     ] {
         let definition = definition("hosts: [bank.example]", &task);
-        assert!(sends(&definition, "https://bank.example/channels", INTERPRETER_VERSION), "{task}");
-        assert!(!sends(&definition, "https://other.example/channels", INTERPRETER_VERSION), "{task}");
+        let path = if task.contains("asyncapi") { "channels" } else { "api" };
+        assert!(sends(&definition, &format!("https://bank.example/{path}"), INTERPRETER_VERSION), "{task}");
+        assert!(!sends(&definition, &format!("https://other.example/{path}"), INTERPRETER_VERSION), "{task}");
     }
 }
 
