@@ -336,13 +336,15 @@ impl Effects {
         // The other effects are boxed, or each HTTP call would allocate and copy the largest future among them.
         let mut report = match effect {
             Effect::Http(request) => {
-                let bound = site_clock().now().saturating_add(self.inner.http_timeout);
-                let deadline = context.deadline.unwrap_or(bound);
+                let deadline = context.deadline;
                 let key = context.idempotency_key();
                 let memory = self.inner.responses.for_call(context.job);
                 let http = self.inner.http.for_effect(&context);
-                let call = pin!(http.call(&key, request, result_size::bytes_max(interpreter), memory, mask));
-                while_allowed(context, Some(deadline), call).await.unwrap_or_else(Stop::report)
+                let call = pin!(http.call(&key, request, result_size::bytes_max(interpreter), &memory, mask));
+                tokio::select! {
+                    report = while_allowed(context, deadline, call) => report.unwrap_or_else(Stop::report),
+                    () = memory.elapsed(self.inner.http_timeout), if deadline.is_none() => Stop::Deadline.report(),
+                }
             }
             Effect::Resource(request) => {
                 let (key, deadline) = (context.key(), context.deadline);

@@ -44,7 +44,7 @@ use crate::error::Error;
 use crate::files::LocalFiles;
 use crate::secrets::Mask;
 use clients::Clients;
-pub(crate) use connector::Received;
+pub(crate) use connector::{Received, Room};
 pub(crate) use credentials::Credentials;
 use hosts::Refusal;
 use memory::CallMemory;
@@ -147,10 +147,10 @@ impl HttpClient {
         key: &str,
         request: &HttpRequest,
         bytes_max: usize,
-        memory: Arc<CallMemory>,
+        memory: &Arc<CallMemory>,
         mask: &Mask,
     ) -> EffectReport {
-        match self.try_call(key, request, bytes_max, &memory, mask).await {
+        match self.try_call(key, request, bytes_max, memory, mask).await {
             Ok(report) => EffectReport { memory: memory.share().await, ..report },
             Err(error) => EffectReport::of(Outcome::Err(error)),
         }

@@ -3,6 +3,7 @@
 //! Its expressions may take seconds, so they run on a thread of their own. That thread only asks for actions. The effect's
 //! future performs them, so none begins after the lease has ended, and the thread ends when the future is dropped.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::media::essence;
@@ -18,7 +19,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::{Auth, Opened, Passage, Settings, xml};
 use crate::effects::reached;
-use crate::http::{Download, HttpClient, Received, request};
+use crate::http::memory::CallMemory;
+use crate::http::{Download, HttpClient, Received, Room, request};
 use crate::result_size;
 
 const STACK_BYTES: usize = 16 * 1024 * 1024;
@@ -40,10 +42,12 @@ pub(crate) struct OperationCall<'a> {
     /// The idempotency key of the step.
     pub(crate) key: String,
     pub(crate) deadline: Timestamp,
-    /// Whether the deadline is that of its task. Otherwise the time at the gate does not count.
+    /// Whether the deadline is that of its task. Otherwise the waits at the gate and for memory do not count.
     pub(crate) has_timeout: bool,
     pub(crate) may_use_files: bool,
     pub(crate) interpreter: u32,
+    /// The memory of the latest response.
+    pub(crate) memory: Arc<CallMemory>,
     /// Whether the latest request had the credential. Only then does the outcome say something about it.
     pub(crate) has_sent_credential: bool,
     /// The first warning about a response.
@@ -132,6 +136,10 @@ impl OperationCall<'_> {
         let accepted = download.take().filter(|_| matches!(action, Action::Save));
         let deadline = self.deadline;
         let time_left = deadline.saturating_since(site_clock().now());
+        // A call that kept its memory could wait at the gate for another one that waits for this memory.
+        if matches!(action, Action::Send(_) | Action::Pause(_) | Action::Throttled(_)) {
+            self.memory = self.memory.for_next_response();
+        }
         match action {
             Action::Pause(ms) if Duration::from_millis(ms) >= time_left => Ok(json!(false).into()),
             Action::Pause(ms) => {
@@ -160,10 +168,16 @@ impl OperationCall<'_> {
                 self.restore_time(time_left);
                 let deadline = self.deadline;
                 let passage = self.passage.clone();
+                let has_timeout = self.has_timeout;
+                let memory = Arc::clone(&self.memory);
                 let received = tokio::select! {
                     received = passage.stay(Box::pin(self.follow(*request))) => received?,
-                    () = reached(Some(deadline)) => return Err(late("lost")),
+                    () = reached(Some(deadline)), if has_timeout => return Err(late("lost")),
+                    () = memory.elapsed(time_left), if !has_timeout => return Err(late("lost")),
                 };
+                if !has_timeout {
+                    self.deadline = deadline.saturating_add(memory.waited());
+                }
                 *download = received.download;
                 self.warning = self.warning.or(received.warning);
                 Ok(received.reply)
@@ -237,8 +251,8 @@ impl OperationCall<'_> {
         // A service that knows idempotency keys would answer all requests of the step like the first.
         let key = if request.number == 0 { self.key.clone() } else { format!("{}-{}", self.key, request.number) };
         let credential = self.opened.connection.mask().reporting_to(self.opened.mask);
-        let bytes_max = result_size::bytes_max(self.interpreter);
-        self.http.send_for_connector(&key, &http, &request.body, bytes_max, self.opened.mask, &credential).await
+        let room = Room { bytes_max: result_size::bytes_max(self.interpreter), memory: Some(&self.memory) };
+        self.http.send_for_connector(&key, &http, &request.body, room, self.opened.mask, &credential).await
     }
 }
 

@@ -12,7 +12,7 @@ use fleet_workflow::machine::event::ErrorObject;
 
 use super::{Auth, Opened};
 use crate::effects::while_allowed;
-use crate::http::HttpClient;
+use crate::http::{HttpClient, Room};
 use crate::result_size;
 
 const UNAUTHORIZED: u16 = 401;
@@ -67,8 +67,8 @@ impl Opened<'_> {
         // With the key of the step, a service might repeat its response.
         let key = format!("{}-test", context.idempotency_key());
         let credential = self.connection.mask();
-        let bytes_max = result_size::bytes_max(context.interpreter);
-        let received = http.send_for_connector(&key, &request, &Body::Empty, bytes_max, self.mask, &credential).await?;
+        let room = Room { bytes_max: result_size::bytes_max(context.interpreter), memory: None };
+        let received = http.send_for_connector(&key, &request, &Body::Empty, room, self.mask, &credential).await?;
         received.reply.status_error.map_or(Ok(()), Err)
     }
 }

@@ -135,6 +135,7 @@ impl Effects {
             may_use_files: used.may_use_files && self.inner.has_files,
             interpreter: context.interpreter,
             has_sent_credential: false,
+            memory: self.inner.responses.for_call(context.job),
             warning: None,
         };
         // The call watches its deadline itself, because only it knows whether the outcome is then unknown.
@@ -153,6 +154,7 @@ impl Effects {
         let warning = call.warning.filter(|_| result.is_ok());
         let mut report = result.map_or_else(failed, |output| EffectReport::of(Outcome::Ok(output)));
         report.warnings.extend(warning);
+        report.memory = call.memory.share().await;
         report
     }
 }

@@ -1,6 +1,7 @@
 //! The requests and files of connectors. A connector sees the response also after an error status.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
@@ -12,6 +13,7 @@ use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
 use reqwest::{Method, Url};
 use serde_json::{Value, json};
 
+use super::memory::CallMemory;
 use super::request::{self, Form, Prepared};
 use super::transfer::{Download, blocking};
 use super::{HttpClient, Purpose, response};
@@ -22,6 +24,13 @@ const CONTENT_BYTES_MAX: usize = 25 * 1024 * 1024;
 /// The titles of the client's errors after which the server may have acted.
 const SENT_TITLES: [&str; 5] =
     ["no response", "response broke off", "response too large", "invalid response", "result too large"];
+
+/// The limits of a response.
+pub(crate) struct Room<'a> {
+    pub(crate) bytes_max: usize,
+    /// The memory of the node that it waits for, if any.
+    pub(crate) memory: Option<&'a Arc<CallMemory>>,
+}
 
 /// The response to a request of a connector.
 pub(crate) struct Received {
@@ -40,13 +49,14 @@ impl HttpClient {
         key: &str,
         request: &HttpRequest,
         body: &Body,
-        bytes_max: usize,
+        Room { bytes_max, memory }: Room<'_>,
         mask: &Mask,
         credential: &Mask,
     ) -> Result<Received, ErrorObject> {
         let public = request::prepare(key, request, Form::Public)?;
         let exposed = request::prepare(key, request, Form::Exposed).map_err(|_| public.unfit())?;
         let mut prepared = exposed.named_as(&public).receiving(bytes_max);
+        prepared.memory = memory.cloned();
         match body {
             Body::Upload(upload) => wrap_in_form(&mut prepared, upload)?,
             // Google and S3 refuse such a request without a length.
