@@ -213,7 +213,8 @@ services:
     email: null
 
 store:
-  # Below this free disk space, in bytes, the node refuses new work.
+  # Below this free disk space, in bytes, the node refuses new work. Below half of it on the leader, running jobs wait.
+  # The journal of one job may take half of the space above it.
   reserve-bytes: 268435456
   # Memory for cached pages, in bytes.
   cache-bytes: 67108864
@@ -230,6 +231,9 @@ jobs:
   # Most ended jobs to keep. Beyond this number, the oldest are deleted before `keep-days`, but not in their first hour. A
   # request with the idempotency key of a deleted job starts a new job. Default: no limit. The leader's value applies.
   keep-count: null
+  # Most unfinished child jobs below one root job, at all levels together. A task that would start another one fails. The value of
+  # the node that runs the task applies.
+  descendants: 50000
 
 # The files of jobs on this node: screenshots, downloads and reports. Copies from other robots count too. A file beyond a limit
 # fails its task.

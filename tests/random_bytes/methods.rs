@@ -102,6 +102,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             wait_ms: 0,
         }
         .encode_to_vec(),
+        Method::FleetDeleteJob => v1::DeleteJobRequest { job }.encode_to_vec(),
         Method::FleetControlJob => v1::ControlJobRequest { job, action: 1, ..Default::default() }.encode_to_vec(),
         Method::FleetRetryJob => v1::RetryJobRequest { job, new_job_id: id(), from: None }.encode_to_vec(),
         Method::FleetDrainNode => v1::DrainNodeRequest { node, drain: true, deadline_ms: Some(9) }.encode_to_vec(),

@@ -124,6 +124,7 @@ fn about_jobs(method: Method, beta: &Objects) -> Option<Vec<Row>> {
         Method::FleetControlJob => {
             foreign(&v1::ControlJobRequest { job, action: v1::JobAction::Cancel.into(), ..Default::default() })
         }
+        Method::FleetDeleteJob => foreign(&v1::DeleteJobRequest { job }),
         Method::FleetSendToJob => foreign(&v1::SendToJobRequest { job, ..Default::default() }),
         Method::FleetRetryJob => foreign(&v1::RetryJobRequest { job, new_job_id: new_id(), ..Default::default() }),
         Method::FleetCorrectJobs | Method::FleetPreviewRetries => foreign(&fleet_protocol::retries::request(

@@ -3,6 +3,7 @@
 //! Everything here is pure. It gets the time and the state as arguments, and returns what the actor must do. So the
 //! simulation and the property tests run the same code as a node.
 
+pub mod journal_space;
 pub mod placement;
 pub mod policies;
 pub mod queue;
@@ -13,3 +14,4 @@ pub mod routing;
 pub mod schedules;
 pub mod session;
 pub mod site_rules;
+pub mod suspects;

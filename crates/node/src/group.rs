@@ -14,6 +14,7 @@ use fleet_replication::{AppliedEntry, Attention, Group, Solitude, Status, WholeS
 use fleet_store::record::{CommandId, Content, JobSpec, Payload};
 use fleet_store::{StateReader, Store};
 
+use crate::decisions::journal_space::DiskSpace;
 use crate::decisions::session::LeaderTerm;
 use crate::ports;
 use crate::ports::LeaderStatus;
@@ -129,6 +130,12 @@ impl ports::Group for SiteGroup {
         let failed =
             |source: fleet_store::Error| Error::new(source.kind(), "measure the free space").with_source(source);
         is_below.map(|is_below| !is_below).map_err(failed)
+    }
+
+    fn disk_space(&self) -> Option<DiskSpace> {
+        // The check `disk` reports a disk that cannot be measured.
+        let free_bytes = self.store.recent_free_bytes(self.reserve_bytes).ok()??;
+        Some(DiskSpace { free_bytes, reserve_bytes: self.reserve_bytes })
     }
 
     fn read_content(&self, content: Content) -> BoxFuture<'static, Result<Payload, Error>> {

@@ -67,6 +67,8 @@ pub struct NodeConfig {
     /// Most ended jobs to keep. The oldest are deleted earlier than [`Self::ended_jobs_kept`], but not in their first
     /// hour.
     pub ended_jobs_max: Option<u64>,
+    /// Most unfinished jobs below one root job.
+    pub descendants_max: u64,
     /// Number of interpreter threads; 0 runs interpreters on the caller's stack.
     pub interpreter_threads: usize,
 }
@@ -116,6 +118,11 @@ pub enum JobAction {
     Cancel,
     /// Cancels it without a cleanup.
     ForceCancel,
+    /// Cancels it, unless it has ended, and all jobs below it.
+    CancelTree {
+        /// Whether cleanups are skipped.
+        is_forced: bool,
+    },
     /// Stops it before its next effect; it becomes suspended.
     Pause,
     /// Queues a suspended job again.
@@ -273,6 +280,7 @@ impl Node {
         let (operation, action) = match action {
             JobAction::Cancel => ("cancel a job", Action::Stop { job, cause: StopCause::Cancel }),
             JobAction::ForceCancel => ("cancel a job", Action::Queue(Box::new(QueueCommand::ForceCancel { job }))),
+            JobAction::CancelTree { is_forced } => ("cancel a tree of jobs", Action::CancelTree { job, is_forced }),
             JobAction::Pause => ("pause a job", Action::Stop { job, cause: StopCause::Pause }),
             JobAction::Resume => ("resume a job", Action::Resume { job }),
         };
@@ -399,6 +407,7 @@ fn execution_deps(
         interpreter_pool,
         own_journal: Arc::clone(&ports.own_journal),
         site_events: SiteEvents { group: Some(Arc::clone(&ports.group)), watchers },
+        descendants_max: config.descendants_max,
         task_events: TaskEventPublisher::new(
             Arc::clone(&ports.clock),
             Arc::clone(&ports.group),

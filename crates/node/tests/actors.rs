@@ -5,6 +5,7 @@
 mod cut_off;
 mod holds;
 mod journal;
+mod limits;
 mod links;
 mod moves;
 mod open_steps;

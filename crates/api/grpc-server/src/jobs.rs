@@ -19,7 +19,7 @@ use fleet_store::record::EXTERNAL_TAG;
 use fleet_store::record::{Content, Ending, Job, JobSpec, JobState, JournalMark, Mirror, Reason};
 use fleet_store::state::jobs as state;
 use fleet_store::state::listing::{Found, Listed, find, listed};
-use fleet_store::state::{chains, children, queues};
+use fleet_store::state::{chains, children, deletions, queues, trees};
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::{ErrorObject, Event, Notice};
 use fleet_workflow::validate::credential::is_credential;
@@ -254,6 +254,9 @@ impl Jobs {
         rows: &Rows,
         replay: &mut Option<Arc<SharedReplay>>,
     ) -> Result<Vec<v1::Task>, Error> {
+        if deletions::is_deleted(reader, rows.id).map_err(read_failed)? {
+            return Ok(Vec::new());
+        }
         let job = self.replayed(reader, rows);
         let replay = Arc::clone(replay.insert(self.replays.of(&job)));
         let tasks = self.replays.tasks(replay, job).await?;
@@ -492,6 +495,17 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         ..v1::Job::default()
     };
 
+    if job.state.is_ended() {
+        view.deleted_ms = millis(deletions::deleted_at(reader, *id).map_err(read_failed)?);
+    }
+    if parent.is_none() {
+        let tree = trees::root(reader, *id).and_then(|root| trees::tree(reader, root));
+        view.unfinished_descendants = tree.map_err(read_failed)?.unfinished;
+    }
+    // The state machine stores the text of a reason, so that cannot change.
+    if matches!(job.reason, Some(Reason::LostTooOften { lost_max: 1.., .. })) && !view.for_workers {
+        view.reason.push_str("; the job may use up the memory of its node, so look for that in the node's system log");
+    }
     terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;
     if spec.cleanup_ms().is_some() {
         explain_cleanup(reader, rows, &mut view)?;

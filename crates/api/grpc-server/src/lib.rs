@@ -7,6 +7,7 @@ mod admission;
 mod catalog;
 mod contents;
 mod convert;
+mod deletion;
 mod elsewhere;
 mod events;
 mod feed;
@@ -33,6 +34,7 @@ mod tokens;
 mod watch;
 
 pub use convert::current_profile;
+pub use deletion::free_deleted_jobs;
 pub use events::{Events, TASK_EVENTS_WAITING_MAX};
 pub use files::{VoterReplicas, delete_old_files};
 pub use fleet::{FleetServiceParts, RunDoctor};

@@ -101,6 +101,7 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::FleetListJobFiles => call.about_job(|request: &mut v1::ListJobFilesRequest| &mut request.job).await,
         Method::FleetGetJobFile => call.about_job(|request: &mut v1::GetJobFileRequest| &mut request.job).await,
         Method::FleetControlJob => call.about_job(|request: &mut v1::ControlJobRequest| &mut request.job).await,
+        Method::FleetDeleteJob => call.about_job(|request: &mut v1::DeleteJobRequest| &mut request.job).await,
         Method::FleetSendToJob => call.about_job(|request: &mut v1::SendToJobRequest| &mut request.job).await,
         Method::FleetRetryJob => call.retry().await,
         Method::FleetControlSchedule => call.control_schedule().await,

@@ -50,6 +50,8 @@ operations! {
     FILES: Which => JobFiles = "job files", FleetListJobFiles, Get "/jobs/{job}/files", files;
     /// Cancel a job
     CANCEL: CancelOrder => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
+    /// Delete the journal, logs and files of an ended job; its state, input and result stay until it expires
+    DELETE: Which => Job = "job delete", FleetDeleteJob, Delete "/jobs/{job}", delete;
     /// Pause a job before its next effect
     PAUSE: Which => Job = "job pause", FleetControlJob, Post "/jobs/{job}/pause", pause;
     /// Resume a paused job, or start the retry for which a job waits
@@ -77,6 +79,9 @@ pub struct CancelOrder {
     /// Stop at once, without the cleanup of its workflow.
     #[serde(default)]
     pub force: bool,
+    /// Also cancel all jobs below this root job, awaited or not. The root may have ended.
+    #[serde(default)]
+    pub tree: bool,
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -343,9 +348,18 @@ async fn files(calls: Calls, which: Which) -> Result<JobFiles, Error> {
     Ok(JobFiles::from(&files[..]))
 }
 
-pub(crate) async fn cancel(calls: Calls, CancelOrder { job, force }: CancelOrder) -> Result<Job, Error> {
-    let action = if force { v1::JobAction::ForceCancel } else { v1::JobAction::Cancel };
+pub(crate) async fn cancel(calls: Calls, CancelOrder { job, force, tree }: CancelOrder) -> Result<Job, Error> {
+    let action = match (tree, force) {
+        (false, false) => v1::JobAction::Cancel,
+        (false, true) => v1::JobAction::ForceCancel,
+        (true, false) => v1::JobAction::CancelTree,
+        (true, true) => v1::JobAction::ForceCancelTree,
+    };
     control(&calls, Which { job }, action).await
+}
+
+async fn delete(calls: Calls, Which { job }: Which) -> Result<Job, Error> {
+    Ok(Job::from(&calls.fleet(FleetClient::delete_job, v1::DeleteJobRequest { job }).await?))
 }
 
 async fn pause(calls: Calls, which: Which) -> Result<Job, Error> {

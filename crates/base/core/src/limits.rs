@@ -49,6 +49,8 @@ pub const SUBSCRIPTION_IDLE_MAX: Duration = Duration::from_secs(60);
 pub const IDLE_SUBSCRIPTIONS_MAX: usize = 1_024;
 /// Longest chain of jobs started by `run: workflow`; stops a workflow that runs itself.
 pub const CHILD_DEPTH_MAX: u32 = 16;
+/// Most unfinished jobs below one root job, unless the settings say otherwise.
+pub const DESCENDANTS_MAX_DEFAULT: u64 = 50_000;
 /// Most bytes of a child job's definition and input together; they share one message.
 pub const CHILD_BYTES_MAX: usize = 5 * MIB / 2;
 /// Most child jobs cancelled in one log entry after their parent ended.

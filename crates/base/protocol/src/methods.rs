@@ -127,6 +127,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListJobFiles, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetGetJobFile, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetControlJob, change("job.control").by_nodes().remote().idempotent().scoped()),
+    (Method::FleetDeleteJob, change("job.delete").by_nodes().remote().idempotent().scoped()),
     (Method::FleetSendToJob, change("job.send").by_nodes().remote().idempotent().frequent().scoped()),
     (Method::FleetRetryJob, change("job.retry").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListNodes, read("node.list").by_nodes().remote().shared().also_for(&["fleet.diagnose", "fleet.doctor", "node.status"])),

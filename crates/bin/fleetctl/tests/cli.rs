@@ -139,7 +139,7 @@ fn help_lists_every_command() {
     for (noun, verbs) in [
         (
             "job",
-            "list get watch logs files journal runs definition send cancel recall resend retry pause resume export",
+            "list get watch logs files journal runs definition send cancel delete recall resend retry pause resume export",
         ),
         ("queue", "create list get set pause resume delete add batches rows download"),
         ("deadletter", "list get retry discard resolve"),

@@ -416,6 +416,7 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
             parts.files.clone(),
             parts.folders.clone(),
         )),
+        tokio::spawn(fleet_grpc_server::free_deleted_jobs(parts.site.clone(), parts.files.clone(), parts.logs.clone())),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
         around.peer.spawn(watch_files(parts.watching_node(), around.settings.clone())),
         tokio::spawn(start::store_version::follow_gate(parts.site.clone())),

@@ -21,6 +21,7 @@ mod cleanup;
 mod continuation;
 mod control;
 mod definitions;
+mod deletions;
 mod documents;
 mod drafts;
 mod event;
@@ -60,6 +61,7 @@ mod time;
 mod timer;
 mod token;
 mod transition;
+mod trees;
 mod triggers;
 mod trust;
 
@@ -189,6 +191,8 @@ fn apply_one(scope: &mut Scope<'_, '_>, command: &Command) -> Result<Outcome, Ha
         Action::Patience(command) => patience::apply(scope, *command),
         Action::ForgetJobs { before, jobs } => forget::forget_listed(scope, *before, jobs),
         Action::State(command) => state_values::apply(scope, command),
+        Action::CancelTree { job, is_forced } => trees::cancel(scope, *job, *is_forced),
+        Action::DeleteJournal { job } => deletions::delete_journal(scope, *job),
     }
 }
 

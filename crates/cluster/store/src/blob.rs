@@ -3,7 +3,6 @@
 //! A blob is written completely or not at all. The replicated state counts its uses, not this module.
 
 use fleet_core::Digest;
-use fleet_core::limits::CHUNK_BYTES;
 use redb::ReadableTable;
 
 use crate::database::{self, BLOBS};
@@ -13,6 +12,9 @@ use crate::{Error, Store};
 
 /// Version of a stored part: this byte precedes its content.
 const PART_VERSION: u8 = 1;
+/// The content of a part, bytes. The size of a page is a power of two, and a page also has the key and a header. Readers accept
+/// parts of any size.
+const PART_BYTES: usize = 128 * 1024 - 256;
 
 pub(crate) fn part_key(digest: Digest, part: u32) -> [u8; 36] {
     let mut key = [0; 36];
@@ -28,8 +30,7 @@ impl Store {
         let unused = self.unused_blobs().clone();
 
         self.submit("store a blob", Urgency::Synced, content.len(), move |tables| {
-            // The caller is about to reference it.
-            unused.lock().remove(&digest);
+            unused.note_stored(digest, std::time::Instant::now());
 
             let fail = |error| Error::database("store a blob", error);
             let mut rows = tables.other(BLOBS)?;
@@ -40,7 +41,7 @@ impl Store {
 
             // Empty content has one empty part, so that the blob exists.
             let empty_part = content.is_empty().then_some([].as_slice());
-            for (number, part) in (0..).zip(content.chunks(CHUNK_BYTES).chain(empty_part)) {
+            for (number, part) in (0..).zip(content.chunks(PART_BYTES).chain(empty_part)) {
                 let value = [&[PART_VERSION], part].concat();
                 rows.insert(part_key(digest, number).as_slice(), value.as_slice()).map_err(fail)?;
             }
@@ -99,7 +100,7 @@ mod tests {
     #[test]
     fn blobs_of_every_size_come_back_whole() {
         let store = Store::in_memory().unwrap();
-        for size in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES] {
+        for size in [0, 1, PART_BYTES, PART_BYTES + 1, 3 * PART_BYTES] {
             let content = Bytes::from(vec![7; size]);
             let digest = store.put_blob(content.clone()).wait().unwrap();
             assert_eq!(store.blob(digest).unwrap(), Some(content.to_vec()));
@@ -108,5 +109,16 @@ mod tests {
             assert!(store.has_blob(digest).unwrap());
         }
         assert_eq!(store.blob(Digest::of(b"never stored")).unwrap(), None);
+    }
+
+    #[test]
+    fn blob_takes_little_more_space_than_its_content() {
+        let store = Store::in_memory().unwrap();
+        let content = Bytes::from(vec![7; 4_000_000]);
+        store.put_blob(content.clone()).wait().unwrap();
+
+        let stats = store.database("test").unwrap().begin_write().unwrap().stats().unwrap();
+        let used_bytes = stats.allocated_pages() * stats.page_size() as u64;
+        assert!(used_bytes < content.len() as u64 * 5 / 4, "{used_bytes}");
     }
 }

@@ -40,6 +40,7 @@ pub mod started_ticks;
 pub mod state_value;
 pub mod timeline;
 pub mod token;
+pub mod tree;
 pub mod trigger;
 pub mod trust;
 

@@ -15,20 +15,20 @@ const VALID_FOR: Duration = Duration::from_millis(10);
 pub(crate) struct FreeSpace(Mutex<Option<(Instant, u64)>>);
 
 impl FreeSpace {
-    /// Whether fewer than `reserve` bytes are free. The answer `true` always comes from a new measurement.
-    fn is_below(
+    /// The free bytes. Fewer than `reserve` always come from a new measurement.
+    fn recent(
         &self,
         reserve: u64,
         now: Instant,
         measure: impl FnOnce() -> Result<Option<u64>, Error>,
-    ) -> Result<bool, Error> {
-        let last = || self.0.lock();
-        if last().is_some_and(|(at, free)| free >= reserve && now < at + VALID_FOR) {
-            return Ok(false);
+    ) -> Result<Option<u64>, Error> {
+        let last = *self.0.lock();
+        if let Some((_, free)) = last.filter(|(at, free)| *free >= reserve && now < *at + VALID_FOR) {
+            return Ok(Some(free));
         }
         let free = measure()?;
-        *last() = free.map(|free| (now, free));
-        Ok(free.is_some_and(|free| free < reserve))
+        *self.0.lock() = free.map(|free| (now, free));
+        Ok(free)
     }
 }
 
@@ -42,7 +42,12 @@ impl Store {
 
     /// Whether fewer than `reserve_bytes` are free, so that new work must be refused.
     pub fn is_below_reserve(&self, reserve_bytes: u64) -> Result<bool, Error> {
-        self.free_space().is_below(reserve_bytes, Instant::now(), || self.free_bytes())
+        Ok(self.recent_free_bytes(reserve_bytes)?.is_some_and(|free| free < reserve_bytes))
+    }
+
+    /// Like [`Self::free_bytes`], for frequent calls. A result of at least `reserve_bytes` may be a few milliseconds old.
+    pub fn recent_free_bytes(&self, reserve_bytes: u64) -> Result<Option<u64>, Error> {
+        self.free_space().recent(reserve_bytes, Instant::now(), || self.free_bytes())
     }
 }
 
@@ -61,7 +66,7 @@ mod tests {
     #[test]
     fn only_a_recent_measurement_with_enough_space_is_used_again() {
         let (space, start) = (FreeSpace::default(), Instant::now());
-        let is_below = |after, free| space.is_below(100, start + after, || Ok(Some(free))).unwrap();
+        let is_below = |after, free| space.recent(100, start + after, || Ok(Some(free))).unwrap() < Some(100);
         assert!(!is_below(Duration::ZERO, 100));
         assert!(!is_below(VALID_FOR / 2, 99), "the disk is not measured again");
         assert!(is_below(VALID_FOR, 99));

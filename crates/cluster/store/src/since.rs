@@ -84,3 +84,7 @@ pub const WAITING_STARTS: u32 = 20;
 pub const GRANTS: u32 = 20;
 /// The index of jobs by namespace.
 pub const NAMESPACE_INDEX: u32 = 20;
+/// Trees of jobs, which are counted and cancelled together.
+pub const JOB_TREES: u32 = 20;
+/// The deletion of the journal of an ended job.
+pub const DELETED_JOURNALS: u32 = 20;

@@ -1,10 +1,12 @@
 //! Removal of unused blobs.
 //!
 //! A blob is stored before the entry that references it is proposed, so a new blob is unused for a moment. A sweep
-//! therefore removes only blobs that were already unused at the previous sweep and were not stored again since.
+//! therefore removes only blobs that were already unused at the previous sweep and were not stored again since. The blobs of
+//! a deleted journal need not wait for that, unless they were stored again a moment ago.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use fleet_core::{Digest, GroupId};
 use parking_lot::{Mutex, MutexGuard};
@@ -16,16 +18,36 @@ use crate::state::jobs;
 use crate::writer::Urgency;
 use crate::{Error, Store};
 
-/// Most blobs that one sweep removes.
+/// Most blobs that one commit removes.
 const SWEPT_MAX: usize = 256;
+/// How long a blob that was stored may wait for its entry: twice the time that a put and a proposal may take.
+const NEW_BLOB_KEPT: Duration = Duration::from_secs(30);
 
 /// The blobs that were unused at the last sweep and were not stored again since. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UnusedBlobs(Arc<Mutex<BTreeSet<Digest>>>);
+pub(crate) struct UnusedBlobs {
+    digests: Arc<Mutex<BTreeSet<Digest>>>,
+    /// The blobs that were stored within [`NEW_BLOB_KEPT`], oldest first.
+    recent: Arc<Mutex<VecDeque<(Instant, Digest)>>>,
+    /// The blobs of deleted journals that are still stored.
+    released: Arc<Mutex<BTreeSet<Digest>>>,
+}
 
 impl UnusedBlobs {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeSet<Digest>> {
-        self.0.lock()
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<Digest>> {
+        self.digests.lock()
+    }
+
+    /// A caller has stored `digest`, and is about to reference it.
+    pub(crate) fn note_stored(&self, digest: Digest, now: Instant) {
+        self.lock().remove(&digest);
+        let mut recent = self.recent.lock();
+        while recent.pop_front_if(|(at, _)| *at + NEW_BLOB_KEPT <= now).is_some() {}
+        recent.push_back((now, digest));
+    }
+
+    fn stored_recently(&self, now: Instant) -> BTreeSet<Digest> {
+        self.recent.lock().iter().filter(|(at, _)| now < *at + NEW_BLOB_KEPT).map(|(_, digest)| *digest).collect()
     }
 }
 
@@ -35,21 +57,55 @@ impl Store {
     pub async fn sweep_blobs(&self, group: GroupId) -> Result<usize, Error> {
         let unused_now = self.read_unused_blobs(group)?;
         let unused = self.unused_blobs().clone();
-        let old: Vec<Digest> = unused.lock().intersection(&unused_now).take(SWEPT_MAX).copied().collect();
-        let watched = unused.clone();
-        let swept = self.submit("remove blobs", Urgency::Readable, 0, move |tables| {
-            let mut removed = BTreeSet::new();
-            for digest in old {
-                if watched.lock().remove(&digest) && jobs::blob_uses(tables.state(group)?, digest)? == 0 {
-                    remove(tables, digest)?;
-                    removed.insert(digest);
+        let old: Vec<Digest> = unused.lock().intersection(&unused_now).copied().collect();
+        let mut removed = BTreeSet::new();
+        for part in old.chunks(SWEPT_MAX).map(<[Digest]>::to_vec) {
+            let watched = unused.clone();
+            let swept = self.submit("remove blobs", Urgency::Readable, 0, move |tables| {
+                let mut removed = Vec::new();
+                for digest in part {
+                    if watched.lock().remove(&digest) && jobs::blob_uses(tables.state(group)?, digest)? == 0 {
+                        remove(tables, digest)?;
+                        removed.push(digest);
+                    }
                 }
-            }
-            Ok(removed)
-        });
-        let removed = swept.await?;
+                Ok(removed)
+            });
+            removed.extend(swept.await?);
+        }
         *unused.lock() = unused_now.difference(&removed).copied().collect();
         Ok(removed.len())
+    }
+
+    /// Notes the `blobs` of a deleted journal for [`Self::remove_released_blobs`].
+    pub fn release_blobs(&self, blobs: &[Digest]) {
+        self.unused_blobs().released.lock().extend(blobs);
+    }
+
+    /// Whether released blobs wait for their removal.
+    pub fn has_released_blobs(&self) -> bool {
+        !self.unused_blobs().released.lock().is_empty()
+    }
+
+    /// Removes the released blobs that no row of `group` references. Those that were stored in the half minute before `now`
+    /// wait for a later call.
+    pub async fn remove_released_blobs(&self, group: GroupId, now: Instant) -> Result<(), Error> {
+        let released: Vec<Digest> = self.unused_blobs().released.lock().iter().copied().collect();
+        for part in released.chunks(SWEPT_MAX).map(<[Digest]>::to_vec) {
+            let unused = self.unused_blobs().clone();
+            let removal = self.submit("remove blobs", Urgency::Readable, 0, move |tables| {
+                let recent = unused.stored_recently(now);
+                for digest in part.into_iter().filter(|digest| !recent.contains(digest)) {
+                    if jobs::blob_uses(tables.state(group)?, digest)? == 0 {
+                        remove(tables, digest)?;
+                    }
+                    unused.released.lock().remove(&digest);
+                }
+                Ok(())
+            });
+            removal.await?;
+        }
+        Ok(())
     }
 
     /// Every stored blob that no row of `group` references. A node without a copy has only blobs that it can fetch again.
@@ -118,5 +174,22 @@ mod tests {
         store.apply(group, move |state| state.put(&BLOB_USES, &fresh, &BlobUse { rows: 1 })).wait().unwrap();
         assert_eq!(block_on(store.sweep_blobs(group)).unwrap(), 1, "stored again once, and still unused");
         assert_eq!([used, again, fresh].map(is_here), [true, false, true]);
+    }
+
+    #[test]
+    fn released_blob_is_removed_unless_it_is_new_or_used() {
+        let store = Store::in_memory().unwrap();
+        let group = GroupId::from_bytes([1; 16]);
+        let start = Instant::now();
+        let [used, released, other] =
+            ["used", "released", "other"].map(|text| store.put_blob(Bytes::from(text)).wait().unwrap());
+        store.apply(group, move |state| state.put(&BLOB_USES, &used, &BlobUse { rows: 1 })).wait().unwrap();
+        let are_here = || [used, released, other].map(|digest| store.has_blob(digest).unwrap());
+
+        store.release_blobs(&[used, released]);
+        block_on(store.remove_released_blobs(group, start)).unwrap();
+        assert_eq!((are_here(), store.has_released_blobs()), ([true; 3], true));
+        block_on(store.remove_released_blobs(group, Instant::now() + NEW_BLOB_KEPT)).unwrap();
+        assert_eq!((are_here(), store.has_released_blobs()), ([true, false, true], false));
     }
 }

@@ -101,6 +101,10 @@ pub enum UnplacedReason {
     Draining,
     /// Every suitable robot is full.
     Full,
+    /// It may have crashed its robots, and every suitable robot is full or runs another such job.
+    Suspect,
+    /// It may have crashed its robots, and must run alone.
+    NoIdleRobot,
     /// The job is assigned next.
     Next,
     /// A rule of its queue keeps it from starting.
@@ -183,6 +187,8 @@ impl fmt::Display for UnplacedReason {
             Self::NoSingleRobot => f.write_str("no single node has all required tags and capabilities"),
             Self::Draining => f.write_str("every suitable robot is draining"),
             Self::Full => f.write_str("every suitable robot is full"),
+            Self::Suspect => f.write_str("its robot crashed repeatedly; the jobs that it had now start one at a time"),
+            Self::NoIdleRobot => f.write_str("its robot crashed repeatedly; it waits for an idle robot to run alone"),
             Self::Next => f.write_str("about to be assigned"),
             Self::QueueRule { queue, rule } => rule.explain(queue, f),
         }

@@ -13,7 +13,7 @@ use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_store::StateReader;
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, Ending, EscalationLevel, JobState};
 use fleet_store::state::children::{self, ChildState};
-use fleet_store::state::{approvals, chains, jobs};
+use fleet_store::state::{approvals, chains, jobs, trees};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
@@ -155,8 +155,9 @@ pub(super) async fn prepare(
     held_job: HeldJob,
     child: JobId,
     request: WorkflowRequest,
+    descendants_max: u64,
 ) -> Result<PreparedChild, ErrorObject> {
-    admit(&site, held_job, "workflow not begun", |reader| check(reader, held_job.job)).await?;
+    admit(&site, held_job, "workflow not begun", |reader| check(reader, held_job.job, descendants_max)).await?;
     let child = effects.find_workflow(child, request).await?;
 
     let has_cleanup = child.is_awaited && child.spec.cleanup_ms().is_some();
@@ -213,13 +214,26 @@ async fn admit<T>(
 }
 
 /// Whether `job` may start a child job.
-fn check(reader: &StateReader, job: JobId) -> Result<Result<(), ErrorObject>, Error> {
-    if children::depth(reader, job).map_err(failed)? >= CHILD_DEPTH_MAX {
+fn check(reader: &StateReader, job: JobId, descendants_max: u64) -> Result<Result<(), ErrorObject>, Error> {
+    let depth = children::depth(reader, job).map_err(failed)?;
+    if depth >= CHILD_DEPTH_MAX {
         let detail = format!(
             "workflows are nested more than {CHILD_DEPTH_MAX} levels deep; one of them may run itself (code can continue as new instead)"
         );
         return Ok(Err(ErrorObject::standard("configuration", 400, "workflows nested too deep", detail)));
     }
+
+    // A cleanup must be able to undo the work of a tree that is full.
+    let cleans_up = jobs::cleanup(reader, job).map_err(failed)?.is_some();
+    let root = trees::root(reader, job).map_err(failed)?;
+    if !cleans_up && trees::tree(reader, root).map_err(failed)?.is_full(descendants_max, depth == 0) {
+        let detail = format!(
+            "the tree of job {root} has reached {descendants_max} unfinished child jobs; start fewer at once, raise \
+             `jobs.descendants`, or stop them with `fleetctl job cancel {root} --tree`"
+        );
+        return Ok(Err(ErrorObject::standard("runtime", 503, "too many child jobs", detail)));
+    }
+
     let site = jobs::site(reader).map_err(failed)?;
     let queued = site.counters.jobs_in(JobState::Queued);
     if queued >= QUEUE_JOBS_MAX {

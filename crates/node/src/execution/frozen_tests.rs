@@ -124,6 +124,7 @@ async fn begun(stopped: StoppedWhile) -> (Vec<bool>, Option<EndKind>) {
         own_journal: Arc::new(fleet_store::Store::in_memory().unwrap()),
         site_events: SiteEvents::default(),
         task_events: TaskEventPublisher::default(),
+        descendants_max: u64::MAX,
     };
     let (sender, control) = mpsc::channel(16);
     let committed = Mutex::new(0);

@@ -259,6 +259,7 @@ async fn run_first_inputs(held_job: HeldJob, store: Store, interpreter: Arc<dyn 
         own_journal: Arc::new(Store::in_memory().expect("the setup works")),
         site_events: SiteEvents { group: Some(group), watchers },
         task_events: TaskEventPublisher::default(),
+        descendants_max: u64::MAX,
     };
     let (sender, control) = mpsc::channel(1);
     sender.try_send(Control::Abort).expect("the setup works");

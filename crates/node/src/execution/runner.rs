@@ -67,6 +67,8 @@ pub(crate) struct ExecutionDeps {
     pub(crate) site_events: SiteEvents,
     /// Publishes task events.
     pub(crate) task_events: TaskEventPublisher,
+    /// Most unfinished jobs below one root job.
+    pub(crate) descendants_max: u64,
 }
 
 /// A job to run.

@@ -137,6 +137,7 @@ fn execution_deps(blocks: Option<Receiver<()>>) -> ExecutionDeps {
         own_journal: Arc::new(fleet_store::Store::in_memory().unwrap()),
         site_events: SiteEvents::default(),
         task_events: TaskEventPublisher::default(),
+        descendants_max: u64::MAX,
     }
 }
 

@@ -13,6 +13,7 @@ use fleet_store::record::{CommandId, Content, JobSpec, Payload};
 use fleet_store::state::jobs;
 use uuid::Uuid;
 
+use crate::decisions::journal_space::DiskSpace;
 use crate::decisions::session::LeaderTerm;
 
 /// The group of the node's site, for the actors.
@@ -60,6 +61,10 @@ pub trait Group: Send + Sync + 'static {
     /// Whether this node's disk has space for jobs from other sites.
     fn has_room(&self) -> Result<bool, Error> {
         Ok(true)
+    }
+    /// The disk of this node's store; `None` if it cannot be measured.
+    fn disk_space(&self) -> Option<DiskSpace> {
+        None
     }
     /// Reads the bytes of a content.
     fn read_content(&self, content: Content) -> BoxFuture<'static, Result<Payload, Error>>;

@@ -13,6 +13,7 @@ use tokio::sync::{broadcast, oneshot, watch};
 use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Clock, Digest, Error, ErrorKind, FleetId, GroupId, JobId, NodeId, SiteName, Timestamp};
+use fleet_node::decisions::journal_space::DiskSpace;
 use fleet_node::decisions::session::LeaderTerm;
 use fleet_node::ports::{
     EffectContext, EffectReport, Effects, Group, Interruption, KnownSites, LeaderStatus, SiteTopic, Sites,
@@ -100,6 +101,8 @@ pub(crate) struct SharedLog {
     pub(crate) stops_proposed: Arc<AtomicUsize>,
     /// Whether the disk has no space for new jobs.
     pub(crate) is_short_of_space: Arc<AtomicBool>,
+    /// The disk that journals are written to, if it has a size.
+    pub(crate) disk: Arc<Mutex<Option<DiskSpace>>>,
     /// Contents of blobs.
     pub(crate) blobs: Arc<Mutex<BTreeMap<Digest, Result<Payload, ErrorKind>>>>,
     leader_statuses: Arc<Mutex<BTreeMap<NodeId, watch::Sender<LeaderStatus>>>>,
@@ -128,6 +131,7 @@ impl SharedLog {
             reconciled_proposed: Arc::default(),
             stops_proposed: Arc::default(),
             is_short_of_space: Arc::default(),
+            disk: Arc::default(),
             blobs: Arc::default(),
             leader_statuses: Arc::default(),
         }
@@ -341,6 +345,10 @@ impl Group for NodeGroup {
         Ok(!self.log.is_short_of_space.load(Ordering::Relaxed))
     }
 
+    fn disk_space(&self) -> Option<DiskSpace> {
+        *self.log.disk.lock().unwrap()
+    }
+
     fn put_content(&self, bytes: Payload) -> BoxFuture<'static, Result<Content, Error>> {
         let blobs = Arc::clone(&self.log.blobs);
         async move {
@@ -550,6 +558,7 @@ impl Fleet {
             guards_gone: true,
             ended_jobs_kept: ENDED_JOB_RETENTION,
             ended_jobs_max: None,
+            descendants_max: u64::MAX,
             interpreter_threads: 0,
         };
         let ports = NodePorts {

@@ -88,6 +88,7 @@ async fn start(group: &Group, effects: &Arc<Counted>) -> Node {
         guards_gone: true,
         ended_jobs_kept: ENDED_JOB_RETENTION,
         ended_jobs_max: None,
+        descendants_max: u64::MAX,
         interpreter_threads: 2,
     };
     let ports = NodePorts {

@@ -6,7 +6,7 @@ use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome,
 use fleet_site_access::{Site, blocking, read_failed};
 use fleet_store::record::{Content, Ending, Job, JournalRecord};
 use fleet_store::state::listing::{Listed, listed};
-use fleet_store::state::{chains, jobs, queues};
+use fleet_store::state::{chains, deletions, jobs, queues};
 use fleet_store::{StateReader, codec};
 use futures_util::future::try_join_all;
 
@@ -100,7 +100,20 @@ fn warn_of_missing(site: &StateReader, affected: &[JobId], loss: &str) -> Result
 async fn import_job(site: &Site, backup: &Unpacked, id: JobId) -> Result<bool, Error> {
     let job = required(jobs::job(&backup.state()?, id))?;
     let has_added = import_rows(site, backup, id, &job).await?;
+    import_deletion(site, backup, id, &job).await?;
     Ok(import_resolution(site, backup, id, &job).await? || has_added)
+}
+
+/// Notes that the journal of the copy of `job` was deleted. Otherwise a retry would take the job for one that has done nothing.
+async fn import_deletion(site: &Site, backup: &Unpacked, id: JobId, job: &Job) -> Result<(), Error> {
+    if !deletions::is_deleted(&backup.state()?, id).map_err(damaged)? {
+        return Ok(());
+    }
+    let known = jobs::job(&site.reader()?, id).map_err(read_failed)?;
+    if known.is_some_and(|known| ImportedJob::is_copy(&known, job) && known.journal_length <= job.journal_length) {
+        site.propose(Action::DeleteJournal { job: id }).await?;
+    }
+    Ok(())
 }
 
 /// Gives the copy of `job` the operator's decision about it, and the link to its retry. Otherwise its work would be open again.

@@ -22,6 +22,8 @@ use crate::{MaintenanceService, Program};
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest wait for a successor. Without one, the leader restarts anyway.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest wait for the store to remove the blobs of deleted jobs. It keeps a new blob for half a minute.
+const BLOB_REMOVAL_TIMEOUT: Duration = Duration::from_secs(40);
 /// Time for the response and its audit entry, before the node that sends them stops leading.
 const RESPONSE_TIME: Duration = Duration::from_millis(250);
 
@@ -122,6 +124,16 @@ impl MaintenanceService {
 pub async fn restart_on_request(site: Site, program: Program, stop: watch::Sender<bool>) {
     program.requested().await;
     tokio::time::sleep(RESPONSE_TIME).await;
+    // Otherwise a compaction right after `job delete` would return no space.
+    let removed = async {
+        while site.store().has_released_blobs() {
+            tokio::time::sleep(RESPONSE_TIME).await;
+        }
+    };
+    if tokio::time::timeout(BLOB_REMOVAL_TIMEOUT, removed).await.is_err() {
+        tracing::warn!("the blobs of a deleted job stay until the next sweep");
+    }
+
     let (group, own) = (site.group(), site.group().node());
     let mut status = group.status();
     let voters = status.borrow().voter_sets.clone();

@@ -34,6 +34,15 @@ const NEW_FIELDS: &[NewField] = &[
         version: since::PAUSED_RECALLS,
         can: "send recalled jobs again",
     },
+    NewField {
+        is_set: |message| {
+            message.downcast_ref().is_some_and(|request: &v1::ControlJobRequest| {
+                matches!(request.action(), v1::JobAction::CancelTree | v1::JobAction::ForceCancelTree)
+            })
+        },
+        version: since::JOB_TREES,
+        can: "cancel trees of jobs",
+    },
 ];
 
 /// The newest of the fields that `message` sets.

@@ -50,6 +50,8 @@ pub fn file_of(job: JobId, path: &str, stream: &str) -> String {
 pub struct JobLogs {
     data_dir: Arc<Path>,
     kept: Arc<Mutex<Kept>>,
+    /// The files with the output of other robots.
+    kept_copies: Arc<Mutex<Kept>>,
     /// To the thread that writes live output.
     orders: mpsc::Sender<Order>,
     /// To the thread that writes copies.
@@ -84,14 +86,25 @@ impl JobLogs {
         let last = latest.duration_since(UNIX_EPOCH).unwrap_or_default() + ROUNDED;
         let last = last.as_micros().try_into().unwrap_or_default();
         let writer = Writer { data_dir: Arc::clone(&data_dir), logs: Arc::clone(&logs), last };
-        let copy_writer = CopyWriter { data_dir: Arc::clone(&data_dir), kept: copied };
+        let kept_copies = Arc::new(Mutex::new(copied));
+        let copy_writer = CopyWriter { data_dir: Arc::clone(&data_dir), kept: Arc::clone(&kept_copies) };
         let (orders, waiting) = mpsc::channel(LIVE_OUTPUT_WAITING_MAX);
         let (copies, waiting_copies) = mpsc::channel(LIVE_OUTPUT_COPIES_WAITING_MAX);
         // The threads end when the last handle is dropped.
         thread::Builder::new().name("job-logs".to_owned()).spawn(move || writer.run(waiting))?;
         thread::Builder::new().name("log-copies".to_owned()).spawn(move || copy_writer.run(waiting_copies))?;
         let writes = Arc::new(Semaphore::new(JOB_LOG_WRITES_MAX));
-        Ok(Self { data_dir, kept: logs, orders, copies, writes, processes: Arc::default() })
+        Ok(Self { data_dir, kept: logs, kept_copies, orders, copies, writes, processes: Arc::default() })
+    }
+
+    /// Deletes the output of the ended `job`, and the copies of it. May block on the disk.
+    pub fn delete(&self, job: JobId) {
+        for (directory, kept) in [(DIRECTORY, &self.kept), (COPIES, &self.kept_copies)] {
+            let entries = fs::read_dir(self.data_dir.join(directory).join(job.to_string())).into_iter().flatten();
+            let files: Vec<Arc<Path>> = entries.flatten().map(|entry| entry.path().into()).collect();
+            files.iter().for_each(|file| kept.lock().subtract(file));
+            remove(files);
+        }
     }
 
     /// Stores `output`, stdout and stderr, of the ended effect at `path` of `job`, and waits for its live output.
@@ -166,6 +179,13 @@ impl Kept {
         Ok((kept, latest))
     }
 
+    /// Takes a file out of the total.
+    fn subtract(&mut self, path: &Path) {
+        if let Some(number) = self.numbers.remove(path) {
+            self.bytes -= self.files.remove(&number).map_or(0, |(_, bytes)| bytes);
+        }
+    }
+
     /// Adds a file to the total, or changes its size. Returns the oldest files beyond the limit, for [`remove`].
     #[must_use]
     fn add(&mut self, path: &Path, bytes: u64) -> Vec<Arc<Path>> {
@@ -173,9 +193,8 @@ impl Kept {
         // Small files need whole blocks, and one for their directory.
         let bytes = bytes.next_multiple_of(BLOCK_BYTES) + BLOCK_BYTES;
         self.latest += 1;
-        if let Some(earlier) = self.numbers.insert(Arc::clone(&path), self.latest) {
-            self.bytes -= self.files.remove(&earlier).map_or(0, |(_, bytes)| bytes);
-        }
+        self.subtract(&path);
+        self.numbers.insert(Arc::clone(&path), self.latest);
         self.files.insert(self.latest, (path, bytes));
         self.bytes += bytes;
         let mut old = Vec::new();
@@ -233,6 +252,25 @@ mod tests {
         assert_eq!(read(root.path(), JOB, "/do/0/a", "stdout"), None, "the oldest is deleted");
         assert!(!root.path().join(DIRECTORY).join(JOB.to_string()).exists(), "and its directory as well");
         assert_eq!(read(root.path(), OTHER, "/do/0/a", "stderr").map(|bytes| bytes.len()), Some(30));
+    }
+
+    #[tokio::test]
+    async fn deleted_job_leaves_no_output_and_frees_its_room() {
+        let root = tempfile::tempdir().expect("a temporary directory");
+        let logs = JobLogs::open(root.path(), room_for(2)).expect("it can be made");
+        logs.keep(OTHER, "/do/0/a", b"first", b"");
+        logs.keep(JOB, "/do/0/a", b"deleted", b"");
+        let part =
+            OutputPart { position: 1, started_ms: 1, path: String::new(), stream: String::new(), text: "a".to_owned() };
+        logs.copy(JOB, fleet_core::NodeId::default(), vec![part]).await.expect("it is stored");
+        let has_folders =
+            || [DIRECTORY, COPIES].map(|directory| root.path().join(directory).join(JOB.to_string()).exists());
+        assert_eq!(has_folders(), [true, true]);
+
+        logs.delete(JOB);
+        assert_eq!(has_folders(), [false, false]);
+        logs.keep(OTHER, "/do/1/b", b"second", b"");
+        assert!(read(root.path(), OTHER, "/do/0/a", "stdout").is_some());
     }
 
     #[test]

@@ -22,7 +22,7 @@ use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
 use super::super::elsewhere::other_site_of;
-use super::super::{moving, watch};
+use super::super::{deletion, moving, watch};
 use super::FleetService;
 use super::queue_reasons::with_reasons;
 
@@ -113,6 +113,8 @@ impl FleetService {
         let action = match request.action() {
             v1::JobAction::Cancel => JobAction::Cancel,
             v1::JobAction::ForceCancel => JobAction::ForceCancel,
+            v1::JobAction::CancelTree => JobAction::CancelTree { is_forced: false },
+            v1::JobAction::ForceCancelTree => JobAction::CancelTree { is_forced: true },
             v1::JobAction::Pause => JobAction::Pause,
             v1::JobAction::Resume => JobAction::Resume,
             v1::JobAction::Unspecified => {
@@ -122,7 +124,7 @@ impl FleetService {
         let (_, id, elsewhere) = self.find(&request.job).await?;
         // A cancel is stored until there is a link. The other actions are useful only now.
         if let Some(site) = elsewhere.filter(|_| action != JobAction::Cancel) {
-            if action == JobAction::ForceCancel {
+            if matches!(action, JobAction::ForceCancel | JobAction::CancelTree { .. }) {
                 self.others.check_floor(&site, Method::FleetControlJob)?;
             }
             let there = v1::ControlJobRequest { job: id.to_string(), ..request };
@@ -135,6 +137,19 @@ impl FleetService {
             .map_err(|error| self.site.node_failed(error))?;
         let reader = self.site.reader()?;
         self.jobs.brief(&reader, &self.jobs.current_rows(&reader, id)?).await
+    }
+
+    /// Deletes the journal of an ended job, at the site that has it. Each node then deletes the job's logs and files.
+    pub(super) async fn delete_here(self, request: v1::DeleteJobRequest) -> Result<v1::Job, Error> {
+        let (_, id, elsewhere) = self.find(&request.job).await?;
+        if let Some(site) = elsewhere {
+            let there = v1::DeleteJobRequest { job: id.to_string() };
+            return self.others_for_sender().ask(&site, "DeleteJob", &there).await;
+        }
+
+        deletion::delete_journal(&self.site, id).await?;
+        let reader = self.site.reader()?;
+        self.jobs.brief(&reader, &self.jobs.rows(&reader, id)?).await
     }
 
     /// The records of a job's journal, from the site that has the job.

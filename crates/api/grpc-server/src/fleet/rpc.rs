@@ -93,6 +93,7 @@ impl Fleet for FleetService {
 
     at_leader! { FleetService::for_sender:
         control_job(ControlJobRequest) -> Job = |here, r| here.control_here(r);
+        delete_job(DeleteJobRequest) -> Job = |here, r| here.delete_here(r);
         send_to_job(SendToJobRequest) -> JobReply = |here, r| Box::pin(here.send_here(r));
         retry_job(RetryJobRequest) -> SubmitResponse = |here, r| here.retry_here(r);
         preview_retries(ChangeJobsRequest) -> ChangeJobsResponse = |here, r| here.change_jobs_here(r, Purpose::Preview);

@@ -41,7 +41,7 @@ pub(super) async fn test(calls: Calls, which: Which) -> Result<ConnectionTest, E
             Err(error.with_next_step(format!("Run `fleetctl job get {}` for details.", job.job_id)))
         }
         outcome => {
-            jobs::cancel(calls, jobs::CancelOrder { job: job.job_id, force: false }).await?;
+            jobs::cancel(calls, jobs::CancelOrder { job: job.job_id, force: false, tree: false }).await?;
             let reason = outcome.and_then(|outcome| outcome.reason);
             Err(failed(
                 reason.as_deref().unwrap_or("the server or the provider of its tokens has not responded in time"),

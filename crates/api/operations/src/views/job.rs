@@ -80,6 +80,12 @@ pub struct Job {
     /// While it waits after a recall: the site to which it was sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recalled_from: Option<String>,
+    /// The time at which its journal, logs and files were deleted. It then has no tasks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_at: Option<String>,
+    /// For a job without a parent: the number of unfinished jobs below it, if there are some.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished_descendants: Option<u64>,
     /// The title of the approval that `reason` names.
     #[serde(skip)]
     pub approval_title: Option<String>,
@@ -169,6 +175,8 @@ impl From<&v1::Job> for Job {
             continues_ms: (job.continues_ms > 0).then_some(job.continues_ms),
             cleanup_until_ms: (job.cleanup_until_ms > 0).then_some(job.cleanup_until_ms),
             recalled_from: Some(job.recalled_from.clone()).filter(|site| !site.is_empty()),
+            deleted_at: time(job.deleted_ms),
+            unfinished_descendants: Some(job.unfinished_descendants).filter(|count| *count > 0),
             approval_title: text(&job.approval_title),
         }
     }

@@ -22,7 +22,7 @@ use self::details::details;
 use self::listing::Conditions;
 use self::retry::Corrections;
 use crate::commands::follow::{Shown, follow};
-use crate::commands::{logs, outbox, selection};
+use crate::commands::{confirm_or_refuse, logs, outbox, selection};
 use crate::error::{Failure, invalid};
 use crate::session::Session;
 use crate::{history, render};
@@ -133,6 +133,18 @@ pub(crate) enum Command {
         /// Stop at once, without the cleanup of the workflow
         #[arg(long)]
         force: bool,
+        /// Also cancel all jobs below this root job, awaited or not. The root may have ended
+        #[arg(long, requires = "job")]
+        tree: bool,
+    },
+    /// Delete the journal, logs and files of an ended job; its state, input and result stay until it expires
+    Delete {
+        /// The job
+        #[command(flatten)]
+        which: Which,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
     },
     /// Recall a job that is being sent to another site; it returns paused
     Recall {
@@ -185,6 +197,7 @@ impl Command {
             Self::Get(which)
             | Self::Definition(which)
             | Self::Journal { which, .. }
+            | Self::Delete { which, .. }
             | Self::Runs(runs::Flags { which, .. })
             | Self::Send(send::Flags { which, .. })
             | Self::Watch { job: which, .. } => which,
@@ -227,7 +240,8 @@ pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), F
         Command::Runs(flags) => runs::run(session, flags).await,
         Command::Send(flags) => Box::pin(send::run(session, flags)).await,
         Command::Definition(which) => definition(session, which).await,
-        Command::Cancel { targets, force } => cancel(session, targets, force).await,
+        Command::Cancel { targets, force, tree } => cancel(session, targets, force, tree).await,
+        Command::Delete { which, yes } => delete(session, which, yes).await,
         Command::Pause(targets) => control(session, targets, jobs::PAUSE, Action::Pause).await,
         Command::Resume(targets) => control(session, targets, jobs::RESUME, Action::Resume).await,
         Command::Retry { targets, from, from_beginning, corrections } => {
@@ -260,17 +274,30 @@ async fn control(
     show_state(session, &job)
 }
 
-async fn cancel(session: &Session, targets: Targets, force: bool) -> Result<(), Failure> {
+async fn cancel(session: &Session, targets: Targets, force: bool, tree: bool) -> Result<(), Failure> {
     let site = targets.site.as_deref();
     let Some(job) = targets.one()? else {
         return targets.change(session, Change { force, ..Change::new(Action::Cancel, None) }).await;
     };
 
-    let job = session.run(jobs::CANCEL, site, jobs::CancelOrder { job, force }).await?;
+    let job = session.run(jobs::CANCEL, site, jobs::CancelOrder { job, force, tree }).await?;
+    match (job.unfinished_descendants, tree) {
+        (Some(count), true) => render::say(&format!("Jobs below it that are still being stopped: {count}.")),
+        (None, true) => render::say("No job below it is left."),
+        _ => {}
+    }
     if let Some(reason) = job.reason.as_deref().filter(|_| job.cleanup_until_ms.is_some()) {
         render::say(&render::one_line(&format!("The job cleans up ({reason}). `--force` stops it at once.")));
     }
     show_state(session, &job)
+}
+
+async fn delete(session: &Session, which: Which, yes: bool) -> Result<(), Failure> {
+    let question = format!("Delete the journal, logs and files of job {}? It can then not be continued.", which.job);
+    confirm_or_refuse(yes, &question, "deletes data", "--yes")?;
+    let job = which.run(session, jobs::DELETE).await?;
+    render::say("The store reuses the space of the journal. `fleetctl store compact` returns it to the disk.");
+    Ok(render::data(session.format, &job, || format!("Deleted the journal, logs and files of job {}.", job.id()))?)
 }
 
 fn show_state(session: &Session, job: &Job) -> Result<(), Failure> {

@@ -116,6 +116,8 @@ pub struct FileConfig {
     pub keep_days: Option<u64>,
     /// `jobs.keep-count`
     pub keep_count: Option<u64>,
+    /// `jobs.descendants`
+    pub descendants: Option<u64>,
     /// `files`, with the defaults for absent keys
     pub files: FileLimits,
     /// `backup`
@@ -185,6 +187,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     let mut jobs = top.section("jobs");
     config.keep_days = jobs.number("keep-days", KEEP_DAYS_MIN, 36_500);
     config.keep_count = jobs.number("keep-count", 1, 1_000_000_000);
+    config.descendants = jobs.number("descendants", 1, fleet_core::limits::QUEUE_JOBS_MAX);
     jobs.finish();
     config.files = read_files(top.section("files"));
     config.backup = backup::read(top.section("backup"));
@@ -474,6 +477,7 @@ mod tests {
         );
         assert_eq!(config.grace, Some(Duration::from_secs(300)));
         assert_eq!((config.keep_days, config.keep_count), (Some(KEEP_DAYS_MIN), None));
+        assert_eq!(config.descendants, Some(fleet_core::limits::DESCENDANTS_MAX_DEFAULT));
         assert_eq!(config.files, FileLimits::default());
         assert_eq!(config.actor_links, Some(true));
         assert_eq!((config.tls, config.proxy, config.no_proxy), (TlsFiles::default(), None, None));

@@ -344,6 +344,8 @@ pub struct Settings {
     pub clock_probation: Duration,
     /// Most ended jobs to keep.
     pub ended_jobs_max: Option<u64>,
+    /// Most unfinished jobs below one root job.
+    pub descendants_max: u64,
     /// Limits and retention of the files of jobs.
     pub files: FileLimits,
     /// The place and the schedule of backups.
@@ -425,11 +427,10 @@ impl Settings {
             log_level: given(&flags.log_level).or(given(&file.log_level)).unwrap_or("info").to_owned(),
             log_format: log_format.or(file.log_format).unwrap_or_default(),
             log: file.log,
-            ended_jobs_kept: file
-                .keep_days
-                .map_or(limits::ENDED_JOB_RETENTION, |days| Duration::from_secs(days * 24 * 60 * 60)),
+            ended_jobs_kept: file.keep_days.map_or(limits::ENDED_JOB_RETENTION, |days| Duration::from_hours(days * 24)),
             clock_probation: file.clock_probation.unwrap_or(fleet_replication::timekeeper::PROBATION),
             ended_jobs_max: file.keep_count,
+            descendants_max: file.descendants.unwrap_or(limits::DESCENDANTS_MAX_DEFAULT),
             files: file.files,
             backup: file.backup,
             grace: file.grace.unwrap_or(Duration::from_secs(300)),

@@ -263,6 +263,18 @@ pub enum Action {
         /// The request.
         request: Box<SentRequest>,
     },
+    /// Cancels a root job, unless it has ended, and all unfinished jobs below it.
+    CancelTree {
+        /// The root. If that has expired, any job of its tree.
+        job: JobId,
+        /// Whether cleanups are skipped.
+        is_forced: bool,
+    },
+    /// Deletes the journal of an ended job, or a limited number of its last records.
+    DeleteJournal {
+        /// The job.
+        job: JobId,
+    },
 }
 
 impl Action {
@@ -295,6 +307,8 @@ impl Action {
             Self::Patience(_) => since::PATIENCE,
             Self::State(_) => since::STATE,
             Self::Send { .. } => since::LONG_JOBS,
+            Self::CancelTree { .. } => since::JOB_TREES,
+            Self::DeleteJournal { .. } => since::DELETED_JOURNALS,
             Self::Found(_)
             | Self::Lead { .. }
             | Self::Submit(_)

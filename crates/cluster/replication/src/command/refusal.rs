@@ -350,6 +350,30 @@ pub enum Refusal {
     /// A schedule that waits for such events has no room for another start.
     #[error("a schedule for these events has too many waiting starts: {0}")]
     BacklogFull(u64),
+    /// Only a root stands for its tree.
+    #[error("job {job} is a child job; the root of its tree is job {root}")]
+    JobBelowRoot {
+        /// The job.
+        job: JobId,
+        /// The root of its tree.
+        root: JobId,
+    },
+    /// The job must end first.
+    #[error("job {job} has not ended: it is {state}")]
+    JobUnfinished {
+        /// The job.
+        job: JobId,
+        /// Its state.
+        state: JobState,
+    },
+    /// An unfinished job may still read the journal or the files of this one.
+    #[error("job {by} has not ended, and may still need the journal or the files of job {job}")]
+    JobNeeded {
+        /// The job.
+        job: JobId,
+        /// The job that needs it.
+        by: JobId,
+    },
 }
 
 /// A kind of object that a site manages by name.
@@ -458,8 +482,9 @@ impl Refusal {
             | Self::JobMovedHere(_)
             | Self::JobOfParent(_)
             | Self::JobOfQueue(_)
-            | Self::MovePassed(_)
-            | Self::MoveStale { .. } => ErrorKind::FailedPrecondition,
+            | Self::JobBelowRoot { .. } => ErrorKind::FailedPrecondition,
+            Self::JobUnfinished { .. } | Self::JobNeeded { .. } => ErrorKind::FailedPrecondition,
+            Self::MovePassed(_) | Self::MoveStale { .. } => ErrorKind::FailedPrecondition,
             Self::QueueFull(_) | Self::TooManySites(_) | Self::OutboxFull(_) => ErrorKind::ResourceExhausted,
             Self::TooManyObjects { .. } | Self::TriggerCooling { .. } => ErrorKind::ResourceExhausted,
             Self::BacklogFull(_) => ErrorKind::ResourceExhausted,
@@ -472,9 +497,8 @@ impl Refusal {
             | Self::TokenExpired(_)
             | Self::TokenUsedUp(_)
             | Self::TokenSecretWrong(_)
-            | Self::TokenOfSite { .. }
-            | Self::QueueLimited { .. }
             | Self::TokenNeeded => ErrorKind::PermissionDenied,
+            Self::TokenOfSite { .. } | Self::QueueLimited { .. } => ErrorKind::PermissionDenied,
         }
     }
 
@@ -506,6 +530,12 @@ impl Refusal {
             }
             Self::BacklogFull(_) => {
                 Some("Send the event again later. `fleetctl schedule list` shows which starts wait.")
+            }
+            Self::JobBelowRoot { .. } => {
+                Some("Name the root to cancel the whole tree, or cancel this job without `--tree`.")
+            }
+            Self::JobUnfinished { .. } | Self::JobNeeded { .. } => {
+                Some("Wait until that job has ended, or cancel it with `fleetctl job cancel`.")
             }
             Self::StateFull { .. } => Some("Delete keys with `fleetctl state delete`, or let them expire."),
             Self::OutboxFull(_) => Some("Submit again later: jobs are sent when the other sites can be reached."),

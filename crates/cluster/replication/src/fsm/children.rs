@@ -20,7 +20,7 @@ use super::scope::{Halt, Scope};
 use super::site::check_site;
 use super::submit::is_known;
 use super::transition::Transition;
-use super::{Event, approvals, drafts, schedules};
+use super::{Event, approvals, drafts, schedules, trees};
 use crate::command::{Refusal, Submission};
 
 /// Refuses records that start jobs which cannot be accepted, before any change.
@@ -70,7 +70,8 @@ fn begin(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
         definition: Some(child.definition.clone()),
     };
     drafts::accept_child(scope, submission)?;
-    adopt(scope, parent, child)
+    adopt(scope, parent, child)?;
+    trees::join(scope, parent, child.job)
 }
 
 /// Links an existing job to its parent. If it has ended or was deleted, the parent must learn that, or it would wait
@@ -160,6 +161,7 @@ pub(super) fn ended(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
     }
     match children::parent(scope.transaction, id)? {
         Some(parent) if chains::current(scope.transaction, id)? == id => {
+            trees::ended(scope, id)?;
             let child = chains::known_as(scope.transaction, id)?;
             report_end(scope, parent.job, child)
         }

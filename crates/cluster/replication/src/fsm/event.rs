@@ -1,7 +1,7 @@
 //! Changes made by commands, for the scheduler and other watchers. They are not stored: a watcher that missed some
 //! reads the state.
 
-use fleet_core::{GroupId, JobId, NodeId};
+use fleet_core::{Digest, GroupId, JobId, NodeId};
 use fleet_store::record::{Assignment, JobState, StopCause};
 use serde::{Deserialize, Serialize};
 
@@ -110,4 +110,13 @@ pub enum Event {
     StateReplaced,
     /// A job that the robot of this node holds has a new request.
     RequestStored(NodeId),
+    /// An operator has deleted records of an ended job.
+    JournalDeleted {
+        /// The job.
+        job: JobId,
+        /// The blobs of these records. Other rows may still use them.
+        blobs: Vec<Digest>,
+    },
+    /// A cancelled tree has further jobs, which commands that fire timers must stop.
+    TreeCancelled,
 }

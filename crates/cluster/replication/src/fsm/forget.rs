@@ -4,20 +4,20 @@
 //! end, and then the approvals of the job.
 
 use fleet_core::limits::{PURGED_JOBS_PER_ENTRY_MAX, PURGED_ROWS_PER_ENTRY_MAX};
-use fleet_core::{JobId, Timestamp};
+use fleet_core::{Digest, JobId, Timestamp};
 use fleet_store::record::Job;
 use fleet_store::state::index::state_key;
 use fleet_store::state::retention::Expiry;
 use fleet_store::state::tables::{
-    INBOX, JOB_INPUTS, JOB_SPECS, JOBS, JOBS_BY_STATE, JOURNAL, LOSSES, MOVES, ORIGINS, PARENTS, REDEMPTIONS, REPORTS,
-    TOKENS,
+    DELETED_JOURNALS, INBOX, JOB_INPUTS, JOB_SPECS, JOBS, JOBS_BY_STATE, JOURNAL, LOSSES, MOVES, ORIGINS, PARENTS,
+    REDEMPTIONS, REPORTS, TOKENS,
 };
 use fleet_store::state::{jobs, members, moves};
 use fleet_store::{Error, StateRead};
 
 use super::namespace_index;
 use super::scope::{Halt, Scope};
-use super::{approvals, batches, chains, continuation, definitions, drafts, mirrors, runs, terms};
+use super::{approvals, batches, chains, continuation, definitions, drafts, mirrors, runs, terms, trees};
 use crate::command::{Outcome, Refusal};
 
 /// Deletes data that ended before `before`, within the limits of one entry.
@@ -91,25 +91,38 @@ fn forget_mirrors(scope: &mut Scope<'_, '_>, before: Timestamp, rows_left: &mut 
 fn forget_job(scope: &mut Scope<'_, '_>, id: JobId, rows_left: &mut usize) -> Result<bool, Halt> {
     let mut job = jobs::job(scope.transaction, id)?.ok_or(Refusal::JobUnknown(id))?;
     let take = (job.journal_length as usize).min(*rows_left);
-    let from = job.journal_length - u32::try_from(take).unwrap_or(u32::MAX);
-    for position in from..job.journal_length {
-        if let Some(record) = scope.transaction.take(&JOURNAL, &(id, position))? {
-            job.journal_bytes = job.journal_bytes.saturating_sub(record.event.length());
-            scope.site.counters.journaled -= 1;
-            scope.release_blob(&record.event)?;
-        }
-    }
+    shorten_journal(scope, id, &mut job, take)?;
     *rows_left -= take;
     *rows_left -= approvals::forget(scope, id, *rows_left)?;
     *rows_left -= chains::forget(scope, id, *rows_left)?;
-    job.journal_length = from;
-    if from > 0 || *rows_left == 0 {
+    if job.journal_length > 0 || *rows_left == 0 {
         scope.transaction.put(&JOBS, &id, &job)?;
         return Ok(false);
     }
     let attempts = remove_rows(scope, id, &job)?;
     *rows_left = rows_left.saturating_sub(1 + job.inbox_length as usize + attempts);
     Ok(true)
+}
+
+/// Deletes at most `records_max` records from the end of the journal of an ended job. Returns their blobs. The caller saves `job`.
+pub(super) fn shorten_journal(
+    scope: &mut Scope<'_, '_>,
+    id: JobId,
+    job: &mut Job,
+    records_max: usize,
+) -> Result<Vec<Digest>, Error> {
+    let from = job.journal_length.saturating_sub(u32::try_from(records_max).unwrap_or(u32::MAX));
+    let mut blobs = Vec::new();
+    for position in from..job.journal_length {
+        if let Some(record) = scope.transaction.take(&JOURNAL, &(id, position))? {
+            job.journal_bytes = job.journal_bytes.saturating_sub(record.event.length());
+            scope.site.counters.journaled -= 1;
+            scope.release_blob(&record.event)?;
+            blobs.extend(record.event.blob());
+        }
+    }
+    job.journal_length = from;
+    Ok(blobs)
 }
 
 /// Deletes all rows of a job without journal and approvals. Returns the number of its failed attempts.
@@ -131,6 +144,8 @@ fn remove_rows(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<usize,
         scope.transaction.remove(&LOSSES, &id)?;
     }
     scope.transaction.remove(&PARENTS, &id)?;
+    scope.transaction.remove(&DELETED_JOURNALS, &id)?;
+    trees::forget(scope, id)?;
     scope.transaction.remove(&JOBS_BY_STATE, &state_key(job))?;
     scope.transaction.remove(&JOBS, &id)?;
     scope.site.counters.jobs[usize::from(job.state.number())] -= 1;

@@ -2,7 +2,8 @@
 //!
 //! A process that opens another session has outlived the loss, so the job has not ended it. A job that has made progress
 //! since its last loss is not stuck at a deadly step. Only the remaining losses can make it a dead letter. All losses in a row
-//! get growing pauses, so that an overloaded site can recover.
+//! get growing pauses, so that an overloaded site can recover. The scheduler separates the jobs that were lost together, and a
+//! job runs alone before the loss that would end it (`node/decisions/suspects`).
 
 use std::time::Duration;
 
@@ -28,8 +29,7 @@ pub(super) fn count(scope: &mut Scope<'_, '_>, transition: &Transition, session:
     let job = &transition.job;
     let open_effects = u32::try_from(job.in_flight.len()).unwrap_or(u32::MAX);
     let known = scope.transaction.get(&LOSSES, &transition.id)?;
-    let is_stuck = |known: &Losses| job.journal_length.saturating_sub(open_effects) <= known.journal_length;
-    let earlier = known.filter(is_stuck).unwrap_or_default();
+    let earlier = known.filter(|known| known.are_current(job)).unwrap_or_default();
 
     let mut ended = Vec::new();
     for lost in earlier.ended.into_iter().chain([session]) {

@@ -15,7 +15,7 @@ use fleet_store::record::{
 };
 use fleet_store::since;
 use fleet_store::state::tables::{CHILDREN, FAILED_ATTEMPTS, TERMS_USES};
-use fleet_store::state::{attempts, chains, children, jobs, queues};
+use fleet_store::state::{attempts, chains, children, deletions, jobs, queues};
 use fleet_store::{Error, StateRead};
 
 use super::holder::obey;
@@ -206,7 +206,8 @@ fn has_unfinished_work(scope: &Scope<'_, '_>, id: JobId) -> Result<bool, Error> 
     let first = jobs::journal(scope.transaction, id, 0, 4)?;
     // Its start, and the end of that call.
     let records = first.iter().filter(|record| !matches!(record.mark, JournalMark::EffectStarted(_))).count();
-    Ok(records > 2 || may_have_happened(&error) || has_failed_after_cancellation(&job))
+    let is_unknown = deletions::is_deleted(scope.transaction, id)?;
+    Ok(records > 2 || is_unknown || may_have_happened(&error) || has_failed_after_cancellation(&job))
 }
 
 /// Why the job `id` gets no attempt from the record `from`, if an operator has resolved or retried a job that it would repeat.

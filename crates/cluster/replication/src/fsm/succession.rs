@@ -15,7 +15,7 @@ use super::namespace_index;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{chains, cleanup, retries, submit, terms};
+use super::{chains, cleanup, retries, submit, terms, trees};
 use crate::command::{Submission, Succession};
 
 /// The successor's id derives from this path, which no task has.
@@ -91,6 +91,7 @@ fn create(scope: &mut Scope<'_, '_>, ending: &Transition, id: JobId, input: &Con
     if let Some(parent) = children::parent(scope.transaction, ending.id)? {
         scope.transaction.put(&PARENTS, &id, &parent)?;
     }
+    trees::pass_on(scope, ending.id, id)?;
     chains::inherit_state(scope, ending.id, id)?;
     Ok(Transition::create(id, job))
 }

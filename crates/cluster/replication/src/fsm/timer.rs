@@ -1,5 +1,5 @@
 //! Timers of parked jobs, and of queued jobs that start later. The same command also queues remaining listeners of an
-//! event, stops children whose parents have ended, enforces the time limits of jobs and approvals, creates the jobs of waiting
+//! event, stops children whose parents have ended or whose tree is cancelled, enforces the time limits of jobs and approvals, creates the jobs of waiting
 //! starts, and forgets files of deleted triggers.
 
 use fleet_core::limits::TIMERS_PER_ENTRY_MAX;
@@ -8,7 +8,7 @@ use fleet_store::state::tables::TIMERS;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{approvals, children, cleanup, events, release, schedules, terms, triggers};
+use super::{approvals, children, cleanup, events, release, schedules, terms, trees, triggers};
 use crate::command::Outcome;
 
 /// Queues the jobs whose timers are due at the time of the command, earliest first, up to a limit.
@@ -32,11 +32,20 @@ pub(super) fn fire(scope: &mut Scope<'_, '_>) -> Result<Outcome, Halt> {
     }
     let (woken, has_more) = events::wake_more(scope)?;
     let (stopped, has_left) = children::stop_left_alone(scope)?;
+    let has_trees = trees::cancel_more(scope)?;
     let (limited, has_limited) = terms::enforce_time_limits(scope)?;
     let (overdue, has_overdue) = cleanup::limit::enforce(scope)?;
     let (expired, has_expired) = approvals::fire(scope)?;
     let has_files = triggers::forget_files(scope)?;
     let (started, has_starts) = schedules::backlog::fire(scope)?;
-    let more = more || has_starts || has_more || has_left || has_limited || has_overdue || has_expired || has_files;
+    let more = more
+        || has_starts
+        || has_more
+        || has_left
+        || has_limited
+        || has_overdue
+        || has_expired
+        || has_files
+        || has_trees;
     Ok(Outcome::Fired { jobs: jobs + woken + stopped + limited + overdue + expired + started, more })
 }

@@ -266,6 +266,8 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
     for (name, action) in actions {
         let since = match action {
             _ if name.starts_with("time-") => since::TIME,
+            Action::CancelTree { .. } => since::JOB_TREES,
+            Action::DeleteJournal { .. } => since::DELETED_JOURNALS,
             _ if name.starts_with("teams-") => since::TEAMS,
             Action::Trigger(_) if name == "advance" => since::TEAMS,
             Action::Continue { .. }

@@ -459,12 +459,31 @@ pub(crate) fn check_consistency(reader: &impl StateRead) {
     check_listeners(reader, &rows);
     let mirrors = check_moves(reader, &rows);
     check_queues(reader, &rows);
+    check_trees(reader, &rows);
     check_approval_indexes(reader);
     assert_eq!(uses, (rows.len() + mirrors.len()) as u64 + check_managed(reader));
     let page = listing::list(reader, &listing::Filter::default(), None, all).unwrap();
     assert!(page.jobs.is_sorted_by(|(_, first, _), (_, second, _)| first.number() > second.number()));
     assert_eq!(page.jobs.len(), rows.len() + mirrors.len());
     check_namespace_index(reader, &page);
+}
+
+/// Each tree lists and counts exactly its unfinished members.
+fn check_trees(reader: &impl StateRead, rows: &[(JobId, Job)]) {
+    use fleet_store::state::tables::{TREES, UNFINISHED_MEMBERS};
+    let mut places = Vec::new();
+    let mut counts: BTreeMap<JobId, u64> = BTreeMap::new();
+    for (id, _) in rows.iter().filter(|(_, job)| !job.state.is_ended()) {
+        let Some(member) = fleet_store::state::trees::member(reader, *id).unwrap() else { continue };
+        places.push(((member.root(), member.place), *id));
+        *counts.entry(member.root()).or_default() += 1;
+    }
+    places.sort_unstable();
+    assert_eq!(reader.scan(&UNFINISHED_MEMBERS, &(), None, usize::MAX).unwrap(), places);
+
+    let trees = reader.scan(&TREES, &(), None, usize::MAX).unwrap();
+    let counted = trees.iter().filter(|(_, tree)| tree.0.unfinished > 0 || !tree.0.is_cancelled);
+    assert_eq!(counted.map(|(root, tree)| (*root, tree.0.unfinished)).collect::<BTreeMap<_, _>>(), counts);
 }
 
 /// The index by namespace has exactly the jobs in `page` that were created since it began.

@@ -3,6 +3,8 @@
 use fleet_core::SessionId;
 use serde::{Deserialize, Serialize};
 
+use super::job::Job;
+
 /// The row of a job that has lost a robot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Losses {
@@ -12,4 +14,12 @@ pub struct Losses {
     pub count: u32,
     /// The lost sessions whose process was not heard of again. The job may have ended these processes.
     pub ended: Vec<SessionId>,
+}
+
+impl Losses {
+    /// Whether `job` has made no progress since the last of them. The start of an effect is no progress.
+    pub fn are_current(&self, job: &Job) -> bool {
+        let open_effects = u32::try_from(job.in_flight.len()).unwrap_or(u32::MAX);
+        job.journal_length.saturating_sub(open_effects) <= self.journal_length
+    }
 }

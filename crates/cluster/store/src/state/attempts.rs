@@ -7,7 +7,7 @@ use fleet_journal::code_path::{StepPath, task_of_turn, with_name};
 use fleet_journal::event::{Event, Outcome, has_requests, is_retried};
 
 use super::children::RECORDS_PER_READ;
-use super::{chains, children, jobs, queues};
+use super::{chains, children, deletions, jobs, queues};
 use crate::record::{Content, JobState, JournalMark, JournalRecord};
 use crate::{Error, StateRead};
 
@@ -105,6 +105,10 @@ fn was_started_anew(state: &impl StateRead, job: JobId) -> Result<bool, Error> {
 
 fn has_begun_to_repeat(state: &impl StateRead, parent: JobId, child: JobId) -> Result<bool, Error> {
     let Some(row) = jobs::job(state, parent)?.filter(|row| row.attempt > 1) else { return Ok(false) };
+    // Without the journal, any further attempt may have repeated the child job.
+    if deletions::is_deleted(state, parent)? {
+        return Ok(!queues::failed_attempts(state, parent)?.is_empty());
+    }
     let has_robot = matches!(row.state, JobState::Assigned | JobState::Running);
 
     let mut child_end = None;

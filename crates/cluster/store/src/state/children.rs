@@ -6,7 +6,7 @@ use fleet_core::JobId;
 use fleet_journal::event::Event;
 
 use super::tables::{CHILDREN, PARENTS};
-use super::{chains, jobs, queues};
+use super::{chains, deletions, jobs, queues};
 use crate::record::{Content, JobSpec, JobState, JournalMark, Parent, ResolutionKind};
 use crate::{Error, StateRead};
 
@@ -140,7 +140,8 @@ pub fn working_for(state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Err
     Ok(found)
 }
 
-/// Whether a saga of `job` may have requested a compensation. A record that is stored as a blob may have such a request.
+/// Whether a saga of `job` may have requested a compensation. A record that is stored as a blob may have such a request,
+/// and so may a deleted journal.
 ///
 /// # Errors
 /// If the state cannot be read.
@@ -156,7 +157,7 @@ pub fn may_have_compensated(state: &impl StateRead, job: JobId) -> Result<bool, 
             return Ok(true);
         }
     }
-    Ok(false)
+    deletions::is_deleted(state, job)
 }
 
 /// One of the jobs of [`unfinished_below`] that an operator has resolved or retried, and its retry if it has one.

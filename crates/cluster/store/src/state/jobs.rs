@@ -4,9 +4,9 @@ use fleet_core::{Digest, JobId};
 
 use super::tables::{
     BLOB_USES, CLEANUPS, DEFINITION_USES, DEFINITIONS, DRAFTS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS,
-    JOURNAL, SITE,
+    JOURNAL, LOSSES, SITE,
 };
-use crate::record::{Cleanup, Content, Draft, Ending, Job, JobSpec, JournalRecord, Site};
+use crate::record::{Cleanup, Content, Draft, Ending, Job, JobSpec, JournalRecord, Losses, Site};
 use crate::{Error, StateRead};
 
 /// The row about the site, with its counters. Empty before the first command.
@@ -99,4 +99,9 @@ pub fn next_attempt_from(state: &impl StateRead, job: JobId, row: &Job) -> Resul
 /// The draft of the journal of `job`, which does not exist yet.
 pub fn draft(state: &impl StateRead, job: JobId) -> Result<Option<Draft>, Error> {
     state.get(&DRAFTS, &job)
+}
+
+/// The robots that `job` has lost in a row.
+pub fn losses(state: &impl StateRead, job: JobId) -> Result<Option<Losses>, Error> {
+    state.get(&LOSSES, &job)
 }

@@ -7,7 +7,7 @@ use fleet_core::{JobId, Timestamp};
 use super::index::rank_of_priority;
 use super::tables::{
     APPROVAL_TIMES, BACKLOG_TIMES, CLEANUP_TIMES, DISCARDED_STARTS, JOBS_BY_STATE, LEFT_ALONE, LEFT_FILES, TIME_LIMITS,
-    TIMERS, WAKING,
+    TIMERS, TREE_CANCELLATIONS, WAKING,
 };
 use crate::record::{Job, JobState};
 use crate::{Error, StateKey, StateRead, StateTable};
@@ -86,10 +86,11 @@ pub(super) fn first_due<K: StateKey>(
 }
 
 /// The time of the next timer, time limit or step of an approval. Zero if commands that fire timers have other work: an
-/// event has more listeners to queue, children must end with their parent, or files must be forgotten.
+/// event has more listeners to queue, children must end with their parent or tree, or files must be forgotten.
 pub fn next_timer(state: &impl StateRead) -> Result<Option<Timestamp>, Error> {
     if !state.scan(&WAKING, &(), None, 1)?.is_empty()
         || !state.scan(&LEFT_ALONE, &(), None, 1)?.is_empty()
+        || !state.scan(&TREE_CANCELLATIONS, &(), None, 1)?.is_empty()
         || !state.scan(&LEFT_FILES, &(), None, 1)?.is_empty()
         || !state.scan(&DISCARDED_STARTS, &(), None, 1)?.is_empty()
     {

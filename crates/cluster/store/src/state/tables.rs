@@ -17,6 +17,7 @@ use crate::record::queue::NoRetryStatuses;
 use crate::record::run::RunMark;
 use crate::record::schedule::DroppedTimes;
 use crate::record::state_value::{StateReceipt, StateTotals, StateUsage, StateValue};
+use crate::record::tree::{Tree, TreeCancellation, TreeMember};
 use crate::record::trigger::FileStart;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Cleanup, Content,
@@ -109,6 +110,16 @@ pub const PARENTS: StateTable<JobId, Parent> = StateTable::new(50, "parents");
 pub const CHILDREN: StateTable<(JobId, u8, JobId), ()> = StateTable::new(51, "children");
 /// Ended parents whose awaited children must still be stopped.
 pub const LEFT_ALONE: StateTable<JobId, ()> = StateTable::new(52, "left_alone");
+/// The trees with unfinished jobs below their root, and cancelled ones whose root may still start some.
+pub const TREES: StateTable<JobId, Numbered<Tree>> = StateTable::new(53, "trees");
+/// The tree of each child job.
+pub const TREE_MEMBERS: StateTable<JobId, Numbered<TreeMember>> = StateTable::new(54, "tree_members");
+/// The unfinished jobs below each root, by (root, place).
+pub const UNFINISHED_MEMBERS: StateTable<(JobId, u64), JobId> = StateTable::new(55, "unfinished_members");
+/// The trees whose jobs must still be cancelled.
+pub const TREE_CANCELLATIONS: StateTable<JobId, Numbered<TreeCancellation>> = StateTable::new(56, "tree_cancellations");
+/// The ended jobs whose journal, logs and files were deleted, with the time of that.
+pub const DELETED_JOURNALS: StateTable<JobId, Timestamp> = StateTable::new(57, "deleted_journals");
 /// Queues, by name.
 pub const QUEUES: StateTable<String, Queue> = StateTable::new(60, "queues");
 /// Numbers of jobs of each queue except the default one.
@@ -550,6 +561,18 @@ impl Record for Listening {
 
 impl Record for Parent {
     const NAME: &'static str = "parent of a job";
+}
+
+impl Record for Numbered<Tree> {
+    const NAME: &'static str = "tree of jobs";
+}
+
+impl Record for Numbered<TreeMember> {
+    const NAME: &'static str = "member of a tree";
+}
+
+impl Record for Numbered<TreeCancellation> {
+    const NAME: &'static str = "cancellation of a tree";
 }
 
 impl Record for Audience {

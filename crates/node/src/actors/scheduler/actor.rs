@@ -61,6 +61,7 @@ pub(crate) enum SchedulerMessage {
     Reserve(Vec<JobId>, RpcReplyPort<Option<JobId>>),
     EndReservation(JobId),
     Explain(JobId, RpcReplyPort<Option<String>>),
+    IsDraining(NodeId, oneshot::Sender<bool>),
     Observe(RpcReplyPort<SchedulerObservation>),
 }
 
@@ -204,6 +205,9 @@ impl SchedulerState {
             SchedulerMessage::Submit { submission, reply } => self.propose_submission(myself, submission, reply),
             SchedulerMessage::Explain(job, reply) => {
                 let _ = reply.send(self.explain(job)?);
+            }
+            SchedulerMessage::IsDraining(node, reply) => {
+                let _ = reply.send(self.connections.get(node).is_some_and(|connection| connection.report.is_draining));
             }
             SchedulerMessage::Reserve(candidates, reply) => self.reserve(&candidates, reply)?,
             SchedulerMessage::EndReservation(job) => self.end_reservation(job)?,
@@ -560,13 +564,16 @@ impl SchedulerState {
         });
     }
 
-    /// Why a queued job is waiting, or since when the robot that keeps a job has been disconnected.
+    /// Why a job is waiting for a robot or for disk space, or since when the robot that keeps a job has been disconnected.
     /// `None` in other cases, or if this node does not lead.
     fn explain(&self, job: JobId) -> Result<Option<String>, Error> {
         let Some(leader_state) = &self.leader_state else { return Ok(None) };
         let clock = &self.arguments.clock;
         if let Some((elapsed, rest)) = leader_state.sessions.absence(clock.boot_now(), job) {
             return self.explain_absence(job, elapsed, clock.now().saturating_add(rest)).map(Some);
+        }
+        if let Some(disk) = self.arguments.group.disk_space().filter(|disk| disk.stops_jobs()) {
+            return Ok(Some(disk.waiting_reason()));
         }
         let reader = self.arguments.group.reader()?;
         let reason = leader_state.waiting_reason(&reader, job, &self.connections, clock.now())?;

@@ -26,6 +26,7 @@ use crate::decisions::queue::Queue;
 use crate::decisions::quotas::Quotas;
 use crate::decisions::retention::Retention;
 use crate::decisions::session::{Claim, Finishing, HeldJob, LeaderCommand, LeaderSessions, LeaderTerm, ReleaseCause};
+use crate::decisions::suspects::Suspects;
 
 /// Queued jobs read from the store at once.
 const LOAD_PAGE: usize = 1_000;
@@ -37,6 +38,8 @@ pub struct LeaderState {
     /// The robots' sessions.
     pub sessions: LeaderSessions,
     queue: Queue,
+    /// The jobs that may have crashed their robots. They are not in `queue`.
+    suspects: Suspects,
     /// The rules of queues about starts, and the jobs that count for them.
     quotas: Quotas,
     workers: Workers,
@@ -93,6 +96,7 @@ impl LeaderState {
         let mut leader_state = Self {
             sessions: LeaderSessions::new(term, timing, claims).with_patience(patience),
             queue: Queue::default(),
+            suspects: Suspects::default(),
             quotas: Quotas::default(),
             workers: Workers::default(),
             keyless: Keyless::default(),
@@ -115,6 +119,7 @@ impl LeaderState {
             patience,
             end_longer_leases_after: BootInstant::default(),
         };
+        leader_state.read_suspects(reader, &held)?;
         leader_state.read_site(reader)?;
         leader_state.read_queues(reader)?;
         leader_state.read_policies(reader)?;
@@ -152,6 +157,7 @@ impl LeaderState {
         // Everything else is read again, as at the start of a leadership.
         self.workers.is_complete = false;
         self.queue = Queue::default();
+        self.read_suspects(reader, &held)?;
         self.load_from = Some(None);
         self.timer_next = None;
         self.read_site(reader)?;
@@ -244,6 +250,11 @@ impl LeaderState {
                     self.proposing.remove(job);
                     self.queue.remove(*job);
                 }
+                if assignment.is_none() {
+                    self.suspects.remove(*job);
+                } else if was_queued && *attempt > 1 {
+                    self.follow_suspect(reader, *job)?;
+                }
                 if *to == JobState::Queued {
                     self.enqueue(reader, *job)?;
                 }
@@ -284,8 +295,14 @@ impl LeaderState {
                 self.timer_next = None;
             }
             // Records may open an approval that expires, without a change of the job's state. Files of a deleted
-            // trigger must be forgotten.
-            Event::JournalAppended { .. } | Event::TriggersChanged => self.timer_next = None,
+            // trigger must be forgotten, and the rest of a tree must be cancelled.
+            Event::TriggersChanged | Event::TreeCancelled => self.timer_next = None,
+            Event::JournalAppended { job, .. } => {
+                self.timer_next = None;
+                if self.suspects.is_running(*job) {
+                    self.follow_suspect(reader, *job)?;
+                }
+            }
             _ => {}
         }
 
@@ -352,6 +369,7 @@ impl LeaderState {
                 self.to_check.insert(*job);
                 if self.sessions.claim(*job).is_none() {
                     self.quotas.end(*job);
+                    self.suspects.remove(*job);
                 }
             } else if self.sessions.claim(*job).is_some() {
                 self.proposing.remove(job);

@@ -5,30 +5,36 @@
 //! next one.
 //!
 //! Invariant: no job blocks the others of its robot. If records or an assignment can never be committed or loaded,
-//! their job fails under the same fence and the stream continues.
+//! their job fails under the same fence and the stream continues. So does a job whose journal would fill the disk.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId, SessionId};
 use fleet_replication::command::{Action, Next, Outcome, Records, Refusal};
+use fleet_store::record::journal::standard_error;
 use fleet_store::record::{Content, JournalMark, Payload};
+use fleet_store::state::jobs;
 use fleet_workflow::machine::event::ErrorObject;
 
 use super::actor::SchedulerMessage;
 use super::assignment::AssignmentLoader;
 use super::robot_connections::WorkOrder;
 use crate::actors::tasks::Slot;
+use crate::decisions::journal_space::Admission;
 use crate::decisions::session::HeldJob;
 use crate::ports::Group;
 use crate::robot_stream::{Duplex, WorkCommand, WorkReport};
 
 /// Most pending proposals of one robot; further records wait in the stream.
 const PROPOSALS_MAX: usize = 4_096;
+/// How often records that wait for disk space are checked again.
+const SPACE_CHECK_EVERY: Duration = Duration::from_millis(250);
 
 /// The response to a proposal, if any.
 type Proposed = BoxFuture<'static, Result<Option<WorkCommand>, Error>>;
@@ -65,7 +71,7 @@ pub(super) async fn serve(
                     return tracing::warn!(%node, "a robot sent a work message with another node's id");
                 }
                 if let Some((session, records)) = forward(scheduler, report) {
-                    proposals.push(Box::pin(propose(Arc::clone(group), session, records)));
+                    proposals.push(Box::pin(propose(Arc::clone(group), scheduler.clone(), session, records)));
                 }
                 continue;
             },
@@ -135,10 +141,12 @@ fn forward(scheduler: &Slot<SchedulerMessage>, message: WorkReport) -> Option<(S
 /// Commits records and returns the response.
 async fn propose(
     group: Arc<dyn Group>,
+    scheduler: Slot<SchedulerMessage>,
     session: SessionId,
     mut records: Box<Records>,
 ) -> Result<Option<WorkCommand>, Error> {
     let held_job = HeldJob { job: records.job, fence: records.fence };
+    make_fit(&*group, &scheduler, session.node, &mut records).await?;
     let (from, leaves) = (records.from, records.next != Next::Continue);
     let proposed = match store_blobs(&group, &mut records).await {
         Ok(()) => group.propose(Action::Record(records)).await,
@@ -149,6 +157,43 @@ async fn propose(
         Err(error) if is_permanent(&error) => fail(&group, session, held_job, from, &error).await.map(Some),
         Err(error) => Err(error),
     }
+}
+
+/// Waits until the disk has space for the `records` of the robot of `node`, or changes them so that their job fails.
+async fn make_fit(
+    group: &dyn Group,
+    scheduler: &Slot<SchedulerMessage>,
+    node: NodeId,
+    records: &mut Records,
+) -> Result<(), Error> {
+    let failed =
+        |source: fleet_store::Error| Error::new(source.kind(), "check the size of a journal").with_source(source);
+    while let Some(disk) = group.disk_space() {
+        let Some(job) = jobs::job(&group.reader()?, records.job).map_err(failed)? else { break };
+        match disk.admit(&job, records) {
+            Admission::Commit => break,
+            // Such a robot starts no further step, and its stop may be the one that frees space.
+            Admission::Wait if is_draining(scheduler, node).await => break,
+            Admission::Wait => tokio::time::sleep(SPACE_CHECK_EVERY).await,
+            Admission::Fail { journal_bytes, keeps_records } => {
+                tracing::warn!(job = %records.job, journal_bytes, "a job failed because its journal would fill the disk");
+                let error = standard_error("Journal too large", disk.failure(journal_bytes)).map_err(failed)?;
+                records.next = Next::Fail { error };
+                if !keeps_records {
+                    records.records.clear();
+                }
+                break;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Whether the robot of `node` reports that it stops.
+async fn is_draining(scheduler: &Slot<SchedulerMessage>, node: NodeId) -> bool {
+    let (reply, answer) = oneshot::channel();
+    scheduler.tell(SchedulerMessage::IsDraining(node, reply));
+    answer.await.unwrap_or(false)
 }
 
 /// The response for an outcome.

@@ -135,7 +135,14 @@ impl Execution<'_> {
             EffectRequest::Workflow(request) => {
                 let site = self.deps.site_events.clone();
                 let effects = Arc::clone(&self.deps.effects);
-                let child = children::prepare(site, effects, self.held_job, context.child_job(), request);
+                let child = children::prepare(
+                    site,
+                    effects,
+                    self.held_job,
+                    context.child_job(),
+                    request,
+                    self.deps.descendants_max,
+                );
                 return Box::pin(prepared(context.cancelled, async move { child.await.map(EffectFollowUp::of_child) }));
             }
             EffectRequest::Approval(question) => {

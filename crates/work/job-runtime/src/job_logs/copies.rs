@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId, NodeId};
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use super::live::{EXTENSION, append, read_end};
@@ -45,26 +46,27 @@ impl JobLogs {
 pub(super) struct CopyWriter {
     pub(super) data_dir: Arc<Path>,
     /// The files in [`COPIES`].
-    pub(super) kept: Kept,
+    pub(super) kept: Arc<Mutex<Kept>>,
 }
 
 impl CopyWriter {
     /// Writes until all senders of `orders` are dropped.
-    pub(super) fn run(mut self, mut orders: mpsc::Receiver<CopyOrder>) {
+    pub(super) fn run(self, mut orders: mpsc::Receiver<CopyOrder>) {
         while let Some(CopyOrder { job, node, parts, stored }) = orders.blocking_recv() {
             // An error means that the robot no longer waits.
             let _gone = stored.send(self.write(job, node, parts));
         }
     }
 
-    fn write(&mut self, job: JobId, node: NodeId, mut parts: Vec<OutputPart>) -> io::Result<()> {
+    fn write(&self, job: JobId, node: NodeId, mut parts: Vec<OutputPart>) -> io::Result<()> {
         let file = self.data_dir.join(COPIES).join(job.to_string()).join(format!("{node}{EXTENSION}"));
         // The robot repeats parts if it did not receive the response.
         let known = read_end(&file, |_| true).unwrap_or_default().last().map_or(0, |last| last.position);
         parts.retain(|part| part.position > known);
         if !parts.is_empty() {
             let bytes = append(&file, &parts)?;
-            remove(self.kept.add(&file, bytes));
+            let old = self.kept.lock().add(&file, bytes);
+            remove(old);
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::record::{Ending, JobState, Resolution};
-use fleet_store::state::{chains, jobs as state, schedules};
+use fleet_store::state::{chains, deletions, jobs as state, schedules};
 use fleet_workflow::dsl::run::LATEST;
 use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::EffectPath;
@@ -246,6 +246,9 @@ impl FleetService {
     /// Reads the journal and the program of the ended job with `rows`.
     async fn replay_of(&self, rows: &Rows) -> Result<Result<Replay, Unreadable>, Error> {
         let reader = self.site.reader()?;
+        if deletions::is_deleted(&reader, rows.id).map_err(read_failed)? {
+            return Ok(Err(Unreadable("its journal was deleted".to_owned())));
+        }
         let journal = self.jobs.contents().journal(&reader, rows.id, CONTINUED_JOURNAL_BYTES_MAX).await?;
         drop(reader);
         let Some((nodes, mut events)) = journal else {

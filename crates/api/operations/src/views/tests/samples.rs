@@ -45,6 +45,8 @@ pub(super) fn job() -> v1::Job {
         continues_ms: 8_000,
         cleanup_until_ms: 0,
         recalled_from: String::new(),
+        deleted_ms: 0,
+        unfinished_descendants: 0,
         approval_title: text("Pay?"),
         tasks_pending: false,
         scheduled_ms: 0,

@@ -35,6 +35,21 @@ const FORCE_CANCEL: Action = Action {
     prepare: |input| drop(input.insert("force".to_owned(), Value::Bool(true))),
     ..Action::new("job_force_cancel", &jobs::CANCEL, ["Stop now", "Stop the cleanup", "The job is being stopped"])
 };
+const CANCEL_TREE: Action = Action {
+    reversal: Reversal::Final("The job and all jobs below it are stopped. Their effects so far remain."),
+    prepare: |input| drop(input.insert("tree".to_owned(), Value::Bool(true))),
+    ..Action::new(
+        "job_cancel_tree",
+        &jobs::CANCEL,
+        ["Cancel with child jobs", "Cancel the job and its child jobs", "The jobs are being cancelled"],
+    )
+};
+const DELETE: Action = Action {
+    reversal: Reversal::Final(
+        "Its journal, logs and files are deleted, so it cannot be continued. Its state, input and result stay.",
+    ),
+    ..Action::new("job_delete", &jobs::DELETE, ["Delete", "Delete the job's data", "The job's data was deleted"])
+};
 const PAUSE: Action = Action {
     reversal: Reversal::Undo("job_resume"),
     ..Action::new("job_pause", &jobs::PAUSE, ["Pause", "Pause the job", "The job pauses before its next step"])
@@ -51,7 +66,8 @@ const RUN_HERE: Action =
     Action::new("job_run_here", &jobs::RESUME, ["Run here", "Run the job at this site", "The job runs at this site"]);
 const TRY_NOW: Action =
     Action::new("job_try_now", &jobs::RESUME, ["Try now", "Try the job now", "The job is tried now"]);
-pub(crate) const ACTIONS: [Action; 9] = [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, PAUSE, RESUME, RECALL, RESEND, RUN_HERE];
+pub(crate) const ACTIONS: [Action; 11] =
+    [RETRY, TRY_NOW, CANCEL, FORCE_CANCEL, CANCEL_TREE, DELETE, PAUSE, RESUME, RECALL, RESEND, RUN_HERE];
 
 /// The page of the job that an operation has created.
 pub(super) fn address_of_new(visit: &Visit, submitted: &SubmittedJob) -> Address {
@@ -121,6 +137,9 @@ fn needs_correction(shown: &Shown<'_>, task: Option<&Task>) -> bool {
 fn retries(shown: &Shown<'_>, task: Option<&Task>) -> Html {
     let (visit, job) = (shown.visit, shown.job);
     let needs_correction = needs_correction(shown, task);
+    if job.deleted_at.is_some() {
+        return retry::button(visit, job, "Run again from the beginning", BEGINNING, Look::Plain);
+    }
     let correct = match shown.latest_version {
         Some(version) => format!("Continue with version {}", text::short(version, 40)),
         None => "Correct and continue".to_owned(),
@@ -146,6 +165,7 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Html {
         button.scripted type="button" data-copy-link { "Copy link" }
         @match shown.job.state {
             JobState::Completed => (retry::link(shown.visit, shown.job, RETRY.label, [BEGINNING, ""], Look::Plain)),
+            _ if shown.job.deleted_at.is_some() => (retry::link(shown.visit, shown.job, RETRY.label, [BEGINNING, ""], Look::Plain)),
             _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
             _ if shown.job.cleanup_until_ms.is_some() => (button(FORCE_CANCEL)),
             JobState::Suspended if shown.job.recalled_from.is_some() => { (button(RESEND)) (button(RUN_HERE)) (button(CANCEL)) }
@@ -154,6 +174,8 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Html {
             JobState::Transferring => { (button(RECALL)) (button(CANCEL)) }
             _ => { (button(PAUSE)) (button(CANCEL)) }
         }
+        @if shown.job.unfinished_descendants.is_some() { (button(CANCEL_TREE)) }
+        @if shown.has_ended() && shown.job.deleted_at.is_none() { (button(DELETE)) }
     }
 }
 
@@ -175,6 +197,9 @@ pub(super) fn notice(shown: &Shown<'_>) -> Html {
         @else if let Some(reason) = job.reason.as_ref().filter(|_| is_stuck) {
             @let title = html! { (text::capital(&state::word(&job.state))) ": " (text::message(reason)) };
             (notice::warning(title, html! {}, html! {}))
+        }
+        @if job.deleted_at.is_some() {
+            (notice::warning(html! { "The journal, logs and files of this job were deleted" }, html! {}, html! {}))
         }
         @if unread > 0 { (notice::warning(html! { "Unread requests: " (unread) }, html! {}, html! {})) }
         (earlier_attempts(shown))

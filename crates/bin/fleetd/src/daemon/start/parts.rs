@@ -566,6 +566,7 @@ pub(crate) async fn start_node(
         guards_gone: effects.guards_gone,
         ended_jobs_kept: settings.ended_jobs_kept,
         ended_jobs_max: settings.ended_jobs_max,
+        descendants_max: settings.descendants_max,
         interpreter_threads: interpreter_threads(),
     };
     let group = {

@@ -23,6 +23,7 @@ use crate::decisions::queue::{CLEANUP_PRIORITY, ClassKey, Queue, QueuedJob};
 use crate::decisions::queue_key::comparable;
 use crate::decisions::quotas::{Quotas, StartRule};
 use crate::decisions::routing::own_robots;
+use crate::decisions::suspects::{Isolation, Suspects};
 
 /// Most assignments proposed at once.
 const ASSIGNMENTS_MAX: usize = 512;
@@ -138,7 +139,7 @@ impl LeaderState {
 
     /// Number of loaded queued jobs.
     pub fn queued(&self) -> usize {
-        self.queue.len()
+        self.queue.len() + self.suspects.waiting()
     }
 
     /// Queues `job` if it may be assigned.
@@ -149,10 +150,32 @@ impl LeaderState {
         let Some(row) = read_waiting(reader, job)? else { return Ok(()) };
         if let Some((class, queued)) = describe(reader, job, &row)? {
             self.queue.remove(job);
+            if let Some(isolation) = isolation_of(reader, job, &row)? {
+                self.suspects.enqueue(class, queued, isolation);
+                return Ok(());
+            }
             let lacks_key = row.attempt == 0 && queued.key.is_none() && self.quotas.has_key(&class.queue);
             if !(lacks_key && is_of_schedule(reader, job)? && self.keyless.keep(row.number, job)) {
                 self.queue.insert(&class, row.number, queued);
             }
+        }
+        Ok(())
+    }
+
+    /// Finds the suspects among the `held` jobs. Those that wait are loaded with the queue.
+    pub(super) fn read_suspects(&mut self, reader: &StateReader, held: &BTreeMap<JobId, Job>) -> Result<(), Error> {
+        self.suspects = Suspects::default();
+        held.iter().filter(|(_, row)| row.lost > 0).try_for_each(|(job, _)| self.follow_suspect(reader, *job))
+    }
+
+    /// Notes whether the assigned `job` is still a suspect.
+    pub(super) fn follow_suspect(&mut self, reader: &StateReader, job: JobId) -> Result<(), Error> {
+        let Some(row) = jobs::job(reader, job).map_err(Error::store("read a job"))? else { return Ok(()) };
+        match row.assignment.zip(isolation_of(reader, job, &row)?) {
+            Some((assignment, isolation)) => {
+                self.suspects.assigned(job, assignment.session.node, isolation, assignment.at)
+            }
+            None => self.suspects.remove(job),
         }
         Ok(())
     }
@@ -209,6 +232,7 @@ impl LeaderState {
         let is_known = self.proposing.contains_key(&job) || self.sessions.claim(job).is_some();
         if !is_loaded
             || is_known
+            || !self.suspects.is_empty()
             || !self.quotas.policies.is_empty()
             || self.quotas.paused_until(now).is_some()
             || self.quotas.has_rules(DEFAULT_QUEUE)
@@ -228,11 +252,13 @@ impl LeaderState {
 
     /// Removes the jobs that can be assigned now from the queue.
     pub fn place(&mut self, connections: &RobotConnections, now: Timestamp) -> Vec<PlannedAssignment> {
-        if self.is_held || self.queue.is_empty() {
+        if self.is_held || self.queue.is_empty() && self.suspects.is_empty() {
             return Vec::new();
         }
-        let robots = self.robots(connections);
-        let assignments = placement(&mut self.queue, &mut self.quotas, &robots, now, ASSIGNMENTS_MAX);
+        let mut robots = self.robots(connections);
+        let jobs_of = |node| self.sessions.held_by(node) + self.proposing.values().filter(|to| **to == node).count();
+        let mut assignments = self.suspects.place(&mut self.quotas, &mut robots, jobs_of, now);
+        assignments.extend(placement(&mut self.queue, &mut self.quotas, &robots, now, ASSIGNMENTS_MAX));
         self.proposing.extend(assignments.iter().map(|assigned| (assigned.job, assigned.session.node)));
         assignments
     }
@@ -247,7 +273,8 @@ impl LeaderState {
     ) -> Result<Option<UnplacedReason>, Error> {
         let Some(row) = read_waiting(reader, job)? else { return Ok(None) };
         let Some((class, queued)) = describe(reader, job, &row)? else { return Ok(None) };
-        let connected = self.robots(connections);
+        let mut connected = self.robots(connections);
+        self.suspects.close(&mut connected);
         let reason = unplaced(&class.needs, &connected);
         // A job that is being assigned counts itself.
         let rule = self.quotas.rule_against(&class, &queued, now).filter(|_| !self.proposing.contains_key(&job));
@@ -260,7 +287,11 @@ impl LeaderState {
             {
                 UnplacedReason::QueueRule { queue: class.queue.to_string(), rule }
             }
-            _ if is_busy => reason,
+            _ if is_busy => match self.suspects.awaited_by(job) {
+                Some(Isolation::FromSuspects) => UnplacedReason::Suspect,
+                Some(Isolation::FromAll) => UnplacedReason::NoIdleRobot,
+                None => reason,
+            },
             _ => {
                 let registered = own_robots(reader).map_err(Error::store("read the nodes"))?;
                 unplaced_at_site(&class.needs, &connected, registered)
@@ -291,6 +322,16 @@ fn resting_jobs(reader: &StateReader, queue: &str) -> Result<Vec<JobId>, fleet_s
 fn is_of_schedule(reader: &StateReader, job: JobId) -> Result<bool, Error> {
     let terms = queues::terms(reader, job).map_err(Error::store("read a job"))?;
     Ok(terms.is_some_and(|terms| terms.schedule.is_some()))
+}
+
+/// The isolation of `job`, which has `row`, if it is a suspect.
+fn isolation_of(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<Isolation>, Error> {
+    if row.lost == 0 {
+        return Ok(None);
+    }
+    let losses = jobs::losses(reader, job).map_err(Error::store("read a job"))?;
+    let spec = jobs::spec(reader, job).map_err(Error::store("read a job"))?;
+    Ok(losses.zip(spec).and_then(|(losses, spec)| Isolation::of(row, &losses, spec.lost_max)))
 }
 
 /// The row of `job` if it waits for a robot. A job that waits for a time changes when its timer fires.

@@ -108,6 +108,8 @@ class JobRecord(TypedDict):
     continuedAs: NotRequired[str | None]
     currentJob: NotRequired[str | None]
     recalledFrom: NotRequired[str | None]
+    deletedAt: NotRequired[str | None]
+    unfinishedDescendants: NotRequired[int | None]
 
 
 class Rules(TypedDict):

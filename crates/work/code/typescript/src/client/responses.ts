@@ -98,6 +98,8 @@ export interface JobRecord {
   continuedAs?: string | null;
   currentJob?: string | null;
   recalledFrom?: string | null;
+  deletedAt?: string | null;
+  unfinishedDescendants?: number | null;
 }
 
 /** The rules of a queue, named as in the queue itself. */
