@@ -7,6 +7,7 @@
 //! The test `many_runs` makes `FLEET_CHAOS_RUNS` runs of all scenarios in turn. Several of these
 //! processes may run at once; they are separate, but share the processors.
 
+mod caps;
 mod containers;
 mod crossing;
 mod crossing_judge;
@@ -15,6 +16,7 @@ mod disk;
 mod full_disk;
 mod heals;
 mod leftovers;
+mod limits;
 mod line;
 mod load;
 mod many;

@@ -62,6 +62,12 @@ impl Disk {
         run("mount", &["-o", "loop", &image, &folder]);
     }
 
+    /// Its free bytes.
+    pub(crate) fn free_bytes(&self) -> u64 {
+        let space = rustix::fs::statvfs(self.mounted()).expect("the disk is mounted");
+        space.f_bavail * space.f_frsize
+    }
+
     /// Fills all free space.
     pub(crate) fn fill(&self) {
         let mut file = File::create(self.ballast()).expect("a disk that is not full takes a file");
