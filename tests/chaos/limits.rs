@@ -30,7 +30,8 @@ struct CappedNode {
     caps: Caps,
     client: FleetConnection,
     operator: Operator,
-    /// The address of a server, at which `/megabytes/N` responds with that much JSON.
+    /// The address of a server, at which `/megabytes/N` responds with that much JSON. So does `/padded/N`, but
+    /// mostly with spaces, which an unoptimized build need not store.
     server: String,
     neighbor: String,
     releases_neighbor: watch::Sender<bool>,
@@ -87,15 +88,25 @@ async fn serve(released: watch::Receiver<bool>) -> String {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("loopback has a free port");
     let address = format!("http://{}", listener.local_addr().expect("it is bound"));
     let large = async |Path(megabytes): Path<usize>| {
-        ([("content-type", "application/json")], format!(r#"{{"file":"{}"}}"#, "A".repeat(megabytes * 1_000_000)))
+        json_response(format!(r#"{{"file":"{}"}}"#, "A".repeat(megabytes * 1_000_000)))
+    };
+    let padded = async |Path(megabytes): Path<usize>| {
+        json_response(format!(r#"{{"file":"{}"}}{}"#, "A".repeat(100_000), " ".repeat(megabytes * 1_000_000)))
     };
     let slow = move || {
         let mut released = released.clone();
         async move { drop(released.wait_for(|is_released| *is_released).await) }
     };
-    let routes = Router::new().route("/megabytes/{count}", get(large)).route("/slow", get(slow));
+    let routes = Router::new()
+        .route("/megabytes/{count}", get(large))
+        .route("/padded/{count}", get(padded))
+        .route("/slow", get(slow));
     tokio::spawn(async move { axum::serve(listener, routes).await });
     address
+}
+
+fn json_response(body: String) -> ([(&'static str, &'static str); 1], String) {
+    ([("content-type", "application/json")], body)
 }
 
 fn get_task(server: &str, path: &str) -> Value {
@@ -113,7 +124,7 @@ fn in_parallel(count: u32, task: &Value) -> Value {
 #[ignore = "needs root"]
 async fn parallel_downloads_wait_for_memory() {
     let mut node = CappedNode::start("limits-downloads", None).await;
-    let job = node.run(in_parallel(40, &get_task(&node.server, "megabytes/4"))).await;
+    let job = node.run(in_parallel(40, &get_task(&node.server, "padded/10"))).await;
     assert_eq!((job.state.as_str(), job.attempt), ("completed", 1), "{}", job.reason);
     node.finish().await;
 }

@@ -531,9 +531,7 @@ impl Refusal {
             Self::BacklogFull(_) => {
                 Some("Send the event again later. `fleetctl schedule list` shows which starts wait.")
             }
-            Self::JobBelowRoot { .. } => {
-                Some("Name the root to cancel the whole tree, or cancel this job without `--tree`.")
-            }
+            Self::JobBelowRoot { .. } => Some("Name the root to cancel the whole tree, or cancel only this job."),
             Self::JobUnfinished { .. } | Self::JobNeeded { .. } => {
                 Some("Wait until that job has ended, or cancel it with `fleetctl job cancel`.")
             }
