@@ -38,7 +38,7 @@ impl Site {
     /// `robot` has further keys of that section, each with a comma after it.
     async fn with(name: &str, nodes: u8, robot: &str) -> Self {
         let mut cluster = Cluster::new_secured(&format!("services-{name}"), 2);
-        let allow = "allow: {shell: true, secrets: ['*']}";
+        let allow = format!("allow: {{shell: true, secrets: ['*']}}, folders: {}", cluster.named_folders());
         let config =
             cluster.write_config(&format!("robot: {{{robot} {allow}}}\nactors: {{links: {}}}", actor_links_enabled()));
         for number in 1..=nodes {
@@ -78,9 +78,9 @@ impl Site {
         (0..self.cluster.nodes.len()).map(|node| self.at(node)).collect()
     }
 
-    /// The path of a file in the fleet's directory.
+    /// The path of a file that replicas can use too.
     fn path(&self, name: &str) -> String {
-        self.cluster.root().join(name).display().to_string()
+        self.cluster.shared().join(name).display().to_string()
     }
 
     fn write(&self, name: &str, content: impl AsRef<[u8]>) -> String {

@@ -35,7 +35,18 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// An empty development fleet for the test `name`.
     pub(crate) fn new(name: &str, slots: u32) -> Self {
-        let root = std::env::temp_dir().join(format!("fleet-test-{name}-{}", uuid::Uuid::now_v7().simple()));
+        Self::below(&std::env::temp_dir(), name, slots)
+    }
+
+    /// Like [`Self::new_secured`], with its directory outside of `/tmp`, as in production.
+    pub(crate) fn new_installed(name: &str, slots: u32) -> Self {
+        let mut cluster = Self::below(Path::new("/var/tmp"), name, slots);
+        cluster.dev = false;
+        cluster
+    }
+
+    fn below(parent: &Path, name: &str, slots: u32) -> Self {
+        let root = parent.join(format!("fleet-test-{name}-{}", uuid::Uuid::now_v7().simple()));
         std::fs::create_dir_all(&root).expect("the temporary directory is writable");
         Self { root, nodes: Vec::new(), slots, ports: None, dev: true, credential: None, has_failed: false }
     }
@@ -68,6 +79,18 @@ impl Cluster {
     /// Its directory.
     pub(crate) fn root(&self) -> &Path {
         &self.root
+    }
+
+    /// A folder for the files that a test shares with jobs and services, if their node has [`Self::named_folders`].
+    pub(crate) fn shared(&self) -> PathBuf {
+        let folder = self.root.join("shared");
+        std::fs::create_dir_all(&folder).expect("the directory is writable");
+        folder
+    }
+
+    /// The value of `robot.folders` that opens [`Self::shared`] to all namespaces.
+    pub(crate) fn named_folders(&self) -> serde_json::Value {
+        serde_json::json!({"shared": {"path": self.shared(), "write": true, "namespaces": ["*"]}})
     }
 
     /// Writes a configuration file, for `--config`.

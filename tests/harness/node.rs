@@ -24,6 +24,13 @@ pub(crate) fn binary(name: &str) -> PathBuf {
     found.unwrap_or_else(|| panic!("{name} is missing: build that package in the same profile first"))
 }
 
+/// The `PATH` of nodes. It ends with the folder of this build, so that the sandbox lets services run `test-replica`.
+fn search_path() -> std::ffi::OsString {
+    let own = std::env::var_os("PATH").unwrap_or_default();
+    let build = binary("test-replica").parent().map(PathBuf::from);
+    std::env::join_paths(std::env::split_paths(&own).chain(build)).expect("no folder has a colon")
+}
+
 /// Whether nodes of this run use actor links: they do, unless `FLEET_TEST_ACTOR_LINKS=false`.
 pub(crate) fn actor_links_enabled() -> bool {
     std::env::var("FLEET_TEST_ACTOR_LINKS").as_deref() != Ok("false")
@@ -143,7 +150,7 @@ impl TestNode {
             .args(&self.extra_arguments)
             .current_dir(std::env::temp_dir())
             .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap_or_default())
+            .env("PATH", search_path())
             .env("FLEET_LOG_LEVEL", std::env::var("FLEET_LOG_LEVEL").unwrap_or_else(|_| "info".to_owned()))
             .stdin(Stdio::null())
             .stdout(Stdio::null())

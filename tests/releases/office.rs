@@ -27,7 +27,7 @@ const BACKUP: &str = "office.fleetbackup";
 const FACTS: &str = "office.json";
 const PASSPHRASE: &str = "the passphrase of the office";
 const WEBHOOK_SECRET: &str = "the-secret-of-the-webhook";
-const SETTINGS: &str = "robot: {allow: {shell: true, secrets: ['*'], tools: [files]}}\n";
+const ALLOW: &str = "{shell: true, secrets: ['*'], tools: [files]}";
 
 /// Commands whose responses must stay, each with its list and the key that identifies an item. Others print one object.
 const LISTS: [(&str, Option<(&str, &str)>); 18] = [
@@ -67,7 +67,10 @@ impl Office {
     fn new(facts: Value) -> Self {
         let mut cluster = Cluster::new_secured("release-office", 8);
         cluster.prepare_node(None);
-        cluster.nodes[0].extra_arguments = vec!["--config".to_owned(), cluster.write_config(SETTINGS)];
+        // The step of the changelog for the file that new jobs write.
+        let steps = json!({"path": cluster.root().join("steps"), "write": true, "namespaces": ["test"]});
+        let settings = format!("robot: {{allow: {ALLOW}, folders: {{steps: {steps}}}}}\n");
+        cluster.nodes[0].extra_arguments = vec!["--config".to_owned(), cluster.write_config(&settings)];
         let environment = vec![("FLEET_CREDENTIAL".to_owned(), cluster.credential_file().display().to_string())];
         let admin = Tool { endpoint: cluster.nodes[0].endpoint(), environment };
         let crm = TcpListener::bind("127.0.0.1:0").expect("a port is free");

@@ -114,7 +114,7 @@ async fn retry_finds_the_files_of_its_kept_steps() {
     std::fs::write(repaired, "").unwrap();
     for flags in [&[][..], &["--from-beginning", "--again", "--yes"]] {
         let retried = operator.json(&[&["job", "retry", &failed], flags].concat()).await;
-        assert_eq!(output_of(&client, text(&retried["id"])).await, "row\n", "{flags:?}");
+        assert_eq!(output_of(&client, text(&retried["jobId"])).await, "row\n", "{flags:?}");
     }
 }
 

@@ -63,7 +63,7 @@ struct Shared {
 
 impl Shared {
     async fn start(name: &str, sandbox: &str) -> Self {
-        let cluster = Cluster::new_secured(name, 4);
+        let cluster = Cluster::new_installed(name, 4);
         let root = cluster.root().to_owned();
         for folder in ["shop", "hr", "office", "shared", "home", "secrets"] {
             fs::create_dir(root.join(folder)).unwrap();
@@ -131,9 +131,8 @@ impl Shared {
         let path = format!("{}:/usr/bin:/bin", std::env::var("FLEET_NODE_DIR").unwrap());
         submit.env("PATH", path);
         let output = tokio::process::Command::from(submit).output().await.unwrap();
-        let job: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
-        assert_eq!(job["state"], "completed", "{job}");
-        job["output"].clone()
+        assert!(output.status.success(), "{output:?}");
+        serde_json::from_slice(&output.stdout).unwrap()
     }
 
     /// What the probe could use as a tool server of a workflow, or as a replica. It reports through a file.
@@ -212,7 +211,7 @@ fn file_calls(path: &Path, recorder: &Recorder) -> Vec<Value> {
         call("xml.read", json!({"path": at("xml")})),
         call("sheet.write", json!({"path": at("xlsx"), "rows": [{"a": 1}]})),
         call("sheet.read", json!({"path": at("xlsx")})),
-        call("browser.pdf", json!({"path": at("pdf")})),
+        json!({"do": [{"open": call("browser.open", json!({"url": "data:text/html,42"}))}, {"print": call("browser.pdf", json!({"path": at("pdf")}))}]}),
         call("pdf.text", json!({"path": at("pdf")})),
         call("browser.open", json!({"url": format!("file://{}", at("xml").display())})),
         http(json!({"saveTo": at("json")})),
@@ -259,6 +258,7 @@ async fn settings_of_the_node_stay_closed_in_a_system_folder() {
     assert_eq!(fleet.run(&shell(&format!("cat {library}"))).await, Ok(json!("42")));
     let environment = format!("/proc/{}/environ", fleet.node().pid());
     let files = [path_text(&fleet.cluster.credential_file()), path_text(&fleet.cluster.root().join("fleetd.yaml"))];
+    fleet.assert_fails(&shell(&format!("rm {}", files[1])), "Permission denied").await;
     for file in files.into_iter().chain([fleet.write("secrets/db", "key"), environment]) {
         fleet.assert_fails(&shell(&format!("cat {file}")), "Permission denied; if the sandbox").await;
     }

@@ -18,7 +18,7 @@ async fn job_waits_for_a_robot_with_its_tool() {
     let mut cluster = Cluster::new_secured("robot-place", 2);
     cluster.add_node(&[]).await;
     let operator = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
-    let path = path_text(&cluster.root().join("note.txt"));
+    let path = path_text(&cluster.shared().join("note.txt"));
     let tasks = json!([{"save": {"call": "files.write", "with": {"path": path, "content": "hello"}}}]);
     let job = submit(&cluster.client(), workflow(&json!({}), &tasks)).await;
     wait::until("the reason", JOB_BOUND, || async {
@@ -26,7 +26,8 @@ async fn job_waits_for_a_robot_with_its_tool() {
         if shown.contains("add `files` to `robot.allow.tools`") { Ok(()) } else { Err(shown) }
     })
     .await;
-    let config = cluster.write_config("robot: {tags: [office], allow: {tools: [files]}}");
+    let robot = json!({"tags": ["office"], "allow": {"tools": ["files"]}, "folders": cluster.named_folders()});
+    let config = cluster.write_config(&json!({"robot": robot}).to_string());
     cluster.add_node(&["--config", &config]).await;
     until_state(&cluster.client(), &job, "completed").await;
     assert_eq!(std::fs::read_to_string(&path).expect("the job wrote it"), "hello");

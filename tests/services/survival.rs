@@ -45,7 +45,7 @@ async fn replicas_and_balancers_outlive_all_nodes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replica_has_its_grace_period_when_all_get_sigterm() {
     let mut site = Site::start("shutdown", 1).await;
-    let folder = site.cluster.root().to_owned();
+    let folder = site.cluster.shared();
     let script = "trap 'sleep 1; echo > saved; exit' TERM; echo $$PPID > id; mv id guard; while :; do sleep 0.05; done";
     let saving = json!({ "command": ["sh", "-c", script], "working_dir": folder, "stop_grace_period": "30s" });
     site.admin.deploy("saving", &process("", &saving)).await;
@@ -97,7 +97,7 @@ async fn secrets_reach_replicas_sealed_and_masked() {
     })
     .await;
     assert!(!lines.contains("s3cret"), "{lines}");
-    let found = std::process::Command::new("grep").args(["-rl", "s3cret", &site.path("")]).output().unwrap();
+    let found = std::process::Command::new("grep").args(["-rl", "s3cret"]).arg(site.cluster.root()).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&found.stdout), "", "no file has the value");
 
     // As after a restart of the machine. The leader could not give the value again.

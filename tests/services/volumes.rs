@@ -257,7 +257,7 @@ async fn global_process_does_not_begin_without_its_folder() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn second_writer_behind_a_link_gets_a_warning() {
     let site = Site::start("linked-writer", 1).await;
-    let root = tempfile::tempdir().unwrap();
+    let root = tempfile::tempdir_in(site.cluster.shared()).unwrap();
     fs::create_dir(root.path().join("real")).unwrap();
     std::os::unix::fs::symlink("real", root.path().join("link")).unwrap();
     let writer =

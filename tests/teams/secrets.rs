@@ -262,7 +262,7 @@ pub(super) async fn reports(admin: &Operator) -> [String; 3] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_commands_name_the_same_risks() {
     let mut cluster = Cluster::new_secured("risks", 1);
-    let config = cluster.write_config("robot: {allow: {shell: true, tools: [files]}}");
+    let config = cluster.write_config("robot: {allow: {shell: true, tools: [files]}, sandbox: off}");
     cluster.add_node(&["--config", &config]).await;
     let credential = cluster.root().join("credential.json");
     std::fs::copy(cluster.credential_file(), &credential).expect("the directory is writable");
@@ -271,7 +271,7 @@ async fn three_commands_name_the_same_risks() {
     assert_eq!(admin.run_with(&words("secret set crm --namespace *"), b"value").await.code, Some(0));
     admin.must(&words("grant add queue bills --to *")).await;
     let risks = [
-        "shell without `robot.user`",
+        "shell without a sandbox or `robot.user`",
         "tool:files",
         "`admin.json` is still",
         "secrets for all namespaces",

@@ -35,13 +35,6 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
     for mount in &spec.mounts {
         let Source::Path(source) = &mount.source else { continue };
         let named = |error: io::Error| mount_error(source, &error);
-        if let Some(walls) = named_walls(context, order) {
-            let access = if mount.is_read_only { Access::Read } else { Access::Write };
-            walls
-                .for_containers()
-                .check(Path::new(source), Extent::Tree, access)
-                .map_err(|_| named(not_named(order, access)))?;
-        }
         // An engine would create a missing folder, and the replica would start without its data.
         context
             .supervisor
@@ -59,6 +52,13 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
             || context.files().starts_with(&real)
         {
             return Err(named(io::Error::other("it has files of other replicas")));
+        }
+        if let Some(walls) = named_walls(context, order) {
+            let access = if mount.is_read_only { Access::Read } else { Access::Write };
+            walls
+                .for_containers()
+                .check(Path::new(source), Extent::Tree, access)
+                .map_err(|_| named(not_named(order, access)))?;
         }
     }
     context.supervisor.as_user(|| {

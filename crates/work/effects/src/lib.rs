@@ -60,7 +60,7 @@ pub use http::targets::Targets;
 pub use http::tls::node_tls_settings;
 pub use platform::{Account, Limits, confinement_gaps, enter_subgroup, limits_leave_unit};
 pub use process::{OutputReceiver, ProcessRun, engine_variables, program_of, supervised};
-pub use sandbox::{NamedFolder, Sandbox};
+pub use sandbox::{NamedFolder, Sandbox, temporary_folder};
 pub use secret_guard::SecretGuard;
 pub use secrets::{AllowedSecrets, SecretFiles, SecretProvider, SecretService, SecretVariables, masking_warning};
 pub use tools::InstalledTools;

@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 pub use system::{Account, confinement_gaps, enter_subgroup, limits_leave_unit};
 pub(crate) use system::{
     Alarm, PYTHON, Tree, as_user, confine_thread, delivered, find_program, guard_pipes, kill_group, launch_step,
-    misreadings, pipe, prepare_guard, read_now, remove_office_sockets, run, start_guard, system_folders,
-    system_variables, termination_requests, this_executable, usage,
+    misreadings, pipe, prepare_guard, read_now, run, start_guard, system_folders, system_variables,
+    termination_requests, this_executable, usage,
 };
 
 /// Whether a process can be asked to stop. On Windows, every signal kills it.

@@ -42,7 +42,7 @@ use crate::guard::protocol::{Ending, Launch, Stream};
 use crate::guard::removal;
 use crate::http::HttpClient;
 use crate::mcp::Session;
-use crate::platform::{self, Account, HAS_STOP_SIGNAL};
+use crate::platform::{Account, HAS_STOP_SIGNAL};
 use crate::sandbox::Sandbox;
 use crate::secrets::Mask;
 pub(crate) use code_process::{CodeProcess, CodeRole, ProcessIds, Written, broken};
@@ -122,14 +122,6 @@ impl Processes {
     pub(crate) async fn remove_due(&self, now: Timestamp) {
         if let Some(guard_dir) = &self.options.guard_dir {
             removal::remove_due(guard_dir, &self.engine_environment(), now).await;
-        }
-        if self.are_confined() {
-            let user = self.options.user.clone();
-            let removal =
-                tokio::task::spawn_blocking(move || platform::as_user(user.as_ref(), platform::remove_office_sockets));
-            if let Err(error) = removal.await.map_err(io::Error::other).flatten() {
-                tracing::debug!(%error, "old sockets of LibreOffice were not deleted");
-            }
         }
     }
 

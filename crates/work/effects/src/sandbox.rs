@@ -23,6 +23,17 @@ const ALL_NAMESPACES: &str = "*";
 /// How the C library and Node.js report a denied access.
 const DENIALS: [&str; 2] = ["Permission denied", "EACCES"];
 
+/// LibreOffice must create and delete a socket here, whatever `TMPDIR` says. No rule can allow that without allowing the deletion
+/// of other files below it, so Fleet keeps none there.
+pub(crate) const OFFICE_SOCKETS: &str = "/tmp";
+/// The place for temporary files that is apart from it.
+const OTHER_TEMPORARY: &str = "/var/tmp";
+
+/// The folder in which programs in the sandbox get their temporary folders.
+pub fn temporary_folder() -> PathBuf {
+    if Path::new(OTHER_TEMPORARY).is_dir() { OTHER_TEMPORARY.into() } else { std::env::temp_dir() }
+}
+
 /// A folder in `robot.folders`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedFolder {
@@ -66,6 +77,8 @@ pub(crate) struct Confinement {
     pub(crate) walls: Walls,
     /// The places with the sockets of the desktop, if the program may use that.
     pub(crate) desktop: Option<Vec<PathBuf>>,
+    /// Whether it gets the rights in [`OFFICE_SOCKETS`].
+    pub(crate) has_office_sockets: bool,
 }
 
 impl Sandbox {
@@ -112,7 +125,12 @@ impl Sandbox {
 
     /// What the kernel enforces for a program with these `walls`, if it can.
     pub(crate) fn confinement(&self, walls: Walls) -> Option<Confinement> {
-        self.is_enforced.then_some(Confinement { walls, desktop: None })
+        let named = self.folders.iter().map(|folder| &folder.path).filter(|path| !walls.write.contains(path));
+        let temporary = temporary_folder();
+        let mut protected = self.closed.iter().chain(named).chain([&temporary]);
+        let has_office_sockets = !protected.any(|path| path.starts_with(OFFICE_SOCKETS));
+
+        self.is_enforced.then_some(Confinement { walls, desktop: None, has_office_sockets })
     }
 }
 

@@ -35,6 +35,9 @@ pub const UPLOAD_KEEP_MS: Option<u64> = Some(u64::MAX);
 /// The retention that marks a part of a job's folder, on every node. It stays as long as the job or a retry may need it.
 pub const FOLDER_KEEP_MS: Option<u64> = Some(u64::MAX - 1);
 
+/// Most completed jobs whose folders a node keeps.
+const COMPLETED_FOLDERS_MAX: usize = 1_000;
+
 /// A file to store. Cheap to clone.
 #[derive(Clone)]
 pub struct NewFile {
@@ -140,6 +143,19 @@ impl JobFiles {
         let is_part = |(_, stored): &(&(JobId, Digest), &Stored)| stored.keep_ms == FOLDER_KEEP_MS;
         let is_named = |(_, digest): &(JobId, Digest)| parts.is_none_or(|parts| parts.contains(digest));
         self.delete(|index| index.of_job(job).filter(is_part).map(|(key, _)| *key).filter(is_named).collect());
+    }
+
+    /// Deletes the folders of the oldest `completed` jobs. Those of the latest stay while there is ample room, because an operator
+    /// may still repeat a part of such a job.
+    pub fn trim_layers(&self, completed: &BTreeSet<JobId>) {
+        let with_layers: Vec<JobId> = completed.iter().copied().filter(|job| self.index().has_layers(*job)).collect();
+        for (position, job) in with_layers.iter().enumerate() {
+            let free_bytes = (self.0.free_bytes)();
+            if with_layers.len() - position <= COMPLETED_FOLDERS_MAX && self.index().has_ample_room(free_bytes) {
+                return;
+            }
+            self.delete_layers(*job, None);
+        }
     }
 
     /// The `digests` whose content one of `jobs` has here. It does not use the disk.

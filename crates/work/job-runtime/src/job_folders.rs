@@ -90,7 +90,7 @@ impl Place {
 /// How a job has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobEnd {
-    /// It has completed or was deleted, so nothing needs its files.
+    /// It has completed or was deleted.
     Final,
     /// A retry may continue it.
     Retryable,

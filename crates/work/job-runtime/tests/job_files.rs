@@ -8,7 +8,7 @@ use std::time::Duration;
 use fleet_core::limits::JOB_FILE_PART_BYTES_MAX;
 use fleet_core::{BootInstant, Clock, Digest, Error, ErrorKind, JobId, SystemClock, Timestamp};
 use fleet_job_runtime::JobFiles;
-use fleet_job_runtime::job_files::{FileKeeper, FileLimits, NewFile, Replicas};
+use fleet_job_runtime::job_files::{FOLDER_KEEP_MS, FileKeeper, FileLimits, NewFile, Replicas};
 use fleet_node::ports::{EffectContext, EffectReport, Interruption, Lease};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::{ErrorObject, JobFile, Outcome};
@@ -215,4 +215,23 @@ async fn replication_ends_with_cancel_lease_or_deadline() {
     assert_eq!(keep(lost).await.outcome, Err(Interruption::LeaseEnded));
     let late = EffectContext { deadline: Some(SystemClock.now()), ..context() };
     assert_eq!(summary(&keep(late).await).0, "timeout");
+}
+
+#[test]
+fn oldest_completed_job_gives_up_its_folder_first() {
+    let root = root();
+    let files = open(&root, FileLimits { node_bytes: 8 * 4096, ..FileLimits::default() });
+    let [running, old, recent] = [1, 2, 3].map(|number| JobId::from_bytes([number; 16]));
+    for job in [running, old, recent] {
+        files.put(&new(job, b"layer", FOLDER_KEEP_MS), START).expect("it fits");
+    }
+    files.put(&new(old, b"report", None), START).expect("it fits");
+
+    files.trim_layers(&[old, recent].into());
+    let has = |job, content| read(&files, job, content, 0).is_some();
+    assert_eq!([running, old, recent].map(|job| has(job, b"layer")), [true, false, true]);
+    assert!(has(old, b"report"));
+
+    files.sweep(|_| after(u64::MAX / 2), &[]);
+    assert!(has(running, b"layer") && !has(old, b"report"), "a folder does not expire while its job may need it");
 }

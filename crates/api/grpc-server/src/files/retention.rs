@@ -80,7 +80,7 @@ async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
     .await
 }
 
-/// Deletes the layers of completed jobs, and the folders that ended jobs have left on this robot.
+/// Deletes the layers of old completed jobs, and the folders that ended jobs have left on this robot.
 async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), Error> {
     let unlisted = |source| Error::new(ErrorKind::Internal, "list the folders of jobs").with_source(source);
     let listed_folders = folders.clone();
@@ -111,9 +111,7 @@ async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Res
     }
 
     on_disk(move || {
-        for (job, _) in ends.iter().filter(|(_, end)| **end == JobEnd::Final) {
-            files.delete_layers(*job, None);
-        }
+        files.trim_layers(&ends.iter().filter(|(_, end)| **end == JobEnd::Final).map(|(job, _)| *job).collect());
         for folder in idle {
             if let Some(Err(error)) = ends.get(&folder.job).map(|end| folders.delete(&folder, *end)) {
                 tracing::warn!(job = %folder.job, %error, "the job's folder was not deleted");

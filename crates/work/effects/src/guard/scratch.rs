@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use super::protocol::{Launch, Script};
 use crate::files::remove_tree;
 use crate::platform::{self, Account};
+use crate::sandbox::temporary_folder;
 
 /// The variables that name the folder for temporary files.
 const TEMPORARY_VARIABLES: &[&str] = if cfg!(windows) { &["TMP", "TEMP"] } else { &["TMPDIR"] };
@@ -24,7 +25,8 @@ impl Scratch {
         }
         let create = || {
             let prefix = if launch.script.is_some() { "fleet-script-" } else { "fleet-tool-" };
-            let path = tempfile::Builder::new().prefix(prefix).tempdir()?.keep();
+            let parent = if launch.confinement.is_some() { temporary_folder() } else { std::env::temp_dir() };
+            let path = tempfile::Builder::new().prefix(prefix).tempdir_in(parent)?.keep();
             fleet_os::private::restrict_dir(&path).map(|()| path)
         };
         let scratch = Self { path: platform::as_user(launch.user.as_ref(), create)?, user: launch.user.clone() };

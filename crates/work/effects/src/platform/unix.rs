@@ -21,7 +21,7 @@ pub(crate) use account::as_user;
 pub(crate) use alarm::Alarm;
 pub use cgroup::{enter_subgroup, limits_leave_unit};
 pub use confinement::confinement_gaps;
-pub(crate) use confinement::{confine_thread, remove_office_sockets, system_folders};
+pub(crate) use confinement::{confine_thread, system_folders};
 pub(crate) use launch::find_program;
 pub(crate) use tokio::net::unix::pipe;
 pub(crate) use tree::Tree;

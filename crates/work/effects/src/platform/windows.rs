@@ -99,10 +99,6 @@ pub(crate) fn confine_thread(_: &fleet_tool_api::walls::Walls) -> io::Result<()>
     confinement_gaps().map(drop)
 }
 
-pub(crate) fn remove_office_sockets() -> io::Result<()> {
-    Ok(())
-}
-
 /// The folders of the operating system and of installed programs.
 pub(crate) fn system_folders() -> Vec<PathBuf> {
     ["SystemRoot", "ProgramFiles", "ProgramFiles(x86)"]

@@ -116,6 +116,16 @@ impl Index {
         Ok(())
     }
 
+    /// Whether folders take at most a quarter of their limit, and the disk has that much free above its reserve.
+    pub(super) fn has_ample_room(&self, free_bytes: Option<u64>) -> bool {
+        let quarter = self.limits.node_bytes / 4;
+        self.folder_bytes <= quarter && self.check_reserve(quarter, free_bytes).is_ok()
+    }
+
+    pub(super) fn has_layers(&self, job: JobId) -> bool {
+        self.of_job(job).any(|(_, stored)| stored.is_layer())
+    }
+
     pub(super) fn reserve_bytes(&self) -> u64 {
         self.limits.reserve_bytes
     }

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use fleet_core::ErrorKind;
 use fleet_core::error::chain;
 use fleet_effects::Workplace;
 use fleet_journal::folder::FolderState;
@@ -105,6 +106,9 @@ impl OpenFolder {
                 "only node {node_name} has had the job's folder: {reason}; retry the job while no other node can take it, or with \
                  `--from-beginning`. Keep files of that size in a named folder"
             ),
+            (Some(_), FolderError::Store(error)) if error.kind == ErrorKind::NotFound => {
+                format!("cannot get the job's folder: {reason}; retry the job with `--from-beginning`")
+            }
             (Some(FolderState { node_name, .. }), FolderError::Store(_)) => format!(
                 "cannot get the job's folder, which was last on node {node_name}: {reason}; start that node and retry the job, or \
                  retry it with `--from-beginning`"

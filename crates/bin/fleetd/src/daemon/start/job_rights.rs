@@ -19,13 +19,15 @@ const START_FOLDER: &str = "project";
 /// # Errors
 /// If a named folder would give jobs the files of the node.
 pub fn with_sandbox(mut settings: Settings) -> Result<Settings, Error> {
-    let own_files = own_files(&settings)?;
+    let mut own_files = own_files(&settings)?;
     let folders = named_folders(&settings, &own_files)?;
     settings.allow.folders = folders.iter().map(|folder| folder.name.clone()).collect();
     if settings.is_sandbox_off {
         return Ok(settings);
     }
 
+    // Every caller of a development fleet has all rights, and its data is often in `/tmp`, where LibreOffice would then not start.
+    own_files.retain(|path| !(settings.dev && path.starts_with(std::env::temp_dir())));
     let gaps = confinement_gaps();
     let sandbox = Sandbox::new(gaps.is_ok(), folders, own_files, &BaseEnvironment::of_this_process());
     settings.allow.sandbox = Some(Arc::new(sandbox));
@@ -99,7 +101,7 @@ pub(crate) fn jobs_folder(settings: &Settings) -> Result<PathBuf, Error> {
 
     // Several nodes may share that user.
     let node = Digest::of(data_dir.as_os_str().as_encoded_bytes()).to_string();
-    let parent = user.home().filter(|home| home.is_dir()).map_or_else(std::env::temp_dir, Path::to_owned);
+    let parent = user.home().filter(|home| home.is_dir()).map_or_else(fleet_effects::temporary_folder, Path::to_owned);
     Ok(real_path(&parent)?.join(format!("fleet-jobs-{}", &node[..8])))
 }
 

@@ -7,8 +7,6 @@
 //! [`confinement_gaps`] names those that this one lacks.
 
 use std::os::fd::{AsFd, OwnedFd};
-use std::os::unix::fs::FileTypeExt;
-use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -21,7 +19,7 @@ use rustix::fs::{CWD, Mode, OFlags};
 use rustix::process::geteuid;
 use rustix::thread::{CapabilitySet, capabilities, set_capabilities};
 
-use crate::sandbox::Confinement;
+use crate::sandbox::{Confinement, OFFICE_SOCKETS};
 
 /// The latest version of Landlock whose rules for files and processes are used.
 const VERSION: ABI = ABI::V9;
@@ -62,8 +60,6 @@ const DESKTOP_DEVICES: [&str; 3] = ["/dev/dri", "/dev/ptmx", "/dev/pts"];
 const X11_SOCKETS: &str = "/tmp/.X11-unix";
 /// Semaphores and shared memory are files here.
 const SHARED_MEMORY: &str = "/dev/shm";
-/// LibreOffice does not start without a socket here, whatever `TMPDIR` says.
-const OFFICE_SOCKETS: &str = "/tmp";
 
 /// The folders of the operating system that every program may read.
 pub(crate) fn system_folders() -> Vec<PathBuf> {
@@ -94,7 +90,7 @@ pub(crate) fn confine_thread(walls: &Walls) -> io::Result<()> {
 }
 
 /// Confines this process, which must have one thread, for the program that it executes next.
-pub(super) fn confine_process(Confinement { walls, desktop }: &Confinement) -> io::Result<()> {
+pub(super) fn confine_process(Confinement { walls, desktop, has_office_sockets }: &Confinement) -> io::Result<()> {
     // Desktops also have sockets without a path.
     let scopes = if desktop.is_some() { Scope::Signal.into() } else { Scope::from_all(VERSION) };
     let mut rules = Rules::new(scopes)?;
@@ -107,7 +103,9 @@ pub(super) fn confine_process(Confinement { walls, desktop }: &Confinement) -> i
     rules.allow_each(&SYSTEM_SERVICES, AccessFs::ResolveUnix.into())?;
     // Without a listing, a program finds only the names that it knows.
     rules.allow_each(&[SHARED_MEMORY], use_file | AccessFs::MakeReg | AccessFs::RemoveFile)?;
-    rules.allow_each(&[OFFICE_SOCKETS], AccessFs::MakeSock.into())?;
+    if *has_office_sockets {
+        rules.allow_each(&[OFFICE_SOCKETS], AccessFs::MakeSock | AccessFs::RemoveFile)?;
+    }
 
     if let Some(sockets) = desktop {
         rules.allow_each(sockets, AccessFs::ResolveUnix.into())?;
@@ -131,21 +129,6 @@ fn drop_privileges() -> io::Result<()> {
     sets.permitted &= kept;
     sets.inheritable &= kept;
     Ok(set_capabilities(None, sets)?)
-}
-
-/// Deletes the sockets that LibreOffice has left. In the sandbox, it can create one but not delete it.
-pub(crate) fn remove_office_sockets() -> io::Result<()> {
-    let prefix = format!("OSL_PIPE_{}_", geteuid().as_raw());
-    for entry in fs::read_dir(OFFICE_SOCKETS)? {
-        let entry = entry?;
-        let is_office = entry.file_name().to_string_lossy().starts_with(&prefix) && entry.file_type()?.is_socket();
-        let is_dead =
-            || UnixStream::connect(entry.path()).is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
-        if is_office && is_dead() {
-            fs::remove_file(entry.path())?;
-        }
-    }
-    Ok(())
 }
 
 /// The rules for one thread. It is denied all that they do not allow.
