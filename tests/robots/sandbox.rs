@@ -252,14 +252,21 @@ async fn settings_of_the_node_stay_closed_in_a_system_folder() {
     let cluster = Cluster::new_secured("sandbox-holes", 2);
     let path = format!("PATH={}/bin:/usr/bin:/bin", cluster.root().display());
     fs::create_dir(cluster.root().join("lib")).unwrap();
-    let fleet = Secured::start(cluster, json!({"robot": {"allow": {"shell": true}}}), &["env", &path]).await;
+    let [payroll, backups] = ["lib/payroll", "lib/backups"].map(|name| cluster.root().join(name));
+    fs::create_dir(&payroll).unwrap();
+    fs::create_dir(&backups).unwrap();
+    let folders = json!({"payroll": {"path": payroll, "namespaces": ["payroll"]}});
+    let settings =
+        json!({"robot": {"allow": {"shell": true}, "folders": folders}, "backup": {"to": backups, "encrypt": false}});
+    let fleet = Secured::start(cluster, settings, &["env", &path]).await;
 
     let library = fleet.write("lib/module", "42");
     assert_eq!(fleet.run(&shell(&format!("cat {library}"))).await, Ok(json!("42")));
     let environment = format!("/proc/{}/environ", fleet.node().pid());
     let files = [path_text(&fleet.cluster.credential_file()), path_text(&fleet.cluster.root().join("fleetd.yaml"))];
     fleet.assert_fails(&shell(&format!("rm {}", files[1])), "Permission denied").await;
-    for file in files.into_iter().chain([fleet.write("secrets/db", "key"), environment]) {
+    let secrets = ["secrets/db", "lib/payroll/wages", "lib/backups/old"].map(|name| fleet.write(name, "key"));
+    for file in files.into_iter().chain(secrets).chain([environment]) {
         fleet.assert_fails(&shell(&format!("cat {file}")), "Permission denied; if the sandbox").await;
     }
 }

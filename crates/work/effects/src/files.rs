@@ -161,6 +161,14 @@ impl LocalFiles {
             target.split_once(':').is_some_and(|(_, options)| options.split(',').any(|word| word == "ro"));
         let access = if is_read_only { Access::Read } else { Access::Write };
         files.check(path.clone(), Extent::Tree, access, &name).await?;
+
+        // The engine would create a missing folder for root, and the job could then neither change nor delete its files.
+        let (files, missing) = (self.clone(), path.clone());
+        let create = move || files.with_user(|| fs::create_dir_all(missing));
+        if !is_read_only && path.starts_with(&self.work_dir) {
+            // The path may be a file, and the engine reports any other problem.
+            let _ = tokio::task::spawn_blocking(create).await;
+        }
         Ok(path.display().to_string())
     }
 

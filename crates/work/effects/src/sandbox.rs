@@ -9,6 +9,7 @@
 mod system;
 
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use fleet_effect_api::Workplace;
 use fleet_tool_api::walls::Walls;
@@ -31,7 +32,12 @@ const OTHER_TEMPORARY: &str = "/var/tmp";
 
 /// The folder in which programs in the sandbox get their temporary folders.
 pub fn temporary_folder() -> PathBuf {
-    if Path::new(OTHER_TEMPORARY).is_dir() { OTHER_TEMPORARY.into() } else { std::env::temp_dir() }
+    static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
+        let usual = std::env::temp_dir();
+        let has_other = usual.starts_with(OFFICE_SOCKETS) && tempfile::tempfile_in(OTHER_TEMPORARY).is_ok();
+        if has_other { OTHER_TEMPORARY.into() } else { usual }
+    });
+    FOLDER.clone()
 }
 
 /// A folder in `robot.folders`.
@@ -108,7 +114,10 @@ impl Sandbox {
             let usable = self.folders.iter().filter(|folder| folder.is_for(namespace, is_unscoped));
             usable.filter(|folder| folder.is_writable == is_writable).map(|folder| folder.path.clone()).collect()
         };
-        Walls { write: paths(true), read: paths(false), system: self.system.clone(), closed: self.closed.clone() }
+        // The folder of another namespace may be below one of the system, such as `/opt`.
+        let foreign = self.folders.iter().filter(|folder| !folder.is_for(namespace, is_unscoped));
+        let closed = self.closed.iter().chain(foreign.map(|folder| &folder.path)).cloned().collect();
+        Walls { write: paths(true), read: paths(false), system: self.system.clone(), closed }
     }
 
     /// The walls for reading any named folder, whichever namespaces it is for.

@@ -14,9 +14,10 @@ use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
 use fleet_site_access::forward::client_of;
 use fleet_site_access::{Site, read_failed};
+use fleet_store::StateRead;
 use fleet_store::record::JobState;
 use fleet_store::state::listing::listed;
-use fleet_store::state::{chains, time};
+use fleet_store::state::{chains, deletions, queues, time};
 use tonic::Request;
 
 /// The pause between two sweeps.
@@ -90,20 +91,20 @@ async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Res
 
     let mut ends = BTreeMap::new();
     for page in jobs.chunks(JOBS_PER_READ) {
-        let own_state = |state: &_, job: &JobId| Some((*job, listed(state, *job).ok()?.map(|row| row.state())));
+        let own_state = |state: &_, job: &JobId| Some((*job, standing(state, *job).ok()?));
         let read = async {
             site.whole_state()?.read(|state| Ok(page.iter().filter_map(|job| own_state(state, job)).collect())).await
         };
-        let states: Vec<(JobId, Option<JobState>)> = match read.await {
+        let states: Vec<(JobId, Standing)> = match read.await {
             // They wait for the next sweep.
             Err(error) if error.kind == ErrorKind::Unavailable => break,
             states => states?,
         };
         for (job, state) in states {
             let end = match state {
-                Some(JobState::Completed) => Some(JobEnd::Final),
-                Some(state) => state.is_ended().then_some(JobEnd::Retryable),
-                None => (with_folder.contains(&job) && is_deleted(site, job).await.unwrap_or(false))
+                Standing::Ended(end) => Some(end),
+                Standing::Unfinished => None,
+                Standing::Unknown => (with_folder.contains(&job) && is_deleted(site, job).await.unwrap_or(false))
                     .then_some(JobEnd::Final),
             };
             ends.extend(end.map(|end| (job, end)));
@@ -120,6 +121,30 @@ async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Res
         Ok(())
     })
     .await
+}
+
+/// What the state of this node says about a job with a folder.
+enum Standing {
+    Unknown,
+    Unfinished,
+    Ended(JobEnd),
+}
+
+/// The end of `job` is final when it or its latest retry has completed, and no unfinished job can use its files.
+fn standing(state: &impl StateRead, job: JobId) -> Result<Standing, fleet_store::Error> {
+    let Some(row) = listed(state, job)? else { return Ok(Standing::Unknown) };
+    if !row.state().is_ended() {
+        return Ok(Standing::Unfinished);
+    }
+
+    let mut latest = job;
+    let mut seen = BTreeSet::from([job]);
+    while let Some(retry) = queues::retried_as(state, latest)?.filter(|retry| seen.insert(*retry)) {
+        latest = retry;
+    }
+    let has_completed = listed(state, latest)?.is_some_and(|row| row.state() == JobState::Completed);
+    let is_final = has_completed && deletions::needed_by(state, job)?.is_none();
+    Ok(Standing::Ended(if is_final { JobEnd::Final } else { JobEnd::Retryable }))
 }
 
 /// The state of each of the `jobs` that can be read, or that of its latest successor, which may use its uploads. `None` for

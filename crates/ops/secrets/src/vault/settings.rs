@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use fleet_core::{Error, ErrorKind, text};
 
@@ -37,6 +37,20 @@ pub enum Login {
         /// Absent for a role that needs none.
         secret_id: Option<Credential>,
     },
+}
+
+impl Login {
+    /// The files with its credentials.
+    pub fn files(&self) -> impl Iterator<Item = &Path> {
+        let credentials = match self {
+            Self::Token(token) => [Some(token), None],
+            Self::AppRole { role_id, secret_id, .. } => [Some(role_id), secret_id.as_ref()],
+        };
+        credentials.into_iter().flatten().filter_map(|credential| match credential {
+            Credential::File(path) => Some(path.as_path()),
+            Credential::Text(_) => None,
+        })
+    }
 }
 
 /// A text that no log may contain.

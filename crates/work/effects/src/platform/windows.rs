@@ -86,7 +86,6 @@ impl Alarm {
     }
 }
 
-/// The file from which this process was started. An upgrade stops the node before it replaces that file.
 /// Windows has no sandbox for programs.
 ///
 /// # Errors
@@ -108,6 +107,7 @@ pub(crate) fn system_folders() -> Vec<PathBuf> {
         .collect()
 }
 
+/// The file from which this process was started. An upgrade stops the node before it replaces that file.
 pub(crate) fn this_executable() -> PathBuf {
     static PATH: LazyLock<PathBuf> = LazyLock::new(|| {
         std::env::current_exe().unwrap_or_else(|_| std::env::args_os().next().unwrap_or_default().into())

@@ -24,6 +24,10 @@ const SPARE_BYTES: u64 = 1 << 20;
 const FETCH_PATIENCE: Duration = Duration::from_secs(60);
 /// How long a step's result waits for voters that refuse its files.
 const SEND_PATIENCE: Duration = Duration::from_secs(5);
+/// The share of a step's remaining time for sending a part. The rest is for the copy on this robot.
+const SENDING_SHARE: f64 = 0.5;
+/// The share of a step's remaining time for storing its layer.
+const STORING_SHARE: f64 = 0.9;
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// Why a folder cannot be rebuilt or stored.
@@ -207,7 +211,7 @@ impl Content {
 
     /// Stores what has changed in the folder at `site`, after the step of `context`.
     pub(super) async fn store_changes(&mut self, site: &Site, context: &EffectContext, journal: JournalStanding) {
-        if self.listing.is_some() && site.glance().await.ok() == self.listing {
+        if self.listing.is_some() && !self.lacks_copies(journal) && site.glance().await.ok() == self.listing {
             return;
         }
 
@@ -215,7 +219,10 @@ impl Content {
         let number = self.state.as_ref().map_or(0, |state| state.number) + 1;
         let bytes = listing.as_ref().map_or(0, Listing::bytes);
         let (stored, listing) = match listing {
-            Ok(listing) => (self.store_layer(site, context, journal, &listing, number).await, Some(listing)),
+            Ok(listing) => {
+                let stored = within(context, STORING_SHARE, self.store_layer(site, context, journal, &listing, number));
+                (stored.await, Some(listing))
+            }
             Err(error) => (Err(error.into()), None),
         };
         let copy = stored.unwrap_or_else(|error| {
@@ -229,6 +236,14 @@ impl Content {
         let node_name = context.node_name.to_string();
         self.state =
             Some(FolderState { number, name: site.name, job: site.job, node: site.robot.node, node_name, bytes, copy });
+    }
+
+    /// Whether the voters lack the folder, although they could have it now.
+    fn lacks_copies(&self, journal: JournalStanding) -> bool {
+        let is_lacking = |state: &FolderState| {
+            state.bytes <= REPLICATED_BYTES_MAX && !matches!(state.copy, FolderCopy::Replicated(_))
+        };
+        !journal.is_disconnected && self.state.as_ref().is_some_and(is_lacking)
     }
 
     /// Stores the layer that leads to `listing`, for the state with this `number`.
@@ -325,6 +340,7 @@ impl Storing<'_> {
         let send = async {
             loop {
                 match self.site.robot.peers.send_part(part.clone(), obsolete.clone()).await {
+                    Err(error) if error.kind == ErrorKind::ResourceExhausted => return Err(error),
                     Err(_) if SystemClock.boot_now().saturating_since(began) < SEND_PATIENCE => {
                         tokio::time::sleep(RETRY_DELAY).await
                     }
@@ -334,8 +350,20 @@ impl Storing<'_> {
         };
 
         tokio::select! {
-            sent = send => sent,
+            sent = within(self.context, SENDING_SHARE, send) => sent,
             _ = super::open::interruption(self.context) => Err(Error::new(ErrorKind::Unavailable, "the step was stopped")),
         }
     }
+}
+
+/// Gives `work` this `share` of the time that the step of `context` has left. The step has acted, so its result must be in time.
+async fn within<T, E: From<Error>>(
+    context: &EffectContext,
+    share: f64,
+    work: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
+    let Some(deadline) = context.deadline else { return work.await };
+    let allowed = deadline.saturating_since(site_clock().now()).mul_f64(share);
+    let too_slow = |_| Error::new(ErrorKind::Unavailable, "the copy takes longer than the step's `timeout` allows");
+    tokio::time::timeout(allowed, work).await.map_err(too_slow)?
 }

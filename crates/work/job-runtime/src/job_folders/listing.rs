@@ -66,7 +66,8 @@ impl Listing {
                 if name.as_encoded_bytes().starts_with(PARTIAL_PREFIX.as_bytes()) {
                     continue;
                 }
-                let Some(metadata) = unless_gone(found.metadata())? else { continue };
+                // On Windows, the entry of a file that is still open has an old size and time.
+                let Some(metadata) = unless_gone(fs::symlink_metadata(found.path()))? else { continue };
                 let Some(entry) = Entry::of(&metadata)? else { continue };
 
                 let path = current.join(name);

@@ -2,8 +2,9 @@
 
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
-use fleet_core::{ErrorKind, Timestamp};
+use fleet_core::{Clock, ErrorKind, Timestamp, site_clock};
 use fleet_effects::{EffectContext, Grace, Lease, Options};
 use fleet_journal::folder::FolderCopy;
 use fleet_node::ports::JournalStanding;
@@ -22,11 +23,15 @@ const JOB: JobId = JobId::from_bytes([1; 16]);
 struct Voter {
     files: JobFiles,
     was_asked: AtomicBool,
+    is_silent: AtomicBool,
 }
 
 impl FolderPeers for Voter {
     fn send_part(&self, part: NewFile, obsolete: Vec<Digest>) -> BoxFuture<'_, Result<(), Error>> {
         self.was_asked.store(true, Ordering::Relaxed);
+        if self.is_silent.load(Ordering::Relaxed) {
+            return std::future::pending().boxed();
+        }
         self.files.delete_layers(part.job, Some(&obsolete));
         std::future::ready(self.files.put(&part, Timestamp(1))).boxed()
     }
@@ -46,7 +51,10 @@ impl Fleet {
     fn new() -> Self {
         let root = tempfile::tempdir().unwrap();
         let files = JobFiles::open(&root.path().join("voter"), FileLimits::default(), || None).unwrap();
-        Self { root, voter: Arc::new(Voter { files, was_asked: AtomicBool::new(false) }) }
+        Self {
+            root,
+            voter: Arc::new(Voter { files, was_asked: AtomicBool::default(), is_silent: AtomicBool::default() }),
+        }
     }
 
     fn robot(&self, number: u8, limits: FileLimits) -> Site {
@@ -61,6 +69,16 @@ impl Fleet {
 
 /// Runs `command` as a step in the folder at `site`, after all earlier states were committed.
 async fn step(content: &mut Content, site: &Site, command: &str, is_disconnected: bool) {
+    step_until(None, content, site, command, is_disconnected).await;
+}
+
+async fn step_until(
+    deadline: Option<Timestamp>,
+    content: &mut Content,
+    site: &Site,
+    command: &str,
+    is_disconnected: bool,
+) {
     Command::new("sh").args(["-c", command]).current_dir(&site.path).output().unwrap();
     let context = EffectContext {
         job: JOB,
@@ -70,7 +88,7 @@ async fn step(content: &mut Content, site: &Site, command: &str, is_disconnected
         earlier_runs: 0,
         inherited: None,
         grace: Grace::NEVER,
-        deadline: None,
+        deadline,
         cancelled: tokio::sync::watch::channel(false).1,
         lease: Lease::unlimited(),
         workplace: None,
@@ -169,9 +187,21 @@ async fn disconnected_robot_sends_the_whole_folder_later() {
     assert!(!fleet.voter.was_asked.load(Ordering::Relaxed));
     assert!(matches!(content.state.as_ref().unwrap().copy, FolderCopy::Local(_)));
 
-    step(&mut content, &first, "echo 2 >online", false).await;
+    step(&mut content, &first, "true", false).await;
     Content::rebuild(&second, content.state.as_ref()).await.unwrap();
     assert_equal(&first, &second, &[]);
+}
+
+#[tokio::test]
+async fn silent_voters_do_not_use_up_the_timeout_of_a_step() {
+    let fleet = Fleet::new();
+    let robot = fleet.robot(1, FileLimits::default());
+    let mut content = Content::rebuild(&robot, None).await.unwrap();
+    fleet.voter.is_silent.store(true, Ordering::Relaxed);
+
+    let deadline = site_clock().now().saturating_add(Duration::from_secs(4));
+    step_until(Some(deadline), &mut content, &robot, "echo 42 >total", false).await;
+    assert!(!matches!(content.state.unwrap().copy, FolderCopy::Replicated(_)));
 }
 
 #[tokio::test]

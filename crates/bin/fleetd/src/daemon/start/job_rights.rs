@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use fleet_archives::Place;
 use fleet_checks::risks::SandboxDoubt;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_effects::{Account, BaseEnvironment, Extent, NamedFolder, ReservedFolders, Sandbox, confinement_gaps};
@@ -26,6 +27,7 @@ pub fn with_sandbox(mut settings: Settings) -> Result<Settings, Error> {
         return Ok(settings);
     }
 
+    own_files.extend(output_folders(&settings)?);
     // Every caller of a development fleet has all rights, and its data is often in `/tmp`, where LibreOffice would then not start.
     own_files.retain(|path| !(settings.dev && path.starts_with(std::env::temp_dir())));
     let gaps = confinement_gaps();
@@ -70,20 +72,29 @@ fn own_files(settings: &Settings) -> Result<Vec<PathBuf>, Error> {
         settings.tls.client.as_ref().map(|client| client.key.clone()),
         settings.backup.passphrase_file.clone(),
     ];
-    always.into_iter().chain(if_set.into_iter().flatten()).map(|path| real_path(&path)).collect()
+    let vault = settings.vault.iter().flat_map(|vault| vault.login.files()).map(Path::to_owned);
+    always.into_iter().chain(if_set.into_iter().flatten()).chain(vault).map(|path| real_path(&path)).collect()
+}
+
+/// The folders with the node's backups and logs, without links. The robot's owner may name exactly these for a workflow.
+fn output_folders(settings: &Settings) -> Result<Vec<PathBuf>, Error> {
+    let backups = if let Some(Place::Local(folder)) = &settings.backup.to { Some(folder) } else { None };
+    backups.into_iter().chain(&settings.log.dir).map(|path| real_path(path)).collect()
 }
 
 /// The folders of `robot.folders` without links, and the one in which a development fleet was started.
 fn named_folders(settings: &Settings, own_files: &[PathBuf]) -> Result<Vec<NamedFolder>, Error> {
+    let outputs = output_folders(settings)?;
     let mut folders = Vec::new();
     for folder in &settings.folders {
         let path = real_path(&folder.path)?;
-        let has_own_files = own_files.iter().any(|own| own.starts_with(&path));
+        let has_own_files =
+            own_files.iter().chain(outputs.iter().filter(|output| **output != path)).any(|own| own.starts_with(&path));
         // Every caller of a development fleet has all rights anyway.
         if !settings.dev && (has_own_files || reserved_folders(settings)?.check(&path, Extent::Tree).is_err()) {
             let message = format!("robot.folders.{}: {} has files of the node", folder.name, folder.path.display());
             return Err(Error::new(ErrorKind::InvalidInput, message)
-                .with_next_step("Name a folder that is apart from the data directory, the secrets and the settings."));
+                .with_next_step("Name a folder that is apart from the data directory, the secrets, the settings, the logs and the backups."));
         }
         folders.push(NamedFolder { path, ..folder.clone() });
     }
