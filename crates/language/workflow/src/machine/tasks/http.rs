@@ -60,7 +60,10 @@ pub(super) enum Pairs {
 
 impl Pairs {
     pub(super) fn is_constant(&self) -> bool {
-        matches!(self, Self::Entries(entries) if entries.iter().all(|(_, text)| matches!(text, Template::Literal(_))))
+        match self {
+            Self::Entries(entries) => entries.iter().all(|(_, text)| matches!(text, Template::Literal(_))),
+            Self::Expression(object) => matches!(object, Template::Literal(_)),
+        }
     }
 }
 
