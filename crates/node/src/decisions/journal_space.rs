@@ -1,7 +1,7 @@
 //! Whether the leader's disk has space for the next records of a job. Pure.
 //!
 //! New work is refused below the reserve, so a journal may take only half of the space above it. A job that wants more fails,
-//! and its site goes on. The first half of the reserve lets small jobs finish. In the second half, jobs wait, and the rest is
+//! and its site goes on. If other data has taken the space, it waits. The first half of the reserve lets small jobs finish. In the second half, jobs wait, and the rest is
 //! left for the commands that free space.
 
 use fleet_replication::command::{Next, Records};
@@ -26,12 +26,10 @@ pub enum Admission {
     Commit,
     /// It decides again later. The next effects of the job wait for the commit.
     Wait,
-    /// It fails the job.
+    /// It commits the batch, so that a retry keeps its results, and fails the job.
     Fail {
         /// The size of the journal with the batch.
         journal_bytes: u64,
-        /// Whether the records are still committed, so that a retry keeps their results.
-        keeps_records: bool,
     },
 }
 
@@ -54,9 +52,12 @@ impl DiskSpace {
         let fits = !Self { free_bytes: self.free_bytes.saturating_sub(added_bytes), ..self }.stops_jobs();
         let goes_on = matches!(records.next, Next::Continue | Next::Park { .. } | Next::Listen { .. });
 
-        if added_bytes > 0 && journal_bytes > share_bytes && (goes_on || !fits) {
-            Admission::Fail { journal_bytes, keeps_records: fits }
-        } else if self.stops_jobs() && job.state != JobState::Stopping {
+        let is_too_large = added_bytes > 0 && journal_bytes > share_bytes;
+        let is_the_cause = self.free_bytes.saturating_add(job.journal_bytes) >= self.reserve_bytes;
+
+        if is_too_large && is_the_cause && goes_on && fits {
+            Admission::Fail { journal_bytes }
+        } else if job.state != JobState::Stopping && (self.stops_jobs() || is_too_large && (goes_on || !fits)) {
             Admission::Wait
         } else {
             Admission::Commit
@@ -67,7 +68,7 @@ impl DiskSpace {
     pub fn waiting_reason(self) -> String {
         format!(
             "waits for disk space: the leader has {} bytes free, less than half of `store.reserve-bytes`; free some, for \
-             example with `fleetctl job delete`",
+             example with `fleetctl job delete` and `store compact`",
             self.free_bytes
         )
     }
@@ -123,8 +124,8 @@ mod tests {
         DiskSpace { free_bytes: free_mib * MIB, reserve_bytes: 256 * MIB }
     }
 
-    fn fails(journal_mib: u64, keeps_records: bool) -> Admission {
-        Admission::Fail { journal_bytes: journal_mib * MIB, keeps_records }
+    fn fails(journal_mib: u64) -> Admission {
+        Admission::Fail { journal_bytes: journal_mib * MIB }
     }
 
     #[test]
@@ -132,12 +133,14 @@ mod tests {
         for (free_mib, journal_mib, next, expected) in [
             (20_000, 1_500, Next::Continue, Admission::Commit),
             (330, 70, Next::Continue, Admission::Commit),
-            (326, 70, Next::Continue, fails(74, true)),
-            (326, 70, Next::Park { wake_at: None, inbox_read: 0 }, fails(74, true)),
+            (326, 70, Next::Continue, fails(74)),
+            (326, 70, Next::Park { wake_at: None, inbox_read: 0 }, fails(74)),
             (326, 70, Next::HandBack, Admission::Commit),
             (326, 70, Next::Complete { output: Content::inline("1") }, Admission::Commit),
-            (130, 70, Next::Continue, fails(74, false)),
-            (130, 70, Next::HandBack, fails(74, false)),
+            (200, 70, Next::Continue, fails(74)),
+            (180, 70, Next::Continue, Admission::Wait),
+            (130, 200, Next::Continue, Admission::Wait),
+            (130, 70, Next::HandBack, Admission::Wait),
             (130, 12, Next::Continue, Admission::Commit),
             (127, 12, Next::Continue, Admission::Wait),
             (127, 0, Next::Complete { output: Content::inline("1") }, Admission::Wait),

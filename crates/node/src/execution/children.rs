@@ -224,9 +224,10 @@ fn check(reader: &StateReader, job: JobId, descendants_max: u64) -> Result<Resul
     }
 
     // A cleanup must be able to undo the work of a tree that is full.
-    let cleans_up = jobs::cleanup(reader, job).map_err(failed)?.is_some();
+    let is_of_cleanup = trees::member(reader, job).map_err(failed)?.is_some_and(|member| member.is_of_cleanup);
+    let cleans_up = is_of_cleanup || jobs::cleanup(reader, job).map_err(failed)?.is_some();
     let root = trees::root(reader, job).map_err(failed)?;
-    if !cleans_up && trees::tree(reader, root).map_err(failed)?.is_full(descendants_max, depth == 0) {
+    if !cleans_up && trees::tree(reader, root).map_err(failed)?.is_full(descendants_max, depth <= 1) {
         let detail = format!(
             "the tree of job {root} has reached {descendants_max} unfinished child jobs; start fewer at once, raise \
              `jobs.descendants`, or stop them with `fleetctl job cancel {root} --tree`"

@@ -22,7 +22,7 @@ pub fn of_table(number: u8) -> Option<Coverage> {
     let open = [
         1..=13,    // jobs and nodes
         30..=37,   // moves
-        40..=52,   // events and children
+        40..=58,   // events, children, trees and deleted journals
         60..=77,   // queues and schedules
         90..=93,   // approvals
         101..=104, // the audit log and policies

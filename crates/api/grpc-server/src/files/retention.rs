@@ -130,7 +130,7 @@ enum Standing {
     Ended(JobEnd),
 }
 
-/// The end of `job` is final when it or its latest retry has completed, and no unfinished job can use its files.
+/// The end of `job` is final when it or its latest retry has completed, or when an operator has deleted it.
 fn standing(state: &impl StateRead, job: JobId) -> Result<Standing, fleet_store::Error> {
     let Some(row) = listed(state, job)? else { return Ok(Standing::Unknown) };
     if !row.state().is_ended() {
@@ -143,7 +143,7 @@ fn standing(state: &impl StateRead, job: JobId) -> Result<Standing, fleet_store:
         latest = retry;
     }
     let has_completed = listed(state, latest)?.is_some_and(|row| row.state() == JobState::Completed);
-    let is_final = has_completed && deletions::needed_by(state, job)?.is_none();
+    let is_final = has_completed || deletions::is_deleted(state, job)?;
     Ok(Standing::Ended(if is_final { JobEnd::Final } else { JobEnd::Retryable }))
 }
 

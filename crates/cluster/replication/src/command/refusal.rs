@@ -366,8 +366,8 @@ pub enum Refusal {
         /// Its state.
         state: JobState,
     },
-    /// An unfinished job may still read the journal or the files of this one.
-    #[error("job {by} has not ended, and may still need the journal or the files of job {job}")]
+    /// Another job may still read the journal or the files of this one.
+    #[error("job {by} may still need the journal or the files of job {job}")]
     JobNeeded {
         /// The job.
         job: JobId,
@@ -532,9 +532,8 @@ impl Refusal {
                 Some("Send the event again later. `fleetctl schedule list` shows which starts wait.")
             }
             Self::JobBelowRoot { .. } => Some("Name the root to cancel the whole tree, or cancel only this job."),
-            Self::JobUnfinished { .. } | Self::JobNeeded { .. } => {
-                Some("Wait until that job has ended, or cancel it with `fleetctl job cancel`.")
-            }
+            Self::JobUnfinished { .. } => Some("Wait until it has ended, or cancel it with `fleetctl job cancel`."),
+            Self::JobNeeded { .. } => Some("Wait until that job has ended. If it has failed, delete it first."),
             Self::StateFull { .. } => Some("Delete keys with `fleetctl state delete`, or let them expire."),
             Self::OutboxFull(_) => Some("Submit again later: jobs are sent when the other sites can be reached."),
             _ => None,

@@ -17,7 +17,7 @@ use fleet_store::{Error, StateRead};
 
 use super::namespace_index;
 use super::scope::{Halt, Scope};
-use super::{approvals, batches, chains, continuation, definitions, drafts, mirrors, runs, terms, trees};
+use super::{approvals, batches, chains, continuation, definitions, deletions, drafts, mirrors, runs, terms, trees};
 use crate::command::{Outcome, Refusal};
 
 /// Deletes data that ended before `before`, within the limits of one entry.
@@ -93,6 +93,7 @@ fn forget_job(scope: &mut Scope<'_, '_>, id: JobId, rows_left: &mut usize) -> Re
     let take = (job.journal_length as usize).min(*rows_left);
     shorten_journal(scope, id, &mut job, take)?;
     *rows_left -= take;
+    *rows_left -= deletions::forget_mentions(scope, id, *rows_left)?;
     *rows_left -= approvals::forget(scope, id, *rows_left)?;
     *rows_left -= chains::forget(scope, id, *rows_left)?;
     if job.journal_length > 0 || *rows_left == 0 {

@@ -6,6 +6,8 @@
 //! Invariants: an unfinished member has exactly one row in `UNFINISHED_MEMBERS`, and its tree counts it. A tree has a row while it
 //! has such a member, or while its cancelled root may still start one.
 
+use std::collections::BTreeSet;
+
 use fleet_core::JobId;
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_store::numbered::Numbered;
@@ -100,7 +102,29 @@ pub(super) fn cancel(scope: &mut Scope<'_, '_>, job: JobId, is_forced: bool) -> 
 
     let was_forced = scope.transaction.get(&TREE_CANCELLATIONS, &root)?.is_some_and(|known| known.0.is_forced);
     cancel_part(scope, root, TreeCancellation { after: 0, is_forced: is_forced || was_forced })?;
+    cancel_earlier_trees(scope, root, is_forced)?;
     Ok(Outcome::Done)
+}
+
+/// Marks the trees of the jobs that `root` retries as cancelled. It has kept their steps, so their detached jobs work for it.
+fn cancel_earlier_trees(scope: &mut Scope<'_, '_>, root: JobId, is_forced: bool) -> Result<(), Error> {
+    let mut later = root;
+    let mut seen = BTreeSet::from([root]);
+    while let Some(earlier) = jobs::spec(scope.transaction, later)?.and_then(|spec| spec.retry_of) {
+        later = trees::root(scope.transaction, earlier)?;
+        // The retry of a child job does not stand for the tree that this was in.
+        if children::parent(scope.transaction, earlier)?.is_some() || !seen.insert(later) {
+            break;
+        }
+
+        let tree = trees::tree(scope.transaction, later)?;
+        if tree.unfinished > 0 {
+            save(scope, later, Tree { is_cancelled: true, ..tree })?;
+            scope.transaction.put(&TREE_CANCELLATIONS, &later, &Numbered(TreeCancellation { after: 0, is_forced }))?;
+            scope.emit(Event::TreeCancelled);
+        }
+    }
+    Ok(())
 }
 
 /// Continues the cancellation of one tree. Returns whether more work is left.

@@ -9,7 +9,7 @@ use fleet_store::since;
 use fleet_store::state::{children, deletions, jobs};
 
 use crate::fsm_suite::chains::as_new;
-use crate::fsm_suite::children::{PARKED, begins, child, records};
+use crate::fsm_suite::children::{PARKED, begins, child, leaves, records};
 use crate::fsm_suite::test_site::{
     TestSite, check_consistency, complete, job_id, journal_record, put_queue, record, submit_with,
 };
@@ -79,4 +79,36 @@ fn job_stays_while_its_parent_retry_or_successor_runs() {
         site.must(delete(job));
     }
     check_consistency(&site.reader());
+}
+
+#[test]
+fn deleted_parent_still_knows_its_children() {
+    let mut site = site();
+    let (parent, fence) = site.job_in(1, JobState::Assigned);
+    let below = child(parent, "/do/0/a", false);
+    let event =
+        format!(r#"{{"event":"childBegun","path":"/do/0/a","atMs":1,"job":"{}","version":"1.0.0"}}"#, below.job);
+    let begun = JournalRecord { event: Content::inline(event.as_str()), ..begins(&below) };
+    site.must(records(parent, fence, 0, vec![begun, leaves(below.job)], complete()));
+    assert_eq!(site.refused(delete(parent)), Refusal::JobNeeded { job: parent, by: below.job });
+
+    site.must(Action::Stop { job: below.job, cause: StopCause::Cancel });
+    site.must(delete(parent));
+    assert_eq!(children::begun_by(&site.reader(), parent).unwrap(), [below.job]);
+    assert_eq!(children::unfinished_below(&site.reader(), parent, 0).unwrap(), [below.job]);
+
+    site.must(Action::Forget { before: Timestamp(u64::MAX) });
+    assert_eq!(children::begun_by(&site.reader(), parent).unwrap(), []);
+}
+
+#[test]
+fn first_attempt_stays_for_its_failed_retry() {
+    let mut site = site();
+    let [first, retry] = [1, 2].map(|number| site.job_in(number, JobState::Failed).0);
+    let resolution = Resolution::of_operator(ResolutionKind::Retried(retry), site.now, String::new());
+    site.must(Action::Queue(Box::new(QueueCommand::Resolve { job: first, resolution })));
+
+    assert_eq!(site.refused(delete(first)), Refusal::JobNeeded { job: first, by: retry });
+    site.must(delete(retry));
+    site.must(delete(first));
 }

@@ -113,6 +113,19 @@ fn large_tree_of_an_ended_root_is_cancelled_in_parts() {
 }
 
 #[test]
+fn cancellation_of_a_retry_reaches_the_jobs_that_its_first_attempt_has_started() {
+    let (mut site, first) = site_with_root(None);
+    let children = start_detached(&mut site, first, 2);
+    let mut retry = submission(2);
+    retry.spec.retry_of = Some(first);
+    site.must(Action::Submit(Box::new(retry)));
+
+    site.must(cancel_tree(job_id(2)));
+    fire_due_timers(&mut site);
+    assert_eq!([site.state(children[0]), site.state(children[1])], [JobState::Cancelled; 2]);
+}
+
+#[test]
 fn job_that_is_being_stopped_starts_no_survivor() {
     for depth in 0..2 {
         let (mut site, root) = site_with_root(None);

@@ -19,9 +19,10 @@ pub struct Tree {
 impl Tree {
     /// Whether a limit of `unfinished_max` keeps one of its jobs from starting a child job.
     ///
-    /// A workflow that starts itself would refill every free place. So a tree that has reached the limit grows only at its root.
-    pub fn is_full(&self, unfinished_max: u64, is_for_root: bool) -> bool {
-        (if is_for_root { self.unfinished } else { self.peak }) >= unfinished_max
+    /// A workflow that starts itself would refill every free place. So a tree that has reached the limit grows only at its top: at
+    /// the root and at the children of that.
+    pub fn is_full(&self, unfinished_max: u64, is_for_top: bool) -> bool {
+        (if is_for_top { self.unfinished } else { self.peak }) >= unfinished_max
     }
 }
 
@@ -66,9 +67,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tree_that_was_full_grows_only_at_its_root() {
+    fn tree_that_was_full_grows_only_at_its_top() {
         let growth = |unfinished, peak| {
-            [true, false].map(|is_for_root| !Tree { unfinished, peak, is_cancelled: false }.is_full(10, is_for_root))
+            [true, false].map(|is_for_top| !Tree { unfinished, peak, is_cancelled: false }.is_full(10, is_for_top))
         };
         assert_eq!(growth(9, 9), [true, true]);
         assert_eq!(growth(10, 10), [false, false]);

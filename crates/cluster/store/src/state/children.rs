@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use fleet_core::JobId;
 use fleet_journal::event::Event;
 
-use super::tables::{CHILDREN, PARENTS};
+use super::tables::{CHILDREN, DELETED_MENTIONS, PARENTS};
 use super::{chains, deletions, jobs, queues};
-use crate::record::{Content, JobSpec, JobState, JournalMark, Parent, ResolutionKind};
+use crate::record::{Content, JobSpec, JobState, JournalMark, JournalRecord, Parent, ResolutionKind};
 use crate::{Error, StateRead};
 
 /// Records of a journal that are searched for child jobs at once.
@@ -21,6 +21,38 @@ pub enum ChildState {
     UnderWay = 0,
     /// It has ended, and the parent has not journaled that yet.
     Ended = 1,
+}
+
+/// What a record of a journal says about a child. The numbers are stored in keys: never change them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Mention {
+    /// The job has begun it.
+    Begun = 0,
+    /// The job no longer waits for it.
+    Left = 1,
+}
+
+impl Mention {
+    /// The child about which `record` says this. The state machine calls this, so it parses only records that may be such.
+    pub fn child_in(self, record: &JournalRecord) -> Option<JobId> {
+        match (self, &record.mark, &record.event) {
+            (Self::Left, JournalMark::ChildLeft(child), _) => Some(*child),
+            (Self::Begun, JournalMark::Plain, Content::Inline(event))
+                if std::str::from_utf8(event.as_slice()).is_ok_and(|text| text.contains("childBegun")) =>
+            {
+                let Ok(Event::ChildBegun { job, .. }) = serde_json::from_slice(event.as_slice()) else { return None };
+                job.parse().ok()
+            }
+            _ => None,
+        }
+    }
+
+    /// The children about which deleted records of `job` have said this.
+    fn in_deleted_records(self, state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Error> {
+        let rows = state.scan(&DELETED_MENTIONS, &(job, self as u8), None, usize::MAX)?;
+        Ok(rows.into_iter().map(|((_, _, child), ())| child).collect())
+    }
 }
 
 /// The parent of `job`, if it has one.
@@ -69,8 +101,8 @@ pub fn unfinished_below(state: &impl StateRead, job: JobId, from: u32) -> Result
         if records.len() == RECORDS_PER_READ {
             open.push((parent, from + RECORDS_PER_READ as u32));
         }
-        for record in records {
-            let JournalMark::ChildLeft(first) = record.mark else { continue };
+        let deleted = if from == 0 { Mention::Left.in_deleted_records(state, parent)? } else { Vec::new() };
+        for first in records.iter().filter_map(|record| Mention::Left.child_in(record)).chain(deleted) {
             let seen = chains::last_known_as(state, first)?;
             let latest = chains::current(state, first)?;
             for child in std::iter::once(seen).chain((latest != seen).then_some(latest)) {
@@ -108,20 +140,12 @@ pub fn repeated_by_new_start(state: &impl StateRead, job: JobId) -> Result<Vec<J
 }
 
 /// The child jobs and approvals that `job` has begun, also those whose end it has not seen.
-///
-/// The state machine calls this, so it parses only the records that may be about a child.
 pub fn begun_by(state: &impl StateRead, job: JobId) -> Result<Vec<JobId>, Error> {
     let length = jobs::job(state, job)?.map_or(0, |row| row.journal_length);
-    let mut found = Vec::new();
+    let mut found = Mention::Begun.in_deleted_records(state, job)?;
     for from in (0..length).step_by(RECORDS_PER_READ) {
-        for record in jobs::journal(state, job, from, RECORDS_PER_READ)? {
-            if let (JournalMark::Plain, Content::Inline(event)) = (&record.mark, &record.event)
-                && std::str::from_utf8(event.as_slice()).is_ok_and(|text| text.contains("childBegun"))
-                && let Ok(Event::ChildBegun { job: child, .. }) = serde_json::from_slice::<Event>(event.as_slice())
-            {
-                found.extend(child.parse::<JobId>().ok());
-            }
-        }
+        let records = jobs::journal(state, job, from, RECORDS_PER_READ)?;
+        found.extend(records.iter().filter_map(|record| Mention::Begun.child_in(record)));
     }
     Ok(found)
 }

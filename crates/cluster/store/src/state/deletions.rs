@@ -1,14 +1,15 @@
 //! Ended jobs whose journal an operator has deleted.
 //!
-//! Such a job keeps its row, input and result until it expires, because they prove that its work was done. A decision that reads
-//! the journal of an ended job must first ask [`is_deleted`]: an empty journal then does not mean that nothing has happened.
+//! Such a job keeps its row, input and result until it expires, because they prove that its work was done, and the ids of its
+//! children. Any other decision that reads the journal of an ended job must first ask [`is_deleted`]: an empty journal then does not mean that nothing has happened.
 
 use std::collections::BTreeSet;
 
 use fleet_core::{JobId, Timestamp};
 
-use super::tables::DELETED_JOURNALS;
-use super::{chains, children, jobs, queues};
+use super::tables::{DELETED_JOURNALS, UNFINISHED_MEMBERS};
+use super::{chains, children, jobs, queues, trees};
+use crate::record::JobState;
 use crate::{Error, StateRead};
 
 /// When the journal of `job` was deleted.
@@ -26,8 +27,8 @@ pub fn page(state: &impl StateRead, after: Option<JobId>, limit: usize) -> Resul
     Ok(state.scan(&DELETED_JOURNALS, &(), after.as_ref(), limit)?.into_iter().map(|(job, _)| job).collect())
 }
 
-/// An unfinished job that may still read the journal or the files of `job`: a job that has waited for it, its successor, or a
-/// retry of any of these.
+/// A job that may still read the journal or the files of `job`: a job that has waited for it, its successor, a retry of any of
+/// these, or a job below it, which may use its uploads.
 pub fn needed_by(state: &impl StateRead, job: JobId) -> Result<Option<JobId>, Error> {
     let mut seen = BTreeSet::from([job]);
     let mut open = vec![job];
@@ -35,11 +36,25 @@ pub fn needed_by(state: &impl StateRead, job: JobId) -> Result<Option<JobId>, Er
         let parent = children::parent(state, earlier)?.filter(|parent| parent.awaits).map(|parent| parent.job);
         let related = [parent, queues::retried_as(state, earlier)?, Some(chains::receiver(state, earlier)?)];
         for other in related.into_iter().flatten().filter(|other| seen.insert(*other)) {
-            if jobs::job(state, other)?.is_some_and(|row| !row.state.is_ended()) {
+            if may_continue(state, other)? {
                 return Ok(Some(other));
             }
             open.push(other);
         }
     }
-    Ok(None)
+
+    // A tree may be too large to search, so any of its unfinished jobs counts for a job that has children.
+    let Some((_, member)) = state.scan(&UNFINISHED_MEMBERS, &trees::root(state, job)?, None, 1)?.pop() else {
+        return Ok(None);
+    };
+    Ok((!children::begun_by(state, job)?.is_empty()).then_some(member))
+}
+
+/// Whether `job` is unfinished, or is a failure that an operator may still retry.
+fn may_continue(state: &impl StateRead, job: JobId) -> Result<bool, Error> {
+    Ok(match jobs::job(state, job)?.map(|row| row.state) {
+        None | Some(JobState::Completed | JobState::Cancelled) => false,
+        Some(end) if end.is_ended() => queues::resolution(state, job)?.is_none() && !is_deleted(state, job)?,
+        Some(_) => true,
+    })
 }

@@ -120,6 +120,8 @@ pub const UNFINISHED_MEMBERS: StateTable<(JobId, u64), JobId> = StateTable::new(
 pub const TREE_CANCELLATIONS: StateTable<JobId, Numbered<TreeCancellation>> = StateTable::new(56, "tree_cancellations");
 /// The ended jobs whose journal, logs and files were deleted, with the time of that.
 pub const DELETED_JOURNALS: StateTable<JobId, Timestamp> = StateTable::new(57, "deleted_journals");
+/// The child jobs that deleted journals have named, by (job, [`Mention`](super::children::Mention), child).
+pub const DELETED_MENTIONS: StateTable<(JobId, u8, JobId), ()> = StateTable::new(58, "deleted_mentions");
 /// Queues, by name.
 pub const QUEUES: StateTable<String, Queue> = StateTable::new(60, "queues");
 /// Numbers of jobs of each queue except the default one.

@@ -175,13 +175,10 @@ async fn make_fit(
             // Such a robot starts no further step, and its stop may be the one that frees space.
             Admission::Wait if is_draining(scheduler, node).await => break,
             Admission::Wait => tokio::time::sleep(SPACE_CHECK_EVERY).await,
-            Admission::Fail { journal_bytes, keeps_records } => {
+            Admission::Fail { journal_bytes } => {
                 tracing::warn!(job = %records.job, journal_bytes, "a job failed because its journal would fill the disk");
                 let error = standard_error("Journal too large", disk.failure(journal_bytes)).map_err(failed)?;
                 records.next = Next::Fail { error };
-                if !keeps_records {
-                    records.records.clear();
-                }
                 break;
             }
         }
