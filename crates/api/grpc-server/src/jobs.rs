@@ -254,9 +254,6 @@ impl Jobs {
         rows: &Rows,
         replay: &mut Option<Arc<SharedReplay>>,
     ) -> Result<Vec<v1::Task>, Error> {
-        if deletions::is_deleted(reader, rows.id).map_err(read_failed)? {
-            return Ok(Vec::new());
-        }
         let job = self.replayed(reader, rows);
         let replay = Arc::clone(replay.insert(self.replays.of(&job)));
         let tasks = self.replays.tasks(replay, job).await?;

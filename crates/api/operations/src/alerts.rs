@@ -1,12 +1,11 @@
 //! Alerts, silences, announcements and messages.
 
 use crate::views::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
-use fleet_core::{Error, text};
+use fleet_core::{Digest, Error, text};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use uuid::Uuid;
 
 use crate::Nothing;
 use crate::calls::Calls;
@@ -68,7 +67,7 @@ pub struct NewSilence {
 
 async fn silence(calls: Calls, new: NewSilence) -> Result<Silence, Error> {
     let request = v1::SilenceAlertsRequest {
-        silence_id: text::cut(&Uuid::new_v4().simple().to_string(), SILENCE_ID_DIGITS).to_owned(),
+        silence_id: text::cut(&Digest::of(calls.request_id().as_bytes()).to_string(), SILENCE_ID_DIGITS).to_owned(),
         matchers: new.matchers,
         until_ms: new.until.map_or(0, Moment::ms),
         duration_ms: new.duration_ms.unwrap_or_default(),

@@ -216,6 +216,12 @@ async fn whole(calls: &Calls, job: String) -> Result<v1::Job, Error> {
     pages::whole_job(|request| calls.fleet(FleetClient::get_job, request), job).await
 }
 
+/// The error for a caller whose answer cannot say that the tasks of its job are missing.
+pub fn tasks_pending() -> Error {
+    Error::new(ErrorKind::Unavailable, "the node is still reading the tasks of this job")
+        .with_next_step("Send the request again in a few seconds.")
+}
+
 async fn get(calls: Calls, which: Which) -> Result<Job, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
     Ok(Job::from(&whole(&calls, which.job).await?))
@@ -309,6 +315,7 @@ async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
 
     let tasks = match whole(&calls, which.job).await {
         Err(error) if error.kind == ErrorKind::PermissionDenied => Vec::new(),
+        Ok(job) if job.tasks_pending => return Err(tasks_pending()),
         job => job?.tasks,
     };
     Ok(JobJournal::new(&records, &tasks))

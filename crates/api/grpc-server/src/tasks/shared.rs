@@ -10,6 +10,9 @@ use std::time::Duration;
 use fleet_core::cache::Cache;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
+use fleet_site_access::read_failed;
+use fleet_store::state::deletions;
+use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use prost::Message;
@@ -23,6 +26,8 @@ use super::{Replay, ReplayedJob, ReplayedTask};
 const KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// How long a reader of a whole job waits for its tasks. Clients give up an attempt after 5 s.
 const TASKS_WITHIN: Duration = Duration::from_secs(4);
+/// How long an interpreter waits for the next reader, if the last one has given up.
+const LATE_REPLAY_KEPT: Duration = Duration::from_secs(5 * 60);
 /// Most replays that would continue without their readers.
 const DETACHED_REPLAYS_MAX: usize = 16;
 
@@ -35,6 +40,8 @@ pub(crate) struct SharedReplays {
     kept: Cache<KeptTasks, ReplayKey>,
     open: Arc<Mutex<HashMap<ReplayKey, Weak<SharedReplay>>>>,
     detached: Arc<Mutex<JoinSet<()>>>,
+    /// Holds the latest replay that was too slow for its reader, while its job runs.
+    late: Arc<Mutex<JoinSet<()>>>,
 }
 
 /// A deleted job's id may be used again, and the first assignment may change the interpreter.
@@ -69,6 +76,7 @@ impl Default for SharedReplays {
             kept: Cache::bounded(KEPT_BYTES_MAX),
             open: Arc::default(),
             detached: Arc::default(),
+            late: Arc::default(),
         }
     }
 }
@@ -103,6 +111,9 @@ impl SharedReplays {
 
     /// The tasks of `job` from its `replay`. That continues if its reader gives up, so the next one need not start again.
     pub(crate) async fn tasks(&self, replay: Arc<SharedReplay>, job: ReplayedJob) -> Result<Tasks, Error> {
+        if deletions::is_deleted(&job.reader, job.id).map_err(read_failed)? {
+            return Ok(Tasks::default());
+        }
         let length = job.shown_length()?;
         if let Some(tasks) = replay.kept_tasks(length) {
             return Ok(tasks);
@@ -114,8 +125,16 @@ impl SharedReplays {
 
         let id = job.id;
         let (sender, tasks) = oneshot::channel();
-        // An error of `send` means that the reader has given up.
-        let update = async move { drop(sender.send(replay.update(&mut stored, &job, length).await)) };
+        let late = Arc::clone(&self.late);
+        let update = async move {
+            let has_given_up = sender.send(replay.update(&mut stored, &job, length).await).is_err();
+            // The job adds records, so the kept tasks are too old for the next reader, who would start again.
+            if has_given_up && !job.row.state.is_ended() {
+                let mut holder = JoinSet::new();
+                holder.spawn(tokio::time::sleep(LATE_REPLAY_KEPT).map(move |()| drop(replay)));
+                *late.lock() = holder;
+            }
+        };
         if let Some(update) = self.detach(Box::pin(update)) {
             update.await;
         }
@@ -160,8 +179,8 @@ impl SharedReplay {
     /// Brings `replay` to the `length` of the journal of `job`, in a turn.
     async fn update(&self, replay: &mut Option<Replay>, job: &ReplayedJob, length: u32) -> Result<Tasks, Error> {
         let read_bytes = replay.as_ref().map_or(0, |replay| replay.read_bytes);
-        let needs_long_turn =
-            self.is_costly.load(Ordering::Relaxed) || is_large(job.row.journal_bytes.saturating_sub(read_bytes));
+        let begins_costly = replay.is_none() && self.is_costly.load(Ordering::Relaxed);
+        let needs_long_turn = begins_costly || is_large(job.row.journal_bytes.saturating_sub(read_bytes));
         let quick = if needs_long_turn { None } else { self.turns.short(Box::pin(advance(replay, job))).await };
         let is_worth_keeping = quick.is_none() || job.row.state.is_ended();
         let tasks = match quick {

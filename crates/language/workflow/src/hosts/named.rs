@@ -5,7 +5,7 @@
 //!
 //! Invariant: jobs replay with these rules, so a change needs a field of [`fleet_semantics::Semantics`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -20,6 +20,8 @@ pub(crate) struct NamedHosts {
     /// Each host in its text, and whether that has only the scheme `https`.
     written: BTreeMap<String, bool>,
     patterns: Vec<String>,
+    /// The `file:` addresses in its text.
+    files: BTreeSet<String>,
 }
 
 /// Where an address leads.
@@ -57,7 +59,7 @@ impl<'a> Destination<'a> {
 impl NamedHosts {
     /// Those of `workflow`.
     pub(crate) fn of(workflow: &Workflow) -> Self {
-        let mut named = Self { written: BTreeMap::new(), patterns: workflow.document.fleet.hosts.clone() };
+        let mut named = Self { patterns: workflow.document.fleet.hosts.clone(), ..Self::default() };
         named.add_value("", &workflow.source);
         named
     }
@@ -75,16 +77,22 @@ impl NamedHosts {
         is_written || self.patterns.iter().any(is_matched)
     }
 
+    /// Whether the workflow has chosen the document at `address`, and not its input.
+    pub(crate) fn contains_document(&self, address: &str) -> bool {
+        self.files.contains(address) || self.contains(&Destination::of(address))
+    }
+
     fn add_value(&mut self, key: &str, value: &Value) {
         match value {
             Value::String(text) => {
+                self.files.extend(text.starts_with("file:").then(|| text.clone()));
                 if matches!(key, "host" | "proxy" | "server") && !text.contains("://") {
                     self.add_server("", text);
                 }
                 for (at, separator) in text.match_indices("://") {
                     let scheme = text[..at].rsplit(|letter: char| !letter.is_ascii_alphanumeric()).next();
-                    let authority = text[at + separator.len()..].split('/').next().unwrap_or_default();
-                    self.add_server(scheme.unwrap_or_default(), authority.rsplit('@').next().unwrap_or_default());
+                    let authority = text[at + separator.len()..].split(['/', '?', '#']).next().unwrap_or_default();
+                    self.add_server(scheme.unwrap_or_default(), without_user(authority));
                 }
             }
             Value::Array(items) => items.iter().for_each(|item| self.add_value(key, item)),
@@ -117,6 +125,12 @@ pub(crate) fn is_pattern(text: &str) -> bool {
 /// Whether `letter` can be in a host or its port.
 fn is_in_host(letter: char) -> bool {
     letter.is_alphanumeric() || "-._:[]".contains(letter)
+}
+
+/// `authority` without its user. In an expression, `@` may also begin a format, as in `| @uri`.
+fn without_user(authority: &str) -> &str {
+    let separator = authority.rmatch_indices('@').find(|(at, _)| !authority[..*at].ends_with([' ', '|', '(']));
+    separator.map_or(authority, |(at, _)| &authority[at + 1..])
 }
 
 fn without_port(server: &str) -> &str {

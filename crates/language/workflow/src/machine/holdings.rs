@@ -57,12 +57,13 @@ impl Machine {
             return;
         }
 
+        self.digest_remembered_loops();
         let weighed_bytes = self.weigh();
         self.state.holdings = Holdings { weighed_bytes, new_bytes: 0 };
         if weighed_bytes > HELD_BYTES_MAX {
             let detail = format!(
-                "the running tasks hold more than {HELD_BYTES_MAX} bytes of values and requests; lower `parallel`, or keep less \
-                 of each result with `output.as`"
+                "the running tasks hold more than {HELD_BYTES_MAX} bytes of values and requests; lower `parallel`, keep less \
+                 of each result with `output.as`, or move a `try` into its loop"
             );
             let latest = self.state.activations.values().next_back();
             let instance = latest.map_or("/", |activation| self.workflow.tasks[activation.task].pointer.as_str());

@@ -45,6 +45,17 @@ fn values_of_parallel_iterations_have_one_limit() {
 }
 
 #[test]
+fn try_does_not_hold_the_pages_of_finished_loops() {
+    let rows = "{rows: {for: {in: '${ [$context + \"y\"] }'}, do: [{drop: {set: {ok: 1}}}]}}";
+    let tasks = format!(
+        "- text: {{set: '${{ \"x\" * 5000000 }}', export: {{as: '${{ . }}'}}}}\n\
+         - guarded: {{try: [{{pages: {{for: {{in: '${{ [range(90)] }}'}}, do: [{rows}, {{pause: {{wait: PT1S}}}}]}}}}], \
+                      catch: {{retry: {{limit: {{attempt: {{count: 2}}}}}}}}}}"
+    );
+    assert!(!exceeds_limit(&run(&pinned(&workflow(&tasks), INTERPRETER_VERSION), &json!({}), web).machine));
+}
+
+#[test]
 fn results_exceed_the_limit_at_the_same_record_after_a_restore() {
     let compiled =
         pinned(&loop_of("{get: {call: http, with: {method: get, endpoint: 'http://h/'}}}", 90), INTERPRETER_VERSION);

@@ -111,6 +111,10 @@ pub(in crate::legacy) async fn jobs(request: Request) -> Reply {
 
 pub(in crate::legacy) async fn job(request: Request) -> Reply {
     let job = request.run(jobs::GET, json!({ "job": request.input["job"] })).await?;
+    if job.tasks_pending {
+        return Err(jobs::tasks_pending());
+    }
+
     let step = |task: &Task| {
         let duration_ms = between_ms(task.started_at.as_deref(), task.ended_at.as_deref());
         json!({ "node_id": task.name, "status": task.state, "duration_ms": duration_ms })

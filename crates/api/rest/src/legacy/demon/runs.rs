@@ -25,6 +25,10 @@ pub(in crate::legacy) async fn list(request: Request) -> Reply {
 pub(in crate::legacy) async fn get(request: Request) -> Reply {
     let job = named_job(&request).await?;
     let job = request.run(jobs::GET, json!({ "job": job.job_id })).await?;
+    if job.tasks_pending {
+        return Err(jobs::tasks_pending());
+    }
+
     let approvals = approvals_of(&request, &job).await?;
     let mut events = Timeline::default().advance(&job, &job.tasks, &approvals);
     events.extend(end(&job));

@@ -77,6 +77,15 @@ impl Machine {
         }
     }
 
+    /// Replaces the lists that each `try` remembers with the digests of their items, which are much smaller.
+    pub(in crate::machine) fn digest_remembered_loops(&mut self) {
+        for id in self.state.activations.keys().copied().collect::<Vec<_>>() {
+            if let Some(memory) = self.memory_mut(id) {
+                memory.digest_loops();
+            }
+        }
+    }
+
     /// An error ends the task `id`. Listeners in it may have taken events or messages that nothing has processed.
     pub(in crate::machine) fn note_interrupted_listeners(&mut self, id: ActivationId) {
         let count = |list: &Val| list.as_items().map_or(0, <[Val]>::len);

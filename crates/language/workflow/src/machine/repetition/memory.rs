@@ -214,7 +214,7 @@ impl Memory {
         self.earlier_items.extend(inner.earlier_items);
     }
 
-    fn digest_loops(&mut self) {
+    pub(super) fn digest_loops(&mut self) {
         for list in self.loops.drain(..) {
             self.items.extend(list.as_items().unwrap_or_default().iter().map(item_digest));
         }
