@@ -49,7 +49,7 @@ pub(crate) async fn check_that_a_stack_runs() {
     let config = cluster.write_config("robot: {allow: {container: true, secrets: [key]}}");
     for (node, engine) in engines.iter().enumerate() {
         let mut machine = network.machine(node);
-        machine.launcher.extend(["env".to_owned(), format!("PATH={}:/usr/bin:/bin", engine.folder.path().display())]);
+        machine.launcher.extend(engine.launcher());
         let token = if node == 0 { None } else { Some(cluster.token(1).await) };
         cluster.add_node_at(machine, token, &["--config", &config]).await;
     }

@@ -16,6 +16,12 @@ pub(crate) struct Engine {
 }
 
 impl Engine {
+    /// The words that start a node with this engine.
+    pub(crate) fn launcher(&self) -> Vec<String> {
+        let path = super::node::search_path(format!("{}:/usr/bin:/bin", self.folder.path().display()));
+        vec!["env".to_owned(), format!("PATH={}", path.display())]
+    }
+
     /// One whose containers have no network.
     pub(crate) fn new() -> Self {
         Self::with_network("none")

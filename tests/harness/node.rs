@@ -16,18 +16,20 @@ pub(crate) const WITHOUT_THRESHOLDS: &str =
 
 /// The binary `name` of the same build, in a folder above this test's executable.
 pub(crate) fn binary(name: &str) -> PathBuf {
-    if let Some(path) = std::env::var_os(format!("FLEET_TEST_{}", name.to_uppercase().replace('-', "_"))) {
-        return PathBuf::from(path);
-    }
-    let own = std::env::current_exe().expect("a test has an executable");
-    let found = own.ancestors().map(|folder| folder.join(name)).find(|path| path.is_file());
-    found.unwrap_or_else(|| panic!("{name} is missing: build that package in the same profile first"))
+    find_binary(name).unwrap_or_else(|| panic!("{name} is missing: build that package in the same profile first"))
 }
 
-/// The `PATH` of nodes. It ends with the folder of this build, so that the sandbox lets services run `test-replica`.
-fn search_path() -> std::ffi::OsString {
-    let own = std::env::var_os("PATH").unwrap_or_default();
-    let build = binary("test-replica").parent().map(PathBuf::from);
+fn find_binary(name: &str) -> Option<PathBuf> {
+    if let Some(path) = std::env::var_os(format!("FLEET_TEST_{}", name.to_uppercase().replace('-', "_"))) {
+        return Some(PathBuf::from(path));
+    }
+    let own = std::env::current_exe().expect("a test has an executable");
+    own.ancestors().map(|folder| folder.join(name)).find(|path| path.is_file())
+}
+
+/// The `PATH` of a node: its `own` folders and that of this build, so that the sandbox lets services run `test-replica`.
+pub(crate) fn search_path(own: impl AsRef<std::ffi::OsStr>) -> std::ffi::OsString {
+    let build = find_binary("test-replica").and_then(|replica| replica.parent().map(PathBuf::from));
     std::env::join_paths(std::env::split_paths(&own).chain(build)).expect("no folder has a colon")
 }
 
@@ -150,7 +152,7 @@ impl TestNode {
             .args(&self.extra_arguments)
             .current_dir(std::env::temp_dir())
             .env_clear()
-            .env("PATH", search_path())
+            .env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()))
             .env("FLEET_LOG_LEVEL", std::env::var("FLEET_LOG_LEVEL").unwrap_or_else(|_| "info".to_owned()))
             .stdin(Stdio::null())
             .stdout(Stdio::null())

@@ -31,8 +31,8 @@ async fn until_logged(operator: &Operator, pattern: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn imported_files_work_wherever_a_workflow_does() {
-    let (_cluster, operator, port) =
-        node_with("imported", |_| "viewer: {workflows-dir: docs/examples}".to_owned()).await;
+    let settings = concat!("viewer: {workflows-dir: ", env!("CARGO_MANIFEST_DIR"), "/docs/examples}");
+    let (_cluster, operator, port) = node_with("imported", |_| settings.to_owned()).await;
     for (name, file, task) in [("casare", "casare/discounts.json", "total"), ("demon", "demon/echo.yaml", "greet")] {
         for line in [
             format!("workflow deploy docs/examples/{file} --trigger schedule --cron @daily"),

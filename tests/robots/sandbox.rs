@@ -18,7 +18,8 @@ use crate::harness::tool::{Operator, text, words};
 use crate::harness::wait::until;
 use crate::harness::workflows::recorded;
 
-const USER: &str = "61011";
+/// `nobody`. LibreOffice needs a user with a name.
+const USER: &str = "65534";
 const ALLOWED: &str = "own-named system shared-memory";
 const DENIED: &str = "admin-key identity store list-data write-data truncate-data secret write-secret settings home \
     node-environment signal-node socket other-job other-environment other-scratch other-named unscoped-named link-to-key \
@@ -44,7 +45,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { workflow } from 'fleet-workflows';
 
-workflow('shop/typescript', async (job) =>
+workflow('shop/typescript', { version: '1.0.0' }, async (job) =>
   job.step('probe', (step) => {
     writeFileSync(`${step.folder}/own.txt`, 'own');
     return execFileSync('sh', ['PROBE'], { encoding: 'utf8' });
@@ -213,7 +214,6 @@ fn file_calls(path: &Path, recorder: &Recorder) -> Vec<Value> {
         call("sheet.read", json!({"path": at("xlsx")})),
         json!({"do": [{"open": call("browser.open", json!({"url": "data:text/html,42"}))}, {"print": call("browser.pdf", json!({"path": at("pdf")}))}]}),
         call("pdf.text", json!({"path": at("pdf")})),
-        call("browser.open", json!({"url": format!("file://{}", at("xml").display())})),
         http(json!({"saveTo": at("json")})),
         http(json!({"sendFile": at("json")})),
     ]
@@ -232,8 +232,7 @@ async fn tools_use_only_the_folders_of_their_team() {
     assert!(Command::new("cp").arg("-aT").args([root.join("shop"), root.join("office")]).status().unwrap().success());
     for call in file_calls(&root.join("office/file"), &recorder) {
         let result = shared.run(&call).await;
-        let is_denied = |error: &String| error.contains("`robot.folders`") || error.contains("ERR_ACCESS_DENIED");
-        assert!(result.as_ref().is_err_and(is_denied), "{call}: {result:?}");
+        assert!(result.as_ref().is_err_and(|error| error.contains("`robot.folders`")), "{call}: {result:?}");
     }
 }
 

@@ -34,8 +34,7 @@ impl Lan {
             node.program.clone_from(&program);
             node.machine = self.network.machine(index);
             if let Some(engine) = self.engines.get(index) {
-                let path = format!("PATH={}:/usr/bin:/bin", engine.folder.path().display());
-                node.machine.launcher.extend(["env".to_owned(), path]);
+                node.machine.launcher.extend(engine.launcher());
             }
             node.extra_arguments = vec!["--config".to_owned(), config.clone()];
             self.cluster.start_node(index);

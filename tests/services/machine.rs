@@ -28,8 +28,7 @@ impl Machine {
         cluster.prepare_node(None);
         let node = &mut cluster.nodes[0];
         node.program = program;
-        node.machine.launcher =
-            vec!["env".to_owned(), format!("PATH={}:/usr/bin:/bin", engine.folder.path().display())];
+        node.machine.launcher = engine.launcher();
         node.extra_arguments = vec!["--config".to_owned(), config];
         cluster.start_node(0);
         cluster.wait_until_serving(0).await;

@@ -126,50 +126,7 @@ impl fmt::Display for UnplacedReason {
             Self::Disconnected => f.write_str("every suitable robot is down or disconnected; see `fleetctl node list`"),
             Self::TagMissing(tag) if tag == EXTERNAL_TAG => f.write_str("waits for an external worker to claim it"),
             Self::TagMissing(tag) => write!(f, "no robot has the tag `{tag}`"),
-            Self::NotAllowed(capability) => match capability.split_once(':') {
-                Some(("http", host)) => {
-                    write!(f, "no node may call {host}; add `{host}` to `robot.allow.http` {IN_SETTINGS}")
-                }
-                Some(("secret", name)) => {
-                    let reload = "in a node's fleetd.yaml and run `fleetctl config reload`";
-                    write!(f, "no node provides the secret `{name}`; add `{name}` to `robot.allow.secrets` {reload}")
-                }
-                Some(("tool", name)) if STANDARD_SERVERS.contains(&name) => {
-                    let install = if name == "files" { "" } else { "install `fleet-tools`, " };
-                    let allow = format!("add `{name}` to `robot.allow.tools` {IN_SETTINGS}");
-                    write!(f, "no node has the tool server `{name}`; {install}{allow}")
-                }
-                Some(("tool", name)) => {
-                    write!(f, "no node has the tool server `{name}`; add it to `robot.tools` {IN_SETTINGS}")
-                }
-                Some(("folder", name)) => {
-                    write!(f, "no node has the folder `{name}`; add it to `robot.folders` {IN_SETTINGS}")
-                }
-                Some(("platform", name)) => write!(f, "no node has the platform `{name}`; add such a node"),
-                Some(("program", "sh")) => f.write_str(
-                    "no node runs on Linux, and the job's commands, code or libraries may need `sh`; if they work on \
-                     Windows, set `platform: windows` in `metadata.fleet`, or in the `settings` of code",
-                ),
-                Some(("program", name)) => write!(f, "no node has `{name}` in its PATH; install it on a node"),
-                Some((key, value)) => {
-                    write!(f, "no node may run a {key} in {value}; add `{value}` to `robot.allow.{key}` {IN_SETTINGS}")
-                }
-                None if capability == "http" => {
-                    write!(f, "no node may call other hosts; add them to `robot.allow.http` {IN_SETTINGS}")
-                }
-                None if capability == "kafka" => {
-                    f.write_str("no node supports Kafka; start a node whose fleetd is built with the feature `kafka`")
-                }
-                None => {
-                    let activity = match capability.as_str() {
-                        "shell" => "shell commands",
-                        "container" => "containers",
-                        other => other,
-                    };
-                    write!(f, "no node may run {activity}; set `robot.allow.{capability}: true` {IN_SETTINGS}")?;
-                    f.write_str(if capability == "shell" { ". If that is set, run `fleetctl doctor`" } else { "" })
-                }
-            },
+            Self::NotAllowed(capability) => explain_missing(capability, f),
             Self::InterpreterMissing(version) => {
                 write!(
                     f,
@@ -191,6 +148,54 @@ impl fmt::Display for UnplacedReason {
             Self::NoIdleRobot => f.write_str("its robot crashed repeatedly; it waits for an idle robot to run alone"),
             Self::Next => f.write_str("about to be assigned"),
             Self::QueueRule { queue, rule } => rule.explain(queue, f),
+        }
+    }
+}
+
+/// Writes that no robot has `capability`, and how one gets it.
+fn explain_missing(capability: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    match capability.split_once(':') {
+        Some(("http", host)) => {
+            write!(f, "no node may call {host}; add `{host}` to `robot.allow.http` {IN_SETTINGS}")
+        }
+        Some(("secret", name)) => {
+            let reload = "in a node's fleetd.yaml and run `fleetctl config reload`";
+            write!(f, "no node provides the secret `{name}`; add `{name}` to `robot.allow.secrets` {reload}")
+        }
+        Some(("tool", name)) if STANDARD_SERVERS.contains(&name) => {
+            let install = if name == "files" { "" } else { "install `fleet-tools`, " };
+            let allow = format!("add `{name}` to `robot.allow.tools` {IN_SETTINGS}");
+            write!(f, "no node has the tool server `{name}`; {install}{allow}")
+        }
+        Some(("tool", name)) => {
+            write!(f, "no node has the tool server `{name}`; add it to `robot.tools` {IN_SETTINGS}")
+        }
+        Some(("folder", name)) => {
+            write!(f, "no node has the folder `{name}`; add it to `robot.folders` {IN_SETTINGS}")
+        }
+        Some(("platform", name)) => write!(f, "no node has the platform `{name}`; add such a node"),
+        Some(("program", "sh")) => f.write_str(
+            "no node runs on Linux, and the job's commands, code or libraries may need `sh`; if they work on \
+                     Windows, set `platform: windows` in `metadata.fleet`, or in the `settings` of code",
+        ),
+        Some(("program", name)) => write!(f, "no node has `{name}` in its PATH; install it on a node"),
+        Some((key, value)) => {
+            write!(f, "no node may run a {key} in {value}; add `{value}` to `robot.allow.{key}` {IN_SETTINGS}")
+        }
+        None if capability == "http" => {
+            write!(f, "no node may call other hosts; add them to `robot.allow.http` {IN_SETTINGS}")
+        }
+        None if capability == "kafka" => {
+            f.write_str("no node supports Kafka; start a node whose fleetd is built with the feature `kafka`")
+        }
+        None => {
+            let activity = match capability {
+                "shell" => "shell commands",
+                "container" => "containers",
+                other => other,
+            };
+            write!(f, "no node may run {activity}; set `robot.allow.{capability}: true` {IN_SETTINGS}")?;
+            f.write_str(if capability == "shell" { ". If that is set, run `fleetctl doctor`" } else { "" })
         }
     }
 }

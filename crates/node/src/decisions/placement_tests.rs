@@ -185,7 +185,7 @@ fn reason_contains_the_next_step() {
         (needs(&["gpu"], &[]), "no robot has the tag `gpu`"),
         (
             needs(&[], &["shell"]),
-            "no node may run shell commands; set `robot.allow.shell: true` in a node's fleetd.yaml and restart it",
+            "no node may run shell commands; set `robot.allow.shell: true` in a node's fleetd.yaml and restart it. If that is set, run `fleetctl doctor`",
         ),
         (needs(&[], &["kafka"]), "no node supports Kafka; start a node whose fleetd is built with the feature `kafka`"),
         (

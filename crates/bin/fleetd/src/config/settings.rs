@@ -380,11 +380,7 @@ impl Settings {
         let settings = Self {
             dev: flags.dev,
             name: flags.name.clone().or(file.name).unwrap_or_else(|| host.name.clone()),
-            // A valid site name needs no escape, so escaping changes only invalid texts.
-            site: site.and_then(|site| {
-                let wrong = |problem: String| problems.push(format!("{}: {problem}", places.site));
-                shown(&site).parse().map_err(wrong).ok()
-            }),
+            site: site.and_then(|site| parse_site(&places.site, &site, &mut problems)),
             data_dir: flags.data_dir.clone().or(file.data_dir).unwrap_or_else(|| default_data_dir(host)),
             listen: parse_address(&places.listen, &listen, &mut problems),
             advertise: flags.advertise.clone().or(file.advertise),
@@ -502,6 +498,11 @@ fn parse_address(place: &str, text: &str, problems: &mut Vec<String>) -> SocketA
         problems.push(format!("{place}: `{}` is not address:port, such as 0.0.0.0:7000", shown(text)));
         SocketAddr::from(([127, 0, 0, 1], 0))
     })
+}
+
+fn parse_site(place: &str, name: &str, problems: &mut Vec<String>) -> Option<SiteName> {
+    // A valid site name needs no escape, so escaping changes only invalid texts.
+    shown(name).parse().map_err(|problem: String| problems.push(format!("{place}: {problem}"))).ok()
 }
 
 fn parse_sites(key: &str, names: Option<Vec<String>>, problems: &mut Vec<String>) -> Option<SiteSet> {

@@ -37,6 +37,8 @@ pub(super) fn readable(environment: &BaseEnvironment) -> Vec<PathBuf> {
 pub(crate) fn installation_of(path: &Path, home: &Path) -> Vec<PathBuf> {
     let Ok(file) = fleet_tool_api::walls::real_path(path) else { return Vec::new() };
     let mut paths = file.parent().map(|folder| with_installation(folder, home)).unwrap_or_default();
+    // A package of npm finds its libraries in the outermost of these folders.
+    paths.extend(file.ancestors().filter(|folder| folder.ends_with("node_modules")).last().map(Path::to_owned));
     paths.push(file);
     paths
 }

@@ -35,7 +35,7 @@ async fn download_may_be_larger_than_a_result() {
     let path = folder.path().join("new/a.bin");
     let content = fs::read(&path).unwrap();
     assert!(content == vec![b'x'; 40_000_000]);
-    assert_eq!(saved, Ok(json!({"path": path, "size": 40_000_000, "sha256": Digest::of(&content).to_string()})));
+    assert_eq!(saved, Ok(json!({"path": "new/a.bin", "size": 40_000_000, "sha256": Digest::of(&content).to_string()})));
 }
 
 #[tokio::test]
