@@ -88,7 +88,7 @@ fn deleted_parent_still_knows_its_children() {
     let below = child(parent, "/do/0/a", false);
     let event =
         format!(r#"{{"event":"childBegun","path":"/do/0/a","atMs":1,"job":"{}","version":"1.0.0"}}"#, below.job);
-    let begun = JournalRecord { event: Content::inline(event.as_str()), ..begins(&below) };
+    let begun = JournalRecord { event: Content::inline(event.into_bytes()), ..begins(&below) };
     site.must(records(parent, fence, 0, vec![begun, leaves(below.job)], complete()));
     assert_eq!(site.refused(delete(parent)), Refusal::JobNeeded { job: parent, by: below.job });
 
