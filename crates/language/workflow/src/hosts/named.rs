@@ -5,7 +5,7 @@
 //!
 //! Invariant: jobs replay with these rules, so a change needs a field of [`fleet_semantics::Semantics`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -20,8 +20,6 @@ pub(crate) struct NamedHosts {
     /// Each host in its text, and whether that has only the scheme `https`.
     written: BTreeMap<String, bool>,
     patterns: Vec<String>,
-    /// The `file:` addresses in its text.
-    files: BTreeSet<String>,
 }
 
 /// Where an address leads.
@@ -59,7 +57,7 @@ impl<'a> Destination<'a> {
 impl NamedHosts {
     /// Those of `workflow`.
     pub(crate) fn of(workflow: &Workflow) -> Self {
-        let mut named = Self { patterns: workflow.document.fleet.hosts.clone(), ..Self::default() };
+        let mut named = Self { written: BTreeMap::new(), patterns: workflow.document.fleet.hosts.clone() };
         named.add_value("", &workflow.source);
         named
     }
@@ -77,15 +75,9 @@ impl NamedHosts {
         is_written || self.patterns.iter().any(is_matched)
     }
 
-    /// Whether the workflow has chosen the document at `address`, and not its input.
-    pub(crate) fn contains_document(&self, address: &str) -> bool {
-        self.files.contains(address) || self.contains(&Destination::of(address))
-    }
-
     fn add_value(&mut self, key: &str, value: &Value) {
         match value {
             Value::String(text) => {
-                self.files.extend(text.starts_with("file:").then(|| text.clone()));
                 if matches!(key, "host" | "proxy" | "server") && !text.contains("://") {
                     self.add_server("", text);
                 }

@@ -92,13 +92,9 @@ fn only_the_named_host_itself_counts() {
 }
 
 #[test]
-fn written_host_counts_before_a_format_and_in_a_named_file() {
+fn written_host_counts_before_a_format() {
     let formatted = SEND.replace(".url", r#""https://bank.example" + ([63] | implode) + (.url | @uri)"#);
-    let document = "{call: openapi, with: {document: {endpoint: 'file:///srv/api'}, operationId: change, parameters: {id: 1}, \
-                    authentication: {bearer: {use: key}}}}";
-    for task in [formatted.as_str(), document] {
-        assert!(sends(&definition("", task), "https://other.example/", INTERPRETER_VERSION), "{task}");
-    }
+    assert!(sends(&definition("", &formatted), "https://other.example/", INTERPRETER_VERSION));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A secret goes only to a host that the workflow or a connection names. Otherwise whoever may start a job could send it anywhere.
 //!
-//! An API document at a named host, or in a file that the workflow names, names its servers too. The interpreter cannot know where a program, code or a web page sends a secret.
+//! An API document at a named host names its servers too. The interpreter cannot know where a program, code or a web page sends a secret.
 
 use fleet_semantics::Semantics;
 
@@ -35,7 +35,8 @@ impl Machine {
     /// The task `id` is about to read an API document with `effect`, and will call the server in it.
     pub(in crate::machine) fn note_document(&mut self, id: ActivationId, effect: &Effect) {
         let Effect::Resource(request) = effect.without_secrets() else { return };
-        let is_named = self.checks_hosts() && self.workflow.named_hosts().contains_document(request.uri.public());
+        let is_named =
+            self.checks_hosts() && self.workflow.named_hosts().contains(&Destination::of(request.uri.public()));
         if let Ok(activation) = self.activation_mut(id) {
             activation.has_named_document = is_named;
         }
