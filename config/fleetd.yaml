@@ -178,7 +178,7 @@ robot:
   limits:
     # Processors, such as 0.5. Default: no limit.
     cpus: null
-    # Memory, such as 512M or 2G. Default: no limit.
+    # Memory, such as 512M or 2G. Default: three quarters of the memory under the systemd unit, otherwise no limit.
     memory: null
   # Defaults of browser tasks that do not set `headless` or `timeoutSeconds`.
   browser:

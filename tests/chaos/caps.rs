@@ -24,15 +24,26 @@ pub(crate) struct Caps {
     memory: PathBuf,
     tasks: PathBuf,
     is_version_1: bool,
+    /// Whether the node may create groups below these.
+    is_delegated: bool,
 }
 
 impl Caps {
     pub(crate) fn new() -> Self {
+        Self::create(false)
+    }
+
+    /// The caps of a node that gives each program a group, as under systemd. They have memory for both.
+    pub(crate) fn for_a_node_with_groups() -> Self {
+        Self::create(true)
+    }
+
+    fn create(is_delegated: bool) -> Self {
         let name = leftovers::fresh_name();
         let is_version_1 = Path::new(ROOT).join("memory/memory.limit_in_bytes").exists();
         // In version 2, a group that has processes, such as that of this test, cannot limit the groups below it.
         let group = |controller| if is_version_1 { own_group(controller) } else { PathBuf::from(ROOT) }.join(&name);
-        let caps = Self { memory: group("memory"), tasks: group("pids"), is_version_1 };
+        let caps = Self { memory: group("memory"), tasks: group("pids"), is_version_1, is_delegated };
 
         for (file, limit) in caps.limits() {
             fs::create_dir_all(file.parent().expect("it is in a group")).expect("root can create a control group");
@@ -43,14 +54,19 @@ impl Caps {
 
     fn limits(&self) -> [(PathBuf, u64); 2] {
         let memory = if self.is_version_1 { "memory.limit_in_bytes" } else { "memory.max" };
-        [(self.memory.join(memory), MEMORY_BYTES), (self.tasks.join("pids.max"), TASKS)]
+        let bytes = if self.is_delegated { 3 * MEMORY_BYTES } else { MEMORY_BYTES };
+        [(self.memory.join(memory), bytes), (self.tasks.join("pids.max"), TASKS)]
     }
 
     /// This machine, for a node that starts within the caps.
     pub(crate) fn machine(&self) -> Machine {
         let groups = [&self.memory, &self.tasks].map(|group| group.display().to_string());
         let shell = ["sh", "-c", ENTER, "sh"].map(str::to_owned);
-        let launcher = shell.into_iter().chain(groups).chain([PROCESSOR_SECONDS.to_string()]).collect();
+        let mut launcher: Vec<String> =
+            shell.into_iter().chain(groups).chain([PROCESSOR_SECONDS.to_string()]).collect();
+        if self.is_delegated {
+            launcher.extend(["env", "FLEET_CGROUP_DELEGATED=1"].map(str::to_owned));
+        }
         Machine { launcher, ..Machine::LOOPBACK }
     }
 

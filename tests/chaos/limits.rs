@@ -39,14 +39,21 @@ struct CappedNode {
 
 impl CappedNode {
     async fn start(name: &str, disk: Option<&Disk>) -> Self {
-        let caps = Caps::new();
+        Self::within(Caps::new(), name, disk).await
+    }
+
+    async fn within(caps: Caps, name: &str, disk: Option<&Disk>) -> Self {
         let mut cluster = Cluster::new(name, 4);
+        let mut machine = caps.machine();
         if let Some(disk) = disk {
             std::os::unix::fs::symlink(disk.data(), cluster.root().join("node-1")).expect("the directory is writable");
+            let temporary = disk.data().with_file_name("temporary").display().to_string();
+            let share_disk = r#"mkdir "$0" && mount --bind "$0" /var/tmp && exec "$@""#;
+            machine.launcher.extend(["unshare", "--mount", "sh", "-c", share_disk, &temporary].map(str::to_owned));
         }
         let config = json!({ "store": { "reserve-bytes": RESERVE_BYTES, "cache-bytes": 16 * MIB }, "jobs": { "descendants": 100 } });
         let config = cluster.write_config(&config.to_string());
-        cluster.add_node_at(caps.machine(), None, &["--config", &config]).await;
+        cluster.add_node_at(machine, None, &["--config", &config]).await;
         caps.verify(cluster.nodes[0].pid());
 
         let operator = Operator::at(cluster.nodes[0].endpoint());
@@ -147,6 +154,38 @@ async fn parallel_commands_wait_for_processes() {
     let mut node = CappedNode::start("limits-commands", None).await;
     let job = node.run(in_parallel(64, &json!({ "work": { "run": { "shell": { "command": "sleep 1" } } } }))).await;
     assert_eq!((job.state.as_str(), job.attempt), ("completed", 1), "{}", job.reason);
+    node.finish().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root"]
+async fn command_gets_only_its_share_of_memory_and_processes() {
+    let mut node = CappedNode::within(Caps::for_a_node_with_groups(), "limits-share", None).await;
+    let command = |text: &str| json!([{ "work": { "run": { "shell": { "command": text } } } }]);
+
+    let job = node.run(command("dd if=/dev/zero of=/dev/null bs=700M count=1")).await;
+    assert!(job.state == "failed" && job.reason.contains("its share"), "{}: {}", job.state, job.reason);
+    let job = node.run(command("for _ in $(seq 100); do sleep 600 & done")).await;
+    assert!(job.state == "failed" && job.reason.contains("fork"), "{}: {}", job.state, job.reason);
+    node.finish().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root"]
+async fn command_that_fills_the_disk_is_stopped() {
+    let disk = Disk::new();
+    let mut node = CappedNode::start("limits-filling", Some(&disk)).await;
+    for file in ["big", "$TMPDIR/big"] {
+        let fill = format!("while head -c 1000000 /dev/zero >>{file}; do sleep 0.03; done; sleep 600");
+        let job = node.run(json!([{ "fill": { "run": { "shell": { "command": fill } } } }])).await;
+        assert!(job.reason.contains("its files filled the node's disk"), "{file}: {}: {}", job.state, job.reason);
+        until("the node to take jobs again", JOB_BOUND, || async {
+            let file = workflows::set_only();
+            let run = node.operator.run_with(&words("submit - --wait"), &file).await;
+            if run.code == Some(0) { Ok(()) } else { Err(run.stderr) }
+        })
+        .await;
+    }
     node.finish().await;
 }
 

@@ -127,6 +127,37 @@ async fn examples_of_the_manual_start_jobs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_job_reads_the_content_that_its_file_had() {
+    let (cluster, operator) = start("trigger-copies", 3).await;
+    let directory = cluster.root().join("in");
+    let workflow = cluster.root().join("read.json");
+    let read = json!({"command": r#"cat "$1" "$2""#, "arguments": ["${ .[0].data.path }", "${ .[0].data.copy }"]});
+    std::fs::write(
+        &workflow,
+        crate::harness::workflows::document("read", &json!([{"read": {"run": {"shell": read}}}])),
+    )
+    .unwrap();
+    std::fs::create_dir(&directory).unwrap();
+    let [path, workflow] = [&directory, &workflow].map(|path| path.display().to_string());
+    operator.must(&["trigger", "create", "inbox", "--files", &path, "--stable", "1s", "--workflow", &workflow]).await;
+    operator.must(&["schedule", "pause", "inbox"]).await;
+
+    for (count, day) in [(1, "Monday "), (2, "Tuesday ")] {
+        std::fs::write(directory.join("orders.csv"), day).unwrap();
+        until("the file to be reported", JOB_BOUND, || async {
+            let trigger = operator.json(&["trigger", "get", "inbox"]).await;
+            if trigger["fired"] == count { Ok(()) } else { Err(trigger.to_string()) }
+        })
+        .await;
+    }
+    operator.must(&["schedule", "resume", "inbox"]).await;
+
+    let jobs = jobs_of(&operator, "inbox", 2).await;
+    assert_eq!(output_of(&cluster.client(), &jobs[0]).await, "Monday Monday ");
+    assert_eq!(output_of(&cluster.client(), &jobs[1]).await, "Tuesday Tuesday ");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn callers_must_identify_themselves() {
     let (cluster, operator) = start("trigger-callers", 1).await;
     let basic = "Basic YW5uOnMzY3JldA==";

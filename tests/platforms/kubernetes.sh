@@ -17,7 +17,7 @@ build_programs
 add_image_sources
 
 boot
-for name in build_images start_cluster install_chart change_chart delete_pods; do
+for name in build_images start_cluster install_chart change_chart delete_pods run_commands; do
   scene kubernetes/scenes "$name"
 done
 conclude

@@ -21,6 +21,7 @@ reboot_machine() {
 
 boot
 scene systemd/scenes install_and_meet_docker
+scene systemd/scenes run_commands
 scene systemd/scenes end_hanging_checks
 scene systemd/scenes start_before_shutdown
 reboot_machine

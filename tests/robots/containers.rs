@@ -10,7 +10,7 @@ use super::secured::Secured;
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::engine::{Engine, IMAGE};
 use crate::harness::jobs::{cancel, until_state};
-use crate::harness::tool::admin;
+use crate::harness::tool::{admin, words};
 use crate::harness::wait::until;
 
 /// The first process of a container ignores SIGTERM unless it has a handler. This one records the signal and continues.
@@ -102,6 +102,55 @@ async fn container_of_a_service_is_killed_with_its_lease() {
     until_exists(&engine.path("volume/ticks")).await;
     fleet.node().freeze();
     engine.assert_killed_at_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn container_of_a_team_gets_nothing_of_the_node_or_another_team() {
+    let engine = Engine::new();
+    let cluster = Cluster::new_secured("container-walls", 2);
+    let root = cluster.root().to_owned();
+    let folder = |name: &str, is_writable: bool, namespaces: &[&str]| {
+        fs::create_dir(root.join(name)).unwrap();
+        json!({"path": root.join(name), "write": is_writable, "namespaces": namespaces})
+    };
+    let folders = json!({
+        "shop": folder("shop", true, &["shop"]), "hr": folder("hr", true, &["hr"]),
+        "office": folder("office", true, &[]), "shared": folder("shared", false, &["*"]),
+    });
+    let path = format!("PATH={}:/usr/bin:/bin", engine.folder.path().display());
+    let config = json!({"robot": {"allow": {"container": true}, "folders": folders}});
+    let fleet = Secured::start(cluster, config, &["env", &path]).await;
+    let shop = fleet.admin.with_key(&fleet.admin.create_key("shop", &words("--role operator --namespaces shop")).await);
+    let mount = async |source: &str, target: &str| {
+        let mut task = engine.task("ls /v");
+        task["run"]["container"]["volumes"] = json!({source: target});
+        let document = json!({"dsl": "1.0.3", "namespace": "shop", "name": "task", "version": "1.0.0"});
+        fleet
+            .result(&shop.submit(json!({"document": document, "do": [{"task": task}]}).to_string().as_bytes()).await)
+            .await
+    };
+
+    for (source, target) in [(".", "/v"), ("shop", "/v"), ("shared", "/v:ro"), ("/usr/share", "/v:ro")] {
+        assert_eq!(mount(source, target).await.map(drop), Ok(()), "{source}");
+    }
+    let data = &fleet.node().data_dir;
+    std::os::unix::fs::symlink(data, root.join("shop/link")).unwrap();
+    let paths = [data.join("admin.json"), data.join("jobs/hr-jobs"), root.join("secrets"), root.join("shop/link")];
+    let closed = paths.iter().map(|path| super::path_text(path));
+    for source in
+        closed.chain(words("hr office .. / /etc /proc /run /var/run/docker.sock").into_iter().map(str::to_owned))
+    {
+        let result = mount(&source, "/v:ro").await;
+        assert!(result.as_ref().is_err_and(|error| error.contains("`robot.folders`")), "{source}: {result:?}");
+    }
+    assert!(mount("shared", "/v").await.unwrap_err().contains("`write: true`"));
+
+    fleet.admin.until_services().await;
+    let service =
+        json!({"name": "shop", "services": {"web": {"image": IMAGE, "cap_add": ["NET_ADMIN", "cap_sys_admin"]}}});
+    let refused = shop.deploy_with(&service, &[]).await;
+    assert!(refused.stderr.contains("`cap_add: cap_sys_admin` reaches beyond the container"), "{refused:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

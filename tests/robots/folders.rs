@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::secured::{Secured, shell};
 use super::{path_text, workflow};
 use crate::harness::cluster::{Cluster, START_BOUND};
-use crate::harness::jobs::{output_of, submit, until_job, until_state};
+use crate::harness::jobs::{JOB_BOUND, output_of, submit, until_job, until_state};
 use crate::harness::recorder::Recorder;
 use crate::harness::tool::{Operator, text};
 use crate::harness::wait::until;
@@ -94,6 +94,55 @@ async fn large_folder_follows_its_job_from_a_drained_robot() {
     std::fs::write(gate, "").unwrap();
     let output = text(&output_of(&cluster.client(), &job).await);
     assert!(output.starts_with("68000000 node-") && !output.contains(&name), "{output}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_folder_of_a_waiting_job_outlives_its_drained_or_stopped_robot() {
+    for is_drained in [true, false] {
+        let mut cluster = Cluster::start("folder-handover", 3, 2).await;
+        let first =
+            format!("head -c 68000000 /dev/zero >video; printf %s $FLEET_NODE >{}/robot", cluster.root().display());
+        let tasks = json!([
+            {"first": shell(&first)},
+            {"check": {"call": "approval", "with": {"title": "Publish?", "by": "team"}}},
+            {"last": shell("wc -c <video")},
+        ]);
+        let job = submit(&cluster.client(), workflow(&json!({}), &tasks)).await;
+        until_state(&cluster.client(), &job, "awaiting_approval").await;
+        let name = std::fs::read_to_string(cluster.root().join("robot")).unwrap();
+        let robot = cluster.index_of(&name);
+
+        if is_drained {
+            cluster
+                .client()
+                .drain_node(v1::DrainNodeRequest { node: name, drain: true, deadline_ms: None })
+                .await
+                .unwrap();
+            cluster.nodes[robot].until_logged("the voters have got the job's folder", JOB_BOUND).await;
+            cluster.nodes[robot].kill();
+        } else {
+            assert_eq!(cluster.nodes[robot].terminate(JOB_BOUND).await, Some(0));
+        }
+        Operator::at(cluster.nodes[(robot + 1) % 3].endpoint()).until_accepted(&["approval", "grant", &job]).await;
+        assert_eq!(output_of(&cluster.client(), &job).await, "68000000\n");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_that_would_lose_its_rows_does_not_begin() {
+    let cluster = Cluster::start("folder-lost", 1, 2).await;
+    let recorder = Recorder::start().await;
+    let tasks = json!([
+        {"pay": {"call": "http", "with": recorded(&format!("{}/pay", recorder.url()))}},
+        {"note": {"call": "files.append", "with": {"path": "ledger.txt", "content": "paid"}}},
+    ]);
+    let file = workflow(&json!({}), &tasks);
+
+    let job = until_state(&cluster.client(), submit(&cluster.client(), file.clone()).await, "failed").await;
+    assert!(String::from_utf8_lossy(&job.error).contains("`ledger.txt` would be deleted"), "{job:?}");
+    assert!(recorder.requests().is_empty());
+    let deployed = Operator::at(cluster.nodes[0].endpoint()).run_with(&["workflow", "deploy", "-"], &file).await;
+    assert!(deployed.code != Some(0) && deployed.stderr.contains("`robot.folders`"), "{deployed:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -73,7 +73,7 @@ async fn jobs_cannot_use_the_rights_of_the_node() {
 
     let code = "import os\nopen(os.path.dirname(__file__) + '/left', 'w')\nprint(os.path.dirname(__file__), end='')";
     let folder = output(&fleet, &json!({"run": {"script": {"language": "python", "code": code}}})).await;
-    assert!(folder.contains("fleet-script-") && !Path::new(&folder).exists(), "{folder}");
+    assert!(folder.contains("fleet-tool-") && !Path::new(&folder).exists(), "{folder}");
     // With this variable, the loader prints the user of each program that receives it.
     let loaded =
         output(&fleet, &json!({"run": {"shell": {"command": ":", "environment": {"LD_SHOW_AUXV": "1"}}}})).await;

@@ -66,7 +66,8 @@ async fn they_also_refuse_them_without_the_sandbox() {
     assert_refused(&fleet, "jobs may not use the").await;
 
     let own = json!({"call": "files.write", "with": {"path": "own.txt", "content": "1"}});
-    fleet.run(&own).await.expect("the job's folder is its own");
+    let read = json!({"call": "files.read", "with": {"path": "own.txt"}});
+    fleet.run(&json!({"do": [{"write": own}, {"read": read}]})).await.expect("the job's folder is its own");
     let data = &fleet.node().data_dir;
     let write = json!({"call": "files.write", "with": {"path": data.join("work/schema.json"), "content": "{}"}});
     let written = fleet.run(&write).await.expect("the folder `work` belongs to jobs");

@@ -81,7 +81,7 @@ impl Shared {
         let folders = json!({
             "shop": folder("shop", &["shop"]), "hr": folder("hr", &["hr"]), "office": folder("office", &[]), "shared": folder("shared", &["*"]),
         });
-        let allow = json!({"shell": true, "script": ["python", "js"], "tools": ["*"]});
+        let allow = json!({"shell": true, "script": ["python", "js"], "tools": ["*"], "secrets": ["model"]});
         let node_dir = std::env::var("FLEET_NODE_DIR").expect("FLEET_NODE_DIR is set");
         let launcher = format!(
             "setpriv --reuid {USER} --regid {USER} --clear-groups env PATH={node_dir}:/usr/bin:/bin HOME={}/home",
@@ -136,6 +136,33 @@ impl Shared {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
+    /// What the probe could use as the tool of an agent. The model calls that tool, and then responds with its result.
+    async fn run_agent(&self) -> Value {
+        let model = async |body: String| {
+            let request: Value = serde_json::from_str(&body).unwrap();
+            let last = request["messages"].as_array().unwrap().last().unwrap();
+            let call = json!({"id": "1", "type": "function", "function": {"name": "probe", "arguments": "{}"}});
+            let message = match last["role"] == "tool" {
+                true => json!({"role": "assistant", "content": text(&last["content"]).trim_matches('"')}),
+                false => json!({"role": "assistant", "tool_calls": [call]}),
+            };
+            let reply = json!({"choices": [{"message": message, "finish_reason": "stop"}]});
+            ([("content-type", "application/json")], reply.to_string())
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(model)).into_future());
+        let create =
+            format!("connection create shop/model --type llm --set url={url} --set auth=none --set model=small");
+        self.fleet.admin.until_accepted(&words(&create)).await;
+
+        let tools = json!([{"function": "probe", "description": "Tries everything."}]);
+        let agent = json!({"call": "llm.agent", "with": {"connection": "model", "prompt": "Try.", "tools": tools}});
+        let mut workflow: Value = serde_json::from_slice(&file("shop", &agent)).unwrap();
+        workflow["use"] = json!({"functions": {"probe": shell(&format!("sh {}", self.probe))}});
+        self.fleet.result(&self.shop.submit(workflow.to_string().as_bytes()).await).await.unwrap()["text"].clone()
+    }
+
     /// What the probe could use as a tool server of a workflow, or as a replica. It reports through a file.
     async fn reported_in(&self, name: &str) -> Value {
         let report = self.fleet.cluster.root().join("shop").join(name);
@@ -164,6 +191,7 @@ impl Shared {
             ("JavaScript", self.run(&js).await.unwrap()),
             ("Python", self.run_code("python/probe.py", PYTHON_CODE).await),
             ("TypeScript", self.run_code("typescript/probe.ts", TYPESCRIPT_CODE).await),
+            ("agent", self.run_agent().await),
             ("tool server", self.reported_in("server").await),
             ("service", self.reported_in("replica").await),
         ]
@@ -189,6 +217,21 @@ async fn programs_reach_nothing_of_the_node_or_another_team() {
     let office = shell(&format!("ls {}/office", shared.fleet.cluster.root().display()));
     assert!(shared.run(&office).await.unwrap_err().contains("`robot.folders`"));
     assert_eq!(shared.fleet.run(&office).await, Ok(json!("")), "that folder is for workflows without a team");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root, setpriv, Python 3.11 and Node.js 26"]
+async fn file_gains_nothing_by_claiming_a_namespace() {
+    let mut shared = Shared::start("sandbox-guest", "on").await;
+    let key = shared.fleet.admin.create_key("scanner", &words("--role robot --queues default")).await;
+    shared.shop = shared.fleet.admin.with_key(&key);
+
+    let command = shared.shop.submit(&file("hr", &shell(&format!("sh {}", shared.probe)))).await;
+    let command = shared.fleet.result(&command).await.unwrap();
+    let code = shared.run_code("python/probe.py", &PYTHON_CODE.replace("shop/python", "hr/python")).await;
+    for used in [command, code].map(|used| text(&used)) {
+        assert!(used.contains("system") && !used.contains("other-") && !used.contains("named"), "{used}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,6 +2,7 @@
 //! if it is replicated (`replicas`). The leader asks these nodes for each list and each part, so no record can be out of date.
 
 mod folder_parts;
+mod handover;
 mod journal;
 mod local;
 mod replicas;
@@ -20,6 +21,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{NodeRecord, NodeStanding};
 use futures_util::{StreamExt, stream};
 
+pub use self::handover::{hand_over, hand_over_while_drained};
 use self::journal::Recorded;
 pub(crate) use self::local::LocalFiles;
 pub use self::replicas::VoterReplicas;

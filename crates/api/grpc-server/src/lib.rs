@@ -36,7 +36,7 @@ mod watch;
 pub use convert::current_profile;
 pub use deletion::free_deleted_jobs;
 pub use events::{Events, TASK_EVENTS_WAITING_MAX};
-pub use files::{VoterReplicas, delete_old_files};
+pub use files::{VoterReplicas, delete_old_files, hand_over, hand_over_while_drained};
 pub use fleet::{FleetServiceParts, RunDoctor};
 pub use functions::BuiltInFunctions;
 pub use output::copy_output;

@@ -31,7 +31,7 @@ use fleet_store::record::Trigger;
 use tonic::{Request, Response};
 
 pub use door::Webhooks;
-pub use firing::{own_schedule, own_strategy};
+pub use firing::{job_for_copy, own_schedule, own_strategy};
 pub use obstacle::{WARNING_MARK, shown_error, shown_warning};
 
 /// The time that a request waits for a leader.

@@ -1,6 +1,6 @@
 //! The context in which an effect runs.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fleet_core::{JobId, Timestamp};
@@ -45,14 +45,39 @@ pub struct Workplace {
     pub folder: PathBuf,
     /// The namespace of the job.
     pub namespace: String,
-    /// Whether the job may use the folders that name no namespace.
-    pub is_unscoped: bool,
+    /// Who has written its workflow.
+    pub author: WorkflowAuthor,
+}
+
+/// The author of a job's workflow, as far as that decides about its folders.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkflowAuthor {
+    /// Somebody without a scope. The job may also use the folders that name no namespace.
+    Unscoped,
+    /// A team that may deploy to the namespace.
+    Team,
+    /// Somebody who may not deploy there, and could have written any namespace into the file. The job gets nothing of it.
+    Guest {
+        /// Random for each execution, so that no other one shares its processes.
+        visit: u128,
+    },
 }
 
 impl Workplace {
     /// The folder for the copies of uploads. They exist only during a call, so they are no part of the job's folder.
     pub fn uploads(&self) -> PathBuf {
         self.folder.with_extension("uploads")
+    }
+
+    /// The folder that a process with its code may change. That serves several jobs, unless it is a guest's.
+    pub fn folder_for_code(&self) -> &Path {
+        let is_guest = matches!(self.author, WorkflowAuthor::Guest { .. });
+        self.folder.parent().filter(|_| !is_guest).unwrap_or(&self.folder)
+    }
+
+    /// The folder with the libraries of its code. No other namespace, and no guest, can change what it runs.
+    pub fn cache(&self) -> PathBuf {
+        self.folder_for_code().with_added_extension("cache")
     }
 }
 

@@ -10,7 +10,7 @@ mod report;
 mod stopping;
 
 pub use budget::{Budget, Share};
-pub use context::{EffectContext, Workplace};
+pub use context::{EffectContext, WorkflowAuthor, Workplace};
 pub use lease::{Lease, LeaseKeeper};
 pub use report::{EffectReport, Interruption};
 pub use stopping::{Grace, Stopper};

@@ -1,7 +1,8 @@
 //! What a journal says about the folder of its job. Nodes store the content outside of the journal.
 
-use fleet_core::{JobId, NodeId};
+use fleet_core::{Digest, JobId, NodeId};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// A job's folder after a step has changed it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +25,33 @@ pub struct FolderState {
     pub bytes: u64,
     /// Where another robot can get them.
     pub copy: FolderCopy,
+}
+
+impl FolderState {
+    /// The `copyId` in the event of a file trigger, whose robot has stored the file as this `layer` of `job`.
+    pub fn copy_id(job: JobId, layer: Digest) -> String {
+        format!("{job}/{layer}")
+    }
+
+    /// The first state of the folder of the job `name`, if its `input` is such an event. No record of the journal has it.
+    pub fn of_trigger(name: &str, input: &Value) -> Option<Self> {
+        let data = input.as_array()?.first()?.get("data")?;
+        let (job, layer) = data.get("copyId")?.as_str()?.split_once('/')?;
+        Some(Self {
+            number: 0,
+            name: name.parse().ok()?,
+            job: job.parse().ok()?,
+            node: NodeId::default(),
+            node_name: String::new(),
+            bytes: data.get("bytes")?.as_u64()?,
+            copy: FolderCopy::Replicated(Digest::from_hex(layer)?.to_string()),
+        })
+    }
+
+    /// Whether it is a result of [`Self::of_trigger`].
+    pub fn is_of_trigger(&self) -> bool {
+        self.number == 0
+    }
 }
 
 /// Where the content of a folder is stored. A text is the SHA-256 of its latest layer, in hexadecimal.

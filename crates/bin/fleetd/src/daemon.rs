@@ -25,7 +25,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, SystemClock};
 use fleet_effects::Reach;
 use fleet_grpc_server::TASK_EVENTS_WAITING_MAX;
-use fleet_job_runtime::InterpreterPort;
+use fleet_job_runtime::{InterpreterPort, JobFolders};
 use fleet_listener::{Listener, Runtimes};
 use fleet_membership::NodeState;
 use fleet_node::catalog::SiteCatalogSync;
@@ -257,7 +257,16 @@ async fn work(
         End::Restart if is_restart_requested => settings.grace,
         End::Restart | End::Failed(_) | End::GaveUp | End::Expelled => settings.grace.min(UNPLANNED_GRACE),
     };
-    started.finish_steps(grace, around.process.stop_requests.hurry.subscribe()).await;
+    let grace_ends = tokio::time::Instant::now() + grace;
+    let mut hurry = around.process.stop_requests.hurry.subscribe();
+    started.finish_steps(grace, hurry.clone()).await;
+    if matches!(end, End::Stopped) {
+        let handover = tokio::time::timeout_at(grace_ends, fleet_grpc_server::hand_over(&parts.site, &parts.files));
+        tokio::select! {
+            _ = handover => {}
+            _ = hurry.wait_for(|is_hurried| *is_hurried) => {}
+        }
+    }
 
     let listener_grace = if is_restart_requested { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
     started.stop(&around.standing, listener_grace).await;
@@ -416,9 +425,10 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
             parts.files.clone(),
             parts.folders.clone(),
         )),
+        tokio::spawn(fleet_grpc_server::hand_over_while_drained(parts.site.clone(), parts.files.clone())),
         tokio::spawn(fleet_grpc_server::free_deleted_jobs(parts.site.clone(), parts.files.clone(), parts.logs.clone())),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
-        around.peer.spawn(watch_files(parts.watching_node(), around.settings.clone())),
+        around.peer.spawn(watch_files(parts.watching_node(), around.settings.clone(), parts.folders.clone())),
         tokio::spawn(start::store_version::follow_gate(parts.site.clone())),
         tokio::spawn(health::job_counts::run(parts.site.clone())),
     ];
@@ -427,12 +437,12 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
 }
 
 /// Watches the directories of the file triggers that select this robot.
-async fn watch_files(node: fleet_watchers::WatchingNode, settings: Settings) {
+async fn watch_files(node: fleet_watchers::WatchingNode, settings: Settings, folders: JobFolders) {
     match start::job_rights::reserved_folders(&settings) {
         Ok(reserved) => {
             let reach =
                 settings.allow.sandbox.map_or(Reach::Outside(reserved), |sandbox| Reach::Within(sandbox.named_walls()));
-            fleet_watchers::file_triggers::run(node, settings.tags, reach).await;
+            fleet_watchers::file_triggers::run(node, settings.tags, reach, folders).await;
         }
         Err(error) => {
             tracing::error!(error = %fleet_core::error::chain(&error), "cannot watch directories for file triggers")

@@ -148,7 +148,8 @@ impl Machine {
             reports[*first].lossy_source = Some(report::LossySource::TaskEvents);
         }
 
-        let state = State { raw_input: Val::from(input), root, reports, ..State::default() };
+        let folder = fleet_journal::folder::FolderState::of_trigger(&context.job_id, input).map(Box::new);
+        let state = State { raw_input: Val::from(input), root, reports, folder, ..State::default() };
         Self {
             workflow,
             context,
@@ -234,6 +235,12 @@ impl Machine {
     /// The job's folder after the latest step that has changed it.
     pub fn folder(&self) -> Option<&fleet_journal::folder::FolderState> {
         self.state.folder.as_deref()
+    }
+
+    /// Why this job must not begin on a node: it has a folder of its own, and would lose a file there.
+    pub fn lost_file(&self) -> Option<&str> {
+        let has_folder = fleet_semantics::Semantics::of(self.workflow.interpreter()).walls;
+        self.workflow.lost_file().filter(|_| has_folder)
     }
 
     /// The namespace of its workflow.

@@ -5,6 +5,7 @@ mod data_flow;
 mod event_order;
 mod expression;
 mod function;
+pub mod lost_files;
 mod reference;
 mod schema;
 pub mod secret_hosts;
@@ -98,6 +99,7 @@ fn read(tree: Result<Tree, SyntaxError>, is_for_author: bool) -> Result<Parsed, 
                 expression::advise(&expressions, &mut reader);
                 data_flow::check(&workflow, &expressions, &mut reader);
                 event_order::check(&tree.root, &workflow, &mut reader);
+                lost_files::check(&tree.root, &workflow, &mut reader);
                 spelling::check(&tree.root, &workflow, &expressions, &mut reader);
                 tool::check(&tree.root, &tree.spellings, &workflow, &mut reader);
                 windows_arguments::check(&tree.root, &workflow, &mut reader);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_effects::SecretGuard;
+use fleet_effects::{SecretGuard, WorkflowAuthor};
 use fleet_protocol::client::until_led;
 use fleet_site_access::Site;
 use fleet_store::StateReader;
@@ -82,12 +82,16 @@ impl SecretGuard for AuthorGuard {
         async move { self.user(job).await.map(drop) }.boxed()
     }
 
-    fn is_unscoped(&self, job: JobId) -> BoxFuture<'_, Result<bool, Error>> {
-        let is_unscoped = |user: Result<SecretUser, Error>| match user {
-            Err(error) if error.kind == ErrorKind::PermissionDenied => Ok(false),
-            user => user.map(|user| !user.is_team),
+    fn author(&self, job: JobId) -> BoxFuture<'_, Result<WorkflowAuthor, Error>> {
+        let author = |user: Result<SecretUser, Error>| match user {
+            Ok(user) if user.is_team => Ok(WorkflowAuthor::Team),
+            Ok(_) => Ok(WorkflowAuthor::Unscoped),
+            Err(error) if error.kind == ErrorKind::PermissionDenied => {
+                Ok(WorkflowAuthor::Guest { visit: u128::from_be_bytes(*JobId::generate().as_bytes()) })
+            }
+            Err(error) => Err(error),
         };
-        self.user(job).map(is_unscoped).boxed()
+        self.user(job).map(author).boxed()
     }
 
     fn check_secret<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {

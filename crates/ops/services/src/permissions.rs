@@ -3,7 +3,7 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_planner::State;
 use fleet_service_spec::web::host_closeness;
-use fleet_service_spec::{Port, Scaling, ScalingRule, ServiceName, Spec};
+use fleet_service_spec::{Container, Port, Scaling, ScalingRule, ServiceName, Spec};
 use fleet_site_access::read_failed;
 use fleet_store::record::DEFAULT_QUEUE;
 use fleet_store::record::policy::applying;
@@ -11,6 +11,20 @@ use fleet_store::state::{access, queues};
 
 use crate::Shared;
 use crate::commands::{invalid, reaches};
+
+/// The privileges that keep a container within its own files and processes: Docker's defaults, and those that databases and
+/// network programs commonly add.
+const CONTAINED_PRIVILEGES: &str = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID IPC_LOCK KILL MKNOD NET_ADMIN NET_BIND_SERVICE \
+    NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT SYS_NICE SYS_PTRACE SYS_RESOURCE";
+
+/// The first other privilege in the `cap_add` of `container`.
+fn privilege_past_container(container: &Container) -> Option<&str> {
+    let mut added = container.options.iter().filter_map(|option| option.strip_prefix("--cap-add="));
+    added.find(|privilege| {
+        let name = privilege.to_ascii_uppercase();
+        !CONTAINED_PRIVILEGES.split_whitespace().any(|contained| contained == name.trim_start_matches("CAP_"))
+    })
+}
 
 impl Shared {
     /// Refuses new replicas that a policy denies, or that would wait for a secret.
@@ -25,6 +39,13 @@ impl Shared {
             return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step(
                 "Run `fleetctl policy list`, and ask an administrator to allow it for this namespace.",
             ));
+        }
+
+        if let Some(privilege) = spec.container().filter(|_| is_of_team).and_then(privilege_past_container) {
+            let message =
+                format!("cannot start replicas of {name}: `cap_add: {privilege}` reaches beyond the container");
+            return Err(Error::new(ErrorKind::PermissionDenied, message)
+                .with_next_step("Remove it, or ask an administrator without a scope to deploy this service."));
         }
 
         if spec.acme_hosts().next().is_some() {

@@ -2,10 +2,10 @@
 //!
 //! A file that cannot be reported now is reported later, because the directory itself is the queue.
 
-mod fingerprint;
 mod listing;
 mod memory;
 mod pattern;
+mod reading;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,6 +16,7 @@ use fleet_contracts::cloud::{Attributes, FileData};
 use fleet_core::error::chain;
 use fleet_core::{BootInstant, Clock, Digest, Error, NodeId, SystemClock, Timestamp};
 use fleet_effects::Reach;
+use fleet_job_runtime::JobFolders;
 use fleet_membership::Membership;
 use fleet_os::disk::Writers;
 use fleet_protocol::pb::v1;
@@ -23,16 +24,16 @@ use fleet_replication::Remembered;
 use fleet_site_access::{Site, next_beat, read_failed};
 use fleet_store::record::{FileWatch, SeenFile, Trigger, TriggerSource};
 use fleet_store::state::triggers;
-use fleet_triggers::{Hooks, WARNING_MARK, report_about, shown_warning};
+use fleet_triggers::{Hooks, WARNING_MARK, job_for_copy, report_about, shown_warning};
 use fleet_workflow::platform::Platform;
 use futures_util::future::join_all;
 use serde_json::json;
 use tokio::task::JoinHandle;
 
 use crate::WatchingNode;
-use fingerprint::Fingerprints;
 use listing::Listing;
 use memory::{FileMemory, NewFile};
+use reading::{Order, Readings, StoredCopy};
 
 /// The pause between two checks of the directories.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -43,8 +44,9 @@ const REPORTS_AT_ONCE: usize = 32;
 /// Most removed files in a report.
 const REMOVED_PER_REPORT: usize = 1_000;
 
-/// Watches the directories of all file triggers that select a robot with these `tags`. It looks only within `reach`.
-pub async fn run(node: WatchingNode, tags: Vec<String>, reach: Reach) {
+/// Watches the directories of all file triggers that select a robot with these `tags`. It looks only within `reach`, and
+/// copies each file into the job `folders`.
+pub async fn run(node: WatchingNode, tags: Vec<String>, reach: Reach, folders: JobFolders) {
     let mut watcher = Watcher {
         hooks: node.hooks,
         node: node.id,
@@ -53,6 +55,7 @@ pub async fn run(node: WatchingNode, tags: Vec<String>, reach: Reach) {
         membership: node.membership,
         tags,
         reach,
+        folders,
         triggers: Remembered::default(),
         directories: BTreeMap::new(),
     };
@@ -74,6 +77,7 @@ struct Watcher {
     node_name: String,
     tags: Vec<String>,
     reach: Reach,
+    folders: JobFolders,
     triggers: Remembered<Arc<Vec<(String, Trigger)>>>,
     /// The directory of each trigger, by the trigger's id.
     directories: BTreeMap<u128, Directory>,
@@ -83,7 +87,7 @@ struct Watcher {
 #[derive(Default)]
 struct Directory {
     memory: FileMemory,
-    fingerprints: Fingerprints,
+    readings: Readings,
     reported: Remembered<Arc<BTreeMap<Digest, SeenFile>>>,
     /// A listing that has not ended. A thread that hangs on a network directory must not be started again.
     listing: Option<JoinHandle<(Result<Listing, String>, Writers)>>,
@@ -162,7 +166,7 @@ impl Watcher {
                 let unsettled = directory.memory.unsettled(watch, now.1).filter(|_| is_free || has_warning);
                 let warning = Self::warning(&directory.memory, watch, now.1).filter(|_| is_free);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
-                self.report(&about, trigger, &new, &removed, &mut directory.fingerprints)
+                self.report(&about, (trigger, watch), &new, &removed, &mut directory.readings)
                     .await
                     .err()
                     .or(listing.problem)
@@ -215,10 +219,10 @@ impl Watcher {
     async fn report(
         &self,
         about: &v1::FireTriggerRequest,
-        trigger: &Trigger,
+        (trigger, watch): (&Trigger, &FileWatch),
         new: &[NewFile],
         removed: &[Digest],
-        fingerprints: &mut Fingerprints,
+        readings: &mut Readings,
     ) -> Result<(), String> {
         let lasting = |error: Error| if error.kind.is_retryable() { Ok(()) } else { Err(chain(&error)) };
         for some in removed.chunks(REMOVED_PER_REPORT) {
@@ -229,22 +233,29 @@ impl Watcher {
         }
         // The cooldown allows one event at a time.
         let new = if trigger.cooldown_ms > 0 { &new[..new.len().min(1)] } else { new };
-        fingerprints.keep_only(new);
-        for some in new.chunks(REPORTS_AT_ONCE) {
-            // The robots of a shared directory have one list of files anyway.
-            let ready = match about.node_id.is_empty() {
-                true => some.iter().map(|file| (file, None)).collect(),
-                false => fingerprints.of(some).await,
+        readings.keep_only(new);
+        let read = |file: &NewFile| {
+            let order = Order {
+                // The robots of a shared directory have one list of files anyway.
+                needs_fingerprint: !watch.is_shared,
+                job: job_for_copy(&self.site, &about.name, trigger, &self.event_id(file)).unwrap_or_default(),
+                directory: watch.directory.clone().into(),
+                folders: self.folders.clone(),
             };
+            order.carry_out(file.clone())
+        };
+
+        for some in new.chunks(REPORTS_AT_ONCE) {
+            let ready = readings.of(some, read).await;
             let has_slow_file = ready.len() < some.len();
-            let reports = ready.into_iter().map(|(file, fingerprint)| async move {
+            let reports = ready.into_iter().map(|(file, reading)| async move {
                 let request = v1::FireTriggerRequest {
-                    event: self.event(&about.name, trigger, file),
+                    event: self.event(&about.name, trigger, file, reading.copy.as_ref()),
                     file: Some(v1::TriggerFile {
                         path: Digest::of(file.path.as_bytes()).0.to_vec(),
                         size_bytes: file.file.bytes,
                         modified_ms: file.file.modified_ms,
-                        fingerprint: fingerprint.map(|digest| digest.0.to_vec()).unwrap_or_default(),
+                        fingerprint: reading.fingerprint.map(|digest| digest.0.to_vec()).unwrap_or_default(),
                     }),
                     ..about.clone()
                 };
@@ -257,24 +268,32 @@ impl Watcher {
                 break;
             }
         }
-        fingerprints.slow_path().map_or(Ok(()), |path| Err(format!("{path} responds slowly")))
+        readings.slow_path().map_or(Ok(()), |path| Err(format!("{path} responds slowly")))
+    }
+
+    fn event_id(&self, new: &NewFile) -> String {
+        format!("{}-{}-{}", self.node, new.found_at.0, Digest::of(new.path.as_bytes()))
     }
 
     /// The event for a new file, JSON.
-    fn event(&self, trigger_name: &str, trigger: &Trigger, new: &NewFile) -> Vec<u8> {
-        let NewFile { path, file, found_at } = new;
+    fn event(&self, trigger_name: &str, trigger: &Trigger, new: &NewFile, copy: Option<&StoredCopy>) -> Vec<u8> {
         let attributes = Attributes {
-            id: format!("{}-{}-{}", self.node, found_at.0, Digest::of(path.as_bytes())),
+            id: self.event_id(new),
             source: format!("/triggers/{trigger_name}"),
             type_name: trigger.event_type.clone(),
-            time: found_at.to_string(),
+            time: new.found_at.to_string(),
             subject: None,
         };
-        let (name, modified_at) =
-            (path.rsplit(std::path::is_separator).next().unwrap_or_default(), Timestamp(file.modified_ms).to_string());
-        let event =
-            json!(attributes.with(FileData { node: &self.node_name, path, name, bytes: file.bytes, modified_at }));
-        event.to_string().into_bytes()
+        let data = FileData {
+            node: &self.node_name,
+            path: &new.path,
+            name: new.name(),
+            bytes: new.file.bytes,
+            modified_at: Timestamp(new.file.modified_ms).to_string(),
+            copy: copy.map(|copy| copy.path.as_str()),
+            copy_id: copy.map(|copy| copy.id.as_str()),
+        };
+        json!(attributes.with(data)).to_string().into_bytes()
     }
 }
 

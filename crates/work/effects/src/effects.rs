@@ -14,7 +14,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use fleet_core::{Clock, JobId, Timestamp, site_clock};
-use fleet_effect_api::{EffectContext, EffectReport, Interruption, Workplace};
+use fleet_effect_api::{EffectContext, EffectReport, Interruption, WorkflowAuthor, Workplace};
 use fleet_tool_api::reserved::ReservedFolders;
 use fleet_tool_api::walls::Walls;
 use fleet_workflow::dsl::call::code::CodeLanguage;
@@ -332,7 +332,7 @@ impl Effects {
             return EffectReport::of(Outcome::Err(no_files()));
         }
         let interpreter = context.interpreter;
-        let is_confined = context.workplace.is_some() && self.inner.processes.are_confined();
+        let confined_in = context.workplace.clone().filter(|_| self.inner.processes.are_confined());
         // The other effects are boxed, or each HTTP call would allocate and copy the largest future among them.
         let mut report = match effect {
             Effect::Http(request) => {
@@ -376,8 +376,8 @@ impl Effects {
                 EffectReport::of(Outcome::Err(ErrorObject::standard("runtime", 500, "effect not known", detail)))
             }
         };
-        if let (Ok(outcome), true) = (&mut report.outcome, is_confined && runs_program(effect)) {
-            sandbox::explain_denial(outcome, matches!(effect, Effect::Code(_)));
+        if let (Ok(outcome), Some(workplace)) = (&mut report.outcome, confined_in.filter(|_| runs_program(effect))) {
+            sandbox::explain_failure(outcome, &workplace, matches!(effect, Effect::Code(_)));
         }
         bounded(report, interpreter)
     }
@@ -418,12 +418,11 @@ impl Effects {
         namespace: &str,
         folder: PathBuf,
     ) -> Result<Workplace, fleet_core::Error> {
-        let mut named = self.inner.processes.sandbox().into_iter().flat_map(Sandbox::folders);
-        let is_unscoped = match &self.inner.guard {
-            Some(guard) if named.any(|folder| folder.namespaces.is_empty()) => guard.is_unscoped(job).await?,
-            _ => true,
+        let author = match &self.inner.guard {
+            Some(guard) if self.inner.processes.sandbox().is_some() => guard.author(job).await?,
+            _ => WorkflowAuthor::Unscoped,
         };
-        Ok(Workplace { folder, namespace: namespace.to_owned(), is_unscoped })
+        Ok(Workplace { folder, namespace: namespace.to_owned(), author })
     }
 
     /// Runs `work`, which may block, with the rights of the user of jobs. With a `folder`, the sandbox confines it to that one.

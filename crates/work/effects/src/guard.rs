@@ -21,7 +21,7 @@ mod link;
 mod lock;
 pub(crate) mod protocol;
 pub(crate) mod removal;
-mod scratch;
+pub(crate) mod scratch;
 mod state;
 mod watch;
 

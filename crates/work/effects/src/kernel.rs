@@ -97,6 +97,11 @@ impl<Read: Fn(&Path) -> Option<String>> Kernel<Read> {
         groups.filter_map(|group| self.number(group.join("pids.max"))).min()
     }
 
+    /// Whether one process that runs out of memory takes all others of this control group with it, as in a pod of Kubernetes.
+    pub fn kills_whole_group(&self) -> bool {
+        self.directories("").into_iter().any(|group| self.number(group.join("memory.oom.group")) == Some(1))
+    }
+
     fn memories(&self) -> Option<Vec<Space>> {
         let text = self.text("/proc/meminfo")?;
         let (total, free) = (kibibytes(&text, "MemTotal:")?, kibibytes(&text, "MemAvailable:")?);

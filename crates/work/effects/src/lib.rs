@@ -41,7 +41,9 @@ pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 pub use capacity::Capacity;
 pub use code::CodeDefinitions;
 pub use fleet_code::language_of;
-pub use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption, Lease, LeaseKeeper, Stopper, Workplace};
+pub use fleet_effect_api::{
+    EffectContext, EffectReport, Grace, Interruption, Lease, LeaseKeeper, Stopper, WorkflowAuthor, Workplace,
+};
 pub use fleet_tool_api::disk::PARTIAL_PREFIX;
 pub use fleet_tool_api::reserved::{Extent, Reach, ReservedFolders};
 pub use fleet_tool_api::walls::{Access, Walls, real_path};
@@ -52,6 +54,7 @@ pub use error::Error;
 pub use files::remove_tree;
 pub use fleet_code::Progress;
 pub use functions::Functions;
+pub use guard::scratch::scratch_folders;
 pub use http::certificates::{ClientFiles, TlsFiles};
 pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};

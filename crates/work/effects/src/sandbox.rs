@@ -6,23 +6,22 @@
 //! The boundary of security is the namespace. A command gets only its job's folder. A process with code serves several jobs, so it
 //! gets those of its namespace.
 
+mod hints;
 mod system;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use fleet_effect_api::Workplace;
+use fleet_effect_api::{WorkflowAuthor, Workplace};
 use fleet_tool_api::walls::Walls;
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::hints::explain_failure;
 pub(crate) use self::system::{INDEX_SETTINGS, installation_of};
 use crate::effects::BaseEnvironment;
 
 /// The name in `namespaces` that stands for all.
 const ALL_NAMESPACES: &str = "*";
-/// How the C library and Node.js report a denied access.
-const DENIALS: [&str; 2] = ["Permission denied", "EACCES"];
 
 /// LibreOffice must create and delete a socket here, whatever `TMPDIR` says. No rule can allow that without allowing the deletion
 /// of other files below it, so Fleet keeps none there.
@@ -125,9 +124,18 @@ impl Sandbox {
         Walls { read: self.folders.iter().map(|folder| folder.path.clone()).collect(), ..Walls::default() }
     }
 
+    /// The walls of a job, without its own folder.
+    pub(crate) fn walls_around(&self, workplace: &Workplace) -> Walls {
+        match workplace.author {
+            WorkflowAuthor::Unscoped => self.walls_of(&workplace.namespace, true),
+            WorkflowAuthor::Team => self.walls_of(&workplace.namespace, false),
+            WorkflowAuthor::Guest { .. } => self.walls_of(ALL_NAMESPACES, false),
+        }
+    }
+
     /// The walls of the commands and tools of a job.
     pub(crate) fn walls(&self, workplace: &Workplace) -> Walls {
-        let mut walls = self.walls_of(&workplace.namespace, workplace.is_unscoped);
+        let mut walls = self.walls_around(workplace);
         walls.write.extend([workplace.folder.clone(), workplace.uploads()]);
         walls
     }
@@ -141,31 +149,6 @@ impl Sandbox {
 
         self.is_enforced.then_some(Confinement { walls, desktop: None, has_office_sockets })
     }
-}
-
-/// The folder with the folders of all jobs in the namespace of `workplace`.
-pub(crate) fn namespace_folder(workplace: &Workplace) -> &Path {
-    workplace.folder.parent().unwrap_or(&workplace.folder)
-}
-
-/// The folder with the libraries that the code of this namespace has installed. No other namespace can change what it runs.
-pub(crate) fn cache_folder(workplace: &Workplace) -> PathBuf {
-    namespace_folder(workplace).with_added_extension("cache")
-}
-
-/// Adds the next step to the error of a program that has reported a denied access. The kernel does not say who has denied it.
-pub(crate) fn explain_denial(outcome: &mut Outcome, is_code: bool) {
-    let Outcome::Err(ErrorObject { detail: Some(detail), .. }) = outcome else { return };
-    if !DENIALS.iter().any(|denial| detail.contains(denial)) || detail.contains("`robot.folders`") {
-        return;
-    }
-
-    let own = if is_code { "write below `step.folder`" } else { "use a relative path" };
-    let hint = format!(
-        "; if the sandbox has denied a path, {own}, or name the folder in `robot.folders` of the node's fleetd.yaml"
-    );
-    // The first line is the summary, and a stack trace may follow.
-    detail.insert_str(detail.find('\n').unwrap_or(detail.len()), &hint);
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use fleet_core::{Error, JobId};
+use fleet_effect_api::WorkflowAuthor;
 use futures_util::future::BoxFuture;
 
 /// Knows which jobs may use secrets.
@@ -10,8 +11,8 @@ pub trait SecretGuard: fmt::Debug + Send + Sync {
     /// Succeeds if `job` may use secrets at all. Jobs show the error.
     fn check(&self, job: JobId) -> BoxFuture<'_, Result<(), Error>>;
 
-    /// Whether the workflow of `job` is from a trusted author without a scope.
-    fn is_unscoped(&self, job: JobId) -> BoxFuture<'_, Result<bool, Error>>;
+    /// Who has written the workflow of `job`.
+    fn author(&self, job: JobId) -> BoxFuture<'_, Result<WorkflowAuthor, Error>>;
 
     /// Succeeds if `job` may use the secret `name`, whichever source has it.
     fn check_secret<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<(), Error>>;

@@ -17,6 +17,7 @@ use fleet_protocol::pb::v1;
 use fleet_store::record::{Authorship, JobSpec, Payload, WorkflowName};
 use fleet_workflow::dsl::document::{FleetSettings, OnDisconnect};
 use fleet_workflow::machine::INTERPRETER_VERSION;
+use fleet_workflow::validate::{lost_files, secret_hosts};
 use fleet_workflow::{Problem, Workflow};
 use tokio::sync::Semaphore;
 
@@ -264,7 +265,7 @@ impl Intake {
             interpreter: workflow.interpreter,
             digest: Digest::of(&json),
             targets: Targets::of(&workflow),
-            refusal_to_deploy: fleet_workflow::validate::secret_hosts::refusal(&workflow),
+            refusal_to_deploy: secret_hosts::refusal(&workflow).or_else(|| lost_files::refusal(&workflow)),
             json: Payload::from(json),
         })
     }

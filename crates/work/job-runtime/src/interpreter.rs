@@ -83,7 +83,11 @@ impl Interpreter for InterpreterPort {
         interpreter: u32,
         input: &[u8],
     ) -> Result<Box<dyn JobMachine>, ErrorObject> {
-        Ok(Box::new(RunningMachine(self.machine(job, definition, interpreter, input)?)))
+        let machine = self.machine(job, definition, interpreter, input)?;
+        if let Some(reason) = machine.lost_file() {
+            return Err(ErrorObject::standard("configuration", 400, "file would be lost", reason.to_owned()));
+        }
+        Ok(Box::new(RunningMachine(machine)))
     }
 }
 

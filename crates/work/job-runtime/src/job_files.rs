@@ -137,6 +137,23 @@ impl JobFiles {
         (self.0.free_bytes)().is_none_or(|free| free >= self.index().reserve_bytes() / 2)
     }
 
+    /// Whether `path` is on the same file system as these files.
+    pub(crate) fn shares_disk_with(&self, path: &Path) -> bool {
+        let device = |path| fleet_os::disk::id(path).ok().map(|id| id.device);
+        device(path) == device(&self.0.directory)
+    }
+
+    /// Whether there is room for layers that no running job needs.
+    pub(crate) fn has_ample_room(&self) -> bool {
+        let free_bytes = (self.0.free_bytes)();
+        self.index().has_ample_room(free_bytes)
+    }
+
+    /// The parts of the layers of `job`. It does not use the disk.
+    pub fn layer_parts(&self, job: JobId) -> Vec<Digest> {
+        self.index().of_job(job).filter(|(_, stored)| stored.is_layer()).map(|((_, part), _)| *part).collect()
+    }
+
     /// Deletes these `parts` of the folder of `job`, or all. Other files stay.
     pub fn delete_layers(&self, job: JobId, parts: Option<&[Digest]>) {
         let _changing = self.changing();
@@ -150,8 +167,7 @@ impl JobFiles {
     pub fn trim_layers(&self, completed: &BTreeSet<JobId>) {
         let with_layers: Vec<JobId> = completed.iter().copied().filter(|job| self.index().has_layers(*job)).collect();
         for (position, job) in with_layers.iter().enumerate() {
-            let free_bytes = (self.0.free_bytes)();
-            if with_layers.len() - position <= COMPLETED_FOLDERS_MAX && self.index().has_ample_room(free_bytes) {
+            if with_layers.len() - position <= COMPLETED_FOLDERS_MAX && self.has_ample_room() {
                 return;
             }
             self.delete_layers(*job, None);
@@ -224,11 +240,11 @@ impl JobFiles {
         self.index().jobs()
     }
 
-    /// When `job` has last stored an upload here, if it has any.
-    pub fn uploaded_at(&self, job: JobId) -> Option<Timestamp> {
+    /// When `job` has last got an upload or a layer here. These can arrive before the job exists.
+    pub fn supplied_at(&self, job: JobId) -> Option<Timestamp> {
         self.index()
             .of_job(job)
-            .filter(|(_, stored)| stored.keep_ms == UPLOAD_KEEP_MS)
+            .filter(|(_, stored)| stored.keep_ms == UPLOAD_KEEP_MS || stored.is_layer())
             .map(|(_, stored)| stored.at)
             .max()
     }

@@ -19,10 +19,13 @@ mod layer;
 mod listing;
 mod open;
 mod room;
+mod storing;
+mod trigger_copy;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 use std::{fs, io};
 
 use fleet_core::{Digest, Error, JobId, NodeId};
@@ -33,10 +36,13 @@ use parking_lot::Mutex;
 
 use self::content::Content;
 pub(crate) use self::open::OpenFolder;
+pub use self::trigger_copy::FoundFile;
 use crate::job_files::{JobFiles, NewFile};
 
 /// The largest folder that the voters get a copy of, bytes.
 pub const REPLICATED_BYTES_MAX: u64 = 64 << 20;
+/// The pause before another attempt to send or fetch a part.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// Ends the name of the folder of a namespace. Windows reserves some names that are valid namespaces.
 const NAMESPACE_SUFFIX: &str = "-jobs";
 
@@ -168,10 +174,14 @@ impl JobFolders {
 }
 
 impl Robot {
-    /// Deletes the folder at `path`, and the copies of uploads beside it. May block.
+    /// Deletes the folder at `path`, and beside it the copies of uploads and the libraries of a guest. May block.
     fn remove(&self, path: &Path) -> io::Result<()> {
         // Neither follows a link, so they need no sandbox.
-        self.effects.as_job(None, || remove_tree(&path.with_extension("uploads")).and_then(|()| remove_tree(path)))
+        self.effects.as_job(None, || {
+            remove_tree(&path.with_extension("uploads"))?;
+            remove_tree(&path.with_extension("cache"))?;
+            remove_tree(path).or_else(|error| set_aside(path, &error))
+        })
     }
 
     /// Forgets the place `name`, unless its content has more than `handles`: then another execution has opened it.
@@ -181,6 +191,14 @@ impl Robot {
             places.remove(&name);
         }
     }
+}
+
+/// Frees the `path` of a folder that cannot be deleted, for a retry. A container may have left files of root in it.
+fn set_aside(path: &Path, cause: &io::Error) -> io::Result<()> {
+    let aside = path.with_extension(format!("left-{}", uuid::Uuid::new_v4().simple()));
+    fs::rename(path, &aside)?;
+    tracing::warn!(folder = %aside.display(), %cause, "a job has left files that the node cannot delete; delete them as root");
+    Ok(())
 }
 
 /// The name and the path of each job's folder.

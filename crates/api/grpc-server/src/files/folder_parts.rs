@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// The `part` that `job` has stored, from the first voter that has it or from `robot`. So a dead node delays nothing.
 pub(super) async fn fetch(site: &Site, job: JobId, part: Digest, robot: NodeId) -> Result<Vec<u8>, Error> {
     let mut holders = site.group().status().borrow().voters();
-    holders.insert(robot);
+    holders.extend(site.nodes()?.iter().map(|node| node.id).find(|node| *node == robot));
     holders.remove(&site.group().node());
 
     let beginning = |node| async move { (node, read(site, node, job, part, 0).await) };

@@ -64,7 +64,7 @@ fn is_majority(voter_sets: &[BTreeSet<NodeId>], holders: &BTreeSet<NodeId>) -> b
     !voter_sets.is_empty() && voter_sets.iter().all(|voters| 2 * voters.intersection(holders).count() > voters.len())
 }
 
-async fn send(site: &Site, voter: NodeId, file: NewFile, obsolete: &[Digest]) -> Result<(), Error> {
+pub(super) async fn send(site: &Site, voter: NodeId, file: NewFile, obsolete: &[Digest]) -> Result<(), Error> {
     let NewFile { job, digest, keep_ms, content } = file;
     let obsolete = obsolete.iter().map(|part| part.0.to_vec()).collect();
     let first = peer::FilePart {

@@ -17,101 +17,84 @@ use fleet_site_access::{Site, read_failed};
 use fleet_store::StateRead;
 use fleet_store::record::JobState;
 use fleet_store::state::listing::listed;
-use fleet_store::state::{chains, deletions, queues, time};
+use fleet_store::state::{chains, deletions, queues, schedules, time};
 use tonic::Request;
 
 /// The pause between two sweeps.
 const PERIOD: Duration = Duration::from_secs(60);
 /// The deadline for the leader.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// A form stores its files before its job exists. This is longer than the copies of all of them can take.
+/// Forms and file triggers store files before their job exists. This is longer than the rest of that can take.
 const NEW_JOB_WITHIN: Duration = Duration::from_secs(30 * 60);
 /// Jobs that are looked up at once.
 const JOBS_PER_READ: usize = 256;
+
+/// What the state of this node says about a job with files or a folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// It was purged, or is newer than this state.
+    Unknown,
+    /// It has not ended, or its start waits.
+    Unfinished,
+    Ended {
+        end: JobEnd,
+        /// Whether it is a dead letter, or continues as another job that is one or has not ended.
+        needs_uploads: bool,
+    },
+}
+
+impl Standing {
+    /// Whether the job or a retry may use its folder.
+    pub(super) fn needs_folder(self) -> bool {
+        matches!(self, Self::Unfinished | Self::Ended { end: JobEnd::Retryable, .. })
+    }
+}
 
 /// Deletes old files, as long as the node runs.
 pub async fn delete_old_files(site: Site, files: JobFiles, folders: JobFolders) {
     loop {
         tokio::time::sleep(PERIOD).await;
-        if let Err(error) = sweep(&site, files.clone()).await {
+        if let Err(error) = sweep(&site, files.clone(), folders.clone()).await {
             tracing::warn!(%error, "old files of jobs were not deleted");
         }
-        if let Err(error) = sweep_folders(&site, files.clone(), folders.clone()).await {
-            tracing::warn!(%error, "old folders of jobs were not deleted");
-        }
     }
 }
 
-async fn sweep(site: &Site, files: JobFiles) -> Result<(), Error> {
-    let stored = files.clone();
-    let jobs = on_disk(move || Ok(stored.jobs())).await?;
-    let mut held: BTreeSet<JobId> = jobs.iter().copied().collect();
-    let mut unknown = Vec::new();
-    for page in jobs.chunks(JOBS_PER_READ) {
-        match states_of(site, page).await {
-            Ok(states) => {
-                for (job, state) in states {
-                    unknown.extend(state.is_none().then_some(job));
-                    if state.is_some_and(|state| state.is_ended() && state != JobState::DeadLettered) {
-                        held.remove(&job);
-                    }
-                }
-            }
-            // Old files are deleted also while a node without a copy is cut off.
-            Err(error) if error.kind == ErrorKind::Unavailable => break,
-            Err(error) => return Err(error),
-        }
-        tokio::task::yield_now().await;
-    }
-
-    let mut deleted = Vec::new();
-    for job in unknown {
-        // Without a leader, these files wait for the next sweep.
-        let Ok(is_deleted) = is_deleted(site, job).await else { break };
-        deleted.extend(is_deleted.then_some(job));
-    }
-    let counted = time::counted(&site.reader()?).map_err(read_failed)?;
-    on_disk(move || {
-        let now = site_clock().now();
-        deleted.retain(|job| files.uploaded_at(*job).is_none_or(|at| now.saturating_since(at) > NEW_JOB_WITHIN));
-        files.hold_uploads(held);
-        files.sweep(|age| counted.older_than(age), &deleted);
-        Ok(())
-    })
-    .await
-}
-
-/// Deletes the layers of old completed jobs, and the folders that ended jobs have left on this robot.
-async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), Error> {
-    let unlisted = |source| Error::new(ErrorKind::Internal, "list the folders of jobs").with_source(source);
+async fn sweep(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), Error> {
     let listed_folders = folders.clone();
-    let idle = on_disk(move || listed_folders.idle().map_err(unlisted)).await?;
-    let with_folder: BTreeSet<JobId> = idle.iter().map(|folder| folder.job).collect();
-    let jobs: Vec<JobId> = files.jobs().into_iter().chain(with_folder.iter().copied()).collect();
+    let idle = on_disk(move || Ok(listed_folders.idle())).await?.unwrap_or_else(|error| {
+        tracing::warn!(%error, "cannot list the folders of jobs");
+        Vec::new()
+    });
+    let mut held: BTreeSet<JobId> = files.jobs().into_iter().chain(idle.iter().map(|folder| folder.job)).collect();
 
     let mut ends = BTreeMap::new();
-    for page in jobs.chunks(JOBS_PER_READ) {
-        let own_state = |state: &_, job: &JobId| Some((*job, standing(state, *job).ok()?));
-        let read = async {
-            site.whole_state()?.read(|state| Ok(page.iter().filter_map(|job| own_state(state, job)).collect())).await
-        };
-        let states: Vec<(JobId, Standing)> = match read.await {
-            // They wait for the next sweep.
-            Err(error) if error.kind == ErrorKind::Unavailable => break,
-            states => states?,
-        };
-        for (job, state) in states {
-            let end = match state {
-                Standing::Ended(end) => Some(end),
-                Standing::Unfinished => None,
-                Standing::Unknown => (with_folder.contains(&job) && is_deleted(site, job).await.unwrap_or(false))
-                    .then_some(JobEnd::Final),
-            };
-            ends.extend(end.map(|end| (job, end)));
+    let mut deleted = Vec::new();
+    let mut has_leader = true;
+    for (job, standing) in standings(site, &Vec::from_iter(held.clone())).await? {
+        let is_new =
+            || files.supplied_at(job).is_some_and(|at| site_clock().now().saturating_since(at) <= NEW_JOB_WITHIN);
+        match standing {
+            Standing::Ended { end, needs_uploads } => {
+                ends.insert(job, end);
+                if !needs_uploads {
+                    held.remove(&job);
+                }
+            }
+            Standing::Unknown if has_leader && !is_new() => match is_deleted(site, job).await {
+                Ok(is_deleted) => deleted.extend(is_deleted.then_some(job)),
+                // These files wait for the next sweep.
+                Err(_) => has_leader = false,
+            },
+            Standing::Unknown | Standing::Unfinished => {}
         }
     }
+    ends.extend(deleted.iter().map(|job| (*job, JobEnd::Final)));
 
+    let counted = time::counted(&site.reader()?).map_err(read_failed)?;
     on_disk(move || {
+        files.hold_uploads(held);
+        files.sweep(|age| counted.older_than(age), &deleted);
         files.trim_layers(&ends.iter().filter(|(_, end)| **end == JobEnd::Final).map(|(job, _)| *job).collect());
         for folder in idle {
             if let Some(Err(error)) = ends.get(&folder.job).map(|end| folders.delete(&folder, *end)) {
@@ -123,18 +106,42 @@ async fn sweep_folders(site: &Site, files: JobFiles, folders: JobFolders) -> Res
     .await
 }
 
-/// What the state of this node says about a job with a folder.
-enum Standing {
-    Unknown,
-    Unfinished,
-    Ended(JobEnd),
+/// The standing of each of the `jobs` that can be read. It may be old. A node without a copy gets none while it is cut off.
+pub(super) async fn standings(site: &Site, jobs: &[JobId]) -> Result<BTreeMap<JobId, Standing>, Error> {
+    let read = async {
+        let state = site.whole_state()?;
+        let mut found = BTreeMap::new();
+        for page in jobs.chunks(JOBS_PER_READ) {
+            let with_standing = |state: &_, job: &JobId| Some((*job, standing(state, *job).ok()?));
+            let read_page = |state: &_| Ok(Vec::from_iter(page.iter().filter_map(|job| with_standing(state, job))));
+            found.extend(state.read(read_page).await?);
+            tokio::task::yield_now().await;
+        }
+
+        let unknown: BTreeSet<JobId> =
+            found.iter().filter(|(_, standing)| **standing == Standing::Unknown).map(|(job, _)| *job).collect();
+        if !unknown.is_empty() {
+            let waiting = state.read(|state| schedules::waiting_among(state, &unknown).map_err(read_failed)).await?;
+            found.extend(waiting.into_iter().map(|job| (job, Standing::Unfinished)));
+        }
+        Ok::<_, Error>(found)
+    };
+    match read.await {
+        Err(error) if error.kind == ErrorKind::Unavailable => Ok(BTreeMap::new()),
+        found => found,
+    }
 }
 
 /// The end of `job` is final when it or its latest retry has completed, or when an operator has deleted it.
 fn standing(state: &impl StateRead, job: JobId) -> Result<Standing, fleet_store::Error> {
-    let Some(row) = listed(state, job)? else { return Ok(Standing::Unknown) };
-    if !row.state().is_ended() {
-        return Ok(Standing::Unfinished);
+    let state_of = |job| Ok::<_, fleet_store::Error>(listed(state, job)?.map(|row| row.state()));
+    let successor = state_of(chains::current(state, job)?)?;
+    let needs_uploads = successor.is_some_and(|state| !state.is_ended() || state == JobState::DeadLettered);
+    match state_of(job)? {
+        None if successor.is_none() => return Ok(Standing::Unknown),
+        None => return Ok(Standing::Ended { end: JobEnd::Final, needs_uploads }),
+        Some(own) if !own.is_ended() => return Ok(Standing::Unfinished),
+        Some(_) => {}
     }
 
     let mut latest = job;
@@ -142,21 +149,8 @@ fn standing(state: &impl StateRead, job: JobId) -> Result<Standing, fleet_store:
     while let Some(retry) = queues::retried_as(state, latest)?.filter(|retry| seen.insert(*retry)) {
         latest = retry;
     }
-    let has_completed = listed(state, latest)?.is_some_and(|row| row.state() == JobState::Completed);
-    let is_final = has_completed || deletions::is_deleted(state, job)?;
-    Ok(Standing::Ended(if is_final { JobEnd::Final } else { JobEnd::Retryable }))
-}
-
-/// The state of each of the `jobs` that can be read, or that of its latest successor, which may use its uploads. `None` for
-/// one that this node does not know. It may be old.
-async fn states_of(site: &Site, jobs: &[JobId]) -> Result<Vec<(JobId, Option<JobState>)>, Error> {
-    let state = site.whole_state()?;
-    let states = state.read(|state| {
-        let state_of =
-            |job: &JobId| Some((*job, listed(state, chains::current(state, *job).ok()?).ok()?.map(|row| row.state())));
-        Ok(jobs.iter().filter_map(state_of).collect())
-    });
-    states.await
+    let is_final = state_of(latest)? == Some(JobState::Completed) || deletions::is_deleted(state, job)?;
+    Ok(Standing::Ended { end: if is_final { JobEnd::Final } else { JobEnd::Retryable }, needs_uploads })
 }
 
 /// Whether the leader confirms that `job` does not exist.

@@ -44,8 +44,13 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Resu
         TriggerCommand::Delete { name } => delete(scope, name),
         TriggerCommand::Fire { name, id, publication, input, file, added } => {
             let known = load_exact(scope, name, *id)?;
-            let report =
-                file.map(|(node, path, file)| files::Report { node, path, file, fingerprint: &added.fingerprint });
+            let report = file.map(|(node, path, file)| files::Report {
+                node,
+                path,
+                file,
+                fingerprint: &added.fingerprint,
+                copy: added.copy.as_ref(),
+            });
             fire(scope, name, &known, publication, input.as_ref(), report.as_ref())
         }
         TriggerCommand::ForgetFiles { name, id, node, files: paths } => {
@@ -218,7 +223,8 @@ fn fire(
     let stats = TriggerStats { fired: known.stats.fired + 1, last_at: Some(scope.now), error };
     scope.transaction.put(&TRIGGERS, &name.to_owned(), &Trigger { stats, ..known.clone() })?;
     if let Some((schedule, input)) = starts {
-        let job = known.job_of_event(schedule.id, *key, place.0);
+        let has_copy = file.is_some_and(|file| file.copy.is_some());
+        let job = if has_copy { known.submitted_job(*key) } else { known.job_of_event(schedule.id, *key, place.0) };
         schedules::start_for_events(scope, name, &schedule, place, &[(place, input)], |_| job)?;
     }
     if let Some(file) = file {

@@ -67,7 +67,8 @@ impl Trigger {
         self.form().is_none() && self.webhook().is_none_or(|webhook| !webhook.waits)
     }
 
-    /// The job that a form starts for the event with this `key`. Its id is known in advance, so that its files can be stored first.
+    /// The job that a form or a copied file starts for the event with this `key`. Its id is known in advance, so that its files can
+    /// be stored first.
     pub fn submitted_job(&self, key: Digest) -> JobId {
         JobId::of_child(self.caller(), &key.to_string())
     }
@@ -317,6 +318,20 @@ pub struct FileStart {
     /// The ids of the other robots that have seen this file disappear. If one of them finds it again, it is a new file.
     #[prost(bytes = "vec", repeated, tag = "3")]
     pub gone_at: Vec<Vec<u8>>,
+    /// See [`AddedFiring::copy`].
+    #[prost(message, optional, tag = "4")]
+    pub copy: Option<FileCopy>,
+}
+
+/// The copy of a trigger's file in the folder of its job.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct FileCopy {
+    /// The id of that job.
+    #[prost(bytes = "vec", tag = "1")]
+    pub job: Vec<u8>,
+    /// The input that the job gets if the original changes before it has begun. It has the path of the copy.
+    #[prost(bytes = "vec", tag = "2")]
+    pub input: Vec<u8>,
 }
 
 /// The [numbered fields](crate::numbered) of the command that fires a trigger.
@@ -325,4 +340,7 @@ pub struct AddedFiring {
     /// See [`FileStart::fingerprint`].
     #[prost(bytes = "vec", tag = "1")]
     pub fingerprint: Vec<u8>,
+    /// The copy, if the robot could take one.
+    #[prost(message, optional, tag = "2")]
+    pub copy: Option<FileCopy>,
 }

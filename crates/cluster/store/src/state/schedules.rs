@@ -1,5 +1,7 @@
 //! Queries about schedules: their rows, their due ticks, the events for which they wait, and their jobs.
 
+use std::collections::BTreeSet;
+
 use fleet_core::limits::SCHEDULES_MAX;
 use fleet_core::{JobId, Timestamp};
 
@@ -59,6 +61,20 @@ pub fn doubt_job_times(state: &mut StateTransaction<'_>, restored_at: Timestamp)
 /// The totals of a schedule's waiting starts, if it has any.
 pub fn backlog(state: &impl StateRead, name: &str) -> Result<Option<Backlog>, Error> {
     Ok(state.get(&BACKLOGS, &name.to_owned())?.map(|row| row.0))
+}
+
+/// Those of `jobs` for which a start waits. This reads all waiting starts.
+pub fn waiting_among(state: &impl StateRead, jobs: &BTreeSet<JobId>) -> Result<Vec<JobId>, Error> {
+    const STARTS_PER_READ: usize = 256;
+
+    let mut waiting = Vec::new();
+    let mut after = None;
+    loop {
+        let starts = state.scan(&WAITING_STARTS, &(), after.as_ref(), STARTS_PER_READ)?;
+        let Some((last, _)) = starts.last() else { return Ok(waiting) };
+        after = Some(*last);
+        waiting.extend(starts.iter().map(|(_, start)| start.job).filter(|job| jobs.contains(job)));
+    }
 }
 
 /// The start for the event at `place`, if it waits for the schedule with this `name` and `id`.

@@ -78,6 +78,7 @@ pub struct CompiledWorkflow {
     /// A hash that distinguishes definitions.
     pub(super) fingerprint: u64,
     named_hosts: OnceLock<NamedHosts>,
+    lost_file: OnceLock<Option<String>>,
     definition: OnceLock<Val>,
 }
 
@@ -216,6 +217,7 @@ impl CompiledWorkflow {
             order,
             fingerprint,
             named_hosts: OnceLock::new(),
+            lost_file: OnceLock::new(),
             definition,
             workflow,
         })
@@ -266,6 +268,11 @@ impl CompiledWorkflow {
     /// The hosts that may receive its secrets.
     pub(super) fn named_hosts(&self) -> &NamedHosts {
         self.named_hosts.get_or_init(|| NamedHosts::of(&self.workflow))
+    }
+
+    /// See [`crate::validate::lost_files`].
+    pub(super) fn lost_file(&self) -> Option<&str> {
+        self.lost_file.get_or_init(|| crate::validate::lost_files::refusal(&self.workflow)).as_deref()
     }
 
     /// `$task.definition`.

@@ -75,6 +75,13 @@ pub(super) struct NewFile {
     pub(super) found_at: Timestamp,
 }
 
+impl NewFile {
+    /// The last part of its path.
+    pub(super) fn name(&self) -> &str {
+        self.path.rsplit(std::path::is_separator).next().unwrap_or_default()
+    }
+}
+
 /// Whether the writer of the `reported` file seems to have continued after a pause.
 fn has_resumed(watch: &FileWatch, reported: SeenFile, current: SeenFile) -> bool {
     let pause_ms = current.modified_ms.saturating_sub(reported.modified_ms).saturating_sub(watch.stable_ms);

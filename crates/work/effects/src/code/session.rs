@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use fleet_core::Digest;
-use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_effect_api::{EffectContext, EffectReport, Interruption, WorkflowAuthor};
 use fleet_workflow::machine::effect::code::CodeRequest;
 use fleet_workflow::machine::event::ErrorObject;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
@@ -56,7 +56,7 @@ pub(super) struct Session {
     interrupted: Arc<Notify>,
     program: Digest,
     /// The namespace of its sandbox, and whether that has the folders without a namespace.
-    rights: Option<(String, bool)>,
+    rights: Option<(String, WorkflowAuthor)>,
 }
 
 impl Session {
@@ -119,8 +119,8 @@ impl Session {
     }
 }
 
-fn rights_of(context: &EffectContext) -> Option<(String, bool)> {
-    context.workplace.as_ref().map(|workplace| (workplace.namespace.clone(), workplace.is_unscoped))
+fn rights_of(context: &EffectContext) -> Option<(String, WorkflowAuthor)> {
+    context.workplace.as_ref().map(|workplace| (workplace.namespace.clone(), workplace.author))
 }
 
 /// A call without an answer. Dropping it after it was sent kills the process.

@@ -1,7 +1,9 @@
 //! The temporary folder of one child, for its script and its own temporary files. Only its user can enter it.
 
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+use fleet_core::Digest;
 
 use super::protocol::{Launch, Script};
 use crate::files::remove_tree;
@@ -10,6 +12,21 @@ use crate::sandbox::temporary_folder;
 
 /// The variables that name the folder for temporary files.
 const TEMPORARY_VARIABLES: &[&str] = if cfg!(windows) { &["TMP", "TEMP"] } else { &["TMPDIR"] };
+
+/// Begins the name of each folder.
+pub(crate) const PREFIX: &str = "fleet-tool-";
+
+/// The folders of the programs in the sandbox that have the working directory `work_dir`. May block.
+pub fn scratch_folders(work_dir: &Path) -> Vec<PathBuf> {
+    let prefix = prefix_for(work_dir);
+    let entries = std::fs::read_dir(temporary_folder()).into_iter().flatten().flatten();
+    entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(&prefix)).map(|entry| entry.path()).collect()
+}
+
+/// It is short, because browsers put sockets into the folder, whose paths have a limit.
+fn prefix_for(work_dir: &Path) -> String {
+    format!("{PREFIX}{:.8}", Digest::of(work_dir.as_os_str().as_encoded_bytes()).to_string())
+}
 
 /// Dropping it deletes the folder.
 pub(super) struct Scratch {
@@ -24,9 +41,9 @@ impl Scratch {
             return Ok(None);
         }
         let create = || {
-            let prefix = if launch.script.is_some() { "fleet-script-" } else { "fleet-tool-" };
+            let prefix = prefix_for(launch.work_dir.as_deref().unwrap_or(Path::new("")));
             let parent = if launch.confinement.is_some() { temporary_folder() } else { std::env::temp_dir() };
-            let path = tempfile::Builder::new().prefix(prefix).tempdir_in(parent)?.keep();
+            let path = tempfile::Builder::new().prefix(&prefix).tempdir_in(parent)?.keep();
             fleet_os::private::restrict_dir(&path).map(|()| path)
         };
         let scratch = Self { path: platform::as_user(launch.user.as_ref(), create)?, user: launch.user.clone() };

@@ -5,6 +5,7 @@ mod alarm;
 mod cgroup;
 mod confinement;
 mod launch;
+mod share;
 mod tree;
 
 use std::ffi::OsString;
@@ -76,6 +77,7 @@ pub(crate) fn start_guard(arguments: &[OsString]) -> io::Result<tokio::process::
         .arg0("fleet-guard")
         .args(arguments)
         .env_clear()
+        .envs(cgroup::is_delegated().then_some((cgroup::DELEGATED_VARIABLE, "1")))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

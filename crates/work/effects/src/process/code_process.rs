@@ -17,7 +17,7 @@ use super::plan::{self, EffectIdentity, JOB_VARIABLE, KEY_VARIABLE, Server};
 use super::resident::Resident;
 use super::{Processes, container, outcome};
 use crate::guard::protocol::{Ending, Launch, Stream};
-use crate::sandbox::{INDEX_SETTINGS, cache_folder, namespace_folder};
+use crate::sandbox::INDEX_SETTINGS;
 use crate::secrets::Mask;
 use crate::tools::MESSAGE_BYTES_MAX;
 use crate::{output_text, platform};
@@ -95,7 +95,7 @@ impl Processes {
             Some(image) => {
                 plan::require_linux("containers")?;
                 let mut container = in_image(image, program);
-                let folders = job.map(|(workplace, _)| namespace_folder(workplace).display().to_string());
+                let folders = job.map(|(workplace, _)| workplace.folder_for_code().display().to_string());
                 container.volumes.extend(folders.map(|path| (path.clone(), path)));
                 let request = ProcessRequest {
                     program: Program::Container(Box::new(container.clone())),
@@ -118,16 +118,16 @@ impl Processes {
     /// Gives `launch` the sandbox for its `role` in the namespace of `workplace`, if this robot has one.
     fn wall_in(&self, launch: &mut Launch, workplace: &Workplace, role: CodeRole) -> Result<(), ErrorObject> {
         let Some(sandbox) = self.sandbox().filter(|sandbox| sandbox.is_enforced()) else { return Ok(()) };
-        let cache = cache_folder(workplace);
+        let cache = workplace.cache();
         platform::as_user(self.user(), || fleet_os::private::create_dir(&cache))
             .map_err(|error| broken(format!("cannot create {}: {error}", cache.display())))?;
 
         let variable = |name: &str, path: &Path| (name.to_owned(), path.display().to_string());
-        let mut walls = sandbox.walls_of(&workplace.namespace, workplace.is_unscoped);
+        let mut walls = sandbox.walls_around(workplace);
         let home = launch.environment.iter().find(|(name, _)| name == "HOME").map(|(_, home)| PathBuf::from(home));
         match role {
             CodeRole::Jobs => {
-                walls.write.push(namespace_folder(workplace).to_owned());
+                walls.write.push(workplace.folder_for_code().to_owned());
                 launch.environment.retain(|(name, _)| name != "HOME");
                 launch.environment.extend(plan::user_libraries(&self.options));
             }

@@ -11,7 +11,7 @@ if ($args.Count -eq 0) {
         $call = $_.InvocationInfo
         if (-not $call -or $_.FullyQualifiedErrorId -like 'NativeCommandError*') { return "$_" }
         $name = if ($call.MyCommand.Name) { $call.MyCommand.Name + ': ' }
-        $place = if ($call.ScriptName -notlike '*\fleet-script-*') { " (line $($call.ScriptLineNumber))" }
+        $place = if ($call.ScriptName -notlike '*\fleet-tool-*\script.*') { " (line $($call.ScriptLineNumber))" }
         "$name$_$place"
     </ScriptBlock></ExpressionBinding></CustomItem></CustomEntry></CustomEntries></CustomControl>
 </View></ViewDefinitions></Configuration>

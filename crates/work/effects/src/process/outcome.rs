@@ -66,9 +66,10 @@ pub(crate) fn describe(ending: &Ending, stderr: &[u8], decode: Decode) -> String
 fn not_run(ending: &Ending) -> ErrorObject {
     let (title, detail) = match ending {
         Ending::NotStarted(message) => ("process not started", message.clone()),
-        Ending::OutOfMemory => {
-            ("out of memory", "the process exceeded the memory of `robot.limits`, or that of its node".to_owned())
-        }
+        Ending::OutOfMemory => (
+            "out of memory",
+            "the process exceeded `robot.limits.memory`, or its share of the node's memory".to_owned(),
+        ),
         Ending::OutputLimit(stream) => {
             let name = match stream {
                 Stream::Stdout => "standard output",

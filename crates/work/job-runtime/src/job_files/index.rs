@@ -55,7 +55,7 @@ pub struct Stored {
 
 impl Stored {
     /// Whether it is a part of a job's folder.
-    fn is_layer(&self) -> bool {
+    pub(super) fn is_layer(&self) -> bool {
         self.keep_ms == super::FOLDER_KEEP_MS
     }
 }

@@ -12,9 +12,10 @@ use fleet_node::ports::{EffectContext, JournalStanding};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::listing::{Changes, Listing};
-use super::{REPLICATED_BYTES_MAX, Robot, layer};
-use crate::job_files::{FOLDER_KEEP_MS, NewFile, on_disk};
+use super::listing::Listing;
+use super::storing::{Storing, within};
+use super::{REPLICATED_BYTES_MAX, RETRY_DELAY, Robot, layer};
+use crate::job_files::on_disk;
 
 /// The most layers on top of each other. The next one has the whole folder again, so that rebuilding stays fast.
 const LAYERS_MAX: usize = 256;
@@ -22,13 +23,8 @@ const LAYERS_MAX: usize = 256;
 const SPARE_BYTES: u64 = 1 << 20;
 /// How long a step waits for the node that has its files. That is enough for a restart.
 const FETCH_PATIENCE: Duration = Duration::from_secs(60);
-/// How long a step's result waits for voters that refuse its files.
-const SEND_PATIENCE: Duration = Duration::from_secs(5);
-/// The share of a step's remaining time for sending a part. The rest is for the copy on this robot.
-const SENDING_SHARE: f64 = 0.5;
 /// The share of a step's remaining time for storing its layer.
 const STORING_SHARE: f64 = 0.9;
-const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// Why a folder cannot be rebuilt or stored.
 #[derive(Debug, thiserror::Error)]
@@ -68,18 +64,6 @@ pub(super) struct Content {
 struct Stack {
     parts: Vec<Digest>,
     layers: usize,
-    bytes: u64,
-}
-
-/// The storing of one layer.
-struct Storing<'a> {
-    site: &'a Site,
-    context: &'a EffectContext,
-    /// Whether the voters get it. False after they have failed to.
-    is_replicated: bool,
-    /// The parts that the voters are to delete.
-    obsolete: Vec<Digest>,
-    parts: Vec<Digest>,
     bytes: u64,
 }
 
@@ -270,8 +254,10 @@ impl Content {
         site.robot.files.admit_layer(changes.written.iter().map(|(_, entry)| entry.size()).sum())?;
 
         tokio::time::sleep(listing.unsettled_for(SystemClock.now())).await;
-        let mut storing = Storing { site, context, is_replicated, obsolete, parts: Vec::new(), bytes: 0 };
-        let head = match storing.store(changes, below).await {
+        let mut storing =
+            Storing { step: Some(context), is_replicated, obsolete, ..Storing::new(&site.robot, site.job) };
+        let pack = |full_parts| site.in_folder(move |folder| layer::pack(folder, &changes, full_parts));
+        let head = match storing.store(pack, below).await {
             Ok(head) => head.to_string(),
             Err(error) => return site.delete_parts(storing.parts).await.and(Err(error)),
         };
@@ -291,79 +277,4 @@ impl Content {
             FolderCopy::Local(_) | FolderCopy::Missing => None,
         }
     }
-}
-
-impl Storing<'_> {
-    /// Stores a layer with `changes` on top of the layer `below`. Returns its head.
-    async fn store(&mut self, changes: Changes, below: Option<String>) -> Result<Digest, FolderError> {
-        let (sender, mut full_parts) = mpsc::channel::<Vec<u8>>(1);
-        let site = self.site;
-        let pack = site.in_folder(move |folder| layer::pack(folder, &changes, sender));
-        let this = &mut *self;
-        let keep = async move {
-            while let Some(bytes) = full_parts.recv().await {
-                this.keep(layer::part(Vec::new(), None, &bytes)?).await?;
-            }
-            Ok::<_, FolderError>(())
-        };
-
-        let (last_bytes, kept) = tokio::join!(pack, keep);
-        kept?;
-        let parts = self.parts.iter().map(Digest::to_string).collect();
-        self.keep(layer::part(parts, below, &last_bytes?)?).await
-    }
-
-    /// Stores `part` on this node, and on the voters if they get the layer.
-    async fn keep(&mut self, part: Vec<u8>) -> Result<Digest, FolderError> {
-        self.bytes += part.len() as u64;
-        let (files, job) = (self.site.robot.files.clone(), self.site.job);
-        let put = move || {
-            let file = NewFile { job, digest: Digest::of(&part), keep_ms: FOLDER_KEEP_MS, content: Arc::new(part) };
-            files.put(&file, site_clock().now()).map(|()| file)
-        };
-        let file = on_disk(put).await?;
-        let digest = file.digest;
-        self.parts.push(digest);
-
-        if self.is_replicated
-            && let Err(error) = self.replicate(file).await
-        {
-            tracing::warn!(%job, error = chain(&error), "only this robot has the job's folder");
-            self.is_replicated = false;
-        }
-        Ok(digest)
-    }
-
-    async fn replicate(&mut self, part: NewFile) -> Result<(), Error> {
-        let obsolete = std::mem::take(&mut self.obsolete);
-        let began = SystemClock.boot_now();
-        let send = async {
-            loop {
-                match self.site.robot.peers.send_part(part.clone(), obsolete.clone()).await {
-                    Err(error) if error.kind == ErrorKind::ResourceExhausted => return Err(error),
-                    Err(_) if SystemClock.boot_now().saturating_since(began) < SEND_PATIENCE => {
-                        tokio::time::sleep(RETRY_DELAY).await
-                    }
-                    sent => return sent,
-                }
-            }
-        };
-
-        tokio::select! {
-            sent = within(self.context, SENDING_SHARE, send) => sent,
-            _ = super::open::interruption(self.context) => Err(Error::new(ErrorKind::Unavailable, "the step was stopped")),
-        }
-    }
-}
-
-/// Gives `work` this `share` of the time that the step of `context` has left. The step has acted, so its result must be in time.
-async fn within<T, E: From<Error>>(
-    context: &EffectContext,
-    share: f64,
-    work: impl Future<Output = Result<T, E>>,
-) -> Result<T, E> {
-    let Some(deadline) = context.deadline else { return work.await };
-    let allowed = deadline.saturating_since(site_clock().now()).mul_f64(share);
-    let too_slow = |_| Error::new(ErrorKind::Unavailable, "the copy takes longer than the step's `timeout` allows");
-    tokio::time::timeout(allowed, work).await.map_err(too_slow)?
 }

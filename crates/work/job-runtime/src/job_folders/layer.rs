@@ -20,6 +20,7 @@ use super::listing::{Changes, Entry, unless_gone};
 const PART_BYTES: usize = 4 << 20;
 /// The mode of every folder. One that is read-only could not get its files.
 const FOLDER_MODE: u32 = 0o755;
+const OWNER_READS: u32 = 0o400;
 
 /// The first line of a part.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -66,15 +67,29 @@ pub(super) fn pack(folder: &Path, changes: &Changes, full_parts: mpsc::Sender<Ve
             }
             Entry::File { size, .. } => {
                 let Some(file) = unless_gone(File::open(folder.join(path)))? else { continue };
-                let mut header = header(EntryType::Regular);
-                header.set_metadata(&file.metadata()?);
-                header.set_size(*size);
                 // A parallel step may change the size now. The layer of that step then has the whole file.
-                archive.append_data(&mut header, path, file.chain(io::repeat(0)).take(*size))?;
+                append_file(&mut archive, path, &file, *size)?;
             }
         }
     }
     Ok(archive.into_inner()?.pending)
+}
+
+/// Like [`pack`], for an archive that has only `file` at `path`.
+pub(super) fn pack_file(file: &File, path: &str, size: u64, full_parts: mpsc::Sender<Vec<u8>>) -> io::Result<Vec<u8>> {
+    let mut archive = Builder::new(Cutter { pending: Vec::new(), full_parts });
+    append_file(&mut archive, Path::new(path), file, size)?;
+    Ok(archive.into_inner()?.pending)
+}
+
+/// Adds exactly `size` bytes of `file`.
+fn append_file(archive: &mut Builder<Cutter>, path: &Path, file: &File, size: u64) -> io::Result<()> {
+    let mut header = header(EntryType::Regular);
+    header.set_metadata(&file.metadata()?);
+    // The owner of a trigger's file may have no right to it, if only its group has.
+    header.set_mode(header.mode()? | OWNER_READS);
+    header.set_size(size);
+    archive.append_data(&mut header, path, file.chain(io::repeat(0)).take(size))
 }
 
 /// Applies the archive whose bytes arrive at `parts` to `folder`. Blocks.

@@ -57,10 +57,12 @@ impl OpenFolder {
             }
         }
 
+        let code_in = context.workplace.as_ref().filter(|_| matches!(effect.without_secrets(), Effect::Code(_)));
+        let work_dir = code_in.map_or_else(|| self.site.path.clone(), |workplace| workplace.cache());
         let ended = tokio::select! {
             biased;
             report = self.site.robot.effects.run(context.clone(), effect) => Ok(report),
-            error = room::exhausted(&self.site, &self.content) => Err(error),
+            error = room::exhausted(&self.site, &self.content, &work_dir) => Err(error),
         };
         if ended.is_err() {
             room::delete_new_files(&self.site, &self.content).await;
@@ -93,10 +95,20 @@ impl OpenFolder {
         let is_own = self.recorded.as_ref().is_none_or(|state| state.job == *job);
         if !content.as_ref().is_some_and(|content| is_own && content.state == self.recorded) {
             *content = None;
-            let rebuilt = Content::rebuild(&self.site, self.recorded.as_ref()).await;
-            *content = Some(rebuilt.map_err(|error| self.not_rebuilt(&error))?);
+            *content = Some(self.rebuild().await.map_err(|error| self.not_rebuilt(&error))?);
         }
         Ok(Arc::clone(self.workplace.get_or_init(|| Arc::new(workplace))))
+    }
+
+    async fn rebuild(&self) -> Result<Content, FolderError> {
+        let is_of_trigger = self.recorded.as_ref().is_some_and(FolderState::is_of_trigger);
+        match Content::rebuild(&self.site, self.recorded.as_ref()).await {
+            // The input may have come from another site or an old job. Most workflows read the original.
+            Err(FolderError::Store(error)) if is_of_trigger && error.kind == ErrorKind::NotFound => {
+                Content::rebuild(&self.site, None).await
+            }
+            rebuilt => rebuilt,
+        }
     }
 
     fn not_rebuilt(&self, error: &FolderError) -> ErrorObject {
@@ -108,6 +120,11 @@ impl OpenFolder {
             ),
             (Some(_), FolderError::Store(error)) if error.kind == ErrorKind::NotFound => {
                 format!("cannot get the job's folder: {reason}; retry the job with `--from-beginning`")
+            }
+            (Some(state), FolderError::Store(_)) if state.is_of_trigger() => {
+                format!(
+                    "cannot get the copy of the trigger's file: {reason}; start the site's voters, and retry the job"
+                )
             }
             (Some(FolderState { node_name, .. }), FolderError::Store(_)) => format!(
                 "cannot get the job's folder, which was last on node {node_name}: {reason}; start that node and retry the job, or \

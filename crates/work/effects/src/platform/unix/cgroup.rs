@@ -1,18 +1,19 @@
 //! Control groups around one child. One of version 2 can kill all processes in it atomically. Both versions can limit them.
 //!
-//! Without limits, a group is optional: the guard then uses the process tree only. With limits, a child never runs without
-//! its groups.
+//! Without limits of its own, a group is optional: the guard then uses the process tree only. With limits, a child never runs
+//! without its groups.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::share::Share;
 use crate::kernel::{Kernel, group_path};
 use crate::platform::Limits;
 
 /// Mount point of version 2, and the folder with those of version 1.
 const MOUNT: &str = "/sys/fs/cgroup";
 /// The variable that the units with `Delegate=yes` set.
-const DELEGATED_VARIABLE: &str = "FLEET_CGROUP_DELEGATED";
+pub(super) const DELEGATED_VARIABLE: &str = "FLEET_CGROUP_DELEGATED";
 /// The period in which processor time is counted, microseconds.
 const PERIOD_US: u64 = 100_000;
 /// The least quota that the kernel accepts, microseconds.
@@ -29,9 +30,18 @@ impl Limits {
 pub(crate) struct Cgroups(Vec<PathBuf>);
 
 impl Cgroups {
-    /// New groups with `limits`, near those of this process.
-    pub(crate) fn create(limits: Limits) -> io::Result<Self> {
-        let created = Self::create_in(Path::new(MOUNT), Kernel::of_machine().control_groups(), limits);
+    /// New groups with `limits`, near those of this process. If possible, the `share` applies where `limits` say nothing.
+    pub(super) fn create(limits: Limits, share: Option<Share>) -> io::Result<Self> {
+        let kernel = Kernel::of_machine();
+        let create = |limits, processes| Self::create_in(Path::new(MOUNT), kernel.control_groups(), limits, processes);
+        if let Some(share) = share {
+            let memory_bytes = if limits.memory_bytes > 0 { limits.memory_bytes } else { share.memory_bytes };
+            if let Ok(groups) = create(Limits { memory_bytes, ..limits }, share.processes) {
+                return Ok(groups);
+            }
+        }
+
+        let created = create(limits, 0);
         if limits == Limits::default() {
             return Ok(created.unwrap_or_default());
         }
@@ -40,10 +50,10 @@ impl Cgroups {
         })
     }
 
-    fn create_in(mount: &Path, own: &str, limits: Limits) -> io::Result<Self> {
+    fn create_in(mount: &Path, own: &str, limits: Limits, processes: u64) -> io::Result<Self> {
         let mut groups = Self::default();
         if mount.join("cgroup.controllers").exists() {
-            let parent = parent_with(mount, &mount.join(own_path(own, "")?), limits)?;
+            let parent = parent_with(mount, &mount.join(own_path(own, "")?), limits, processes)?;
             let group = groups.add(&parent)?;
             if limits.millicores > 0 {
                 write(&group, "cpu.max", &format!("{} {PERIOD_US}", limits.quota_us()))?;
@@ -51,6 +61,9 @@ impl Cgroups {
             if limits.memory_bytes > 0 {
                 write(&group, "memory.max", &limits.memory_bytes.to_string())?;
                 write_if_present(&group, "memory.swap.max", "0")?;
+            }
+            if processes > 0 {
+                write(&group, "pids.max", &processes.to_string())?;
             }
             return Ok(groups);
         }
@@ -63,6 +76,10 @@ impl Cgroups {
             let group = groups.add(&mount.join("memory").join(own_path(own, "memory")?))?;
             write(&group, "memory.limit_in_bytes", &limits.memory_bytes.to_string())?;
             write_if_present(&group, "memory.memsw.limit_in_bytes", &limits.memory_bytes.to_string())?;
+        }
+        if processes > 0 {
+            let group = groups.add(&mount.join("pids").join(own_path(own, "pids")?))?;
+            write(&group, "pids.max", &processes.to_string())?;
         }
         Ok(groups)
     }
@@ -107,6 +124,11 @@ impl Drop for Cgroups {
     }
 }
 
+/// Whether the node's own control group is meant to have further groups.
+pub(super) fn is_delegated() -> bool {
+    std::env::var_os(DELEGATED_VARIABLE).is_some()
+}
+
 /// Moves this process from the control group of its unit into one below it, if the unit says that systemd has delegated that
 /// group. Only a group without processes can have children with limits.
 ///
@@ -114,7 +136,7 @@ impl Drop for Cgroups {
 /// If the group cannot be changed.
 pub fn enter_subgroup() -> io::Result<()> {
     let mount = Path::new(MOUNT);
-    if std::env::var_os(DELEGATED_VARIABLE).is_none() || !mount.join("cgroup.controllers").exists() {
+    if !is_delegated() || !mount.join("cgroup.controllers").exists() {
         return Ok(());
     }
     let own = mount.join(own_path(Kernel::of_machine().control_groups(), "")?);
@@ -139,12 +161,12 @@ fn is_in_slice(own: &str) -> bool {
 
 /// The group of version 2 whose children can have `limits`. A group with processes cannot pass controllers on, unless it is the
 /// root. So the children are usually beside the `own` group.
-fn parent_with(mount: &Path, own: &Path, limits: Limits) -> io::Result<PathBuf> {
-    if limits == Limits::default() {
+fn parent_with(mount: &Path, own: &Path, limits: Limits, processes: u64) -> io::Result<PathBuf> {
+    if limits == Limits::default() && processes == 0 {
         return Ok(own.to_owned());
     }
     let parent = own.parent().filter(|parent| parent.starts_with(mount)).unwrap_or(own);
-    let needed = [(limits.millicores, "+cpu"), (limits.memory_bytes, "+memory")];
+    let needed = [(limits.millicores, "+cpu"), (limits.memory_bytes, "+memory"), (processes, "+pids")];
     let needed: Vec<&str> = needed.into_iter().filter(|(limit, _)| *limit > 0).map(|(_, word)| word).collect();
     write(parent, "cgroup.subtree_control", &needed.join(" ")).map(|()| parent.to_owned())
 }
@@ -193,12 +215,12 @@ mod tests {
         fs::create_dir_all(mount.path().join("fleetd.service/node")).unwrap();
         fs::write(mount.path().join("cgroup.controllers"), "cpu memory").unwrap();
         let limits = Limits { millicores: 250, memory_bytes: 4_096 };
-        let groups = Cgroups::create_in(mount.path(), "0::/fleetd.service/node\n", limits).unwrap();
+        let groups = Cgroups::create_in(mount.path(), "0::/fleetd.service/node\n", limits, 9).unwrap();
         let read = |name: &str| fs::read_to_string(groups.0[0].join(name)).unwrap();
         assert_eq!(groups.0[0].parent(), Some(mount.path().join("fleetd.service").as_path()));
         assert_eq!(
-            ["cpu.max", "memory.max", "../cgroup.subtree_control"].map(read),
-            ["25000 100000", "4096", "+cpu +memory"]
+            ["cpu.max", "memory.max", "pids.max", "../cgroup.subtree_control"].map(read),
+            ["25000 100000", "4096", "9", "+cpu +memory +pids"]
         );
     }
 }

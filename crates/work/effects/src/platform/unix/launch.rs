@@ -39,7 +39,7 @@ pub(super) struct Setup {
     pub(super) groups: Vec<PathBuf>,
     /// Whether these groups have limits, so that the program must not run outside of them.
     pub(super) is_limited: bool,
-    /// Whether the program gets a lower priority than the node.
+    /// Whether the program gets a lower priority than the node, and only a share of the machine.
     pub(super) is_background: bool,
     /// Its working directory, if only its user can enter that.
     pub(super) work_dir: Option<PathBuf>,
@@ -94,6 +94,7 @@ fn prepare(guard: &OsStr, setup: &OsStr) -> io::Result<()> {
     // These may be denied; safety does not depend on them.
     if is_background {
         let _ = nice(NICENESS);
+        super::share::limit_this_process();
     }
     let _ = fs::write("/proc/self/oom_score_adj", OUT_OF_MEMORY_SCORE);
     let joined = groups.iter().try_for_each(|group| fs::write(group, "0"));

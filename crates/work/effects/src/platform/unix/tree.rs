@@ -19,6 +19,7 @@ use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, kill_proce
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::cgroup::Cgroups;
+use super::share::Share;
 use super::{launch, pipe};
 use crate::guard::protocol::Stream;
 use crate::kernel::Process;
@@ -40,7 +41,6 @@ pub(crate) struct Tree {
     status: Option<ExitStatus>,
     /// Whether it was asked to stop.
     is_stopping: bool,
-    has_memory_limit: bool,
     /// The result of [`kills_for_memory`] before the child has started.
     earlier_kills: Option<u64>,
     exits: tokio::signal::unix::Signal,
@@ -59,7 +59,7 @@ impl Tree {
     ) -> io::Result<(Self, Streams)> {
         set_child_subreaper(Some(getpid()))?;
         let exits = signal(SignalKind::child())?;
-        let cgroups = Cgroups::create(limits)?;
+        let cgroups = Cgroups::create(limits, is_background.then(Share::of_group).flatten())?;
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
         let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
         let setup = launch::Setup {
@@ -83,15 +83,7 @@ impl Tree {
             stderr: child.stderr.take().map(OwnedFd::from).map(pipe::Receiver::from_owned_fd).transpose()?,
         };
         Ok((
-            Self {
-                child: Pid::from_child(&child),
-                status: None,
-                is_stopping: false,
-                has_memory_limit: limits.memory_bytes > 0,
-                earlier_kills,
-                exits,
-                cgroups,
-            },
+            Self { child: Pid::from_child(&child), status: None, is_stopping: false, earlier_kills, exits, cgroups },
             streams,
         ))
     }
@@ -139,8 +131,7 @@ impl Tree {
     /// killed while the kernel killed some process for that reason.
     fn has_run_out_of_memory(&self, status: ExitStatus) -> bool {
         let is_killed = matches!(status, ExitStatus::Signalled(SIGKILL) | ExitStatus::Exited(SIGKILL_CODE));
-        let exceeded_limit =
-            self.has_memory_limit && status != ExitStatus::Exited(0) && self.cgroups.has_run_out_of_memory();
+        let exceeded_limit = status != ExitStatus::Exited(0) && self.cgroups.has_run_out_of_memory();
         exceeded_limit || is_killed && kills_for_memory() > self.earlier_kills
     }
 
