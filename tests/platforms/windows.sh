@@ -25,6 +25,7 @@ export FLEET_WINDOWS_PROGRAMS=$PWD/target/$target/debug FLEET_LINUX_PROGRAMS=$PW
 
 step 'unit tests'
 check with_new_windows cargo test --locked --target "$target" -p fleet-os --test system
+check with_new_windows cargo test --locked --target "$target" -p fleet-windows
 check with_new_windows cargo test --locked --target "$target" -p fleet-effects --lib platform::
 
 step 'the programs, and a site with Linux nodes'

@@ -6,11 +6,12 @@ use std::io;
 use std::os::windows::io::AsRawHandle;
 use std::path::Path;
 use std::ptr::{null, null_mut};
+use std::sync::OnceLock;
 
 use windows_sys::Win32::Foundation::{GENERIC_READ, GENERIC_WRITE, LocalFree};
 use windows_sys::Win32::Security::Authorization::{
-    ConvertSidToStringSidW, ConvertStringSecurityDescriptorToSecurityDescriptorW, GetNamedSecurityInfoW,
-    SDDL_REVISION_1, SE_FILE_OBJECT, SetNamedSecurityInfoW,
+    ConvertSidToStringSidW, ConvertStringSecurityDescriptorToSecurityDescriptorW, ConvertStringSidToSidW,
+    GetNamedSecurityInfoW, SDDL_REVISION_1, SE_FILE_OBJECT, SetNamedSecurityInfoW,
 };
 use windows_sys::Win32::Security::{
     ACCESS_ALLOWED_ACE, ACE_HEADER, ACL, DACL_SECURITY_INFORMATION, GetAce, GetSecurityDescriptorControl,
@@ -28,7 +29,7 @@ use windows_sys::Win32::System::Threading::{GetCurrentProcess, OpenProcessToken}
 use crate::{check, check_code, own, size, wide, wide_path};
 
 /// The group that has every account.
-const EVERYONE: &str = "S-1-1-0";
+pub(crate) const EVERYONE: &str = "S-1-1-0";
 /// Stands for the owner of a file.
 const OWNER: &str = "S-1-3-4";
 /// The types of entries in an access list.
@@ -41,7 +42,7 @@ const EVERYTHING: &str = "FA";
 const READING: &str = "0x1200a9";
 
 /// Memory that a call has allocated for its caller.
-struct Allocated(*mut c_void);
+pub(crate) struct Allocated(pub(crate) *mut c_void);
 
 impl Drop for Allocated {
     fn drop(&mut self) {
@@ -61,6 +62,15 @@ pub struct Access {
 
 /// The account of this process.
 pub fn own_account() -> io::Result<String> {
+    // A thread with a restricted token may be unable to ask.
+    static ACCOUNT: OnceLock<String> = OnceLock::new();
+    match ACCOUNT.get() {
+        Some(account) => Ok(account.clone()),
+        None => account_in_token().map(|account| ACCOUNT.get_or_init(|| account).clone()),
+    }
+}
+
+fn account_in_token() -> io::Result<String> {
     let mut token = null_mut();
     // SAFETY: The call writes one handle, which nothing else closes.
     let token = unsafe {
@@ -167,15 +177,21 @@ pub fn restrict_to_reading(path: &Path, account: &str) -> io::Result<()> {
 fn set_list(path: &Path, descriptor: &Allocated) -> io::Result<()> {
     let path = wide_path(path)?;
     let parts = DACL_SECURITY_INFORMATION | PROTECTED_DACL_SECURITY_INFORMATION;
+    let list = list_in(descriptor)?;
+    // SAFETY: The list is a part of the descriptor, which outlives the call.
+    check_code(unsafe {
+        SetNamedSecurityInfoW(path.as_ptr(), SE_FILE_OBJECT, parts, null_mut(), null_mut(), list, null())
+    })
+}
 
+/// The access list that is a part of `descriptor`.
+pub(crate) fn list_in(descriptor: &Allocated) -> io::Result<*mut ACL> {
     let mut list = null_mut();
     let mut is_present = 0;
     let mut is_default = 0;
-    // SAFETY: The list is a part of the descriptor, which outlives both calls.
-    unsafe {
-        check(GetSecurityDescriptorDacl(descriptor.0, &raw mut is_present, &raw mut list, &raw mut is_default))?;
-        check_code(SetNamedSecurityInfoW(path.as_ptr(), SE_FILE_OBJECT, parts, null_mut(), null_mut(), list, null()))
-    }
+    // SAFETY: The descriptor is valid, and the call writes a pointer and two numbers.
+    check(unsafe { GetSecurityDescriptorDacl(descriptor.0, &raw mut is_present, &raw mut list, &raw mut is_default) })?;
+    Ok(list)
 }
 
 /// Gives the access list of `from` to the new file `to` in the same folder.
@@ -263,7 +279,7 @@ pub fn of(path: &Path) -> io::Result<Access> {
 ///
 /// # Safety
 /// `list` is a valid access list.
-unsafe fn allowed_by(list: *const ACL) -> io::Result<Vec<String>> {
+pub(crate) unsafe fn allowed_by(list: *const ACL) -> io::Result<Vec<String>> {
     let mut allowed = Vec::new();
     // SAFETY: Each entry of a valid list begins with a header, whose type tells the rest.
     unsafe {
@@ -287,7 +303,7 @@ unsafe fn allowed_by(list: *const ACL) -> io::Result<Vec<String>> {
 ///
 /// # Safety
 /// `identifier` is valid.
-unsafe fn identifier_text(identifier: PSID) -> io::Result<String> {
+pub(crate) unsafe fn identifier_text(identifier: PSID) -> io::Result<String> {
     let mut text = null_mut();
     // SAFETY: The call allocates a text that ends with NUL.
     unsafe {
@@ -298,6 +314,15 @@ unsafe fn identifier_text(identifier: PSID) -> io::Result<String> {
     }
 }
 
+/// The security identifier with this usual spelling.
+pub(crate) fn identifier(text: &str) -> io::Result<Allocated> {
+    let text = wide(text)?;
+    let mut identifier = Allocated(null_mut());
+    // SAFETY: The text ends with NUL, and the call writes one pointer.
+    check(unsafe { ConvertStringSidToSidW(text.as_ptr(), &raw mut identifier.0) })?;
+    Ok(identifier)
+}
+
 fn private_descriptor(account: &str, is_folder: bool) -> io::Result<Allocated> {
     descriptor(&[account], EVERYTHING, is_folder)
 }
@@ -306,8 +331,12 @@ fn descriptor(accounts: &[&str], rights: &str, is_folder: bool) -> io::Result<Al
     let inheritance = if is_folder { "OICI" } else { "" };
     let entries = accounts.iter().map(|account| (*account, rights)).chain([("SY", EVERYTHING), ("BA", EVERYTHING)]);
     let entries = entries.map(|(allowed, rights)| format!("(A;{inheritance};{rights};;;{allowed})"));
-    let text = wide(format!("D:P{}", entries.collect::<String>()))?;
+    parse_descriptor(&format!("D:P{}", entries.collect::<String>()))
+}
 
+/// The security descriptor that `text` describes in SDDL.
+pub(crate) fn parse_descriptor(text: &str) -> io::Result<Allocated> {
+    let text = wide(text)?;
     let mut descriptor = Allocated(null_mut());
     // SAFETY: The text ends with NUL, and the call writes one pointer.
     check(unsafe {
@@ -321,7 +350,7 @@ fn descriptor(accounts: &[&str], rights: &str, is_folder: bool) -> io::Result<Al
     Ok(descriptor)
 }
 
-fn attributes(descriptor: &Allocated) -> SECURITY_ATTRIBUTES {
+pub(crate) fn attributes(descriptor: &Allocated) -> SECURITY_ATTRIBUTES {
     SECURITY_ATTRIBUTES {
         nLength: size::<SECURITY_ATTRIBUTES>(),
         lpSecurityDescriptor: descriptor.0,

@@ -68,13 +68,16 @@ impl Job {
     /// Starts `command` with these creation `flags`. It belongs to this job before its first instruction.
     pub fn start(&self, command: &mut Command, flags: u32) -> io::Result<Child> {
         let mut child = command.creation_flags(flags | CREATE_SUSPENDED).spawn()?;
-        // SAFETY: Both handles are open.
-        let assigned = check(unsafe { AssignProcessToJobObject(self.0.as_raw_handle(), child.as_raw_handle()) });
-
-        match assigned.and_then(|()| resume(child.id())) {
+        match self.add(&child).and_then(|()| resume(child.id())) {
             Ok(()) => Ok(child),
             Err(error) => child.kill().and(Err(error)),
         }
+    }
+
+    /// Makes `process` a member.
+    pub(crate) fn add(&self, process: &impl AsRawHandle) -> io::Result<()> {
+        // SAFETY: Both handles are open.
+        check(unsafe { AssignProcessToJobObject(self.0.as_raw_handle(), process.as_raw_handle()) })
     }
 
     /// Makes this process a member for the rest of its life, so that no later child outlives it.

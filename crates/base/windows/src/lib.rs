@@ -1,6 +1,7 @@
 //! Safe functions for the calls of Windows that the standard library lacks. This is the only crate with `unsafe` code.
 //!
-//! A function here wraps a few calls, and decides as little as possible. On other systems the crate is empty.
+//! A function here wraps a few calls, and decides as little as possible. Only [`sandbox`] has a design of its own.
+//! On other systems the crate is empty.
 
 #![cfg(windows)]
 
@@ -11,6 +12,7 @@ pub mod desktop;
 pub mod files;
 pub mod job;
 pub mod machine;
+pub mod sandbox;
 pub mod sign_in;
 
 use std::ffi::OsStr;
