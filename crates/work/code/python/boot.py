@@ -18,6 +18,8 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from types import CodeType
 
 CACHED_SECONDS_MAX = 30 * 24 * 3600
+# On Windows, the mode 0o700 would drop the entry of the sandbox from the access list.
+FOLDER_MODE = 0o777 if sys.platform == "win32" else 0o700
 
 
 def cache_folder() -> "str | None":
@@ -25,13 +27,13 @@ def cache_folder() -> "str | None":
     home = caches = os.environ.get("XDG_CACHE_HOME", "")
     with suppress(OSError):
         if os.path.isabs(caches):
-            os.makedirs(caches, 0o700, exist_ok=True)
+            os.makedirs(caches, FOLDER_MODE, exist_ok=True)
         else:
             home = os.path.expanduser("~")
             caches = os.path.join(home, ".cache")
         if os.path.isabs(home) and is_own(home, 0o002):
             folder = os.path.join(caches, "fleet-workflows", "compiled")
-            os.makedirs(folder, 0o700, exist_ok=True)
+            os.makedirs(folder, FOLDER_MODE, exist_ok=True)
             return folder if is_own(folder, 0o022) else None
     return None
 

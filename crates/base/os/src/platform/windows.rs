@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use fleet_windows::access::{self, own_account};
-use fleet_windows::{clock, files, machine};
+use fleet_windows::{clock, files, machine, sandbox};
 
 use crate::disk::{FileId, Space, folder_of};
 
@@ -182,7 +182,7 @@ fn is_trusted(account: &str, own: &str) -> bool {
     // `S-1-5-80-0` is the group of all services.
     let is_one_service = account.strip_prefix(SERVICES).is_some_and(|rest| rest != "0");
     let is_node = || matches!(&*NODE_ACCOUNT, Ok(Some(node)) if node == account);
-    account == own || TRUSTED.contains(&account) || is_one_service || is_node()
+    account == own || TRUSTED.contains(&account) || is_one_service || sandbox::is_identity(account) || is_node()
 }
 
 fn node_account() -> io::Result<Option<String>> {

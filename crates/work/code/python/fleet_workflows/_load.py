@@ -16,7 +16,8 @@ def new_folder() -> str:
     """Creates a folder that only this user can read. Its path ends with a separator."""
     parent = os.path.realpath(_temporary_folder())
     folder = os.path.join(parent, f"fleet-code-{os.urandom(8).hex()}", "")
-    os.mkdir(folder, 0o700)
+    # On Windows, the mode 0o700 would drop the entry of the sandbox from the access list. The parent is private there.
+    os.mkdir(folder, 0o777 if sys.platform == "win32" else 0o700)
     return folder
 
 
