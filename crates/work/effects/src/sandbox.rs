@@ -116,7 +116,7 @@ impl Sandbox {
         // The folder of another namespace may be below one of the system, such as `/opt`.
         let foreign = self.folders.iter().filter(|folder| !folder.is_for(namespace, is_unscoped));
         let closed = self.closed.iter().chain(foreign.map(|folder| &folder.path)).cloned().collect();
-        Walls { write: paths(true), read: paths(false), system: self.system.clone(), closed }
+        Walls { write: paths(true), read: paths(false), system: self.system.clone(), closed, own: Vec::new() }
     }
 
     /// The walls for reading any named folder, whichever namespaces it is for.
@@ -137,6 +137,7 @@ impl Sandbox {
     pub(crate) fn walls(&self, workplace: &Workplace) -> Walls {
         let mut walls = self.walls_around(workplace);
         walls.write.extend([workplace.folder.clone(), workplace.uploads()]);
+        walls.own.push(workplace.folder_for_code().to_owned());
         walls
     }
 

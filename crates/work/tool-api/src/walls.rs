@@ -36,6 +36,10 @@ pub struct Walls {
     pub system: Vec<PathBuf>,
     /// The files of the node, which it may not read even if they are in one of the `system` folders.
     pub closed: Vec<PathBuf>,
+    /// The folders that Fleet has made for the namespace, and that are or contain some of `write`. On Windows, programs may change
+    /// all of them, under an identity that follows from the first.
+    #[serde(default)]
+    pub own: Vec<PathBuf>,
 }
 
 impl Walls {
@@ -97,6 +101,7 @@ mod tests {
             read: vec![at("inbox")],
             system: vec![at("etc")],
             closed: vec![at("etc/fleet")],
+            own: Vec::new(),
         };
 
         for (path, may_read, may_write) in [

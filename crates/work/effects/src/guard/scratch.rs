@@ -54,8 +54,9 @@ impl Scratch {
         }
         if let Some(confinement) = &mut launch.confinement {
             confinement.walls.write.push(scratch.path.clone());
+            confinement.walls.own.push(scratch.path.clone());
             // A later variable of the same name replaces these.
-            launch.environment.splice(..0, ["HOME", "TMPDIR"].map(variable));
+            launch.environment.splice(..0, ["HOME"].iter().chain(TEMPORARY_VARIABLES).map(|name| variable(name)));
         }
         Ok(Some(scratch))
     }

@@ -128,12 +128,14 @@ impl Processes {
         match role {
             CodeRole::Jobs => {
                 walls.write.push(workplace.folder_for_code().to_owned());
+                walls.own.push(workplace.folder_for_code().to_owned());
                 launch.environment.retain(|(name, _)| name != "HOME");
                 launch.environment.extend(plan::user_libraries(&self.options));
             }
             CodeRole::Installer => {
                 let settings = home.iter().flat_map(|home| INDEX_SETTINGS.map(|name| home.join(name)));
                 walls.read.extend(settings.filter_map(|path| path.canonicalize().ok()));
+                walls.own.push(cache.clone());
                 launch.environment.push(variable("npm_config_cache", &cache.join("npm")));
             }
         }

@@ -208,10 +208,10 @@ pub(super) fn base_environment(options: &Options) -> Vec<(String, String)> {
         .collect()
 }
 
-/// The same for a child in the sandbox, whose guard gives it another `HOME`.
+/// The same for a child in the sandbox, whose guard gives it another `HOME` and temporary folder.
 pub(super) fn confined_environment(options: &Options) -> Vec<(String, String)> {
     let mut variables = base_environment(options);
-    variables.retain(|(name, _)| name != "HOME");
+    variables.retain(|(name, _)| !["HOME", "TMP", "TEMP"].contains(&name.as_str()));
     variables.extend(user_libraries(options));
     variables
 }

@@ -6,9 +6,9 @@ use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
 use crate::guard::scratch::PREFIX;
 
-/// How the C library and Node.js report a denied access, and a missing file.
-const DENIED: [&str; 2] = ["Permission denied", "EACCES"];
-const MISSING: [&str; 2] = ["No such file", "ENOENT"];
+/// How the C library, Node.js and Windows report a denied access, and a missing file.
+const DENIED: [&str; 3] = ["Permission denied", "EACCES", "Access is denied"];
+const MISSING: [&str; 3] = ["No such file", "ENOENT", "cannot find the"];
 
 /// Adds a hint to the first line of `outcome` that has one.
 pub(crate) fn explain_failure(outcome: &mut Outcome, workplace: &Workplace, is_code: bool) {
@@ -27,7 +27,7 @@ pub(crate) fn explain_failure(outcome: &mut Outcome, workplace: &Workplace, is_c
 }
 
 fn hint_for(line: &str, workplace: &Workplace, is_code: bool) -> Option<String> {
-    let has_any = |reasons: [&str; 2]| reasons.iter().any(|reason| line.contains(reason));
+    let has_any = |reasons: [&str; 3]| reasons.iter().any(|reason| line.contains(reason));
     if !has_any(DENIED) && !has_any(MISSING) {
         return None;
     }

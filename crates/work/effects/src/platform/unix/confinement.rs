@@ -143,7 +143,7 @@ impl Rules {
         ruleset.create().map(Self).map_err(io::Error::other)
     }
 
-    fn allow_walls(&mut self, Walls { write, read, system, closed }: &Walls) -> io::Result<()> {
+    fn allow_walls(&mut self, Walls { write, read, system, closed, .. }: &Walls) -> io::Result<()> {
         for path in write {
             self.allow(open(CWD, path, OFlags::NOFOLLOW), AccessFs::from_all(VERSION))?;
         }
