@@ -120,6 +120,10 @@ impl NodeRisks {
                 Some(format!("the robot runs no commands, scripts or code, because it has no sandbox: {reason}")),
                 "Set `robot.user` on Linux, or `robot.sandbox: off` if all workflows may have the node's rights.",
             ),
+            Some(SandboxDoubt::Gaps(gaps)) if runs_programs && self.is_windows() => (
+                Some(format!("on Windows, programs in the sandbox can still {gaps}")),
+                "Give teams that must not trust each other separate robots, or limit `robot.allow` to what its jobs need.",
+            ),
             Some(SandboxDoubt::Gaps(gaps)) if runs_programs && !self.has_robot_user => (
                 Some(format!("on this kernel, programs in the sandbox can still {gaps}")),
                 "Upgrade Linux, or set `robot.user`.",
@@ -128,11 +132,14 @@ impl NodeRisks {
         }
     }
 
+    fn is_windows(&self) -> bool {
+        self.capabilities.iter().any(|word| word == "platform:windows")
+    }
+
     /// The danger of programs that run as the node's user, and the next step. Windows has no `robot.user`.
     fn risk_of_programs(&self) -> (&'static str, &'static str) {
-        let is_windows = self.capabilities.iter().any(|word| word == "platform:windows");
         let same_account = " under the node's account, so they can read the node's keys";
-        match (is_windows, self.declines_vote) {
+        match (self.is_windows(), self.declines_vote) {
             (true, true) => (same_account, "Limit `robot.allow` to what its jobs need."),
             (true, false) => {
                 (same_account, "Give the node the tag `no-vote`, or limit `robot.allow` to what its jobs need.")

@@ -1,5 +1,6 @@
 //! The operating system interfaces on Windows.
 
+mod confinement;
 mod console_text;
 pub(crate) mod pipe;
 mod programs;
@@ -15,6 +16,8 @@ use std::process::{ExitCode, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
+pub(crate) use confinement::confine_thread;
+pub use confinement::confinement_gaps;
 pub(crate) use console_text::misreadings;
 use fleet_core::{BootInstant, Clock, SystemClock};
 use fleet_os::disk::Space;
@@ -86,18 +89,6 @@ impl Alarm {
     }
 }
 
-/// Windows has no sandbox for programs.
-///
-/// # Errors
-/// Always.
-pub fn confinement_gaps() -> io::Result<Vec<&'static str>> {
-    Err(io::Error::other("Fleet has no sandbox on Windows"))
-}
-
-pub(crate) fn confine_thread(_: &fleet_tool_api::walls::Walls) -> io::Result<()> {
-    confinement_gaps().map(drop)
-}
-
 /// The folders of the operating system and of installed programs.
 pub(crate) fn system_folders() -> Vec<PathBuf> {
     ["SystemRoot", "ProgramFiles", "ProgramFiles(x86)"]
@@ -128,9 +119,9 @@ pub(crate) fn usage() -> Usage {
     }
 }
 
-/// A child's program starts directly.
-pub(crate) fn launch_step(_: &str, _: impl Iterator<Item = OsString>) -> Option<ExitCode> {
-    None
+/// Runs this process as the launcher of a confined program, or as the trial of the sandbox, if `word` asks for that.
+pub(crate) fn launch_step(word: &str, arguments: impl Iterator<Item = OsString>) -> Option<ExitCode> {
+    fleet_windows::sandbox::step(word, arguments)
 }
 
 /// Prepares this process for its child, which shares its console.

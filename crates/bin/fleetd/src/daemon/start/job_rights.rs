@@ -30,7 +30,10 @@ pub fn with_sandbox(mut settings: Settings) -> Result<Settings, Error> {
     own_files.extend(output_folders(&settings)?);
     // Every caller of a development fleet has all rights, and its data is often in `/tmp`, where LibreOffice would then not start.
     own_files.retain(|path| !(settings.dev && path.starts_with(std::env::temp_dir())));
-    let gaps = confinement_gaps();
+    let gaps = match cfg!(windows) && settings.dev {
+        true => Err(std::io::Error::other("it would change the access lists of all files in the current folder")),
+        false => confinement_gaps(),
+    };
     let sandbox = Sandbox::new(gaps.is_ok(), folders, own_files, &BaseEnvironment::of_this_process());
     settings.allow.sandbox = Some(Arc::new(sandbox));
 

@@ -1,21 +1,27 @@
 //! A child process and all its descendants, in a Job Object.
 
 use std::ffi::OsString;
-use std::io;
+use std::fs::File;
+use std::io::{self, PipeReader};
+use std::os::windows::io::{AsHandle, OwnedHandle};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use fleet_windows::job::{BELOW_NORMAL_PRIORITY_CLASS, Job};
+use fleet_windows::sandbox::{self, Launch};
 use fleet_workflow::machine::event::ProcessWarning;
 use tokio::sync::oneshot;
 
+use super::confinement::token_for_program;
 use super::console_text::ConsoleText;
 use super::pipe::{Receiver, Sender};
+use super::this_executable;
 use crate::guard::protocol::Stream;
 use crate::platform::{ExitStatus, Limits, Streams, Terms};
+use crate::sandbox::Confinement;
 
 /// First and longest pause between two looks for remaining processes.
 const KILL_PAUSE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(500));
@@ -60,25 +66,29 @@ impl Tree {
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
-        if user.is_some() || confinement.is_some() {
+        if user.is_some() {
             return Err(io::Error::other("on Windows, jobs run under the account of the node"));
         }
-        let output = || if captures { Stdio::piped() } else { Stdio::null() };
-        let mut command = Command::new(program);
-        command.args(arguments).env_clear().envs(environment.iter().cloned());
-        command.stdin(Stdio::piped()).stdout(output()).stderr(output());
-        if let Some(work_dir) = work_dir {
-            command.current_dir(work_dir);
-        }
-
+        let (input, stdin) = io::pipe()?;
+        let (stdout, output) = output_pipe(captures)?;
+        let (stderr, errors) = output_pipe(captures)?;
+        let launch = Launch {
+            program,
+            arguments,
+            environment,
+            work_dir,
+            streams: [input.as_handle(), output.as_handle(), errors.as_handle()],
+            flags: if is_background { BELOW_NORMAL_PRIORITY_CLASS } else { 0 },
+        };
         let job = Arc::new(job_with(limits)?);
-        let mut child = job.start(&mut command, if is_background { BELOW_NORMAL_PRIORITY_CLASS } else { 0 })?;
+        let child = Child::start(launch, confinement, &job)?;
+
         let is_stdout_guessed = Arc::default();
         let is_stderr_guessed = Arc::default();
-        let stdout = child.stdout.take().map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stdout_guessed)));
-        let stderr = child.stderr.take().map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stderr_guessed)));
+        let stdout = stdout.map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stdout_guessed)));
+        let stderr = stderr.map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stderr_guessed)));
         let streams = Streams {
-            stdin: child.stdin.take().map(Sender::of).transpose()?,
+            stdin: Some(Sender::of(stdin)?),
             stdout: stdout.map(Receiver::of).transpose()?,
             stderr: stderr.map(Receiver::of).transpose()?,
         };
@@ -142,9 +152,56 @@ impl Tree {
     }
 }
 
+/// The child itself.
+enum Child {
+    Unconfined(std::process::Child),
+    Confined(sandbox::Process),
+}
+
+impl Child {
+    fn start(launch: Launch<'_>, confinement: Option<&Confinement>, job: &Job) -> io::Result<Self> {
+        // A restricted token cannot operate the desktop. `confinement_gaps` names this exception.
+        if let Some(Confinement { walls, desktop: None, .. }) = confinement {
+            return sandbox::start(&this_executable(), &token_for_program(walls)?, job, launch).map(Self::Confined);
+        }
+
+        let [input, output, errors] = launch.streams.map(|stream| stream.try_clone_to_owned());
+        let mut command = Command::new(launch.program);
+        command.args(launch.arguments).env_clear().envs(launch.environment.iter().cloned());
+        command.stdin(input?).stdout(output?).stderr(errors?);
+        if let Some(work_dir) = launch.work_dir {
+            command.current_dir(work_dir);
+        }
+        job.start(&mut command, launch.flags).map(Self::Unconfined)
+    }
+
+    fn id(&self) -> u32 {
+        match self {
+            Self::Unconfined(child) => child.id(),
+            Self::Confined(child) => child.id(),
+        }
+    }
+
+    /// Blocks until it has exited, and returns its exit code.
+    fn wait(&mut self) -> io::Result<Option<i32>> {
+        match self {
+            Self::Unconfined(child) => child.wait().map(|status| status.code()),
+            Self::Confined(child) => child.wait().map(Some),
+        }
+    }
+}
+
+/// This process's end of an output stream, if it `captures` that, and the child's end.
+fn output_pipe(captures: bool) -> io::Result<(Option<PipeReader>, OwnedHandle)> {
+    if !captures {
+        return Ok((None, File::options().write(true).open(r"\\.\NUL")?.into()));
+    }
+    io::pipe().map(|(reader, writer)| (Some(reader), writer.into()))
+}
+
 /// Blocks until `child` has exited, and briefly for the rest of its `job`.
 fn wait(mut child: Child, job: &Weak<Job>) -> io::Result<Exit> {
-    let code = child.wait()?.code();
+    let code = child.wait()?;
     for _ in 0..EXIT_CHECKS_MAX {
         if job.upgrade().map_or(Ok(true), |job| job.is_empty())? {
             return Ok(Exit { code, has_left_descendants: false });
