@@ -159,7 +159,8 @@ impl InstalledTools {
             files.extend(base.find(command).into_iter().flat_map(|program| installation_of(&program, home)));
         }
         if is_standard && !DESKTOP_SERVERS.contains(&name) {
-            return ServerNeeds { files, desktop: None };
+            // On Windows, what may use the desktop keeps the node's token. The standard tools check each path themselves.
+            return ServerNeeds { files, desktop: cfg!(windows).then(Vec::new) };
         }
 
         let browser = variable("FLEET_BROWSER").and_then(|browser| base.find(browser));

@@ -1,4 +1,4 @@
-//! Confines programs and threads with a restricted token ([`fleet_windows::sandbox`]), whose identities follow from their walls.
+//! Confines programs with a restricted token ([`fleet_windows::sandbox`]), whose identities follow from their walls.
 //!
 //! The folders that Fleet makes for a namespace share one identity, because a file keeps its access list when a program moves it,
 //! for example from its temporary folder. Every other path has an identity for each right. A token has only those of its walls, so
@@ -19,7 +19,7 @@ const GAPS: [&str; 4] = [
     "read the files that all users of the machine may read",
     "use network shares as the node's account",
     "end the other processes of its sign-in, and read its clipboard and screen",
-    "use the node's rights through `browser`, `desktop` and the servers in `robot.tools`, which are not confined",
+    "use the node's rights through `browser`, `desktop` and the servers in `robot.tools`, because no tool is confined",
 ];
 
 /// What confined programs can still do on Windows.
@@ -31,9 +31,9 @@ pub fn confinement_gaps() -> io::Result<Vec<&'static str>> {
     Ok(GAPS.to_vec())
 }
 
-/// Limits this thread to the files within `walls`. It must end after its work.
-pub(crate) fn confine_thread(walls: &Walls) -> io::Result<()> {
-    Token::with(&grants(walls)?)?.confine_thread()
+/// Does nothing. The node checks each path itself, and a token could not read a file that a job has moved into its folder.
+pub(crate) fn confine_thread(_: &Walls) -> io::Result<()> {
+    Ok(())
 }
 
 /// The token for a program within `walls`.
@@ -134,9 +134,5 @@ mod tests {
         assert_eq!([&shop[1], &later[0], &later[1]], [&shop[0]; 3]);
         assert!(!later.contains(&shop[2]), "the right to write has ended");
         assert!(other.iter().all(|identity| !shop.contains(identity)));
-
-        // The node copies the files of a job with only this folder in its walls.
-        let copying = grants(&Walls { write: paths(&[r"data\jobs\shop"]), ..Walls::default() }).unwrap();
-        assert_eq!(copying[0].identity, shop[0]);
     }
 }
