@@ -227,7 +227,7 @@ async fn step_that_fills_the_disk_loses_only_its_large_files() {
 
     fs::write(robot.path.join("note"), "1").unwrap();
     fs::write(robot.path.join("flood"), vec![0; 5_000_000]).unwrap();
-    let error = room::exhausted(&robot, &content).await;
+    let error = room::exhausted(&robot, &content, &robot.path).await;
     assert!(error.may_have_effect && error.summary().contains("`store.reserve-bytes`"), "{error:?}");
 
     room::delete_new_files(&robot, &content).await;
