@@ -131,7 +131,7 @@ async fn each_job_reads_the_content_that_its_file_had() {
     let (cluster, operator) = start("trigger-copies", 3).await;
     let directory = cluster.root().join("in");
     let workflow = cluster.root().join("read.json");
-    let read = json!({"command": r#"cat "$1" "$2""#, "arguments": ["${ .[0].data.path }", "${ .[0].data.copy }"]});
+    let read = json!({"command": r#"cat "$1""#, "arguments": ["${ .[0].data.copyPath }"]});
     std::fs::write(
         &workflow,
         crate::harness::workflows::document("read", &json!([{"read": {"run": {"shell": read}}}])),
@@ -153,8 +153,8 @@ async fn each_job_reads_the_content_that_its_file_had() {
     operator.must(&["schedule", "resume", "inbox"]).await;
 
     let jobs = jobs_of(&operator, "inbox", 2).await;
-    assert_eq!(output_of(&cluster.client(), &jobs[0]).await, "Monday Monday ");
-    assert_eq!(output_of(&cluster.client(), &jobs[1]).await, "Tuesday Tuesday ");
+    assert_eq!(output_of(&cluster.client(), &jobs[0]).await, "Monday ");
+    assert_eq!(output_of(&cluster.client(), &jobs[1]).await, "Tuesday ");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

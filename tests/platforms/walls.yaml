@@ -8,7 +8,9 @@ do:
       run:
         shell:
           command: |
-            for closed in /var/lib/fleet/identity.json /etc/fleet/fleetd.yaml; do
+            data=/var/lib/fleet
+            [ ! -e $data/data ] || data=$data/data
+            for closed in $data/identity.json /etc/fleet/fleetd.yaml; do
               cat "$closed" 2>&1 | grep -q 'Permission denied' || { echo "$closed is open" >&2; exit 1; }
             done
             cat note

@@ -118,7 +118,7 @@ async fn large_folder_of_a_waiting_job_outlives_its_drained_or_stopped_robot() {
                 .drain_node(v1::DrainNodeRequest { node: name, drain: true, deadline_ms: None })
                 .await
                 .unwrap();
-            cluster.nodes[robot].until_logged("the voters have got the job's folder", JOB_BOUND).await;
+            cluster.nodes[robot].until_logged("another node has the job's folder", JOB_BOUND).await;
             cluster.nodes[robot].kill();
         } else {
             assert_eq!(cluster.nodes[robot].terminate(JOB_BOUND).await, Some(0));

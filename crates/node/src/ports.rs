@@ -128,10 +128,6 @@ pub trait JobMachine: Send {
     fn folder(&self) -> Option<&FolderState> {
         None
     }
-    /// Whether its workflow declares secrets.
-    fn has_secrets(&self) -> bool {
-        false
-    }
     /// Where another attempt can avoid the error with which `last` has just ended the workflow; `None` if it cannot.
     fn retry_from(&self, _last: &Event) -> Option<RetryFrom> {
         None

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use fleet_core::limits::{EVENT_BYTES_MAX, INLINE_BYTES_MAX, PURGED_ROWS_PER_ENTRY_MAX};
+use fleet_core::limits::{EVENT_BYTES_MAX, PURGED_ROWS_PER_ENTRY_MAX};
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, Outcome, Publication, TriggerCommand};
 use fleet_site_access::check_reserve;
 use fleet_site_access::ending::until_ended;
-use fleet_site_access::{Site, not_found, read_failed};
+use fleet_site_access::{not_found, read_failed};
 use fleet_store::numbered::Added;
 use fleet_store::record::backlog::Obstacle;
-use fleet_store::record::trigger::{AddedFiring, FileCopy};
+use fleet_store::record::trigger::AddedFiring;
 use fleet_store::record::{
     Content, Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing,
     Trigger,
@@ -55,27 +55,6 @@ pub(crate) fn event_key(trigger: &Trigger, id: &str) -> Digest {
     Digest::of(format!("{:032x}\n{id}", trigger.id).as_bytes())
 }
 
-/// The job that the event `id` of a file trigger starts, if that job can get a copy of the file: it must run at this `site`.
-///
-/// # Errors
-/// If the store fails.
-pub fn job_for_copy(site: &Site, name: &str, trigger: &Trigger, id: &str) -> Result<Option<JobId>, Error> {
-    let reader = site.reader()?;
-    let is_started_here = own_schedule(&reader, name, trigger)?
-        .is_some_and(|schedule| starts_directly(&schedule, trigger) && schedule.plan.spec.site.as_str() == site.name());
-    Ok((is_started_here && starts_can_wait(&reader)?).then(|| trigger.submitted_job(event_key(trigger, id))))
-}
-
-/// The copy that the `event` of a file names for its `job`.
-fn copy_in(event: &Map<String, Value>, job: JobId) -> Option<FileCopy> {
-    let path = event.get("data")?.get("copy")?.clone();
-    let mut input = json!([event]);
-    input[0]["data"]["path"] = path;
-
-    let input = input.to_string().into_bytes();
-    (input.len() <= INLINE_BYTES_MAX).then(|| FileCopy { job: job.as_bytes().to_vec(), input })
-}
-
 fn refused(kind: ErrorKind, name: &str, reason: &str) -> Error {
     Error::new(kind, format!("fire trigger `{name}`: {reason}"))
 }
@@ -102,15 +81,14 @@ impl Hooks {
         let known = reader.get(&EVENT_KEYS, &key).map_err(read_failed)?;
         drop(reader);
 
-        let copy = request.file.as_ref().and_then(|_| copy_in(&event, trigger.submitted_job(key)));
-        let job_with_copy = copy.as_ref().map(|_| trigger.submitted_job(key));
+        let has_copy = names_copy(&request, &event);
         let place = match known {
             Some(place) => Some(place),
-            None => self.fire(&request, &trigger, schedule.as_ref(), (event, key), copy).await?,
+            None => self.fire(&request, &trigger, schedule.as_ref(), (event, key)).await?,
         };
         match (place, schedule.filter(|schedule| starts_directly(schedule, &trigger))) {
             (Some(place), Some(schedule)) => {
-                let job = job_with_copy.unwrap_or_else(|| trigger.job_of_event(schedule.id, key, place.0));
+                let job = trigger.job_of_event(schedule.id, key, place.0, has_copy);
                 self.check_started(&request, place, job)?;
                 let response = self.job_after(job, wait).await?;
                 Ok(v1::FireTriggerResponse { place: place.0, ..response })
@@ -129,7 +107,6 @@ impl Hooks {
         trigger: &Trigger,
         schedule: Option<&Schedule>,
         (event, key): (Map<String, Value>, Digest),
-        copy: Option<FileCopy>,
     ) -> Result<Option<EventPlace>, Error> {
         let name = &request.name;
         check_reserve(&self.site, self.reserve_bytes)?;
@@ -137,6 +114,7 @@ impl Hooks {
         let starts_can_wait = starts_can_wait(&self.site.reader()?)?;
         let is_direct = schedule.is_some_and(|schedule| starts_directly(schedule, trigger));
         let input = is_direct.then(|| job_input(request, trigger, &event));
+        let has_copy = names_copy(request, &event);
         let event = published(name, event, request.event.len(), is_direct)?;
         let content = self.store_event(name, schedule, event).await?;
         let input = match input {
@@ -150,7 +128,7 @@ impl Hooks {
         });
         let fingerprint = request.file.as_ref().map(|file| &file.fingerprint).filter(|_| starts_can_wait);
         let fingerprint = fingerprint.and_then(|bytes| Digest::from_slice(bytes)).map(|digest| digest.0.to_vec());
-        let added = Added(AddedFiring { fingerprint: fingerprint.unwrap_or_default(), copy });
+        let added = Added(AddedFiring { fingerprint: fingerprint.unwrap_or_default(), has_copy });
         let publication = Publication { type_name: trigger.event_type.clone(), key, content };
         let command = match &request.cursor {
             Some(step) => advance(name, trigger, step, Some((publication, input)))?,
@@ -341,6 +319,11 @@ pub(crate) fn check(
         return Err(refused(ErrorKind::ResourceExhausted, name, &reason).with_retry_after(wait));
     }
     Ok(())
+}
+
+/// Whether `event` is about a file whose robot has stored a copy.
+fn names_copy(request: &v1::FireTriggerRequest, event: &Map<String, Value>) -> bool {
+    request.file.is_some() && event.get("data").is_some_and(|data| data.get("copyId").is_some())
 }
 
 fn event_of(request: &v1::FireTriggerRequest) -> Result<Map<String, Value>, Error> {

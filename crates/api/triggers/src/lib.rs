@@ -7,6 +7,7 @@ mod auth;
 mod content;
 pub mod deliveries;
 mod door;
+mod file_copies;
 mod firing;
 pub mod forms;
 mod headers;
@@ -31,7 +32,8 @@ use fleet_store::record::Trigger;
 use tonic::{Request, Response};
 
 pub use door::Webhooks;
-pub use firing::{job_for_copy, own_schedule, own_strategy};
+pub use file_copies::CopyReceiver;
+pub use firing::{own_schedule, own_strategy};
 pub use obstacle::{WARNING_MARK, shown_error, shown_warning};
 
 /// The time that a request waits for a leader.

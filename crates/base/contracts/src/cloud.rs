@@ -183,9 +183,8 @@ pub struct FileData<'a> {
     pub bytes: u64,
     /// The time of its last change.
     pub modified_at: String,
-    /// The path of its copy in the folder of the job that it starts.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub copy: Option<&'a str>,
+    /// The path of its copy in the folder of the job that it starts. Without a copy, it equals `path`.
+    pub copy_path: &'a str,
     /// Tells robots where that copy is stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copy_id: Option<&'a str>,

@@ -50,6 +50,8 @@ use tasks::observer::{Load, Observer};
 
 /// Time limit for running steps when the node has failed or lost its place in the site, so that it may not deliver their results.
 const UNPLANNED_GRACE: Duration = Duration::from_secs(5);
+/// The time for the handover of folders, beyond that for running steps. Service managers wait a minute longer than for those.
+const HANDOVER_GRACE: Duration = Duration::from_secs(30);
 /// Time limit for running calls when the node stops.
 const LISTENER_GRACE: Duration = Duration::from_secs(2);
 /// The same for a requested restart. The response to `site recover` has no leader, so it first waits two seconds for
@@ -257,13 +259,15 @@ async fn work(
         End::Restart if is_restart_requested => settings.grace,
         End::Restart | End::Failed(_) | End::GaveUp | End::Expelled => settings.grace.min(UNPLANNED_GRACE),
     };
-    let grace_ends = tokio::time::Instant::now() + grace;
+    let grace_ends = tokio::time::Instant::now() + grace + HANDOVER_GRACE;
     let mut hurry = around.process.stop_requests.hurry.subscribe();
     started.finish_steps(grace, hurry.clone()).await;
     if matches!(end, End::Stopped) {
         let handover = tokio::time::timeout_at(grace_ends, fleet_grpc_server::hand_over(&parts.site, &parts.files));
         tokio::select! {
-            _ = handover => {}
+            handed = handover => if handed.is_err() {
+                tracing::warn!("`stop.grace-ms` has ended before the handover of folders, so some jobs need this node");
+            },
             _ = hurry.wait_for(|is_hurried| *is_hurried) => {}
         }
     }

@@ -289,8 +289,8 @@ impl Execution<'_> {
     }
 
     async fn run_loop(&mut self) -> ExitReason {
-        let needs_spec = !self.finish_within.is_zero() && self.machine.as_deref().is_some_and(JobMachine::has_secrets);
-        let _held_spec = if needs_spec {
+        // Its author decides about its secrets and its folders, and a disconnected robot could not ask for that.
+        let _held_spec = if !self.finish_within.is_zero() {
             match Box::pin(hold_spec(&self.deps.site_events, self.held_job.job, &mut self.controls.receiver)).await {
                 Ok(spec) => spec,
                 Err(how) => return ExitReason::Ended(how),

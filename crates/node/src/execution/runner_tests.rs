@@ -34,21 +34,19 @@ impl Effects for ImmediateEffects {
     }
 }
 
-/// Runs one effect. With the definition `stuck`, the interpreter never returns from its result. The definition
-/// `secret` declares secrets.
+/// Runs one effect. With the definition `stuck`, the interpreter never returns from its result.
 struct OneEffect {
     blocks: Mutex<Option<Receiver<()>>>,
 }
 
 struct OneEffectMachine {
     blocks: Option<Receiver<()>>,
-    has_secrets: bool,
 }
 
 impl Interpreter for OneEffect {
     fn begin(&self, _: JobId, definition: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
         let blocks = (definition == b"stuck").then(|| self.blocks.lock().unwrap().take()).flatten();
-        Ok(Box::new(OneEffectMachine { blocks, has_secrets: definition == b"secret" }))
+        Ok(Box::new(OneEffectMachine { blocks }))
     }
 }
 
@@ -69,10 +67,6 @@ impl JobMachine for OneEffectMachine {
 
     fn workflow(&self) -> String {
         "test/one:1.0.0".to_owned()
-    }
-
-    fn has_secrets(&self) -> bool {
-        self.has_secrets
     }
 }
 

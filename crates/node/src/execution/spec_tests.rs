@@ -1,4 +1,4 @@
-//! Tests that a job which may use secrets while disconnected starts only after its robot holds its specification.
+//! Tests that a job which may continue while disconnected starts only after its robot holds its specification.
 
 use std::sync::atomic::AtomicUsize;
 
@@ -76,7 +76,7 @@ impl Effects for SlowGroup {
 }
 
 /// Runs a job with one effect, and sends it `message` at once. Returns its end and [`SlowGroup::held`].
-async fn run_after(failures: usize, definition: &'static str, message: Option<Control>) -> (EndKind, Vec<bool>) {
+async fn run_after(failures: usize, message: Option<Control>) -> (EndKind, Vec<bool>) {
     let group = Arc::new(SlowGroup { failures: failures.into(), spec: Arc::new(job_spec()), held: Mutex::default() });
     let deps = ExecutionDeps {
         effects: group.clone(),
@@ -86,7 +86,7 @@ async fn run_after(failures: usize, definition: &'static str, message: Option<Co
     };
     let job = AssignedJob {
         held_job: HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) },
-        definition: Payload::from(definition),
+        definition: Payload::from("quick"),
         input: Payload::from("{}"),
         interpreter: INTERPRETER_VERSION,
         journal: Vec::new(),
@@ -112,17 +112,12 @@ async fn run_after(failures: usize, definition: &'static str, message: Option<Co
 
 #[tokio::test(start_paused = true)]
 async fn specification_is_held_at_the_first_effect() {
-    assert_eq!(run_after(4, "secret", None).await, (EndKind::Finished, vec![true]));
+    assert_eq!(run_after(4, None).await, (EndKind::Finished, vec![true]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn job_without_its_specification_is_handed_back_unstarted() {
-    assert_eq!(run_after(usize::MAX, "secret", None).await, (EndKind::HandedBack, Vec::new()));
-}
-
-#[tokio::test(start_paused = true)]
-async fn job_without_secrets_does_not_wait() {
-    assert_eq!(run_after(usize::MAX, "quick", None).await, (EndKind::Finished, vec![false]));
+    assert_eq!(run_after(usize::MAX, None).await, (EndKind::HandedBack, Vec::new()));
 }
 
 #[tokio::test(start_paused = true)]
@@ -133,6 +128,6 @@ async fn stop_or_disconnect_ends_the_wait() {
         (Control::Disconnected, EndKind::HandedBack),
     ];
     for (message, how) in cases {
-        assert_eq!(run_after(4, "secret", Some(message)).await, (how, Vec::new()), "{message:?}");
+        assert_eq!(run_after(4, Some(message)).await, (how, Vec::new()), "{message:?}");
     }
 }

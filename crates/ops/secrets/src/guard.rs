@@ -23,7 +23,7 @@ const ARRIVES_WITHIN: Duration = Duration::from_secs(60);
 /// Returns the author of the definition of a job, if it is deployed.
 type FindAuthor = dyn Fn(JobSpec) -> BoxFuture<'static, Result<Option<Author>, Error>> + Send + Sync;
 
-/// Checks the authors of jobs. It needs no leader for a job with secrets that may continue on a disconnected robot,
+/// Checks the authors of jobs. It needs no leader for a job that may continue on a disconnected robot,
 /// unless the job's right depends on a deployment that this node has not received.
 pub struct AuthorGuard {
     site: Site,

@@ -24,7 +24,7 @@ use fleet_replication::Remembered;
 use fleet_site_access::{Site, next_beat, read_failed};
 use fleet_store::record::{FileWatch, SeenFile, Trigger, TriggerSource};
 use fleet_store::state::triggers;
-use fleet_triggers::{Hooks, WARNING_MARK, job_for_copy, report_about, shown_warning};
+use fleet_triggers::{CopyReceiver, Hooks, WARNING_MARK, report_about, shown_warning};
 use fleet_workflow::platform::Platform;
 use futures_util::future::join_all;
 use serde_json::json;
@@ -45,7 +45,7 @@ const REPORTS_AT_ONCE: usize = 32;
 const REMOVED_PER_REPORT: usize = 1_000;
 
 /// Watches the directories of all file triggers that select a robot with these `tags`. It looks only within `reach`, and
-/// copies each file into the job `folders`.
+/// copies files into the job `folders`.
 pub async fn run(node: WatchingNode, tags: Vec<String>, reach: Reach, folders: JobFolders) {
     let mut watcher = Watcher {
         hooks: node.hooks,
@@ -234,11 +234,20 @@ impl Watcher {
         // The cooldown allows one event at a time.
         let new = if trigger.cooldown_ms > 0 { &new[..new.len().min(1)] } else { new };
         readings.keep_only(new);
+        if new.is_empty() {
+            return Ok(());
+        }
+
+        let receiver = match CopyReceiver::of(&self.site, &about.name, trigger).await {
+            Ok(receiver) => receiver,
+            Err(error) => return lasting(error),
+        };
         let read = |file: &NewFile| {
             let order = Order {
                 // The robots of a shared directory have one list of files anyway.
                 needs_fingerprint: !watch.is_shared,
-                job: job_for_copy(&self.site, &about.name, trigger, &self.event_id(file)).unwrap_or_default(),
+                job: receiver.as_ref().and_then(|receiver| receiver.job(&self.event_id(file))),
+                namespace: receiver.as_ref().map(|receiver| receiver.namespace.clone()).unwrap_or_default(),
                 directory: watch.directory.clone().into(),
                 folders: self.folders.clone(),
             };
@@ -290,7 +299,7 @@ impl Watcher {
             name: new.name(),
             bytes: new.file.bytes,
             modified_at: Timestamp(new.file.modified_ms).to_string(),
-            copy: copy.map(|copy| copy.path.as_str()),
+            copy_path: copy.map_or(&new.path, |copy| &copy.path),
             copy_id: copy.map(|copy| copy.id.as_str()),
         };
         json!(attributes.with(data)).to_string().into_bytes()

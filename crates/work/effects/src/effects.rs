@@ -425,6 +425,15 @@ impl Effects {
         Ok(Workplace { folder, namespace: namespace.to_owned(), author })
     }
 
+    /// Refuses a `path` that is in no folder for `namespace`, or for the workflows without a team. May block.
+    ///
+    /// # Errors
+    /// `PermissionDenied` with the next step.
+    pub fn check_named(&self, namespace: &str, path: &Path) -> io::Result<()> {
+        let Some(sandbox) = self.inner.processes.sandbox() else { return Ok(()) };
+        sandbox.walls_of(namespace, true).check(path, crate::Extent::Entry, crate::Access::Read)
+    }
+
     /// Runs `work`, which may block, with the rights of the user of jobs. With a `folder`, the sandbox confines it to that one.
     ///
     /// # Errors

@@ -114,10 +114,6 @@ impl JobMachine for RunningMachine {
         self.0.folder()
     }
 
-    fn has_secrets(&self) -> bool {
-        self.0.has_secrets()
-    }
-
     fn retry_from(&self, last: &Event) -> Option<RetryFrom> {
         self.0.retry_from(last)
     }

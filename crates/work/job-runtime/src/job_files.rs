@@ -143,10 +143,9 @@ impl JobFiles {
         device(path) == device(&self.0.directory)
     }
 
-    /// Whether there is room for layers that no running job needs.
-    pub(crate) fn has_ample_room(&self) -> bool {
-        let free_bytes = (self.0.free_bytes)();
-        self.index().has_ample_room(free_bytes)
+    /// Whether layers take at most half of their limit. Those of completed jobs are trimmed at a quarter.
+    pub(crate) fn has_room_for_waiting_files(&self) -> bool {
+        self.index().is_half_of_layers_free()
     }
 
     /// The parts of the layers of `job`. It does not use the disk.
@@ -167,7 +166,8 @@ impl JobFiles {
     pub fn trim_layers(&self, completed: &BTreeSet<JobId>) {
         let with_layers: Vec<JobId> = completed.iter().copied().filter(|job| self.index().has_layers(*job)).collect();
         for (position, job) in with_layers.iter().enumerate() {
-            if with_layers.len() - position <= COMPLETED_FOLDERS_MAX && self.has_ample_room() {
+            let free_bytes = (self.0.free_bytes)();
+            if with_layers.len() - position <= COMPLETED_FOLDERS_MAX && self.index().has_ample_room(free_bytes) {
                 return;
             }
             self.delete_layers(*job, None);

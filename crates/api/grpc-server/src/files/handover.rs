@@ -1,4 +1,4 @@
-//! Gives the other voters the folders that only this node has, because it is drained or stops and may never come back.
+//! Gives another voter the folders that only this node has, because it is drained or stops and may never come back.
 //!
 //! These are the large folders, and those that were stored while the robot was disconnected. The next robot of a job asks the voters
 //! for each part anyway, so no journal changes.
@@ -11,14 +11,15 @@ use fleet_core::error::chain;
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, site_clock};
 use fleet_job_runtime::JobFiles;
 use fleet_job_runtime::job_files::{FOLDER_KEEP_MS, NewFile, on_disk};
+use fleet_job_runtime::job_folders::JobEnd;
 use fleet_protocol::pb::peer;
-use fleet_site_access::{Purpose, Site};
+use fleet_site_access::{Purpose, Site, next_beat};
 use fleet_store::record::NodeStanding;
 use futures_util::future::join_all;
 
 use super::PATIENCE;
 use super::replicas::send;
-use super::retention::standings;
+use super::retention::{Standing, standings};
 
 /// The pause between two looks at the node's standing.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
@@ -27,20 +28,24 @@ const REPEAT_EVERY: Duration = Duration::from_secs(10);
 
 /// Hands over the folders whenever this node is drained, as long as it runs.
 pub async fn hand_over_while_drained(site: Site, files: JobFiles) {
-    let own = site.group().node();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
-        let is_drained = site.roster().is_ok_and(|roster| {
-            roster.nodes.iter().any(|node| node.id == own && matches!(node.standing, NodeStanding::Draining { .. }))
-        });
-        if is_drained {
+        next_beat(LOOK_EVERY).await;
+        if is_drained(&site) {
             hand_over(&site, &files).await;
             tokio::time::sleep(REPEAT_EVERY).await;
         }
     }
 }
 
-/// Completes when another voter has each part that an unfinished job or a retry needs, or no voter takes it.
+fn is_drained(site: &Site) -> bool {
+    let own = site.group().node();
+    site.roster().is_ok_and(|roster| {
+        roster.nodes.iter().any(|node| node.id == own && matches!(node.standing, NodeStanding::Draining { .. }))
+    })
+}
+
+/// Completes when another voter has each part that an unfinished job needs, or no voter takes it. A drained node also hands over
+/// the folders of failed jobs, because it will probably not return for their retries.
 pub async fn hand_over(site: &Site, files: &JobFiles) {
     let mut voters = site.group().status().borrow().voters();
     voters.remove(&site.group().node());
@@ -51,9 +56,14 @@ pub async fn hand_over(site: &Site, files: &JobFiles) {
     }
 
     let Ok(Ok(standings)) = tokio::time::timeout(PATIENCE, standings(site, &jobs)).await else { return };
-    for (job, _) in standings.into_iter().filter(|(_, standing)| standing.needs_folder()) {
+    let is_needed = |standing: &Standing| match standing {
+        Standing::Unfinished => true,
+        Standing::Ended { end: JobEnd::Retryable, .. } => is_drained(site),
+        Standing::Ended { end: JobEnd::Final, .. } | Standing::Unknown => false,
+    };
+    for (job, _) in standings.into_iter().filter(|(_, standing)| is_needed(standing)) {
         if let Err(error) = hand_over_job(site, files, &mut voters, job).await {
-            tracing::warn!(%job, error = chain(&error), "the job's folder was not handed over to the voters");
+            tracing::warn!(%job, error = chain(&error), "the job's folder was not handed over");
         }
         if voters.is_empty() {
             return;
@@ -74,19 +84,22 @@ async fn hand_over_job(site: &Site, files: &JobFiles, voters: &mut BTreeSet<Node
     if lacking.is_empty() {
         return Ok(());
     }
-    if voters.is_empty() {
-        return Err(Error::new(ErrorKind::Unavailable, "no other voter responds"));
-    }
 
+    tracing::info!(%job, parts = lacking.len(), "handing over the job's folder");
     for digest in lacking {
         let files = files.clone();
         // A later layer may have replaced it meanwhile.
         let Some(content) = on_disk(move || files.read_whole(job, digest, site_clock().now())).await? else { continue };
         let part = NewFile { job, digest, keep_ms: FOLDER_KEEP_MS, content: Arc::new(content) };
-        let sent = join_all(voters.iter().map(|voter| send(site, *voter, part.clone(), &[]))).await;
-        sent.into_iter().reduce(Result::or).unwrap_or(Ok(()))?;
+        let mut sent = Err(Error::new(ErrorKind::Unavailable, "no other voter responds"));
+        for voter in voters.iter() {
+            if sent.is_err() {
+                sent = send(site, *voter, part.clone(), &[]).await;
+            }
+        }
+        sent?;
     }
-    tracing::info!(%job, "the voters have got the job's folder");
+    tracing::info!(%job, "another node has the job's folder");
     Ok(())
 }
 

@@ -32,22 +32,14 @@ const JOBS_PER_READ: usize = 256;
 /// What the state of this node says about a job with files or a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Standing {
-    /// It was purged, or is newer than this state.
+    /// It was purged, or is newer than this state, or its start waits.
     Unknown,
-    /// It has not ended, or its start waits.
     Unfinished,
     Ended {
         end: JobEnd,
         /// Whether it is a dead letter, or continues as another job that is one or has not ended.
         needs_uploads: bool,
     },
-}
-
-impl Standing {
-    /// Whether the job or a retry may use its folder.
-    pub(super) fn needs_folder(self) -> bool {
-        matches!(self, Self::Unfinished | Self::Ended { end: JobEnd::Retryable, .. })
-    }
 }
 
 /// Deletes old files, as long as the node runs.
@@ -69,11 +61,8 @@ async fn sweep(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), 
     let mut held: BTreeSet<JobId> = files.jobs().into_iter().chain(idle.iter().map(|folder| folder.job)).collect();
 
     let mut ends = BTreeMap::new();
-    let mut deleted = Vec::new();
-    let mut has_leader = true;
+    let mut unknown = BTreeSet::new();
     for (job, standing) in standings(site, &Vec::from_iter(held.clone())).await? {
-        let is_new =
-            || files.supplied_at(job).is_some_and(|at| site_clock().now().saturating_since(at) <= NEW_JOB_WITHIN);
         match standing {
             Standing::Ended { end, needs_uploads } => {
                 ends.insert(job, end);
@@ -81,14 +70,11 @@ async fn sweep(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), 
                     held.remove(&job);
                 }
             }
-            Standing::Unknown if has_leader && !is_new() => match is_deleted(site, job).await {
-                Ok(is_deleted) => deleted.extend(is_deleted.then_some(job)),
-                // These files wait for the next sweep.
-                Err(_) => has_leader = false,
-            },
-            Standing::Unknown | Standing::Unfinished => {}
+            Standing::Unknown => drop(unknown.insert(job)),
+            Standing::Unfinished => {}
         }
     }
+    let deleted = deleted_among(site, &files, unknown).await;
     ends.extend(deleted.iter().map(|job| (*job, JobEnd::Final)));
 
     let counted = time::counted(&site.reader()?).map_err(read_failed)?;
@@ -106,6 +92,26 @@ async fn sweep(site: &Site, files: JobFiles, folders: JobFolders) -> Result<(), 
     .await
 }
 
+/// Those of the `unknown` jobs that neither exist nor are about to. Without a leader, they wait for the next sweep.
+async fn deleted_among(site: &Site, files: &JobFiles, mut unknown: BTreeSet<JobId>) -> Vec<JobId> {
+    let now = site_clock().now();
+    unknown.retain(|job| files.supplied_at(*job).is_none_or(|at| now.saturating_since(at) > NEW_JOB_WITHIN));
+    if unknown.iter().any(|job| !files.layer_parts(*job).is_empty()) {
+        let read = async {
+            site.whole_state()?.read(|state| schedules::waiting_among(state, &unknown).map_err(read_failed)).await
+        };
+        let Ok(waiting) = read.await else { return Vec::new() };
+        unknown.retain(|job| !waiting.contains(job));
+    }
+
+    let mut deleted = Vec::new();
+    for job in unknown {
+        let Ok(is_deleted) = is_deleted(site, job).await else { break };
+        deleted.extend(is_deleted.then_some(job));
+    }
+    deleted
+}
+
 /// The standing of each of the `jobs` that can be read. It may be old. A node without a copy gets none while it is cut off.
 pub(super) async fn standings(site: &Site, jobs: &[JobId]) -> Result<BTreeMap<JobId, Standing>, Error> {
     let read = async {
@@ -116,13 +122,6 @@ pub(super) async fn standings(site: &Site, jobs: &[JobId]) -> Result<BTreeMap<Jo
             let read_page = |state: &_| Ok(Vec::from_iter(page.iter().filter_map(|job| with_standing(state, job))));
             found.extend(state.read(read_page).await?);
             tokio::task::yield_now().await;
-        }
-
-        let unknown: BTreeSet<JobId> =
-            found.iter().filter(|(_, standing)| **standing == Standing::Unknown).map(|(job, _)| *job).collect();
-        if !unknown.is_empty() {
-            let waiting = state.read(|state| schedules::waiting_among(state, &unknown).map_err(read_failed)).await?;
-            found.extend(waiting.into_iter().map(|job| (job, Standing::Unfinished)));
         }
         Ok::<_, Error>(found)
     };

@@ -49,7 +49,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Resu
                 path,
                 file,
                 fingerprint: &added.fingerprint,
-                copy: added.copy.as_ref(),
+                has_copy: added.has_copy,
             });
             fire(scope, name, &known, publication, input.as_ref(), report.as_ref())
         }
@@ -222,13 +222,13 @@ fn fire(
     let error = if known.poll().is_some() { known.stats.error.clone() } else { String::new() };
     let stats = TriggerStats { fired: known.stats.fired + 1, last_at: Some(scope.now), error };
     scope.transaction.put(&TRIGGERS, &name.to_owned(), &Trigger { stats, ..known.clone() })?;
+    let has_copy = file.is_some_and(|file| file.has_copy);
     if let Some((schedule, input)) = starts {
-        let has_copy = file.is_some_and(|file| file.copy.is_some());
-        let job = if has_copy { known.submitted_job(*key) } else { known.job_of_event(schedule.id, *key, place.0) };
+        let job = known.job_of_event(schedule.id, *key, place.0, has_copy);
         schedules::start_for_events(scope, name, &schedule, place, &[(place, input)], |_| job)?;
     }
     if let Some(file) = file {
-        file.remember(scope, name, known, known.schedule.map(|_| place))?;
+        file.remember(scope, name, known, known.schedule.filter(|_| !has_copy).map(|_| place))?;
     }
     Ok(Outcome::Published { place })
 }

@@ -74,8 +74,8 @@ impl Trigger {
     }
 
     /// The job that the `schedule` of any trigger starts for the event with this `key` and `place`.
-    pub fn job_of_event(&self, schedule: u128, key: Digest, place: u64) -> JobId {
-        if self.form().is_some() { self.submitted_job(key) } else { JobId::of_tick(schedule, place) }
+    pub fn job_of_event(&self, schedule: u128, key: Digest, place: u64, has_copy: bool) -> JobId {
+        if has_copy || self.form().is_some() { self.submitted_job(key) } else { JobId::of_tick(schedule, place) }
     }
 
     /// Its source, with this `cursor` if it has one.
@@ -318,20 +318,6 @@ pub struct FileStart {
     /// The ids of the other robots that have seen this file disappear. If one of them finds it again, it is a new file.
     #[prost(bytes = "vec", repeated, tag = "3")]
     pub gone_at: Vec<Vec<u8>>,
-    /// See [`AddedFiring::copy`].
-    #[prost(message, optional, tag = "4")]
-    pub copy: Option<FileCopy>,
-}
-
-/// The copy of a trigger's file in the folder of its job.
-#[derive(Clone, PartialEq, Eq, prost::Message)]
-pub struct FileCopy {
-    /// The id of that job.
-    #[prost(bytes = "vec", tag = "1")]
-    pub job: Vec<u8>,
-    /// The input that the job gets if the original changes before it has begun. It has the path of the copy.
-    #[prost(bytes = "vec", tag = "2")]
-    pub input: Vec<u8>,
 }
 
 /// The [numbered fields](crate::numbered) of the command that fires a trigger.
@@ -340,7 +326,7 @@ pub struct AddedFiring {
     /// See [`FileStart::fingerprint`].
     #[prost(bytes = "vec", tag = "1")]
     pub fingerprint: Vec<u8>,
-    /// The copy, if the robot could take one.
-    #[prost(message, optional, tag = "2")]
-    pub copy: Option<FileCopy>,
+    /// Whether the job has a copy of the file in its folder, and so does not depend on the original.
+    #[prost(bool, tag = "2")]
+    pub has_copy: bool,
 }

@@ -64,10 +64,10 @@ pub fn backlog(state: &impl StateRead, name: &str) -> Result<Option<Backlog>, Er
 }
 
 /// Those of `jobs` for which a start waits. This reads all waiting starts.
-pub fn waiting_among(state: &impl StateRead, jobs: &BTreeSet<JobId>) -> Result<Vec<JobId>, Error> {
-    const STARTS_PER_READ: usize = 256;
+pub fn waiting_among(state: &impl StateRead, jobs: &BTreeSet<JobId>) -> Result<BTreeSet<JobId>, Error> {
+    const STARTS_PER_READ: usize = 1_000;
 
-    let mut waiting = Vec::new();
+    let mut waiting = BTreeSet::new();
     let mut after = None;
     loop {
         let starts = state.scan(&WAITING_STARTS, &(), after.as_ref(), STARTS_PER_READ)?;

@@ -1,8 +1,10 @@
 //! Finds a file that a workflow writes only to lose it. A relative path begins in the job's folder, which is deleted when the job
 //! completes. That suits a file for a later task, but not a report for people, or a list that grows with each job.
 //!
-//! A node refuses such a workflow, and fails the new jobs of one that an earlier release has deployed before their first task. For
-//! `validate` it is a warning, because `fleetctl run` begins relative paths in the current folder.
+//! A node does not deploy such a workflow, and fails its jobs before their first task. For `validate` it is a warning, because
+//! `fleetctl run` begins relative paths in the current folder.
+//!
+//! Each replay asks again, so a stricter rule needs a new version of the interpreter.
 
 use serde_json::Value;
 
@@ -51,50 +53,51 @@ pub(super) fn check(root: &Node, workflow: &Workflow, reader: &mut Reader) {
 
 fn lost_writes(workflow: &Workflow) -> Vec<Write<'_>> {
     let tasks = workflow.callable_tasks();
-    let mut writes: Vec<Write<'_>> = tasks.iter().filter_map(|task| Write::of(task)).collect();
-    if writes.is_empty() {
-        return writes;
+    let writes = tasks.iter().enumerate().filter_map(|(position, task)| Some((position, Write::of(task)?)));
+    writes.filter(|(position, write)| !is_used(workflow, write, &tasks, *position)).map(|(_, write)| write).collect()
+}
+
+/// Whether another one of `tasks`, which are in the order of the file, can use what the one at `position` writes.
+fn is_used(workflow: &Workflow, write: &Write<'_>, tasks: &[&Task], position: usize) -> bool {
+    let text_of = |task: &Task| workflow.task_definition(&task.pointer).map(Value::to_string).unwrap_or_default();
+    let is_reader = |task: &Task| {
+        let is_same_kind = write.kind == WriteKind::ContinuesDatabase && is_sql(task);
+        task.pointer != write.task.pointer && !is_same_kind && may_read_files(workflow, task)
+    };
+    if tasks.iter().any(|task| is_reader(task) && text_of(task).contains(write.fixed_name())) {
+        return true;
     }
 
-    let is_reader = |task: &&Task| match Write::of(task) {
-        Some(write) => write.kind == WriteKind::Moves,
-        None => may_read_files(workflow, task),
-    };
-    let readers: Vec<&Task> = tasks.into_iter().filter(is_reader).collect();
-    let is_named = |write: &Write<'_>| {
-        let others = readers.iter().filter(|task| task.pointer != write.task.pointer);
-        let mut definitions = others.filter_map(|task| workflow.task_definition(&task.pointer));
-        definitions.any(|definition| definition.to_string().contains(write.fixed_name()))
-    };
-    writes.retain(|write| match write.kind {
-        WriteKind::Replaces => readers.is_empty(),
-        WriteKind::Appends | WriteKind::Moves => !is_named(write),
-        WriteKind::ContinuesDatabase => true,
-    });
-    writes
+    // A function may be called before any task.
+    let later = if write.task.pointer.starts_with("/do/") { &tasks[position + 1..] } else { tasks };
+    let definition = workflow.task_definition(&write.task.pointer).unwrap_or(&Value::Null);
+    let passes_path_on = ["export", "output"].iter().any(|stage| definition[*stage].to_string().contains(".path"))
+        || later.first().is_some_and(|next| text_of(next).contains("${ .path"));
+    match write.kind {
+        WriteKind::Replaces => later.iter().any(|task| is_reader(task)),
+        WriteKind::Appends | WriteKind::Moves => passes_path_on && later.iter().any(|task| is_reader(task)),
+        WriteKind::ContinuesDatabase => false,
+    }
+}
+
+fn is_sql(task: &Task) -> bool {
+    matches!(&task.kind, TaskKind::Call(Call::Tool(call)) if call.server == "sql")
 }
 
 fn may_read_files(workflow: &Workflow, task: &Task) -> bool {
+    if let Some(write) = Write::of(task) {
+        return matches!(write.kind, WriteKind::Moves | WriteKind::ContinuesDatabase);
+    }
     match &task.kind {
         TaskKind::Run(run) => !matches!(run.target, RunTarget::Workflow(_)),
-        TaskKind::Call(Call::Tool(call)) => {
-            let is_own_server = workflow.document.fleet.tools.iter().any(|server| server.name == call.server);
-            let reads_none = match call.server.as_str() {
-                "browser" => call.tool != "upload" && !call.arguments.values().any(is_local_address),
-                server => server == "sql" || server == FUNCTIONS_SERVER,
-            };
-            is_own_server || !reads_none
-        }
+        TaskKind::Call(Call::Tool(call)) if call.server == "browser" => call.tool == "upload",
+        TaskKind::Call(Call::Tool(call)) => call.server != FUNCTIONS_SERVER,
         TaskKind::Call(Call::Http(_)) => workflow
             .task_definition(&task.pointer)
             .is_some_and(|definition| definition["metadata"]["fleet"].get("sendFile").is_some()),
         TaskKind::Call(Call::Mcp(_) | Call::Code(_) | Call::Function(_)) => true,
         _ => false,
     }
-}
-
-fn is_local_address(argument: &Value) -> bool {
-    argument.as_str().is_some_and(|text| text.starts_with("file:"))
 }
 
 impl<'a> Write<'a> {
@@ -174,7 +177,11 @@ mod tests {
         for lost in [
             vec![write("report.txt")],
             vec![call("browser.open", json!({"url": "https://shop.example"})), write("out/${ .day }.txt")],
-            vec![append("./ledger.xlsx"), archive.clone()],
+            vec![
+                append("./ledger.xlsx"),
+                call("files.move", json!({"from": "${ $context.path }", "to": "/srv/archive/"})),
+            ],
+            vec![call("sheet.read", json!({"path": "/srv/orders.xlsx"})), write("report.txt")],
             vec![append("ledger.xlsx"), append("ledger.xlsx")],
             vec![append("~/ledger.xlsx")],
             vec![call("files.move", json!({"from": "/srv/in/a.csv", "to": "archive/"}))],
@@ -185,7 +192,16 @@ mod tests {
         for used in [
             vec![write("/srv/report.txt"), append("C:\\ledger.xlsx")],
             vec![write("${ .folder }/report.txt")],
-            vec![write("report.txt"), archive],
+            vec![write("report.txt"), archive.clone()],
+            vec![append("ledger.xlsx"), archive],
+            vec![
+                write("ca.pem"),
+                call("sql.query", json!({"url": "postgres://db/shop", "sql": "SELECT 1", "caFile": "ca.pem"})),
+            ],
+            vec![
+                sql("sqlite:day.db", "create table if not exists a (id)"),
+                call("files.keep", json!({"path": "day.db"})),
+            ],
             vec![write("report.txt"), command("lp *")],
             vec![append("out/ledger.xlsx"), call("files.keep", json!({"path": "out/ledger.xlsx"}))],
             vec![append("rows/${ .day }.xlsx"), command("tar c rows")],

@@ -52,6 +52,7 @@ pub(super) struct Order {
     pub(super) needs_fingerprint: bool,
     /// The job that gets a copy.
     pub(super) job: Option<JobId>,
+    pub(super) namespace: String,
     /// The trigger's directory.
     pub(super) directory: PathBuf,
     pub(super) folders: JobFolders,
@@ -125,8 +126,13 @@ impl Order {
 
         let Some(job) = self.job else { return reading };
         let path = format!("{COPY_FOLDER}/{}", file_name(new.name()));
-        let found =
-            FoundFile { directory: self.directory, path: new.path.clone().into(), seen: new.file, copy: path.clone() };
+        let found = FoundFile {
+            namespace: self.namespace,
+            directory: self.directory,
+            path: new.path.clone().into(),
+            seen: new.file,
+            copy: path.clone(),
+        };
         match self.folders.copy_found_file(job, found).await {
             Ok(layer) => reading.copy = Some(StoredCopy { path, id: FolderState::copy_id(job, layer) }),
             Err(error) => tracing::info!(path = new.path, reason = chain(&error), "a file's job gets no copy of it"),

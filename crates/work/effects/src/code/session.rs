@@ -55,7 +55,7 @@ pub(super) struct Session {
     /// Tells the process's task that the grace period of a step has begun.
     interrupted: Arc<Notify>,
     program: Digest,
-    /// The namespace of its sandbox, and whether that has the folders without a namespace.
+    /// The namespace of its sandbox, and the author that decides about its folders.
     rights: Option<(String, WorkflowAuthor)>,
 }
 

@@ -122,6 +122,10 @@ impl Index {
         self.folder_bytes <= quarter && self.check_reserve(quarter, free_bytes).is_ok()
     }
 
+    pub(super) fn is_half_of_layers_free(&self) -> bool {
+        self.folder_bytes <= self.limits.node_bytes / 2
+    }
+
     pub(super) fn has_layers(&self, job: JobId) -> bool {
         self.of_job(job).any(|(_, stored)| stored.is_layer())
     }

@@ -103,7 +103,7 @@ impl OpenFolder {
     async fn rebuild(&self) -> Result<Content, FolderError> {
         let is_of_trigger = self.recorded.as_ref().is_some_and(FolderState::is_of_trigger);
         match Content::rebuild(&self.site, self.recorded.as_ref()).await {
-            // The input may have come from another site or an old job. Most workflows read the original.
+            // The input may have been passed on from another site or an old job. Only a step that reads the copy must fail.
             Err(FolderError::Store(error)) if is_of_trigger && error.kind == ErrorKind::NotFound => {
                 Content::rebuild(&self.site, None).await
             }

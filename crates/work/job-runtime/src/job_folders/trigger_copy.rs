@@ -16,6 +16,8 @@ use super::{JobFolders, REPLICATED_BYTES_MAX, layer};
 /// A file that a trigger has found.
 #[derive(Clone, Debug)]
 pub struct FoundFile {
+    /// The namespace of the trigger's workflow.
+    pub namespace: String,
     /// The trigger's directory. A link that leads out of it is not followed.
     pub directory: PathBuf,
     /// Its absolute path.
@@ -31,19 +33,20 @@ impl JobFolders {
     ///
     /// # Errors
     /// If the file is too large, cannot be read or has changed, or the voters cannot store it. Waiting files must not take the
-    /// room that running jobs need, so a node without ample room refuses too.
+    /// room that running jobs need, so they get only half of it.
     pub async fn copy_found_file(&self, job: JobId, found: FoundFile) -> Result<Digest, Error> {
         let refused = |reason: &str| Error::new(ErrorKind::ResourceExhausted, reason);
         if found.seen.bytes > REPLICATED_BYTES_MAX {
             return Err(refused("it is too large"));
         }
-        if !self.0.files.has_ample_room() {
-            return Err(refused("the node has little room"));
+        if !self.0.files.has_room_for_waiting_files() {
+            return Err(refused("copies of folders take half of `files.node-bytes`"));
         }
 
         let effects = self.0.effects.clone();
         let pack = |full_parts| async move {
             let read = move || {
+                effects.check_named(&found.namespace, &found.path)?;
                 let directory = real_path(&found.directory)?;
                 let file = effects.as_job(Some(&directory), || found.open_below(&directory))?;
                 let last_bytes = layer::pack_file(&file, &found.copy, found.seen.bytes, full_parts)?;

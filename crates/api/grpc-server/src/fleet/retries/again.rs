@@ -80,7 +80,7 @@ impl LatestRun {
                 "Run `fleetctl job get {id}` for its result. To repeat its steps, add `--again` (the choice `{JOB_AGAIN}`)."
             ),
             false if self.has_lost_file => format!(
-                "Deliver the lost content under a new name. To read the present file anyway, add `--again` (the choice `{JOB_AGAIN}`)."
+                "Deliver the lost content under a new name, and let the workflow read `copyPath` in future. To read the present file anyway, add `--again` (the choice `{JOB_AGAIN}`)."
             ),
             false => format!("Run `fleetctl job retry {id}` to continue that job."),
         };

@@ -12,11 +12,10 @@ use fleet_core::limits::{PURGED_ROWS_PER_ENTRY_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
 use fleet_store::numbered::Numbered;
 use fleet_store::record::backlog::{Backlog, FILE_LOST, Obstacle, WaitingStart};
-use fleet_store::record::trigger::FileCopy;
 use fleet_store::record::{Content, EventOrigin, EventPlace, JobState, OccurrenceResult, Overlap, Reason, Schedule};
 use fleet_store::state::events::EVERY_TYPE;
 use fleet_store::state::reach::Reach;
-use fleet_store::state::tables::{BACKLOG_TIMES, BACKLOGS, DISCARDED_STARTS, JOB_INPUTS, WAITING_STARTS};
+use fleet_store::state::tables::{BACKLOG_TIMES, BACKLOGS, DISCARDED_STARTS, WAITING_STARTS};
 use fleet_store::state::{jobs, queue, schedules};
 use fleet_store::{Error, StateRead};
 
@@ -177,40 +176,9 @@ pub(in crate::fsm) fn lose_file(
     Ok(scope.transaction.put(&WAITING_STARTS, &(schedule, place.0), &WaitingStart { has_lost_file: true, ..start })?)
 }
 
-/// The same for a file with a `copy`. Its job gets the input that names the copy, unless it has begun.
-pub(in crate::fsm) fn turn_to_copy(
-    scope: &mut Scope<'_, '_>,
-    name: &str,
-    schedule: u128,
-    place: EventPlace,
-    copy: FileCopy,
-) -> Result<(), Halt> {
-    let input = Content::inline(copy.input);
-    if let Some(start) = schedules::waiting_start(scope.transaction, name, schedule, place)? {
-        let mut backlog = schedules::backlog(scope.transaction, name)?.unwrap_or_default();
-        backlog.bytes = backlog.bytes - start.input.length() + input.length();
-        write(scope, name, backlog)?;
-        scope.release_blob(&start.input)?;
-        return Ok(scope.transaction.put(&WAITING_STARTS, &(schedule, place.0), &WaitingStart { input, ..start })?);
-    }
-
-    if let Some(job) = JobId::from_slice(&copy.job)
-        && is_unstarted(scope, job)?
-        && let Some(earlier) = scope.transaction.take(&JOB_INPUTS, &job)?
-    {
-        scope.release_blob(&earlier)?;
-        scope.transaction.put(&JOB_INPUTS, &job, &input)?;
-    }
-    Ok(())
-}
-
-fn is_unstarted(scope: &Scope<'_, '_>, job: JobId) -> Result<bool, Error> {
-    let row = jobs::job(scope.transaction, job)?;
-    Ok(row.is_some_and(|row| row.attempt == 0 && matches!(row.state, JobState::Queued | JobState::Suspended)))
-}
-
 fn stop_unstarted(scope: &mut Scope<'_, '_>, job: JobId) -> Result<(), Halt> {
-    if !is_unstarted(scope, job)? {
+    let row = jobs::job(scope.transaction, job)?;
+    if !row.is_some_and(|row| row.attempt == 0 && matches!(row.state, JobState::Queued | JobState::Suspended)) {
         return Ok(());
     }
     let mut transition = Transition::load(scope, job)?;

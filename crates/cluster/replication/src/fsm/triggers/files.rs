@@ -1,11 +1,11 @@
 //! The files that triggers have reported.
 //!
-//! A job that has not begun when its file changes must not get that path: it would read the content that belongs to the next job.
-//! It gets the path of its copy instead, or becomes a dead letter if it has none.
+//! A job without a copy has only the path of its file. So if it has not begun when that file changes, it must not run: it would read
+//! the content that belongs to the next job.
 
 use fleet_core::{Digest, NodeId};
 use fleet_store::numbered::Numbered;
-use fleet_store::record::trigger::{FileCopy, FileStart};
+use fleet_store::record::trigger::FileStart;
 use fleet_store::record::{EventPlace, SeenFile, Trigger};
 use fleet_store::state::tables::{FILE_STARTS, SEEN_FILES};
 use fleet_store::state::triggers;
@@ -26,7 +26,7 @@ pub(super) struct Report<'a> {
     pub(super) file: SeenFile,
     /// See [`FileStart::fingerprint`].
     pub(super) fingerprint: &'a [u8],
-    pub(super) copy: Option<&'a FileCopy>,
+    pub(super) has_copy: bool,
 }
 
 impl Report<'_> {
@@ -72,7 +72,7 @@ impl Report<'_> {
         Ok(equal)
     }
 
-    /// Stores the file in place of its earlier state. `place` is its event, if that has a start.
+    /// Stores the file in place of its earlier state. `place` is its event, if that has a start that needs the file.
     pub(super) fn remember(
         &self,
         scope: &mut Scope<'_, '_>,
@@ -80,7 +80,6 @@ impl Report<'_> {
         trigger: &Trigger,
         place: Option<EventPlace>,
     ) -> Result<(), Halt> {
-        turn_equal_reports_to_copies(scope, name, trigger, self.node, self.path)?;
         forget(scope, name, trigger, self.node, self.path)?;
         scope.transaction.put(&SEEN_FILES, &(trigger.id, self.node, self.path), &self.file)?;
         if scope.site.gate >= since::WAITING_STARTS {
@@ -88,42 +87,11 @@ impl Report<'_> {
                 fingerprint: self.fingerprint.to_vec(),
                 place: place.map(|place| place.0),
                 gone_at: Vec::new(),
-                copy: place.and(self.copy).cloned(),
             };
             scope.transaction.put(&FILE_STARTS, &(trigger.id, self.path, self.node), &Numbered(start))?;
         }
         Ok(())
     }
-}
-
-/// The file at `node` has changed. If another robot has reported its earlier state, that may be the same file, and that robot may
-/// notice the change only after the job has begun.
-fn turn_equal_reports_to_copies(
-    scope: &mut Scope<'_, '_>,
-    name: &str,
-    trigger: &Trigger,
-    node: NodeId,
-    path: Digest,
-) -> Result<(), Halt> {
-    for (_, equal) in equal_to_known(scope, trigger, node, path)? {
-        if let (Some(schedule), Some(place), Some(copy)) = (trigger.schedule, equal.place, equal.copy) {
-            backlog::turn_to_copy(scope, name, schedule, EventPlace(place), copy)?;
-        }
-    }
-    Ok(())
-}
-
-/// The reports of other robots that equal the stored one of `node`.
-fn equal_to_known(
-    scope: &Scope<'_, '_>,
-    trigger: &Trigger,
-    node: NodeId,
-    path: Digest,
-) -> Result<Vec<(NodeId, FileStart)>, Halt> {
-    let start = scope.transaction.get(&FILE_STARTS, &(trigger.id, path, node))?;
-    let file = scope.transaction.get(&SEEN_FILES, &(trigger.id, node, path))?;
-    let Some((Numbered(start), file)) = start.zip(file) else { return Ok(Vec::new()) };
-    Report { node, path, file, fingerprint: &start.fingerprint, copy: None }.equal_reports(scope, trigger)
 }
 
 /// Forgets a file that was removed. Returns whether it was known.
@@ -136,11 +104,16 @@ pub(super) fn remove(
     node: NodeId,
     path: Digest,
 ) -> Result<bool, Halt> {
-    let own_id = node.as_bytes().to_vec();
-    for (other, mut equal) in equal_to_known(scope, trigger, node, path)? {
-        if !equal.gone_at.contains(&own_id) {
-            equal.gone_at.push(own_id.clone());
-            scope.transaction.put(&FILE_STARTS, &(trigger.id, path, other), &Numbered(equal))?;
+    let start = scope.transaction.get(&FILE_STARTS, &(trigger.id, path, node))?;
+    let file = scope.transaction.get(&SEEN_FILES, &(trigger.id, node, path))?;
+    if let Some((Numbered(start), file)) = start.zip(file) {
+        let own_id = node.as_bytes().to_vec();
+        let report = Report { node, path, file, fingerprint: &start.fingerprint, has_copy: false };
+        for (other, mut equal) in report.equal_reports(scope, trigger)? {
+            if !equal.gone_at.contains(&own_id) {
+                equal.gone_at.push(own_id.clone());
+                scope.transaction.put(&FILE_STARTS, &(trigger.id, path, other), &Numbered(equal))?;
+            }
         }
     }
 
@@ -149,12 +122,9 @@ pub(super) fn remove(
 
 /// Forgets a file that was changed or removed. Returns whether it was known.
 fn forget(scope: &mut Scope<'_, '_>, name: &str, trigger: &Trigger, node: NodeId, path: Digest) -> Result<bool, Halt> {
-    let start = scope.transaction.take(&FILE_STARTS, &(trigger.id, path, node))?.unwrap_or_default().0;
-    if let Some((schedule, place)) = trigger.schedule.zip(start.place.map(EventPlace)) {
-        match start.copy {
-            Some(copy) => backlog::turn_to_copy(scope, name, schedule, place, copy)?,
-            None => backlog::lose_file(scope, name, schedule, place)?,
-        }
+    let place = scope.transaction.take(&FILE_STARTS, &(trigger.id, path, node))?.and_then(|start| start.0.place);
+    if let Some((schedule, place)) = trigger.schedule.zip(place) {
+        backlog::lose_file(scope, name, schedule, EventPlace(place))?;
     }
     Ok(scope.transaction.remove(&SEEN_FILES, &(trigger.id, node, path))?)
 }

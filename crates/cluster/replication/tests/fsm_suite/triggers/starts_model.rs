@@ -204,8 +204,10 @@ impl World {
             }
             Kind::Webhook | Kind::Form | Kind::File => {
                 let file = (!is_named).then_some((node_id(node), digest, SeenFile { bytes: 1, modified_ms: 1 }));
-                let added =
-                    Added(AddedFiring { fingerprint: file.map(|_| digest.0.to_vec()).unwrap_or_default(), copy: None });
+                let added = Added(AddedFiring {
+                    fingerprint: file.map(|_| digest.0.to_vec()).unwrap_or_default(),
+                    has_copy: false,
+                });
                 command(TriggerCommand::Fire { name, id: ID, publication, input: Some(input(number)), file, added })
             }
         }

@@ -6,7 +6,7 @@ use fleet_replication::command::{Action, Outcome, PollStep, Publication, Refusal
 use fleet_store::numbered::{Added, Numbered};
 use fleet_store::record::backlog::{Backlog, WaitingStart};
 use fleet_store::record::poll::PollPosition;
-use fleet_store::record::trigger::{AddedFiring, FileCopy, FileStart};
+use fleet_store::record::trigger::{AddedFiring, FileStart};
 use fleet_store::record::{AccessKind, AccessRow, Content, EventPlace, JobState, Overlap, Payload, SeenFile};
 use fleet_store::state::tables::ACCESS;
 use fleet_store::state::{jobs, schedules};
@@ -36,17 +36,13 @@ fn publication(number: u8) -> Publication {
 
 /// The report `number` of `node` about the file with this `content`.
 fn report(number: u8, node: u8, content: u8) -> Action {
-    report_with(number, node, content, None)
-}
-
-fn report_with(number: u8, node: u8, content: u8, copy: Option<FileCopy>) -> Action {
     command(TriggerCommand::Fire {
         name: NAME.to_owned(),
         id: ID,
         publication: publication(number),
         input: Some(Content::inline("[]")),
         file: Some((node_id(node), Digest::of(b"orders.csv"), SeenFile { bytes: 1, modified_ms: content.into() })),
-        added: Added(AddedFiring { fingerprint: vec![content], copy }),
+        added: Added(AddedFiring { fingerprint: vec![content], has_copy: false }),
     })
 }
 
@@ -170,33 +166,6 @@ fn job_never_reads_the_file_of_a_later_one() {
 }
 
 #[test]
-fn job_of_a_changed_file_gets_the_path_of_its_copy() {
-    for (is_paused, first_robot) in [(false, 1), (true, 1), (true, 2)] {
-        let mut site = upgraded_site();
-        let job_of = |site: &TestSite, number| trigger(site).submitted_job(publication(number).key);
-        let with_copy = |site: &TestSite, number| {
-            let copy = FileCopy { job: job_of(site, number).as_bytes().to_vec(), input: br#"["copy"]"#.to_vec() };
-            report_with(number, if number == 1 { first_robot } else { 1 }, number, Some(copy))
-        };
-        let input_of = |site: &TestSite, number| jobs::input(&site.reader(), job_of(site, number)).unwrap().unwrap();
-
-        site.propose(pause(is_paused));
-        site.must(with_copy(&site, 1));
-        site.must(report(9, 1, 1));
-        site.must(with_copy(&site, 2));
-        site.propose(pause(false));
-        site.must(Action::FireTimers);
-        assert_eq!([1, 2].map(|number| site.state(job_of(&site, number))), [JobState::Queued; 2]);
-        assert_eq!([1, 2].map(|number| input_of(&site, number)), [r#"["copy"]"#, "[]"].map(Content::inline));
-
-        site.assign(job_of(&site, 2), 1, 1);
-        site.must(with_copy(&site, 3));
-        assert_eq!(input_of(&site, 2), Content::inline("[]"), "a replay needs the input with which the job has begun");
-        check_consistency(&site.reader());
-    }
-}
-
-#[test]
 fn equal_files_on_two_robots_are_one() {
     let mut site = upgraded_site();
     assert_eq!(site.must(report(1, 1, 1)), published(1));
@@ -277,7 +246,7 @@ fn new_commands_wait_for_the_gate() {
 fn rows_keep_their_bytes() {
     let backlog = Backlog { after: 1, count: 2, bytes: 3, due_ms: Some(0) };
     assert_eq!(codec::encode(&Numbered(backlog)).unwrap(), [1, 8, 8, 1, 16, 2, 24, 3, 32, 0]);
-    let file = FileStart { fingerprint: vec![7], place: Some(2), gone_at: Vec::new(), copy: None };
+    let file = FileStart { fingerprint: vec![7], place: Some(2), gone_at: Vec::new() };
     assert_eq!(codec::encode(&Numbered(file)).unwrap(), [1, 5, 10, 1, 7, 16, 2]);
     let position = PollPosition { cursor: "1".to_owned(), cut_source: vec![2], lasting_error: "3".to_owned() };
     assert_eq!(codec::encode(&Numbered(position)).unwrap(), [1, 9, 10, 1, b'1', 18, 1, 2, 26, 1, b'3']);

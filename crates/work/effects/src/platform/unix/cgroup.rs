@@ -33,15 +33,12 @@ impl Cgroups {
     /// New groups with `limits`, near those of this process. If possible, the `share` applies where `limits` say nothing.
     pub(super) fn create(limits: Limits, share: Option<Share>) -> io::Result<Self> {
         let kernel = Kernel::of_machine();
-        let create = |limits, processes| Self::create_in(Path::new(MOUNT), kernel.control_groups(), limits, processes);
-        if let Some(share) = share {
-            let memory_bytes = if limits.memory_bytes > 0 { limits.memory_bytes } else { share.memory_bytes };
-            if let Ok(groups) = create(Limits { memory_bytes, ..limits }, share.processes) {
-                return Ok(groups);
-            }
+        let create = |share| Self::create_in(Path::new(MOUNT), kernel.control_groups(), limits, share);
+        if let Some(Ok(groups)) = share.map(create) {
+            return Ok(groups);
         }
 
-        let created = create(limits, 0);
+        let created = create(Share::default());
         if limits == Limits::default() {
             return Ok(created.unwrap_or_default());
         }
@@ -50,7 +47,12 @@ impl Cgroups {
         })
     }
 
-    fn create_in(mount: &Path, own: &str, limits: Limits, processes: u64) -> io::Result<Self> {
+    fn create_in(mount: &Path, own: &str, limits: Limits, share: Share) -> io::Result<Self> {
+        let forbids_swap = limits.memory_bytes > 0;
+        let limits =
+            Limits { memory_bytes: if forbids_swap { limits.memory_bytes } else { share.memory_bytes }, ..limits };
+        let processes = share.processes;
+
         let mut groups = Self::default();
         if mount.join("cgroup.controllers").exists() {
             let parent = parent_with(mount, &mount.join(own_path(own, "")?), limits, processes)?;
@@ -60,6 +62,8 @@ impl Cgroups {
             }
             if limits.memory_bytes > 0 {
                 write(&group, "memory.max", &limits.memory_bytes.to_string())?;
+            }
+            if forbids_swap {
                 write_if_present(&group, "memory.swap.max", "0")?;
             }
             if processes > 0 {
@@ -75,7 +79,9 @@ impl Cgroups {
         if limits.memory_bytes > 0 {
             let group = groups.add(&mount.join("memory").join(own_path(own, "memory")?))?;
             write(&group, "memory.limit_in_bytes", &limits.memory_bytes.to_string())?;
-            write_if_present(&group, "memory.memsw.limit_in_bytes", &limits.memory_bytes.to_string())?;
+            if forbids_swap {
+                write_if_present(&group, "memory.memsw.limit_in_bytes", &limits.memory_bytes.to_string())?;
+            }
         }
         if processes > 0 {
             let group = groups.add(&mount.join("pids").join(own_path(own, "pids")?))?;
@@ -215,7 +221,13 @@ mod tests {
         fs::create_dir_all(mount.path().join("fleetd.service/node")).unwrap();
         fs::write(mount.path().join("cgroup.controllers"), "cpu memory").unwrap();
         let limits = Limits { millicores: 250, memory_bytes: 4_096 };
-        let groups = Cgroups::create_in(mount.path(), "0::/fleetd.service/node\n", limits, 9).unwrap();
+        let groups = Cgroups::create_in(
+            mount.path(),
+            "0::/fleetd.service/node\n",
+            limits,
+            Share { memory_bytes: 1, processes: 9 },
+        )
+        .unwrap();
         let read = |name: &str| fs::read_to_string(groups.0[0].join(name)).unwrap();
         assert_eq!(groups.0[0].parent(), Some(mount.path().join("fleetd.service").as_path()));
         assert_eq!(

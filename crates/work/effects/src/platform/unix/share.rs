@@ -26,7 +26,7 @@ impl Share {
             let kernel = Kernel::of_machine();
             Self {
                 memory_bytes: kernel.memory_limit().map_or(0, most_of),
-                processes: kernel.process_limit().map_or(0, |limit| limit / 4),
+                processes: kernel.process_limit().map_or(0, |limit| limit / 2),
             }
         })
     }
