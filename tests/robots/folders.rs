@@ -146,6 +146,25 @@ async fn job_that_would_lose_its_rows_does_not_begin() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_copy_of_a_file_is_not_moved_into_the_folder() {
+    let cluster = Cluster::new_secured("folder-move", 2);
+    let folders = json!({"inbox": {"path": cluster.root().join("inbox"), "write": true}});
+    let fleet =
+        Secured::start(cluster, json!({"robot": {"allow": {"tools": ["files"]}, "folders": folders}}), &[]).await;
+    let order = fleet.write("inbox/order.txt", "42");
+    let transfer = |tool: &str, from: &str, to: &str| json!({"call": tool, "with": {"from": from, "to": to}});
+
+    fleet.assert_fails(&transfer("files.move", &order, "processed/"), "deleted when the job completes").await;
+    let through_folder = json!({"do": [
+        {"fetch": transfer("files.copy", &order, "a.txt")},
+        {"rename": transfer("files.move", "a.txt", "out/b.txt")},
+        {"deliver": transfer("files.move", "out/b.txt", &format!("{order}.done"))},
+    ]});
+    fleet.run(&through_folder).await.unwrap();
+    assert_eq!([order.clone(), order + ".done"].map(|path| std::fs::read_to_string(path).unwrap()), ["42"; 2]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retry_finds_the_files_of_its_kept_steps() {
     let cluster = Cluster::start("folder-retry", 1, 2).await;
     let (client, operator) = (cluster.client(), Operator::at(cluster.nodes[0].endpoint()));

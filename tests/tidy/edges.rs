@@ -112,6 +112,8 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
             "contracts",
             "core",
             "effects",
+            "job-runtime",
+            "journal",
             "membership",
             "protocol",
             "replication",

@@ -1,4 +1,4 @@
-# Workflows in Python and TypeScript need this permission. Everybody who can run a workflow then has the rights of the node.
+# Workflows in Python and TypeScript need this permission. Their programs run in the sandbox.
 robot:
   allow:
     shell: true

@@ -37,7 +37,9 @@ class OneNode(Case):
             ended = self.submit({"call": "files.read", "with": {"path": spelling}})
             self.assertIn(reason, ended.stdout + ended.stderr, spelling)
             self.assertNotIn("PRIVATE KEY", ended.stdout + ended.stderr)
-        self.json_of(self.submit({"call": "files.write", "with": {"path": "DESK\\Work\\own.txt", "content": "text"}}))
+        own = {"path": "DESK\\Work\\own.txt"}
+        write = {"call": "files.write", "with": {**own, "content": "text"}}
+        self.json_of(self.submit(write, {"call": "files.read", "with": own}))
 
     def test_other_accounts_cannot_read_the_data_directory(self):
         if HAS_WINE:

@@ -96,7 +96,7 @@ impl Intake {
         let file = file.to_vec();
         let known = self.heavily(file.len(), move |intake| intake.definition(&file)).await?;
         match &known.refusal_to_deploy {
-            Some(reason) => Err(Error::new(ErrorKind::InvalidInput, format!("deploy: {reason}"))),
+            Some(reason) => Err(Error::new(ErrorKind::InvalidInput, reason.clone())),
             None => Ok(known.name.clone()),
         }
     }

@@ -41,7 +41,8 @@ const REPORT_CODE: i32 = 70_000;
 
 /// Prints what this process was started with, and exits.
 pub(crate) fn report() -> ! {
-    println!("arguments {:?}", env::args().skip(2).collect::<Vec<_>>());
+    let arguments: Vec<String> = env::args().skip(2).collect();
+    println!("arguments {arguments:?}");
     println!("input {}", io::read_to_string(io::stdin()).unwrap());
     println!("variable {}", env::var("GREETING").unwrap());
     println!("folder {}", env::current_dir().unwrap().display());

@@ -32,8 +32,6 @@ struct Write<'a> {
 enum WriteKind {
     Replaces,
     Appends,
-    /// It takes the file from somewhere else.
-    Moves,
     /// `CREATE TABLE IF NOT EXISTS`, which expects the database of an earlier job.
     ContinuesDatabase,
 }
@@ -75,7 +73,7 @@ fn is_used(workflow: &Workflow, write: &Write<'_>, tasks: &[&Task], position: us
         || later.first().is_some_and(|next| text_of(next).contains("${ .path"));
     match write.kind {
         WriteKind::Replaces => later.iter().any(|task| is_reader(task)),
-        WriteKind::Appends | WriteKind::Moves => passes_path_on && later.iter().any(|task| is_reader(task)),
+        WriteKind::Appends => passes_path_on && later.iter().any(|task| is_reader(task)),
         WriteKind::ContinuesDatabase => false,
     }
 }
@@ -86,7 +84,7 @@ fn is_sql(task: &Task) -> bool {
 
 fn may_read_files(workflow: &Workflow, task: &Task) -> bool {
     if let Some(write) = Write::of(task) {
-        return matches!(write.kind, WriteKind::Moves | WriteKind::ContinuesDatabase);
+        return write.kind == WriteKind::ContinuesDatabase;
     }
     match &task.kind {
         TaskKind::Run(run) => !matches!(run.target, RunTarget::Workflow(_)),
@@ -106,7 +104,6 @@ impl<'a> Write<'a> {
         let text = |name: &str| call.arguments.get(name).and_then(Value::as_str);
         let appends = call.arguments.get("append") == Some(&Value::Bool(true));
         let (path, kind) = match (call.server.as_str(), call.tool.as_str()) {
-            ("files", "move") => (text("to")?, WriteKind::Moves),
             ("files", "append") => (text("path")?, WriteKind::Appends),
             ("files", "writeCsv") | ("sheet", "write") if appends => (text("path")?, WriteKind::Appends),
             ("files", "write" | "writeCsv") | ("sheet", "write") => (text("path")?, WriteKind::Replaces),
@@ -131,9 +128,7 @@ impl<'a> Write<'a> {
     fn explanation(&self) -> String {
         let otherwise = match self.kind {
             WriteKind::Replaces => "or store it with `files.keep`",
-            WriteKind::Appends | WriteKind::Moves => {
-                "or, if only this job needs it, write its name in the task that uses it"
-            }
+            WriteKind::Appends => "or, if only this job needs it, write its name in the task that uses it",
             WriteKind::ContinuesDatabase => "or, if only this job needs it, remove `IF NOT EXISTS`",
         };
         format!(
@@ -184,7 +179,6 @@ mod tests {
             vec![call("sheet.read", json!({"path": "/srv/orders.xlsx"})), write("report.txt")],
             vec![append("ledger.xlsx"), append("ledger.xlsx")],
             vec![append("~/ledger.xlsx")],
-            vec![call("files.move", json!({"from": "/srv/in/a.csv", "to": "archive/"}))],
             vec![sql("sqlite:paid.db", "CREATE TABLE\n IF NOT EXISTS paid (id)")],
         ] {
             assert!(refusal_of(&lost).is_some_and(|reason| reason.contains("`robot.folders`")), "{lost:?}");

@@ -46,6 +46,10 @@ fn hint_for(line: &str, workplace: &Workplace, is_code: bool) -> Option<String> 
         ));
     }
 
+    if is_code && has_any(MISSING) && !line.contains("'/") {
+        return Some("if that file is in the job's folder, join its path to `step.folder`".to_owned());
+    }
+
     let condition = match workplace.author {
         WorkflowAuthor::Guest { .. } => ", and deploy the workflow",
         WorkflowAuthor::Unscoped | WorkflowAuthor::Team => "",

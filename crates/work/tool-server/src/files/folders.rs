@@ -150,6 +150,12 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let (from, to) = (transfer.from.as_path(), transfer.target());
     reserved::check_change("move", from, Extent::Tree)?;
     reserved::check_change("write", &to, Extent::Tree)?;
+    if reserved::is_in_job_folder(&to) && !reserved::is_in_job_folder(from) {
+        let reason = "its new path is in the job's folder, which is deleted when the job completes; move it to an absolute path in \
+                      a named folder, or use `files.copy`, and `files.delete` if the original is no longer needed";
+        return Err(refuse("move", from, reason));
+    }
+
     let failed = cannot("move", from);
     let metadata = match fs::symlink_metadata(from) {
         // An existing folder is no sign of an earlier run, so `target` has put the source's name into it.
