@@ -131,12 +131,10 @@ async fn each_job_reads_the_content_that_its_file_had() {
     let (cluster, operator) = start("trigger-copies", 3).await;
     let directory = cluster.root().join("in");
     let workflow = cluster.root().join("read.json");
-    let read = json!({"command": r#"cat "$1""#, "arguments": ["${ .[0].data.copyPath }"]});
-    std::fs::write(
-        &workflow,
-        crate::harness::workflows::document("read", &json!([{"read": {"run": {"shell": read}}}])),
-    )
-    .unwrap();
+    let read = json!({"command": r#"cat "$1""#, "arguments": ["${ $workflow.input[0].data.copyPath }"]});
+    let change = json!({"run": {"shell": {"command": "echo changed >>log"}}});
+    let tasks = json!([{"one": change}, {"two": change}, {"three": change}, {"read": {"run": {"shell": read}}}]);
+    std::fs::write(&workflow, crate::harness::workflows::document("read", &tasks)).unwrap();
     std::fs::create_dir(&directory).unwrap();
     let [path, workflow] = [&directory, &workflow].map(|path| path.display().to_string());
     operator.must(&["trigger", "create", "inbox", "--files", &path, "--stable", "1s", "--workflow", &workflow]).await;
@@ -155,6 +153,8 @@ async fn each_job_reads_the_content_that_its_file_had() {
     let jobs = jobs_of(&operator, "inbox", 2).await;
     assert_eq!(output_of(&cluster.client(), &jobs[0]).await, "Monday ");
     assert_eq!(output_of(&cluster.client(), &jobs[1]).await, "Tuesday ");
+    let retried = operator.json(&["job", "retry", &jobs[0], "--from-beginning", "--again", "--yes"]).await;
+    assert_eq!(output_of(&cluster.client(), retried["jobId"].as_str().unwrap()).await, "Monday ");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -190,12 +190,13 @@ pub fn lasting_path(path: &Path) -> io::Result<PathBuf> {
     if std::env::var_os(JOB_FOLDER_VARIABLE).is_some() { Ok(path.to_owned()) } else { std::path::absolute(path) }
 }
 
-/// Whether the entry at `path` is deleted with the folder of this tool server's job.
+/// Whether the entry at `path` is deleted with the folder of this tool server's job, as the copies of uploads are too.
 pub fn is_in_job_folder(path: &Path) -> bool {
     let Some(folder) = std::env::var_os(JOB_FOLDER_VARIABLE) else { return false };
     // The entry itself may be a link.
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    resolve(parent, &mut Vec::new()).is_ok_and(|parent| is_below(&parent, Path::new(&folder)))
+    let own = [Path::new(&folder).with_extension("uploads"), folder.into()];
+    resolve(parent, &mut Vec::new()).is_ok_and(|parent| own.iter().any(|own| is_below(&parent, own)))
 }
 
 /// Refuses `verb`, which only reads, on a `path` that this tool server may not read.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::upload::file_name;
-use fleet_core::{Digest, JobId, Timestamp};
+use fleet_core::{Digest, ErrorKind, JobId, Timestamp};
 use fleet_job_runtime::JobFolders;
 use fleet_job_runtime::job_folders::FoundFile;
 use fleet_journal::folder::FolderState;
@@ -37,6 +37,8 @@ pub(super) struct Reading {
     /// The digest of its size, time and content.
     pub(super) fingerprint: Option<Digest>,
     pub(super) copy: Option<StoredCopy>,
+    /// Whether the voters were out of reach. If the report fails too, the file is read again.
+    is_provisional: bool,
 }
 
 /// The copy of a file, as its event names it.
@@ -102,7 +104,11 @@ impl Readings {
         for new in files {
             let read = &self.0[&new.path];
             let result = tokio::time::timeout_at(read.began + READ_TIME_MAX, read.result.clone()).await;
-            ready.extend(result.ok().map(|reading| (new, reading)));
+            let Ok(reading) = result else { continue };
+            if reading.is_provisional {
+                self.0.remove(&new.path);
+            }
+            ready.push((new, reading));
         }
         ready
     }
@@ -135,7 +141,10 @@ impl Order {
         };
         match self.folders.copy_found_file(job, found).await {
             Ok(layer) => reading.copy = Some(StoredCopy { path, id: FolderState::copy_id(job, layer) }),
-            Err(error) => tracing::info!(path = new.path, reason = chain(&error), "a file's job gets no copy of it"),
+            Err(error) => {
+                reading.is_provisional = error.kind == ErrorKind::Unavailable;
+                tracing::info!(path = new.path, reason = chain(&error), "a file was not copied for its job");
+            }
         }
         reading
     }
@@ -155,7 +164,7 @@ mod tests {
     async fn slow_file_is_read_once_and_left_until_that_ends() {
         let file = SeenFile { bytes: 1, modified_ms: 2 };
         let files = [NewFile { path: "slow.csv".to_owned(), file, found_at: Timestamp(3) }];
-        let reading = Reading { fingerprint: Some(Digest::of(b"content")), copy: None };
+        let reading = Reading { fingerprint: Some(Digest::of(b"content")), ..Reading::default() };
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let slow = receiver.map(Result::unwrap).shared();
         let mut readings = Readings::default();
@@ -168,5 +177,14 @@ mod tests {
         readings.keep_only(&files);
         assert_eq!(readings.of(&files, |_| async { Reading::default() }).await, [(&files[0], reading)]);
         assert_eq!(readings.slow_path(), None);
+    }
+
+    #[tokio::test]
+    async fn file_is_read_again_if_the_voters_were_out_of_reach() {
+        let file = SeenFile { bytes: 1, modified_ms: 2 };
+        let files = [NewFile { path: "a.csv".to_owned(), file, found_at: Timestamp(3) }];
+        let mut readings = Readings::default();
+        readings.of(&files, |_| async { Reading { is_provisional: true, ..Reading::default() } }).await;
+        assert_eq!(readings.of(&files, |_| async { Reading::default() }).await, [(&files[0], Reading::default())]);
     }
 }

@@ -188,8 +188,10 @@ impl Content {
         // The layers of an ended job are deleted with that job, and a drained robot may be switched off.
         let is_own = state.job == site.job;
         let is_safe = is_own && (matches!(state.copy, FolderCopy::Replicated(_)) || state.node == site.robot.node);
+        // A retry from the beginning needs the copy of a trigger's file, so no later layer replaces that.
+        let is_replaceable = is_own && !state.is_of_trigger();
         // This node may lack these layers, so the next one does not build on them.
-        let stack = Stack { parts: if is_own { parts } else { Vec::new() }, layers: LAYERS_MAX, bytes: 0 };
+        let stack = Stack { parts: if is_replaceable { parts } else { Vec::new() }, layers: LAYERS_MAX, bytes: 0 };
         Ok(Self { state: Some(state.clone()), listing: is_safe.then_some(listing), stack, retired: Vec::new() })
     }
 

@@ -12,6 +12,7 @@ use fleet_store::record::SeenFile;
 use super::content::FolderError;
 use super::storing::Storing;
 use super::{JobFolders, REPLICATED_BYTES_MAX, layer};
+use crate::job_files::on_disk;
 
 /// A file that a trigger has found.
 #[derive(Clone, Debug)]
@@ -56,12 +57,20 @@ impl JobFolders {
         };
 
         let mut storing = Storing::new(&self.0, job);
-        match storing.store(pack, None).await {
-            Ok(head) if storing.is_replicated => Ok(head),
-            Ok(_) => Err(Error::new(ErrorKind::Unavailable, "no majority of the voters has stored it")),
-            Err(FolderError::Store(error)) => Err(error),
-            Err(source) => Err(Error::new(ErrorKind::Internal, "read it").with_source(source)),
-        }
+        let error = match storing.store(pack, None).await {
+            Ok(head) if storing.is_replicated => return Ok(head),
+            Ok(_) => Error::new(ErrorKind::Unavailable, "no majority of the voters has stored it"),
+            Err(FolderError::Store(error)) => error,
+            Err(source) => Error::new(ErrorKind::Internal, "read it").with_source(source),
+        };
+
+        let files = self.0.files.clone();
+        let useless = storing.parts;
+        on_disk(move || {
+            files.delete_layers(job, Some(&useless));
+            Err(error)
+        })
+        .await
     }
 }
 
