@@ -51,7 +51,9 @@ async fn killed_robot_leaves_no_browser_and_job_completes() {
     require_server("browser");
     // The third visit loads the form for the second row.
     let (site, mut cluster) = (Site::start(Some(3)).await, robots("robot-kill", 3).await);
-    let input = json!({"url": site.url, "sheet": "docs/examples/robots/contacts.xlsx"}).to_string();
+    let sheet = cluster.root().join("contacts.xlsx");
+    std::fs::copy("docs/examples/robots/contacts.xlsx", &sheet).unwrap();
+    let input = json!({"url": site.url, "sheet": sheet}).to_string();
     let submit = ["submit", "docs/examples/robots/fill-form.yaml", "--input", &input];
     let job = text(&Operator::at(cluster.nodes[0].endpoint()).json(&submit).await["jobId"]);
     site.until_hanging().await;
