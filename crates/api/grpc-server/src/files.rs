@@ -140,36 +140,48 @@ impl Files {
     }
 
     async fn find_at(&self, node: NodeId, request: peer::FindFilesRequest) -> Result<BTreeSet<Digest>, Error> {
-        let response = if node == self.site.group().node() {
-            self.local.find(&request)?
-        } else {
-            let mut client = self.site.peers().client(node, Purpose::Forward)?;
-            self.ask(node, client.find_files(request)).await?
-        };
-        Ok(response.sha256.iter().filter_map(|digest| Digest::from_slice(digest)).collect())
+        if node == self.site.group().node() {
+            return Ok(digests_of(&self.local.find(&request)?));
+        }
+        self.check_active(node)?;
+        find_at_peer(&self.site, node, request).await
     }
 
     async fn read_at(&self, node: NodeId, request: peer::ReadFileRequest) -> Result<peer::ReadFileResponse, Error> {
         if node == self.site.group().node() {
             return self.local.read(request).await;
         }
+        self.check_active(node)?;
         let mut client = self.site.peers().client(node, Purpose::Forward)?;
-        self.ask(node, client.read_file(request)).await
+        ask(node, client.read_file(request)).await
     }
 
-    async fn ask<T>(
-        &self,
-        node: NodeId,
-        call: impl Future<Output = Result<tonic::Response<T>, tonic::Status>>,
-    ) -> Result<T, Error> {
-        let silent = || Error::new(ErrorKind::Unavailable, format!("node {node} does not respond"));
-        // Gossip only saves the wait for a node that is down.
-        if !self.membership.current_view().is_active(node) {
-            return Err(silent());
-        }
-        let response = tokio::time::timeout(PATIENCE, call).await.map_err(|_| silent())?;
-        response.map(tonic::Response::into_inner).map_err(|status| error_of(&status))
+    /// Gossip only saves the wait for a node that is down.
+    fn check_active(&self, node: NodeId) -> Result<(), Error> {
+        if self.membership.current_view().is_active(node) { Ok(()) } else { Err(no_response(node)) }
     }
+}
+
+/// Those of the files in `request` that the other `node` has.
+async fn find_at_peer(site: &Site, node: NodeId, request: peer::FindFilesRequest) -> Result<BTreeSet<Digest>, Error> {
+    let mut client = site.peers().client(node, Purpose::Forward)?;
+    Ok(digests_of(&ask(node, client.find_files(request)).await?))
+}
+
+fn digests_of(response: &peer::FindFilesResponse) -> BTreeSet<Digest> {
+    response.sha256.iter().filter_map(|digest| Digest::from_slice(digest)).collect()
+}
+
+async fn ask<T>(
+    node: NodeId,
+    call: impl Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+) -> Result<T, Error> {
+    let response = tokio::time::timeout(PATIENCE, call).await.map_err(|_| no_response(node))?;
+    response.map(tonic::Response::into_inner).map_err(|status| error_of(&status))
+}
+
+fn no_response(node: NodeId) -> Error {
+    Error::new(ErrorKind::Unavailable, format!("node {node} does not respond"))
 }
 
 /// The state of a file that can be downloaded.

@@ -38,6 +38,9 @@ pub struct EffectContext {
     pub workplace: Option<Arc<Workplace>>,
 }
 
+const UPLOADS_EXTENSION: &str = "uploads";
+const CACHE_EXTENSION: &str = "cache";
+
 /// The folder of a job on its robot, and the facts that decide which other folders it may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Workplace {
@@ -66,7 +69,12 @@ pub enum WorkflowAuthor {
 impl Workplace {
     /// The folder for the copies of uploads. They exist only during a call, so they are no part of the job's folder.
     pub fn uploads(&self) -> PathBuf {
-        self.folder.with_extension("uploads")
+        self.folder.with_extension(UPLOADS_EXTENSION)
+    }
+
+    /// The folders beside the job's `folder` that are deleted with it: that of its uploads, and the cache of a guest.
+    pub fn companions_of(folder: &Path) -> [PathBuf; 2] {
+        [UPLOADS_EXTENSION, CACHE_EXTENSION].map(|extension| folder.with_extension(extension))
     }
 
     /// The folder that a process with its code may change. That serves several jobs, unless it is a guest's.
@@ -77,7 +85,7 @@ impl Workplace {
 
     /// The folder with the libraries of its code. No other namespace, and no guest, can change what it runs.
     pub fn cache(&self) -> PathBuf {
-        self.folder_for_code().with_added_extension("cache")
+        self.folder_for_code().with_added_extension(CACHE_EXTENSION)
     }
 }
 

@@ -167,6 +167,12 @@ impl Site {
         roster.get(applied, || Roster::read(&self.reader()?).map(Arc::new))
     }
 
+    /// Whether an operator has drained this node.
+    pub fn is_drained(&self) -> bool {
+        let record = self.reader().ok().and_then(|reader| members::node(&reader, self.group.node()).ok()).flatten();
+        record.is_some_and(|record| matches!(record.standing, NodeStanding::Draining { .. }))
+    }
+
     /// The leader as known here, if it is another node.
     pub fn other_leader(&self) -> Option<NodeId> {
         let leader = self.group.status().borrow().leader;

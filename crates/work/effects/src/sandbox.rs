@@ -82,6 +82,8 @@ pub(crate) struct Confinement {
     pub(crate) walls: Walls,
     /// The places with the sockets of the desktop, if the program may use that.
     pub(crate) desktop: Option<Vec<PathBuf>>,
+    /// Whether it keeps the node's token on Windows.
+    pub(crate) keeps_token: bool,
     /// Whether it gets the rights in [`OFFICE_SOCKETS`].
     pub(crate) has_office_sockets: bool,
 }
@@ -148,7 +150,7 @@ impl Sandbox {
         let mut protected = self.closed.iter().chain(named).chain([&temporary]);
         let has_office_sockets = !protected.any(|path| path.starts_with(OFFICE_SOCKETS));
 
-        self.is_enforced.then_some(Confinement { walls, desktop: None, has_office_sockets })
+        self.is_enforced.then_some(Confinement { walls, desktop: None, keeps_token: false, has_office_sockets })
     }
 }
 

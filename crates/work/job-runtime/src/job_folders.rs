@@ -29,7 +29,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use fleet_core::{Digest, Error, JobId, NodeId};
-use fleet_effects::{Effects, remove_tree};
+use fleet_effects::{Effects, Workplace, remove_tree};
 use fleet_journal::folder::FolderState;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -178,8 +178,7 @@ impl Robot {
     fn remove(&self, path: &Path) -> io::Result<()> {
         // Neither follows a link, so they need no sandbox.
         self.effects.as_job(None, || {
-            remove_tree(&path.with_extension("uploads"))?;
-            remove_tree(&path.with_extension("cache"))?;
+            Workplace::companions_of(path).iter().try_for_each(|companion| remove_tree(companion))?;
             remove_tree(path).or_else(|error| set_aside(path, &error))
         })
     }

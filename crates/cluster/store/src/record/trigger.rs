@@ -306,6 +306,14 @@ pub struct SeenFile {
     pub modified_ms: u64,
 }
 
+impl From<&std::fs::Metadata> for SeenFile {
+    fn from(metadata: &std::fs::Metadata) -> Self {
+        let modified = metadata.modified().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
+        let modified_ms = u64::try_from(modified.unwrap_or_default().as_millis()).unwrap_or(u64::MAX);
+        Self { bytes: metadata.len(), modified_ms }
+    }
+}
+
 /// What a reported file contained, and what it has started.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct FileStart {

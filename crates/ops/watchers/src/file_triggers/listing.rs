@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use fleet_core::limits::TRIGGER_FILES_MAX;
 use fleet_effects::{Access, Extent, Reach};
@@ -60,7 +60,7 @@ pub(super) fn list_with_writers(
         listing.problem.get_or_insert(problem);
     }
     open.extend(writers.open_files());
-    let early = writers.early_files().into_iter().map(|(path, metadata)| (path, seen(&metadata))).collect();
+    let early = writers.early_files().into_iter().map(|(path, metadata)| (path, SeenFile::from(&metadata))).collect();
     Ok(Listing { closed, open, early, remote: writers.remote_folders(), ..listing })
 }
 
@@ -128,7 +128,7 @@ fn list(watch: &FileWatch, reach: &Reach) -> Result<Listing, String> {
                 }
                 if let Some((path, (file, id))) = path.zip(file) {
                     identities.insert(path.clone(), (id.index, file.created().ok()));
-                    files.insert(path, seen(&file));
+                    files.insert(path, SeenFile::from(&file));
                 }
             }
         }
@@ -137,11 +137,6 @@ fn list(watch: &FileWatch, reach: &Reach) -> Result<Listing, String> {
     let root = disk::id(&root).map_err(|error| format!("cannot read {}: {error}", root.display()))?;
     let device = Some(root.device);
     Ok(Listing { files, identities, folders: visited, problem, unreadable, device, ..Listing::default() })
-}
-
-fn seen(metadata: &fs::Metadata) -> SeenFile {
-    let modified = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok()).unwrap_or_default();
-    SeenFile { bytes: metadata.len(), modified_ms: u64::try_from(modified.as_millis()).unwrap_or(u64::MAX) }
 }
 
 #[cfg(test)]
@@ -180,7 +175,7 @@ mod tests {
         drop(upload);
         assert!(open().is_empty());
 
-        fs::File::open(&first).and_then(|file| file.set_modified(UNIX_EPOCH)).expect("it is touched");
+        fs::File::open(&first).and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH)).expect("it is touched");
         fs::hard_link(&first, &second).expect("it is linked");
         let _reader = fs::File::open(&first).expect("it is opened");
         assert!(open().is_empty());

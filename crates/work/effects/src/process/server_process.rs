@@ -42,6 +42,7 @@ impl ServerProcess {
         if let Some(confinement) = &mut launch.confinement {
             confinement.walls.system.extend(needs.files);
             confinement.desktop = needs.desktop;
+            confinement.keeps_token = needs.keeps_token;
         }
         let process = Resident::start(options.guard_dir.as_deref(), launch, context.lease.clone()).await?;
         Ok(Self { process, output: options.output.clone() })

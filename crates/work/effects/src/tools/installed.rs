@@ -53,6 +53,9 @@ pub(crate) struct ServerNeeds {
     pub(crate) files: Vec<PathBuf>,
     /// The places with the sockets of the desktop, if it may use that.
     pub(crate) desktop: Option<Vec<PathBuf>>,
+    /// Whether it keeps the node's token on Windows. A restricted token cannot operate the desktop, and the standard tools check
+    /// each path themselves.
+    pub(crate) keeps_token: bool,
 }
 
 /// The output of `fleet-tools list -o json`.
@@ -159,8 +162,7 @@ impl InstalledTools {
             files.extend(base.find(command).into_iter().flat_map(|program| installation_of(&program, home)));
         }
         if is_standard && !DESKTOP_SERVERS.contains(&name) {
-            // On Windows, what may use the desktop keeps the node's token. The standard tools check each path themselves.
-            return ServerNeeds { files, desktop: cfg!(windows).then(Vec::new) };
+            return ServerNeeds { files, desktop: None, keeps_token: true };
         }
 
         let browser = variable("FLEET_BROWSER").and_then(|browser| base.find(browser));
@@ -169,7 +171,7 @@ impl InstalledTools {
         let bus = variable("DBUS_SESSION_BUS_ADDRESS")
             .and_then(|address| address.strip_prefix("unix:path=")?.split(',').next());
         let sockets = variable("XDG_RUNTIME_DIR").into_iter().chain(bus).map(PathBuf::from);
-        ServerNeeds { files, desktop: Some(sockets.collect()) }
+        ServerNeeds { files, desktop: Some(sockets.collect()), keeps_token: true }
     }
 
     /// The path of `fleet-tools`, beside this program or in `PATH`, and its servers.

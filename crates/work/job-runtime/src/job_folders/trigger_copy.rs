@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
-use std::time::UNIX_EPOCH;
 
 use fleet_core::{Digest, Error, ErrorKind, JobId};
 use fleet_effects::real_path;
@@ -84,9 +83,7 @@ impl FoundFile {
     }
 
     fn check_unchanged(&self, file: &File) -> io::Result<()> {
-        let metadata = file.metadata()?;
-        let modified = metadata.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let is_same = metadata.len() == self.seen.bytes && modified.as_millis() == u128::from(self.seen.modified_ms);
+        let is_same = SeenFile::from(&file.metadata()?) == self.seen;
         if is_same { Ok(()) } else { Err(io::Error::other("it has changed")) }
     }
 }

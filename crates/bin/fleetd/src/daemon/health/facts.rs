@@ -9,9 +9,9 @@ use fleet_protocol::check::Check;
 use fleet_site_access::Site;
 use fleet_site_access::site_time::TimeFacts;
 use fleet_sites::SiteLinks;
-use fleet_store::record::{JobState, NodeStanding};
+use fleet_store::record::JobState;
+use fleet_store::state::jobs;
 use fleet_store::state::retention::open_dead_letters;
-use fleet_store::state::{jobs, members};
 use metrics::gauge;
 use tokio::sync::watch;
 
@@ -55,13 +55,6 @@ impl NodeFacts {
 
     fn robots_online(&self) -> u32 {
         u32::try_from(self.membership.current_view().active().count()).unwrap_or(u32::MAX)
-    }
-
-    /// Whether an operator drained this node.
-    fn is_drained(&self) -> bool {
-        let own = self.site.group().node();
-        let record = self.site.reader().ok().and_then(|reader| members::node(&reader, own).ok()).flatten();
-        record.is_some_and(|record| matches!(record.standing, NodeStanding::Draining { .. }))
     }
 
     /// The data that waits for other sites. Only the leader has current numbers.
@@ -111,7 +104,7 @@ impl FactsSource for NodeFacts {
             group_running: !status.is_stopped(),
             leader_known: status.leader.is_some(),
             joined: !status.voter_sets.is_empty(),
-            draining: self.is_drained()
+            draining: self.site.is_drained()
                 || self.load.borrow().is_draining
                 || matches!(state, NodeState::Stopping | NodeState::Left),
             held,

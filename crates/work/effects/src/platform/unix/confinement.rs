@@ -90,7 +90,7 @@ pub(crate) fn confine_thread(walls: &Walls) -> io::Result<()> {
 }
 
 /// Confines this process, which must have one thread, for the program that it executes next.
-pub(super) fn confine_process(Confinement { walls, desktop, has_office_sockets }: &Confinement) -> io::Result<()> {
+pub(super) fn confine_process(Confinement { walls, desktop, has_office_sockets, .. }: &Confinement) -> io::Result<()> {
     // Desktops also have sockets without a path.
     let scopes = if desktop.is_some() { Scope::Signal.into() } else { Scope::from_all(VERSION) };
     let mut rules = Rules::new(scopes)?;

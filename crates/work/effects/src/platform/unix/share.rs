@@ -1,7 +1,7 @@
 //! The share of the machine that one program of a job gets by default, so that it cannot take what the node needs.
 //!
-//! A node whose control group is delegated to it gives each program a group with that share. Any other node has only the limits that
-//! a process can set for itself, and relies on the kernel to kill programs before the node when memory runs out.
+//! A node whose control group is delegated to it gives each program a group with that share. Every node also sets the limits
+//! that a process can set for itself. Without groups, it relies on the kernel to kill programs before the node when memory runs out.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 

@@ -160,8 +160,8 @@ enum Child {
 
 impl Child {
     fn start(launch: Launch<'_>, confinement: Option<&Confinement>, job: &Job) -> io::Result<Self> {
-        // A restricted token cannot operate the desktop. `confinement_gaps` names this exception.
-        if let Some(Confinement { walls, desktop: None, .. }) = confinement {
+        // `confinement_gaps` names the programs that keep the token.
+        if let Some(Confinement { walls, keeps_token: false, .. }) = confinement {
             return sandbox::start(&this_executable(), &token_for_program(walls)?, job, launch).map(Self::Confined);
         }
 
