@@ -1,6 +1,6 @@
 //! Safe functions for the calls of Windows that the standard library lacks. This is the only crate with `unsafe` code.
 //!
-//! A function here wraps a few calls, and decides as little as possible. Only [`sandbox`] has a design of its own.
+//! A function here wraps a few calls, and decides as little as possible. Only `sandbox` has a design of its own.
 //! On other systems the crate is empty.
 
 #![cfg(windows)]

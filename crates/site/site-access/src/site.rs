@@ -169,8 +169,9 @@ impl Site {
 
     /// Whether an operator has drained this node.
     pub fn is_drained(&self) -> bool {
-        let record = self.reader().ok().and_then(|reader| members::node(&reader, self.group.node()).ok()).flatten();
-        record.is_some_and(|record| matches!(record.standing, NodeStanding::Draining { .. }))
+        let own = self.group.node();
+        let is_draining = |node: &NodeRecord| node.id == own && matches!(node.standing, NodeStanding::Draining { .. });
+        self.roster().is_ok_and(|roster| roster.nodes.iter().any(is_draining))
     }
 
     /// The leader as known here, if it is another node.
